@@ -71,12 +71,19 @@ export const guard = <Handlers extends object>(
     // Without users, the client has to ask another member.
     if (denial !== undefined) return yield* refuse(knowsUsers ? "PermissionDenied" : "Refused", denial)
   })
+  const stillRoot = Effect.fnUntraced(function*({ client }: About) {
+    const caller = callerOf(callers, client.id)
+    const denial = caller === undefined ? undefined : yield* accounts.denialOf(caller, "root")
+    if (denial !== undefined) return yield* refuse("PermissionDenied", denial)
+  })
   type Handler = (payload: unknown, about: About) => Effect.Effect<unknown, unknown> | Stream.Stream<unknown, unknown>
   const guarded = Object.entries(handlers as Record<string, Handler>).map(([name, handler]) => {
     const call: Handler = (payload, about) => {
       const checked = check(name, payload, about)
       return name === "Backup"
-        ? Stream.unwrap(Effect.map(checked, () => handler(payload, about) as Stream.Stream<unknown, unknown>))
+        ? Stream.unwrap(Effect.map(checked, () => handler(payload, about) as Stream.Stream<unknown, unknown>)).pipe(
+          Stream.tap(() => stillRoot(about))
+        )
         : Effect.andThen(checked, Effect.suspend(() => handler(payload, about) as Effect.Effect<unknown, unknown>))
     }
     return [name, call] as const
