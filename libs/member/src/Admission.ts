@@ -15,6 +15,7 @@ import { Effect, Layer, Option } from "effect"
 import * as Bootstrap from "./Bootstrap.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 import type { Answer } from "./ControlMessage.ts"
+import { staysOut } from "./Decision.ts"
 import * as Limits from "./Limits.ts"
 import { configurationEntry } from "./MemberIdentity.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
@@ -150,9 +151,11 @@ export const admitPending = Effect.fnUntraced(function*(self: MemberIdentity, no
       const { configuration } = yield* node.status
       const listed = self.options.initialCluster.find((each) => each.name === name)
       const isIn = configuration.members.some((member) => member.name === name)
-      if (listed !== undefined && !isIn) {
+      if (listed !== undefined && !isIn && !Configuration.wasRemoved(configuration, name)) {
         const answer = yield* Effect.option(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis))
-        if (Option.isSome(answer) && answer.value._tag === "Initialised") {
+        if (
+          Option.isSome(answer) && answer.value._tag === "Initialised" && answer.value.clusterId !== clusterOf(self)
+        ) {
           yield* (strangers.get(name) ?? report)(
             `${name} at ${listed.peerAddress} belongs to cluster ${answer.value.clusterId}, and this is another one with other data: stop one of the two clusters, and start its members with empty data directories`
           )
@@ -191,6 +194,7 @@ export const readmit = Effect.fnUntraced(function*(
     })
   }
   const former = configuration.members.filter((other) => other.name === member.name)
+  if (Configuration.wasRemoved(configuration, member.name)) return ControlMessage.refused("Invalid", staysOut(member))
   if (former.length === 0 && isNew) {
     return yield* Effect.match(node.changeMembership({ _tag: "Join", member, replaces: Option.none() }), {
       onFailure: ({ message }) => ControlMessage.refused("NotReady", message),

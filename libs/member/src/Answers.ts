@@ -94,6 +94,8 @@ const describeSelf = Effect.fnUntraced(function*(self: MemberIdentity): Effect.f
     term: status?.term ?? 0,
     isLeader: status?.role === "Leader",
     formerClusters,
+    initialCluster: listText(initialCluster),
+    ...status?.configuration.level !== undefined && { removed: status.configuration.removed ?? [] },
     ...Option.isSome(rebuild) && { returnsAs: { memberId: rebuild.value.memberId, clientAddress } }
   }
 })

@@ -147,6 +147,10 @@ export const Initialised = Schema.TaggedStruct("Initialised", {
   isLeader: Schema.Boolean,
   /** Former ids of the cluster, from before this member took it over after the loss of the quorum. */
   formerClusters: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The names of removed members. Left out while the level of the cluster is too low to keep them. */
+  removed: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The list that this member was started with, as `NAME=ADDRESS`. */
+  initialCluster: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The member can only return under a new id: it was removed, or its data is damaged. */
   returnsAs: Schema.optionalKey(Schema.Struct({ memberId: Schema.String, clientAddress: Schema.String }))
 })

@@ -82,7 +82,7 @@ export const takePart = (
       `${one} belongs to cluster ${clusterId} and ${other} to ${stranger.answer.clusterId}: correct --initial-cluster`
     )
   }
-  const { configuration } = newest(answers.map(({ answer }) => answer))
+  const { configuration, removed } = newest(answers.map(({ answer }) => answer))
   const founding = answers.map(({ answer }) => answer.founding).find((each) =>
     Option.isSome(each) && Configuration.find(each.value, memberId) !== undefined
   )
@@ -98,9 +98,17 @@ export const takePart = (
   }
   if (!isKnown) return wait(`cluster ${clusterId} is starting`)
   const isNew = !configuration.members.some((member) => member.name === options.name)
-  return isNew && options.joins !== true
-    ? wait(unknownToCluster(options))
-    : { _tag: "Rejoin", clusterId, via: answers.map(({ listed }) => listed.peerAddress), configuration, isNew }
+  if (isNew) {
+    // A founder may have been removed before the cluster kept such names.
+    const wasFounder = answers.some(({ answer }) =>
+      Option.exists(answer.founding, ({ members }) => members.some(({ name }) => name === options.name))
+    )
+    if (wasFounder || removed?.includes(options.name) === true) return wait(staysOut(options))
+    const isListed = options.initialClusterState === "new" ||
+      answers.some(({ answer }) => answer.initialCluster?.includes(listText([options])[0]!))
+    if (options.joins !== true && !(isListed && removed !== undefined)) return wait(unknownToCluster(options))
+  }
+  return { _tag: "Rejoin", clusterId, via: answers.map(({ listed }) => listed.peerAddress), configuration, isNew }
 }
 
 /** Returns the answer with the most recent configuration. There must be at least one answer. */
@@ -193,7 +201,11 @@ const entry = (
   priority: 0
 })
 
-const joinCommand = ({ name, peerAddress }: Options): string => `run: dkvctl member-join ${name} ${peerAddress}`
+const joinCommand = ({ name, peerAddress }: Listed): string => `run: dkvctl member-join ${name} ${peerAddress}`
+
+/** Why a removed member is not let in by its own request. */
+export const staysOut = (member: Listed): string =>
+  `${member.name} was removed, and waits until it is added to the cluster; on any member ${joinCommand(member)}`
 
 const unknownToCluster = (options: Options): string =>
   `${options.name} waits until it is added to the cluster; on any member ${joinCommand(options)}`

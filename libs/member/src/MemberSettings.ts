@@ -99,7 +99,8 @@ export const settings = {
     metavar: "new|existing",
     default: "new",
     choices: ["new", "existing"],
-    description: "new: take part in the founding; existing: wait until `dkvctl member-join` adds this member"
+    description:
+      "new: found the cluster, or join it if it runs; existing: wait for `dkvctl member-join`, unless a running member lists this one"
   },
   join: {
     flag: "join",

@@ -15,7 +15,7 @@ import * as Bootstrap from "./Bootstrap.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 import type { Initialised } from "./ControlMessage.ts"
 import * as Damage from "./Damage.ts"
-import { newest, takePart } from "./Decision.ts"
+import { newest, staysOut, takePart } from "./Decision.ts"
 import * as Limits from "./Limits.ts"
 import * as MemberId from "./MemberId.ts"
 import type { MemberRecordError } from "./MemberRecord.ts"
@@ -191,12 +191,14 @@ export const run = Effect.fnUntraced(function*<E, R>(
       return false
     }
     newId ??= yield* MemberId.make
-    const decision = takePart(newId, { ...self.options, joins: false }, ours)
+    const decision = takePart(newId, self.options, ours)
     switch (decision._tag) {
       case "Adopt":
         yield* startAnew(self, parts, newId, damage, decision.configuration)
         return true
       case "Rejoin": {
+        // This member has data of the cluster, so it is not new.
+        if (decision.isNew) return yield* Effect.as(report(staysOut(self.options)), false)
         if (Option.isNone(self.record().rebuild)) yield* saveRebuild(self, newId, damage)
         if (!(yield* Bootstrap.askForPlace(self, newId, decision, report))) return false
         yield* startAnew(self, parts, newId, damage, decision.configuration)

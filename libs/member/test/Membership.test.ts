@@ -151,6 +151,7 @@ describe("a cluster founded with --force-new-cluster", () => {
       yield* until(isUp(first))
       const second = yield* start("dkv-1", listOf(["dkv-0", "dkv-1"]))
       yield* until(Effect.map(configurationOf(first), ({ voters }) => voters.length === 2))
+      yield* passing(Effect.sleep("1 second"))
       const { node } = yield* services(first)
       const left = Option.fromNullishOr(yield* entryOf(first, "dkv-1"))
       yield* until(isUp(second))
@@ -204,5 +205,56 @@ describe("a new member", () => {
       )
       assert.strictEqual(result?._tag === "Range" && result.kvs.length, 1)
       yield* until(Effect.map(entryOf(members[0]!, "dkv-3"), (entry) => entry?.clientAddress === "dkv-3:3000"))
+    }))
+})
+
+describe("a member that the cluster does not have", () => {
+  const four = listOf([...names, "dkv-3"])
+  const three = Effect.gen(function*() {
+    const { start } = yield* world
+    const disk = makeDisk()
+    const members = yield* Effect.forEach(names, (name, at) => start(name, list, at === 2 ? { disk } : {}))
+    for (const member of members) yield* until(isUp(member))
+    const first = members[0]!
+    yield* until(Effect.map(configurationOf(first), ({ level }) => level !== undefined))
+    const hasVoters = (count: number) =>
+      Effect.map(configurationOf(first), ({ outgoing, voters }) => voters.length === count && outgoing.length === 0)
+    return { start, first, third: members[2]!, disk, hasVoters }
+  })
+
+  it.effect("001.8: is a voter within 5 s if it lists the cluster", () =>
+    Effect.gen(function*() {
+      const { hasVoters, start } = yield* three
+      yield* start("dkv-3", four)
+      yield* until(hasVoters(4), 5)
+    }))
+
+  it.effect("001.8: with the state `existing`, is let in once a running member lists it", () =>
+    Effect.gen(function*() {
+      const { disk, first, hasVoters, start, third } = yield* three
+      yield* start("dkv-3", four, { initialClusterState: "existing" })
+      yield* passing(Effect.sleep("20 seconds"))
+      assert.isUndefined(yield* entryOf(first, "dkv-3"))
+      yield* stop(third)
+      yield* start("dkv-2", four, { disk })
+      yield* until(hasVoters(4), 5)
+    }))
+
+  it.effect("001.9: stays out after a removal, also without its data and with --join, until member-join", () =>
+    Effect.gen(function*() {
+      const { first, hasVoters, start } = yield* three
+      let fourth = yield* start("dkv-3", four)
+      yield* until(hasVoters(4))
+      const { client } = yield* services(first)
+      yield* passing(client.leaveMember("dkv-3"))
+      for (const options of [{ joins: true }, {}]) {
+        yield* stop(fourth)
+        fourth = yield* start("dkv-3", four, options)
+        yield* passing(Effect.sleep("20 seconds"))
+        assert.isUndefined(yield* entryOf(first, "dkv-3"))
+      }
+      yield* passing(client.joinMember({ name: "dkv-3", peerAddress: "dkv-3:2380" }))
+      yield* until(hasVoters(4))
+      assert.isUndefined((yield* configurationOf(first)).removed)
     }))
 })

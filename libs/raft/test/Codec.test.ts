@@ -340,6 +340,11 @@ describe("layouts that others read: on disk, and in messages to members of anoth
     })
   })
 
+  it("the names of removed members survive encoding and decoding", () => {
+    const given = { ...configuration, level: 2, removed: ["a", "größer"] }
+    assert.deepStrictEqual(ConfigurationCodec.decode(ConfigurationCodec.encode(given)), given)
+  })
+
   it("an unknown policy on dead members is malformed", () => {
     const encoded = ConfigurationCodec.encode(configuration)
     encoded[encoded.length - 9] = 3
@@ -422,8 +427,8 @@ describe("layouts that others read: on disk, and in messages to members of anoth
 
   it("data that a newer version wrote is refused, and the message names the version", () => {
     const newer = ConfigurationCodec.encode(configuration)
-    newer[0] = 4
-    assert.throws(() => ConfigurationCodec.decode(newer), Malformed, /version 4; this program knows version 3/)
+    newer[0] = 5
+    assert.throws(() => ConfigurationCodec.decode(newer), Malformed, /version 5; this program knows version 4/)
     const future = ConfigurationCodec.encode({ ...configuration, level: 3 })
     assert.throws(() => ConfigurationCodec.decode(future), Malformed, /level 3; this program knows levels up to 2/)
     const head = new Writer().uint8(3).finish()

@@ -2,7 +2,8 @@
  * Layout of a configuration: the payload of configuration entries, and part of raft's metadata in the state.
  *
  * Version 1 has no settings, and gets the defaults. Version 3 has the cluster's level at the end. It is written only
- * above the lowest level, because older programs cannot read it.
+ * above the lowest level, because older programs cannot read it. Version 4 has the names of removed members after
+ * the level. It is written only if there are some.
  */
 import type { DeadMembers, Settings } from "../core/ClusterSettings.ts"
 import * as ClusterSettings from "../core/ClusterSettings.ts"
@@ -11,7 +12,8 @@ import type { Configuration, Member } from "../core/Configuration.ts"
 import type { MemberId } from "../core/Entry.ts"
 import { Malformed, Reader, Writer } from "./Bytes.ts"
 
-const version = 3
+const version = 4
+const levelVersion = 3
 const lowestLevelVersion = 2
 const autoPromote = 1
 const witness = 2
@@ -32,7 +34,9 @@ const bytesOf = (configuration: Configuration): Uint8Array => {
   const writer = new Writer(256)
   const level = ClusterLevel.of(configuration)
   const hasLevel = level > ClusterLevel.lowest
-  writer.uint8(hasLevel ? version : lowestLevelVersion).uint32(configuration.members.length)
+  const { removed = [] } = configuration
+  const chosen = !hasLevel ? lowestLevelVersion : removed.length === 0 ? levelVersion : version
+  writer.uint8(chosen).uint32(configuration.members.length)
   for (const member of configuration.members) {
     writer.memberId(member.id).string(member.name).string(member.peerAddress).string(member.clientAddress)
     writer.uint8((member.autoPromote ? autoPromote : 0) | (member.witness ? witness : 0)).int32(member.priority)
@@ -44,7 +48,12 @@ const bytesOf = (configuration: Configuration): Uint8Array => {
   writer.uint8((settings.leaderLeases ? leaderLeases : 0) | (settings.usersOnly === true ? usersOnly : 0))
   writer.uint8(deadMembers.indexOf(settings.deadMembers))
   writer.uint64(settings.deadMemberMillis)
-  return (hasLevel ? writer.uint32(level) : writer).finish()
+  if (hasLevel) writer.uint32(level)
+  if (chosen > levelVersion) {
+    writer.uint32(removed.length)
+    for (const name of removed) writer.string(name)
+  }
+  return writer.finish()
 }
 
 export const read = (reader: Reader): Configuration => {
@@ -75,9 +84,14 @@ export const read = (reader: Reader): Configuration => {
   const voters = readIds(reader)
   const outgoing = readIds(reader)
   const settings = found === 1 ? ClusterSettings.defaults : readSettings(reader)
-  return found <= lowestLevelVersion
-    ? { members, voters, outgoing, settings }
-    : { members, voters, outgoing, settings, level: readLevel(reader) }
+  return {
+    members,
+    voters,
+    outgoing,
+    settings,
+    ...found >= levelVersion && { level: readLevel(reader) },
+    ...found > levelVersion && { removed: Array.from({ length: reader.count(4) }, () => reader.string()) }
+  }
 }
 
 export const encode = (configuration: Configuration): Uint8Array => write(new Writer(), configuration).finish()

@@ -6,7 +6,7 @@
  * witnesses included, are connected and ready for the next one. Until then nothing of a newer level may be used.
  *
  * - 1: the level of a cluster whose members announce nothing.
- * - 2: configurations of version 3 and raft heads of version 2.
+ * - 2: configurations of versions 3 and 4, and raft heads of version 2.
  */
 import type { Configuration } from "./Configuration.ts"
 import type { Core } from "./Core.ts"

@@ -40,7 +40,12 @@ export interface Configuration {
   readonly settings: ClusterSettings.Settings
   /** See `ClusterLevel`. Left out at the lowest level. */
   readonly level?: number
+  /** The names of removed members that were not added again, oldest first. Kept from level 2 on; left out if empty. */
+  readonly removed?: ReadonlyArray<string>
 }
+
+/** Names in `removed`. One more pushes the oldest out. */
+export const removedMax = 64
 
 /**
  * Members of a configuration, learners included. Further ones cannot join. An entry with a configuration always fits
@@ -66,6 +71,9 @@ export const founding = (members: ReadonlyArray<Founder>): Configuration => ({
   })),
   voters: members.map(({ id }) => id)
 })
+
+export const wasRemoved = (configuration: Configuration, name: string): boolean =>
+  configuration.removed?.includes(name) === true
 
 export const isJoint = (configuration: Configuration): boolean => configuration.outgoing.length > 0
 

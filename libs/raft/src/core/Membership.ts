@@ -178,7 +178,7 @@ const plan = (core: Core, change: Change): Configuration.Configuration | ChangeR
       if (member.replaces !== undefined && Configuration.find(configuration, member.replaces) === undefined) {
         return "NotFound"
       }
-      const joined = { ...configuration, members: [...members, member] }
+      const joined = withMembers(configuration, [...members, member])
       return member.replaces === undefined || Configuration.hasFullVoter(promoted(joined, member.id))
         ? joined
         : "LastVoter"
@@ -262,10 +262,21 @@ const promoted = (configuration: Configuration.Configuration, id: MemberId): Con
 }
 
 const without = (configuration: Configuration.Configuration, id: MemberId): Configuration.Configuration => ({
-  ...configuration,
-  members: configuration.members.filter((member) => member.id !== id),
+  ...withMembers(configuration, configuration.members.filter((member) => member.id !== id)),
   voters: configuration.voters.filter((voter) => voter !== id)
 })
+
+/** Replaces the members, and notes the names that are gone. */
+const withMembers = (
+  { removed: before = [], ...configuration }: Configuration.Configuration,
+  members: ReadonlyArray<Configuration.Member>
+): Configuration.Configuration => {
+  const removed = [...before, ...configuration.members.map(({ name }) => name)]
+    .filter((name) => !members.some((member) => member.name === name))
+    .slice(-Configuration.removedMax)
+  const isKept = removed.length > 0 && ClusterLevel.of(configuration) > ClusterLevel.lowest
+  return { ...configuration, members, ...isKept && { removed } }
+}
 
 const isReady = (core: Core, id: MemberId): boolean => {
   const progress = core.progress.get(id)
