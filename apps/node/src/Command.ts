@@ -33,8 +33,8 @@ const description = `One member of dkv, a distributed key-value store.
 
   To read and write keys and to manage members, use dkvctl.
 
-  Exit codes: 0 stopped on request, 1 failed (the last line says why), 2 wrong use, 3 removed from its cluster: do not
-  start it again with the same data (for systemd: RestartPreventExitStatus=2 3).`
+  Exit codes: 0 stopped on request, 1 failed (the last line says why), 2 wrong use, 3 removed from its cluster: started
+  again, it waits for dkvctl member-join (for systemd: RestartPreventExitStatus=2 3).`
 
 const variableNames = MemberSettings.keys.map((key) => MemberSettings.settings[key].variable)
 
@@ -85,9 +85,8 @@ export const command = Command.make(
       description: "The second of three members on one machine"
     },
     {
-      command:
-        "dkv --name dkv-3 --initial-cluster=dkv-0=a:2380,dkv-1=b:2380,dkv-2=c:2380,dkv-3=d:2380 --initial-cluster-state=existing",
-      description: "A new member of a running cluster; then on any member: dkvctl member-join dkv-3 d:2380"
+      command: "dkv --name dkv-3 --initial-cluster=dkv-0=a:2380,dkv-1=b:2380,dkv-2=c:2380,dkv-3=d:2380",
+      description: "A new member of a running cluster"
     }
   ])
 )

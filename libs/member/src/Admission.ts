@@ -47,25 +47,43 @@ const clusterOf = (self: MemberIdentity): string => Option.getOrElse(self.record
 
 const conflict = (message: string) => new Admin.AdminError({ reason: "Conflict", message })
 
+const notReady = (message: string) => new Admin.AdminError({ reason: "NotReady", message })
+
+/** Whether the member that answered belonged to this cluster, and still runs under its old id. */
+const isUnawareOfRemoval = Effect.fnUntraced(function*(self: MemberIdentity, answer: ControlMessage.Initialised) {
+  const node = self.node()
+  if (node === undefined || answer.clusterId !== clusterOf(self) || answer.returnsAs !== undefined) return false
+  // It may have joined by itself a moment ago.
+  const committed = yield* Effect.mapError(node.configuration(), ({ message }) => notReady(message))
+  return [committed, (yield* node.status).configuration].every(({ members }) =>
+    members.every(({ name }) => name !== answer.name)
+  )
+})
+
 const identify = Effect.fnUntraced(function*(self: MemberIdentity, name: string, peerAddress: string): Effect.fn.Return<
   Admission.Candidate,
   Admin.AdminError,
   Control.Control
 > {
-  const answer = yield* Peers.ask(peerAddress, {
-    _tag: "Probe",
-    version: ControlMessage.version,
-    name: self.options.name,
-    memberId: self.record().memberId
-  }, Limits.probeTimeoutMillis).pipe(
-    Effect.mapError((silence) =>
-      new Admin.AdminError({
-        reason: "NotReady",
-        message:
-          `${name} does not answer at ${peerAddress}: start it first, with --initial-cluster-state=existing (${silence.message})`
-      })
+  const probe = (more?: { readonly removedId: string }) =>
+    Peers.ask(peerAddress, {
+      _tag: "Probe",
+      version: ControlMessage.version,
+      name: self.options.name,
+      memberId: self.record().memberId,
+      ...more
+    }, Limits.probeTimeoutMillis).pipe(
+      Effect.mapError(({ message }) =>
+        notReady(
+          `${name} does not answer at ${peerAddress}: start it first, with --initial-cluster-state=existing (${message})`
+        )
+      )
     )
-  )
+  let answer = yield* probe()
+  // Under its old id it would become a voter, then find its removal in the log, and stop.
+  if (answer._tag === "Initialised" && answer.name === name && (yield* isUnawareOfRemoval(self, answer))) {
+    answer = yield* probe({ removedId: answer.memberId })
+  }
   switch (answer._tag) {
     case "Uninitialised":
       if (answer.name !== name) {
@@ -93,6 +111,22 @@ const identify = Effect.fnUntraced(function*(self: MemberIdentity, name: string,
       )
   }
 })
+
+/** Returns a refusal if a new member does not answer at the address that it has given. */
+export const dialBack = (
+  self: MemberIdentity,
+  { name, peerAddress }: Configuration.Member
+): Effect.Effect<Answer | undefined, never, Control.Control> =>
+  Effect.match(identify(self, name, peerAddress), {
+    onSuccess: () => undefined,
+    onFailure: ({ message, reason }) =>
+      ControlMessage.refused(
+        "NotReady",
+        reason === "Conflict"
+          ? message
+          : `the leader does not reach ${name} at ${peerAddress}: check this address and the network`
+      )
+  })
 
 /** Adds `candidate` as a learner that is promoted automatically, and notifies it. */
 const admit = Effect.fnUntraced(function*(

@@ -15,6 +15,7 @@ import * as Limits from "./Limits.ts"
 import * as Peers from "./Peers.ts"
 import type { Record } from "./MemberRecord.ts"
 import * as Relocation from "./Relocation.ts"
+import * as RemovalWatch from "./RemovalWatch.ts"
 import * as StateComparison from "./StateComparison.ts"
 import { contactsOf, isWitness, listText } from "./MemberIdentity.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
@@ -52,6 +53,7 @@ export const answer = Effect.fnUntraced(function*(self: MemberIdentity, request:
   if (request.version !== ControlMessage.version) return unsupported
   switch (request._tag) {
     case "Probe":
+      if (request.removedId === self.record().memberId) yield* RemovalWatch.note(self)
       return yield* describeSelf(self)
     case "Found":
       if (Configuration.find(request.configuration, self.record().memberId) === undefined) {
@@ -116,6 +118,13 @@ const adopt = Effect.fnUntraced(function*(
   founding: Option.Option<Configuration.Configuration>,
   contacts: Record["contacts"]
 ): Effect.fn.Return<Answer> {
+  if (Option.exists(self.record().rebuild, (rebuild) => rebuild.memberId === memberId)) {
+    // All members that it knew may have left meanwhile.
+    return yield* Effect.match(self.update((record) => ({ ...record, contacts })), {
+      onFailure: ({ message }) => ControlMessage.refused("NotReady", message),
+      onSuccess: () => ControlMessage.accepted
+    })
+  }
   if (memberId !== self.record().memberId) return otherMember(self)
   return yield* self.initialise({ clusterId, founding, pending: [], contacts }).pipe(
     Effect.match({
@@ -189,7 +198,10 @@ const join = Effect.fnUntraced(function*(self: MemberIdentity, request: ControlM
   const refusal = yield* Relocation.accept(self, node, request.member)
   if (refusal !== undefined) return refusal
   const status = yield* node.status
-  if (status.role === "Leader") return yield* Admission.readmit(self, node, status, request)
+  if (status.role === "Leader") {
+    const unreachable = request.isNew === true ? yield* Admission.dialBack(self, request.member) : undefined
+    return unreachable ?? (yield* Admission.readmit(self, node, yield* node.status, request))
+  }
   const leader = Option.flatMapNullishOr(status.leader, (id) => Configuration.find(status.configuration, id))
   if (request.forwarded || Option.isNone(leader)) return ControlMessage.refused("NotReady", "no leader is known")
   const address = self.addresses.addressOf(leader.value.id) ?? leader.value.peerAddress

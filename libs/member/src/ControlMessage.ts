@@ -33,7 +33,9 @@ export const Configuration = Schema.Struct({
 export const Probe = Schema.TaggedStruct("Probe", {
   version: Schema.Int,
   name: Schema.String,
-  memberId: Schema.String
+  memberId: Schema.String,
+  /** The member with this id was removed and is about to be added again. It answers with `returnsAs`. */
+  removedId: Schema.optionalKey(Schema.String)
 })
 export type Probe = typeof Probe.Type
 

@@ -51,6 +51,7 @@ export const decide = (memberId: string, options: Options, round: ReadonlyArray<
   )
   if (initialised.length > 0) return takePart(memberId, options, initialised)
   if (options.joins === true) {
+    if (round.length === 0) return wait("--join names only this member: give the peer address of another one")
     const asked = round.map(({ listed, silence }) =>
       `${listed.peerAddress}${silence === undefined ? "" : ` (${silence})`}`
     )

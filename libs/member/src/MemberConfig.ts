@@ -350,7 +350,10 @@ const listenAddress = (
   const isFile = address !== undefined && Address.isPath(address.host)
   return address === undefined || (isFile ? key !== "listenPeerAddress" : address.port === 0)
     ? wrong(
-      `${given.from(key)} "${text}" is no address: write HOST:PORT, [IPV6]:PORT or :PORT, for example localhost:${port}`
+      `${
+        given.from(key)
+      } "${text}" is no address: write HOST:PORT, [IPV6]:PORT or :PORT, for example localhost:${port}` +
+        (key === "listenPeerAddress" && text.startsWith("unix:") ? ". A socket file needs its full path" : "")
     )
     : Result.succeed(Address.format(address))
 }

@@ -14,6 +14,7 @@ import * as Incarnation from "./Incarnation.ts"
 import * as Limits from "./Limits.ts"
 import type { Parts } from "./Parts.ts"
 import * as Rebuild from "./Rebuild.ts"
+import * as RemovalWatch from "./RemovalWatch.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
 
 type Attempt =
@@ -40,10 +41,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
   const attempt: Effect.Effect<Attempt, E | DkvError, R | Control.Control | PeerPort.PeerPort> = Effect.gen(
     function*() {
       const { rebuild } = self.record()
-      if (Option.isSome(rebuild)) {
-        const damage = { message: rebuild.value.reason, isLog: false, isState: false, isHidden: false }
-        return { _tag: "Damaged", damage }
-      }
+      if (Option.isSome(rebuild)) return { _tag: "Damaged", damage: noted(rebuild.value.reason) }
       const inner = yield* Scope.fork(scope)
       const exit = yield* Effect.exit(Scope.provide(Incarnation.open(options, parts, self), inner))
       if (Exit.isSuccess(exit)) return { _tag: "Running", incarnation: exit.value, scope: inner }
@@ -66,7 +64,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
       inner
     )
     const error = yield* Effect.flip(incarnation.stopped)
-    const damage = Damage.of(error)
+    const damage = error === RemovalWatch.returning ? noted(Rebuild.removal) : Damage.of(error)
     if (damage === undefined) return yield* Effect.fail(error)
     yield* Rebuild.note(self, damage)
     last = yield* incarnation.node.status
@@ -177,6 +175,9 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
   })
   return Context.make(RaftNode.RaftNode, node).pipe(Context.add(KvReader, reader))
 })
+
+/** The reason for a rebuild that the record has already. */
+const noted = (message: string): Damage.Damage => ({ message, isLog: false, isState: false, isHidden: false })
 
 /** The status of a fenced member: its last known positions, and no part in the cluster. */
 const fencedStatus = (id: string, last: RaftNode.Status | undefined): RaftNode.Status => ({

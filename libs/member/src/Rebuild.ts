@@ -151,7 +151,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
   const isMendable = () => !self.record().witness && damage.isLog && !isMended && Option.isNone(self.record().rebuild)
   const others = addressesOf(self, configuration)
   if (isMendable() && (yield* mend(others))) return true
-  if (others.length === 0) {
+  if (others.length === 0 && !isRemoved) {
     yield* report(
       "it is the only member, so it cannot be rebuilt. Nothing was changed. Stop it, then restore its data directory from a " +
         "backup, or run dkv recover, which continues with the data that is whole"
@@ -164,7 +164,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
   let mended = false
   let addresses = others
   yield* Retry.until(Effect.gen(function*() {
-    const replies = yield* probe(self, addresses)
+    const replies = yield* probe(self, addressesOf(self, Configuration.empty, addresses))
     const ours = replies.filter(({ answer }) => answer.clusterId === clusterId)
     const heir = replies.find(({ answer }) => answer.formerClusters?.includes(clusterId) === true)
     if (ours.length === 0) {
@@ -197,8 +197,8 @@ export const run = Effect.fnUntraced(function*<E, R>(
         yield* startAnew(self, parts, newId, damage, decision.configuration)
         return true
       case "Rejoin": {
-        // This member has data of the cluster, so it is not new.
-        if (decision.isNew) return yield* Effect.as(report(staysOut(self.options)), false)
+        // This member has data of the cluster, so it is not new. After a removal, its name may belong to another one.
+        if (decision.isNew || isRemoved) return yield* Effect.as(report(staysOut(self.options)), false)
         if (Option.isNone(self.record().rebuild)) yield* saveRebuild(self, newId, damage)
         if (!(yield* Bootstrap.askForPlace(self, newId, decision, report))) return false
         yield* startAnew(self, parts, newId, damage, decision.configuration)

@@ -10,6 +10,7 @@ import { Clock, Effect, Option } from "effect"
 import * as ControlMessage from "./ControlMessage.ts"
 import * as Limits from "./Limits.ts"
 import * as MemberId from "./MemberId.ts"
+import { contactsOf } from "./MemberIdentity.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
 import * as Peers from "./Peers.ts"
 import * as Rebuild from "./Rebuild.ts"
@@ -34,7 +35,7 @@ export const run = Effect.fnUntraced(function*(
   while (true) {
     yield* Effect.sleep(Limits.removalCheckMillis)
     const status = yield* node.status
-    if (status.removed) return yield* leave(self, removed(self))
+    if (status.removed || isNoted(self)) return yield* leave(self, removed(self))
     const isOutside = Configuration.find(status.configuration, node.id) === undefined
     if (Option.isSome(status.leader) && !isOutside) {
       first = undefined
@@ -48,16 +49,32 @@ export const run = Effect.fnUntraced(function*(
   }
 })
 
-/** A removed member notes that its id is gone. From its next start on, it waits until it is added again. */
+/** Saves that the id of this member is gone, and the id under which it can return. */
+export const note = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.Return<void> {
+  const rebuild = { memberId: yield* MemberId.make, reason: Rebuild.removal }
+  const status = yield* self.node()?.status ?? Effect.undefined
+  const known = status === undefined ? [] : contactsOf(status.configuration)
+  yield* Effect.catch(
+    self.update((record) => ({
+      ...record,
+      rebuild: Option.orElseSome(record.rebuild, () => rebuild),
+      contacts: known.length > 0 ? known : record.contacts
+    })),
+    // Its next start finds it out again.
+    ({ message }) => Effect.logWarning("the removal could not be noted:", message)
+  )
+})
+
+/** Ends the incarnation of a removed member that is being added again. The process continues. */
+export const returning: MemberStopped = new MemberStopped({ message: Rebuild.removal })
+
+const isNoted = (self: MemberIdentity): boolean =>
+  Option.exists(self.record().rebuild, ({ reason }) => reason === Rebuild.removal)
+
+/** From its next start on, a removed member waits until it is added again. */
 const leave = Effect.fnUntraced(function*(self: MemberIdentity, reason: MemberStopped) {
-  if (reason.reason === "Removed") {
-    const rebuild = Option.some({ memberId: yield* MemberId.make, reason: Rebuild.removal })
-    yield* Effect.catch(
-      self.update((record) => ({ ...record, rebuild })),
-      // Its next start finds it out again.
-      ({ message }) => Effect.logWarning("the removal could not be noted:", message)
-    )
-  }
+  if (isNoted(self)) return yield* returning
+  if (reason.reason === "Removed") yield* note(self)
   return yield* reason
 })
 

@@ -162,8 +162,8 @@ export const world = Effect.gen(function*() {
       options: Partial<Options> & { readonly disk?: Disk } & Pick<Dkv.Options, "disableAuth" | "join"> = {}
     ) {
       const scope = yield* Scope.make()
-      const { peerAddress = `${name}:2380` } = options
-      const addresses = { peerAddress, clientAddress: `${name}:3000` }
+      const { clientAddress = `${name}:3000`, peerAddress = `${name}:2380` } = options
+      const addresses = { peerAddress, clientAddress }
       const { disk = makeDisk(), ...rest } = options
       const layer = Dkv.layer(
         {

@@ -258,3 +258,43 @@ describe("a member that the cluster does not have", () => {
       assert.isUndefined((yield* configurationOf(first)).removed)
     }))
 })
+
+describe("a removed member that had founded its cluster alone", () => {
+  const removed = Effect.gen(function*() {
+    const { start } = yield* world
+    const disk = makeDisk()
+    const first = yield* start("a", listOf(["a"]), { disk })
+    const others = yield* Effect.forEach(["b", "c"], (name) => start(name, listOf([name]), { join: ["a:2380"] }))
+    yield* passing(Effect.sleep("15 seconds"))
+    const { client } = yield* services(others[0]!)
+    yield* passing(client.leaveMember("a"))
+    yield* passing(Effect.sleep("10 seconds"))
+    yield* stop(first)
+    yield* until(isUp(yield* start("a", listOf(["a"]), { disk })))
+    const addresses = Effect.map(
+      Effect.orDie(passing(client.members())),
+      ({ members }) => members.filter(({ role }) => role === "voter").map(({ peerAddress }) => peerAddress)
+    )
+    return { addresses, client, start }
+  })
+
+  it.effect("returns, although its command line names no other member", () =>
+    Effect.gen(function*() {
+      const { addresses, client } = yield* removed
+      yield* passing(client.joinMember({ name: "a", peerAddress: "a:2380" }))
+      yield* until(Effect.map(addresses, (all) => all.includes("a:2380")))
+    }))
+
+  it.effect("does not take the place of a new member with its name that is down", () =>
+    Effect.gen(function*() {
+      const { addresses, client, start } = yield* removed
+      const entry = { name: "a", peerAddress: "new:2380" }
+      const successor = yield* start("a", [entry], { ...entry, clientAddress: "new:3000", join: ["b:2380"] })
+      yield* passing(Effect.sleep("1 second"))
+      yield* passing(client.joinMember(entry))
+      yield* until(Effect.map(addresses, (all) => all.includes("new:2380")))
+      yield* stop(successor)
+      yield* passing(Effect.sleep("20 seconds"))
+      assert.notInclude(yield* addresses, "a:2380")
+    }))
+})

@@ -309,6 +309,21 @@ describe("a member with damaged data", () => {
       assert.deepStrictEqual(yield* passing(read(member, "k0")), ["new"])
     }))
 
+  it.effect("that was removed while it was down returns under a new id if it is added right after its start", () =>
+    Effect.gen(function*() {
+      const { again, disks, members } = yield* founded(names)
+      const before = idOf(disks[2]!)
+      const { client } = yield* services(members[0]!)
+      yield* stop(members[2]!)
+      yield* until(Effect.map(Effect.exit(passing(client.leaveMember("dkv-2"))), Exit.isSuccess))
+      const member = yield* again(2)
+      yield* until(isUp(member))
+      const { id } = yield* passing(client.joinMember({ name: "dkv-2", peerAddress: "dkv-2:2380" }))
+      assert.notStrictEqual(id, before)
+      yield* until(Effect.sync(() => idOf(disks[2]!) === id))
+      yield* until(isBack(member, 3))
+    }))
+
   it.effect("stays out, with the reason, if it was removed meanwhile", () =>
     Effect.gen(function*() {
       const { again, disks, members } = yield* founded(names)

@@ -121,18 +121,16 @@ const unknown = (id: MemberId): MembershipError =>
 
 /** The configuration with `member` as the only one. */
 const aloneIn = (
-  { level, removed = [], settings }: Configuration.Configuration,
+  { level, settings }: Configuration.Configuration,
   member: Configuration.Member
 ): Configuration.Configuration => {
   const { replaces: _, ...itself } = member
-  const others = removed.filter((name) => name !== member.name)
   return {
     members: [itself],
     voters: [member.id],
     outgoing: [],
     settings,
-    ...level === undefined ? {} : { level },
-    ...others.length > 0 && { removed: others }
+    ...level === undefined ? {} : { level }
   }
 }
 
