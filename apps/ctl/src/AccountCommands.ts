@@ -67,7 +67,7 @@ export const userAdd = Command.make(
   Effect.fnUntraced(function*(given) {
     // As in etcdctl, the password may follow the name.
     const [, user = given.user, typed] = given.withoutPassword ? [] : /^([^:]*):(.*)$/s.exec(given.user) ?? []
-    const password = typed ?? (yield* passwordOf(user, given.withoutPassword))
+    const password = typed || (yield* passwordOf(user, given.withoutPassword))
     yield* change({ _tag: "AddUser", user, password }, `the user ${user} was added`)
   })
 ).pipe(

@@ -12,7 +12,7 @@ const reasonOf = ({ detail, reason }: ClientError): ClusterError["reason"] => {
     case "Invalid":
       return detail === "LeaseNotFound"
         ? "NotFound"
-        : detail === "LeaseExists" || detail === "NoSpace" || detail === "Unsupported"
+        : detail === "LeaseExists" || detail === "NoSpace" || detail === "Unsupported" || detail === "PermissionDenied"
         ? "Failed"
         : "WrongUse"
     case "Refused":

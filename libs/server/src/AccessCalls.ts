@@ -7,6 +7,7 @@ import type { RaftNode } from "@dkv/raft"
 import { Effect, Stream } from "effect"
 import type { Rpc } from "effect/rpc"
 import * as Crypto from "node:crypto"
+import * as AccessObjection from "./AccessObjection.ts"
 import { raftRefused, refuse } from "./AdminRefusal.ts"
 import * as Limits from "./Limits.ts"
 import { digestOf } from "./Logins.ts"
@@ -199,12 +200,15 @@ export const make = ({ accounts, callers, logins: loginsOf, node }: {
         )
       case "Enable": {
         const access = yield* present(options)
-        // Without an administrator, the change itself says what to do first.
-        const hasRoot = Access.rightsOf(access, Access.rootUser).isRoot
-        if (hasRoot && caller !== undefined && !Access.rightsOf(access, caller).isRoot) {
+        if (!Access.rightsOf(access, Access.rootUser).isRoot) return yield* refuse("Invalid", reasons.RootMissing)
+        if (caller !== undefined && !Access.rightsOf(access, caller).isRoot) {
           return yield* refuse(
             "Invalid",
-            `${caller === "" ? "you have not logged in" : `${caller} does not have the role root`}, ` +
+            `${
+              caller === ""
+                ? "you have not logged in, or your password is wrong"
+                : `${caller} does not have the role root`
+            }, ` +
               "so you could change nothing any more: do this as root (--certs-dir certs/root, or --user root)"
           )
         }
@@ -238,6 +242,9 @@ export const make = ({ accounts, callers, logins: loginsOf, node }: {
       { client }: About
     ) => {
       const caller = callerOf(callers, client.id)
+      const access = accounts?.present()
+      const objection = access && AccessObjection.of(access, wanted, callers.get(client.id)?.proof())
+      if (objection !== undefined) return refuse("Invalid", objection)
       return Effect.tap(
         change(wanted, caller, { timeoutMillis: bounded(timeoutMillis) }),
         () => Effect.logInfo(logLine(wanted, caller))

@@ -182,3 +182,17 @@ describe("without a login", () => {
       yield* (yield* as({ user: "root", password: "secret" })).changeAccess({ _tag: "Enable" })
     }))
 })
+
+describe("the last administrator with a password", () => {
+  test("cannot remove it", (client) =>
+    Effect.gen(function*() {
+      yield* secure(client)
+      const root = yield* as({ user: "root", password: Redacted.make("secret") })
+      const remove = root.changeAccess({ _tag: "SetPassword", user: "root", password: "" })
+      assert.match((yield* Effect.flip(remove)).message, /lock you out/)
+      yield* root.changeAccess({ _tag: "GrantRole", user: "ann", role: "root" })
+      yield* remove
+      const ann = yield* as({ user: "ann", password: Redacted.make("pw") })
+      assert.match((yield* Effect.flip(ann.changeAccess({ _tag: "DeleteUser", user: "ann" }))).message, /lock you out/)
+    }))
+})

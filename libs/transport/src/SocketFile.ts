@@ -5,6 +5,7 @@ import { Effect, type Scope } from "effect"
 import type * as SocketServer from "effect/socket/SocketServer"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
+import * as Path from "node:path"
 
 /** Unix systems allow 108 bytes with the zero at the end, some fewer. */
 const pathBytesMax = 100
@@ -24,23 +25,27 @@ const isInUse = (path: string): Effect.Effect<boolean> =>
 const failure = (path: string, why: string, cause?: unknown) =>
   new Transport.TransportError({ message: `Cannot listen on the socket file ${path}: ${why}`, cause })
 
+const onFile = <A>(path: string, call: () => A): Effect.Effect<A, Transport.TransportError> =>
+  Effect.try({ try: call, catch: (cause) => failure(path, `${(cause as Error).message}: choose another path`, cause) })
+
 export const listen = Effect.fnUntraced(function*(
   path: string
 ): Effect.fn.Return<SocketServer.SocketServer["Service"], Transport.TransportError, Scope.Scope> {
   if (Buffer.byteLength(path) > pathBytesMax) {
     return yield* failure(path, `the path has more than ${pathBytesMax} bytes: use a shorter one`)
   }
+  yield* onFile(path, () => Fs.mkdirSync(Path.dirname(path), { recursive: true, mode: 0o700 }))
   // A process that was killed leaves its file behind.
-  const found = Fs.lstatSync(path, { throwIfNoEntry: false })
+  const found = yield* onFile(path, () => Fs.lstatSync(path, { throwIfNoEntry: false }))
   if (found !== undefined) {
     if (!found.isSocket()) return yield* failure(path, "there is another file of this name")
     if (yield* isInUse(path)) return yield* failure(path, "another program uses it: stop it, or choose another path")
-    Fs.rmSync(path, { force: true })
+    yield* onFile(path, () => Fs.rmSync(path, { force: true }))
   }
   const server = yield* Effect.mapError(
     NodeSocketServer.make({ path }),
     ({ reason: { cause } }) => failure(path, cause instanceof Error ? cause.message : String(cause), cause)
   )
-  Fs.chmodSync(path, 0o600)
+  yield* onFile(path, () => Fs.chmodSync(path, 0o600))
   return server
 })
