@@ -18,11 +18,15 @@ export const check = Effect.fnUntraced(function*({ dataDirectory, peerAddress }:
   const bytes = yield* Effect.option(fileSystem.readFile(`${dataDirectory}/${MemberRecordFile.fileName}`))
   const record = Option.flatMap(bytes, (found) => Result.getSuccess(MemberRecordFile.decode(found)))
   if (Option.isNone(record)) return
-  const { contacts, founding, memberId, name } = record.value
+  const { contacts, damaged, founding, memberId, name, rebuild } = record.value
   const known = [
     ...contacts,
     ...Option.match(founding, { onNone: () => [], onSome: ({ members }) => members })
   ]
+  // A member that was started alone has the addresses of the others once it is removed or rebuilt.
+  const returns = Option.isSome(rebuild) || Option.isSome(damaged)
+  const ids = [memberId, Option.getOrUndefined(rebuild)?.memberId, Option.getOrUndefined(damaged)?.memberId]
+  if (returns && known.some((each) => ids.includes(each.id) && each.peerAddress === peerAddress)) return
   const own = known.find(({ id }) => id === memberId)?.peerAddress ?? peerAddress
   if (known.every(({ id }) => id === memberId) && (own === peerAddress || isLoopback(own))) return
   return yield* new UsageError({
