@@ -39,6 +39,8 @@ export interface Options extends MemberOptions {
    * The address to listen on for clients, in the same form. Default `:3000`, and `localhost:3000` for a cluster of one.
    */
   readonly listenClientAddress?: string | undefined
+  /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health` and `/version`. Default: none. */
+  readonly listenHealthAddress?: string | undefined
   /** TLS between the members, each of which needs it. Default: none. */
   readonly peerTls?: PeerTls.Options | undefined
   /** SSH between the members, in place of TLS. Each of them needs it. */

@@ -31,6 +31,10 @@ export class Given {
     const text = this.typed[key]?.text.trim() ?? ""
     return text === "" ? otherwise : text
   }
+  /** The items of a list, without empty ones. */
+  items(key: SettingKey): ReadonlyArray<string> {
+    return this.text(key, "").split(",").map((each) => each.trim()).filter((each) => each !== "")
+  }
   isEmptyFlag(key: SettingKey): boolean {
     const typed = this.typed[key]
     return typed !== undefined && typed.from.startsWith("--") && /^[\s,]*$/.test(typed.text)

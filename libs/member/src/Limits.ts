@@ -133,3 +133,6 @@ export const leaseQuestionMillis = 1000
 
 /** With `disableAuth`, a member tries for this time to turn authorization off, and pauses as long before the next attempt. */
 export const disableAuthMillis = 5_000
+
+/** The longest list of origins whose pages may call a member. A member with a longer list does not start. */
+export const originsMax = 256

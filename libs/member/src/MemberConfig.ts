@@ -10,6 +10,7 @@ import type { Typed, TypedSettings } from "./GivenSettings.ts"
 import * as Limits from "./Limits.ts"
 import { keys, logLevels, settings } from "./MemberSettings.ts"
 import type { Setting, SettingKey } from "./MemberSettings.ts"
+import * as OriginSettings from "./OriginSettings.ts"
 import * as TlsSettings from "./TlsSettings.ts"
 
 export { MemberConfigError }
@@ -34,6 +35,8 @@ const MemberConfigFields = Schema.Struct({
   witness: Schema.Boolean,
   listenPeerAddress: Schema.String,
   listenClientAddress: Schema.String,
+  listenHealthAddress: Schema.optionalKey(Schema.String),
+  allowOrigins: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The address at which the other members reach this one: its own entry in the initial cluster. */
   peerAddress: Schema.String,
   /** The address that clients get for this member. */
@@ -89,6 +92,13 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
         } are both "${listenPeerAddress}": give them different ports`
       )
     }
+    const listenHealthAddress = given.has("listenHealthAddress")
+      ? yield* listenAddress(given, "listenHealthAddress", host, 8080)
+      : undefined
+    const allowOrigins = yield* Result.mapError(
+      OriginSettings.normalise(given.items("allowOrigin"), given.from("allowOrigin")),
+      (message) => new MemberConfigError({ message })
+    )
     const initialCluster = isAlone
       ? [{ name, address: reachable(listenPeerAddress, "localhost") }]
       : listed.length === 0 && join.length > 0
@@ -133,6 +143,8 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       witness,
       listenPeerAddress,
       listenClientAddress,
+      ...listenHealthAddress !== undefined && { listenHealthAddress },
+      ...allowOrigins.length > 0 && { allowOrigins },
       peerAddress,
       clientAddress: ownAdvertised?.address ?? reachable(listenClientAddress, hostOf(peerAddress)),
       dataDirectory: given.text("dataDir"),
@@ -192,6 +204,8 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_ADVERTISE_NODES: `${config.name}=${config.clientAddress}`,
     DKV_LISTEN_PEER_ADDRESS: config.listenPeerAddress,
     DKV_LISTEN_CLIENT_ADDRESS: config.listenClientAddress,
+    ...config.listenHealthAddress !== undefined && { DKV_LISTEN_HEALTH_ADDRESS: config.listenHealthAddress },
+    ...config.allowOrigins !== undefined && { DKV_ALLOW_ORIGIN: config.allowOrigins.join(",") },
     DKV_INITIAL_CLUSTER: config.initialCluster.map(({ address, name }) => `${name}=${address}`).join(","),
     DKV_INITIAL_CLUSTER_STATE: config.initialClusterState,
     ...config.join !== undefined && { DKV_JOIN: config.join.join(",") },
@@ -238,7 +252,7 @@ const namedAddresses = (
 ): Result.Result<ReadonlyArray<Named>, MemberConfigError> => {
   const from = given.from(key)
   const all: Array<Named> = []
-  for (const entry of given.text(key, "").split(",").map((each) => each.trim()).filter((each) => each !== "")) {
+  for (const entry of given.items(key)) {
     const at = entry.indexOf("=")
     const name = entry.slice(0, at).trim()
     const address = at < 0 ? undefined : Address.fromText(entry.slice(at + 1), defaultPort)
@@ -266,7 +280,7 @@ const namedAddresses = (
 /** Addresses without names, separated by commas. */
 const addresses = (given: Given, key: SettingKey): Result.Result<ReadonlyArray<string>, MemberConfigError> => {
   const all: Array<string> = []
-  for (const entry of given.text(key, "").split(",").map((each) => each.trim()).filter((each) => each !== "")) {
+  for (const entry of given.items(key)) {
     const address = Address.fromText(entry, defaultPeerPort)
     if (address === undefined || !isComplete(address)) {
       return wrong(

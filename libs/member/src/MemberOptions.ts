@@ -5,6 +5,7 @@ import { Duration, Result } from "effect"
 import * as MemberConfig from "./MemberConfig.ts"
 import type * as MemberIdentity from "./MemberIdentity.ts"
 import { MemberRecordError } from "./MemberRecord.ts"
+import * as OriginSettings from "./OriginSettings.ts"
 import { version } from "./Version.ts"
 
 /** A name is enough for a cluster of one. */
@@ -47,6 +48,8 @@ export interface MemberOptions {
   readonly keepLevel?: boolean | undefined
   /** Turns authorization off for the whole cluster, once this member runs. Default false. */
   readonly disableAuth?: boolean | undefined
+  /** Web sites whose pages may call this member from a browser: `scheme://host[:port]`, or `*` for all. Default: none. */
+  readonly allowOrigins?: ReadonlyArray<string> | undefined
   /** The member votes and holds no data, for the life of its data directory. Default false. */
   readonly witness?: boolean | undefined
   /** How long a member waits for its leader before it starts an election. The same on all members. Default 1 second. */
@@ -68,6 +71,8 @@ export interface FullOptions extends MemberIdentity.Options {
   readonly version: string
   readonly electionTimeoutMillis: number
   readonly heartbeatMillis: number
+  /** As browsers send them: in lower case, and without a default port. `*` means all. */
+  readonly allowOrigins?: ReadonlyArray<string> | undefined
   readonly keepLevel?: boolean | undefined
   readonly disableAuth?: boolean | undefined
   readonly logMaxBytes?: number | undefined
@@ -104,6 +109,8 @@ export const fill = (options: MemberOptions): Result.Result<FullOptions, MemberR
         : `peerAddress is missing: ${name} joins others, and they have to reach it`
     )
   }
+  const origins = OriginSettings.normalise(options.allowOrigins ?? [], "allowOrigins")
+  if (Result.isFailure(origins)) return wrong(origins.failure)
   const listed = initialCluster ?? [{ name, peerAddress }]
   const known = new Set(listed.map((each) => each.peerAddress))
   const asked = (join ?? []).filter((address) => !known.has(address))
@@ -121,6 +128,7 @@ export const fill = (options: MemberOptions): Result.Result<FullOptions, MemberR
     witness: options.witness ?? false,
     keepLevel: options.keepLevel ?? false,
     disableAuth: options.disableAuth ?? false,
+    ...origins.success.length > 0 && { allowOrigins: origins.success },
     electionTimeoutMillis: millisOf(options.electionTimeout, options.electionTimeoutMillis, 1000),
     heartbeatMillis: millisOf(options.heartbeatInterval, options.heartbeatMillis, 100),
     logMaxBytes,

@@ -83,6 +83,20 @@ export const settings = {
     default: ":3000",
     description: "Address to listen on for clients; without --initial-cluster, a port alone is on loopback only"
   },
+  listenHealthAddress: {
+    flag: "listen-health-address",
+    variable: "DKV_LISTEN_HEALTH_ADDRESS",
+    type: "address",
+    metavar: "HOST:PORT",
+    description: "Address of a port without TLS for probes; it serves only /livez, /readyz, /health and /version"
+  },
+  allowOrigin: {
+    flag: "allow-origin",
+    variable: "DKV_ALLOW_ORIGIN",
+    type: "list",
+    metavar: "SCHEME://HOST[:PORT]",
+    description: "Web sites whose pages may call this member from a browser, or * for all"
+  },
   initialCluster: {
     flag: "initial-cluster",
     variable: "DKV_INITIAL_CLUSTER",

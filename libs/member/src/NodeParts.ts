@@ -27,6 +27,7 @@ export interface Options {
   /** Both are `host:port`. `localhost` means both loopback addresses, no host means every interface. */
   readonly listenPeerAddress: string
   readonly listenClientAddress: string
+  readonly listenHealthAddress?: string | undefined
   readonly peerTls?: PeerTls.Options | undefined
   readonly peerSsh?: PeerSsh.Options | undefined
   readonly clientTls?: PortSecurity.Options | undefined
@@ -98,7 +99,7 @@ export const dataOf = (
 
 /** The parts of a member on this machine. Creating them opens nothing. */
 export const make = (options: Options): Parts<NodePartsError, never> => {
-  const { clientTls, listenClientAddress, listenPeerAddress, peerSsh, peerTls } = options
+  const { clientTls, listenClientAddress, listenHealthAddress, listenPeerAddress, peerSsh, peerTls } = options
   const address = Address.parse(listenPeerAddress)
   return {
     ...dataOf(options),
@@ -112,7 +113,10 @@ export const make = (options: Options): Parts<NodePartsError, never> => {
       : PeerPortSsh.layer({ ...address, ...peerSsh }),
     opensWhileWaiting: true,
     clientPort: Layer.effectDiscard(ClientPort.ClientPort).pipe(
-      Layer.provide(ClientPort.layer({ address: listenClientAddress, tls: clientTls }))
+      Layer.provide(ClientPort.layer({ address: listenClientAddress, tls: clientTls })),
+      Layer.provide(
+        listenHealthAddress === undefined ? Layer.empty : ClientPort.layerHealth({ address: listenHealthAddress })
+      )
     )
   }
 }

@@ -52,16 +52,29 @@ export const layer = (options: {
   Layer.effect(
     ClientPort,
     Effect.gen(function*() {
+      const gateways = yield* Gateways
       const security = options.tls === undefined ? undefined : yield* Effect.mapError(
-        PortSecurity.make(options.tls),
+        PortSecurity.make(options.tls, () => gateways.find("http2") !== undefined),
         ({ cause, message }) => new ClientPortError({ reason: "Certificates", message, cause })
       )
-      const port = yield* makeAcceptor(yield* connectionsMax(options.connectionsMax ?? Limits.connectionsMax), security)
+      const port = yield* makeAcceptor(yield* connectionsMax(options.connectionsMax ?? Limits.connectionsMax), {
+        security
+      })
       // in its own scope, so that the listeners close before the connections are drained
       const addresses = yield* listen(options.address, port.acceptTcp)
       return ClientPort.of({ addresses, connections: port.count })
     })
   )
+
+/**
+ * A port without TLS for probes. It passes only HTTP to the gateways, marked `onlyHealth` and without a user. It has its
+ * own limit of connections, so probes are answered while the client port is full.
+ */
+export const layerHealth = (options: { readonly address: string }): Layer.Layer<never, ClientPortError, Gateways> =>
+  Layer.effectDiscard(Effect.flatMap(
+    makeAcceptor(Limits.healthConnectionsMax, { onlyHealth: true }),
+    (port) => listen(options.address, port.acceptTcp)
+  ))
 
 /**
  * A port within the process. Clients connect through `Loopback` with `address` as the name. Serves the native protocol.
@@ -103,7 +116,10 @@ interface Identified {
 
 const makeAcceptor = Effect.fnUntraced(function*(
   connectionsMax: number,
-  security?: PortSecurity.PortSecurity
+  { onlyHealth = false, security }: {
+    readonly security?: PortSecurity.PortSecurity | undefined
+    readonly onlyHealth?: boolean
+  } = {}
 ) {
   const gateways = yield* Gateways
   const closing = yield* Deferred.make<void>()
@@ -120,6 +136,7 @@ const makeAcceptor = Effect.fnUntraced(function*(
       )
   )
   const run = yield* FiberSet.runtime(fibers.set)<never>()
+  const kind = onlyHealth ? "health" : "client"
   let count = 0
   let refusals = 0
   const clock = yield* Clock.Clock
@@ -134,7 +151,7 @@ const makeAcceptor = Effect.fnUntraced(function*(
       ...(refused > 0 ? [`${refused} new ones were refused`] : []),
       ...(replaced > 0 ? [`${replaced} that had sent nothing were closed for new ones`] : [])
     ]
-    return Effect.logWarning(`all ${connectionsMax} client connections are in use: ${fates.join(", ")}`)
+    return Effect.logWarning(`all ${connectionsMax} ${kind} connections are in use: ${fates.join(", ")}`)
   })
   yield* Effect.forkScoped(
     Effect.forever(Effect.andThen(Effect.sleep(Limits.turnedAwayReportMillis), reportTurnedAway))
@@ -154,14 +171,15 @@ const makeAcceptor = Effect.fnUntraced(function*(
       Effect.as(Deferred.await(closing), undefined)
     )
 
-  const logins = () => gateways.logins?.()
+  const logins = () => onlyHealth ? undefined : gateways.logins?.()
   const connectionOf = Effect.fnUntraced(function*(raw: Net.Socket, remote: string, user: string) {
     const connection: Connection = {
       remote,
       socket: yield* NodeSocket.fromDuplex(Effect.succeed(raw)),
       raw: Option.some(raw),
       closing: Deferred.await(closing),
-      identity: new Identity(user, logins, remote, () => raw.destroy())
+      identity: new Identity(user, logins, remote, () => raw.destroy()),
+      ...onlyHealth && { onlyHealth }
     }
     return connection
   })
@@ -170,6 +188,9 @@ const makeAcceptor = Effect.fnUntraced(function*(
   const identify = Effect.fnUntraced(function*(raw: Net.Socket): Effect.fn.Return<Identified | undefined, TlsError> {
     const protocol = yield* peek(raw)
     if (protocol === "closed") return undefined
+    if (onlyHealth && protocol !== "http1" && protocol !== "http2") {
+      return { socket: raw, protocol, user: "", refusal: { message: onlyProbes, status: "400 Bad Request" } }
+    }
     if (security === undefined) return { socket: raw, protocol, user: "" }
     if (protocol !== "tls") {
       const { plainRefusal } = security
@@ -215,7 +236,7 @@ const makeAcceptor = Effect.fnUntraced(function*(
   })
 
   const full =
-    `this member has ${connectionsMax} client connections, as many as it takes: use another member, or close some`
+    `this member has ${connectionsMax} ${kind} connections, as many as it takes: use another member, or close some`
 
   const serve = (raw: Net.Socket, remote: string, slot: Slot) =>
     open(raw, remote, {
@@ -298,6 +319,8 @@ const makeAcceptor = Effect.fnUntraced(function*(
 
   return { acceptTcp, acceptLoopback, count: Effect.sync(() => count) }
 })
+
+const onlyProbes = "this port serves only health checks over HTTP: use the client port of this member"
 
 /** An error of one connection ends only that connection, and is logged at debug level. */
 const logged = (effect: Effect.Effect<void, TlsError>, remote: string): Effect.Effect<void> =>

@@ -24,6 +24,8 @@ export interface Connection {
   readonly closing: Effect.Effect<void>
   /** Who calls, as `Kv` takes it. Without this, it is the program itself. */
   readonly identity?: Identity
+  /** The connection is from the port for probes, which checks no certificate. Serve only health and version on it. */
+  readonly onlyHealth?: boolean
 }
 
 /** Runs a connection until it ends. It is interrupted when the time to finish is over. */

@@ -18,6 +18,9 @@ export const openFilesReserved = 1536
 /** Refused connections that get a reply with the reason at once. Further ones are closed without a reply. */
 export const refusalsMax = 64
 
+/** Connections of the port for probes. A further one takes the place of one that has sent nothing, or is refused. */
+export const healthConnectionsMax = 64
+
 /** A refused connection that has sent nothing after this time is closed without a reply. */
 export const refusalMillis = 1_000
 

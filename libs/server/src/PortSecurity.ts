@@ -36,12 +36,19 @@ export interface PortSecurity {
   ) => Effect.Effect<Unwrapped, TlsError>
 }
 
-export const make: (options: Options) => Effect.Effect<PortSecurity, TlsError, Scope.Scope> = Effect.fnUntraced(
-  function*(options) {
+/** `servesHttp2` is asked at each handshake. */
+export const make: (
+  options: Options,
+  servesHttp2?: () => boolean
+) => Effect.Effect<PortSecurity, TlsError, Scope.Scope> = Effect.fnUntraced(
+  function*(options, servesHttp2 = () => false) {
     const credentials = yield* Effect.provide(Credentials.make(options, "server"), NodeFileSystem.layer)
     const asksForCertificate = options.trustedCaFile !== undefined
     const isRequired = asksForCertificate && options.clientCert !== "optional"
-    const sockets = yield* SecureSockets.make(credentials, { asksForCertificate, choose })
+    const sockets = yield* SecureSockets.make(credentials, {
+      asksForCertificate,
+      choose: (offered) => choose(offered, servesHttp2())
+    })
     return {
       plainRefusal: options.mode === "accept" ? undefined : onlyTls,
       unwrap: (raw) =>
@@ -64,9 +71,9 @@ const nameOf = (certificate: X509Certificate): string => {
   return typeof name === "string" && Buffer.byteLength(name) <= WireLimits.userBytesMax ? name : ""
 }
 
-/** gRPC clients offer only `h2`, and learn from the answer that it is not served. */
-const choose = (offered: ReadonlyArray<string>): string | undefined =>
-  offered.includes("http/1.1") ? "http/1.1" : offered[0]
+/** A client that offers no served protocol gets its first one, so that it can read the refusal. */
+const choose = (offered: ReadonlyArray<string>, servesHttp2: boolean): string | undefined =>
+  servesHttp2 && offered.includes("h2") ? "h2" : offered.includes("http/1.1") ? "http/1.1" : offered[0]
 
 const onlyTls = "this member accepts only TLS connections: connect with its CA file (dkvctl: --cacert)"
 
