@@ -10,6 +10,7 @@ import { RaftError, type RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
 import { fromText } from "./Bytes.ts"
 import * as Command from "./Command.ts"
+import * as KeyExpiry from "./KeyExpiry.ts"
 import { LeaderLine, type Leases, type Life, type Question } from "./Leases.ts"
 import { LeaseReign, type Watch } from "./LeaseReign.ts"
 import { isOpen, isTimed, type LeaseTable, secondOf } from "./LeaseTable.ts"
@@ -84,6 +85,13 @@ export const make = Effect.fnUntraced(function*(raft: Raft, tableOf: () => Lease
     }
   })
 
+  const deleteDueKeys = Effect.fnUntraced(function*({ timers }: LeaseTable) {
+    const commands = timers.takeDue(now()).map(KeyExpiry.commandOf)
+    if (commands.length === 0) return
+    const error = (yield* propose(commands)).find((error) => error !== undefined)
+    if (error !== undefined) yield* Effect.logDebug(`some keys will end late, by the store's clock: ${error.message}`)
+  })
+
   const checkpoint = Effect.fnUntraced(function*(reign: LeaseReign) {
     const at = now()
     const old = reign.takeUnrenewed(at)
@@ -103,6 +111,7 @@ export const make = Effect.fnUntraced(function*(raft: Raft, tableOf: () => Lease
       const idle = Effect.sleep(Limits.leaseIdleMillis)
       return yield* table === undefined ? idle : Effect.raceFirst(table.begun.wait, idle)
     }
+    table.timers.start(now())
     const { role, term } = yield* raft.status
     if (role !== "Leader") {
       reign = undefined
@@ -114,6 +123,7 @@ export const make = Effect.fnUntraced(function*(raft: Raft, tableOf: () => Lease
       catchUp(reign)
       yield* moveClock(reign)
       yield* endDue(reign)
+      yield* deleteDueKeys(table)
       yield* checkpoint(reign)
     }
     yield* Effect.sleep(Limits.leaseTickMillis)

@@ -11,6 +11,7 @@
 import { Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
 import { empty, getUint64, putText, putUint64, toText } from "./Bytes.ts"
+import { KeyTimers, type TimedPut } from "./KeyTimers.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
 
@@ -55,6 +56,7 @@ export class LeaseTable {
   readonly begun = new Signal()
   /** The store's clock, in seconds. */
   clock = 0
+  timers = new KeyTimers()
   private all = new Map<number, Terms & { readonly keys: Set<string> }>()
   /** The leases of keys with a time to live, by the second at which they end. */
   private timed = new Map<number, Set<number>>()
@@ -97,6 +99,7 @@ export class LeaseTable {
 
   clear(): void {
     this.clock = 0
+    this.timers = new KeyTimers()
     this.all = new Map()
     this.timed = new Map()
     this.timedCount = 0
@@ -151,12 +154,15 @@ export class LeaseTable {
 
   detach(id: number, key: string): void {
     this.all.get(id)?.keys.delete(key)
+    if (isTimed(id)) this.timers.remove(key)
   }
 }
 
 /** What a batch of commands changes in the leases. Readers do not see it before `publish`. */
 export class LeaseDraft {
   clock: number
+  /** The puts that get a timer. */
+  readonly timedPuts: Array<TimedPut> = []
   private readonly table: LeaseTable
   /** Leases that began, ended or got a checkpoint. */
   private readonly terms = new Map<number, Terms | undefined>()
@@ -275,7 +281,7 @@ export class LeaseDraft {
 
   /** Makes the changes visible. */
   publish(): void {
-    if (this.isEmpty) return
+    if (this.isEmpty && this.timedPuts.length === 0) return
     const { table } = this
     for (const [id, terms] of this.terms) {
       if (terms === undefined) table.delete(id)
@@ -287,6 +293,7 @@ export class LeaseDraft {
         else table.detach(id, key)
       }
     }
+    table.timers.add(this.timedPuts.filter(({ key, lease }) => table.get(lease)?.keys.has(key)))
     table.clock = this.clock
     if (this.terms.size > 0) table.begun.raise()
   }

@@ -59,7 +59,15 @@ export const stretchPassedMax = 256 * 1024
 export const leaseTickMillis = 100
 export const leaseEndsMax = 1000
 
-/** While there are none, it looks for new ones this often, unless they are announced. */
+/**
+ * The memory for the timers of keys with a time to live, and what one takes besides its key. Further keys get no timer,
+ * and end up to two seconds late. So do the keys of a transaction with more than `keyTimerChangesMax` changes.
+ */
+export const keyTimersBytesMax: number = 16 * 1024 * 1024
+export const keyTimerBytes = 200
+export const keyTimerChangesMax = 128
+
+/** While there are no leases, the leader looks for new ones this often, unless they are announced. */
 export const leaseIdleMillis = 1000
 
 /** The time for a command of the leader about leases. */

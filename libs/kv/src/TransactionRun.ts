@@ -223,6 +223,9 @@ class Context {
       : { previous: CurrentRow.exists(cached.draft) ? Option.some(yield* this.keyValue(cached)) : Option.none() }
     const owner = ttl === undefined ? lease : this.rows.leases.timed(ttl, this.index)
     this.rows.putAt(cached, value, owner, this.next(), this.changes > 1)
+    if (ttl !== undefined && this.changes <= Limits.keyTimerChangesMax) {
+      this.rows.leases.timedPuts.push({ key: cached.key, revision: this.rows.revision, seconds: ttl, lease: owner })
+    }
     return { _tag: "Put", revision: 0, ...result }
   }
 

@@ -107,6 +107,24 @@ describe("LeaseKeeper", () => {
       assert.strictEqual(yield* keys, "1")
     }))
 
+  it.effect("ends keys on time, but not those that were put again, and by the clock if that fails", () =>
+    Effect.gen(function*() {
+      const { applyBytes, keys, state } = yield* member()
+      const put = (key: string, ttl?: number) => ({ _tag: "Put", key: bytes(key), value: bytes(""), ttl }) as const
+      yield* applyBytes([transaction(put("a", 2), put("b", 2), put("c", 2), put("d", 2))])
+      yield* TestClock.adjust("800 millis")
+      yield* applyBytes([transaction(put("c", 2), put("d"))])
+      yield* TestClock.adjust("1199 millis")
+      assert.strictEqual(yield* keys, "a b c d")
+      yield* TestClock.adjust("300 millis")
+      assert.strictEqual(yield* keys, "c d")
+      state.mayPropose = false
+      yield* TestClock.adjust("1 second")
+      state.mayPropose = true
+      yield* TestClock.adjust("2 seconds")
+      assert.strictEqual(yield* keys, "d")
+    }))
+
   it.effect("moves the store's clock only while keys have a time to live", () =>
     Effect.gen(function*() {
       const { applyBytes, keys, reader } = yield* member()
