@@ -167,7 +167,8 @@ export class Calls {
         this.fail(
           call,
           "Incompatible",
-          `the member at ${endpoint} runs an older version of dkv: upgrade it for this call`
+          `the member at ${endpoint} runs an older version of dkv: upgrade it for this call`,
+          "Unsupported"
         )
         continue
       }
@@ -350,13 +351,13 @@ export class Calls {
     else this.fail(call, "Unavailable", `${late}; nothing was written: try again, or look at the cluster`)
   }
 
-  private fail(call: Call, reason: ClientError["reason"], message: string): void {
+  private fail(call: Call, reason: ClientError["reason"], message: string, detail?: string): void {
     const error = reason === "Unknown" || call.isDoubtful
       ? new ClientError({
         reason: "Unknown",
         message: `${message.replace(membersAdvice, "")}; the write may have been carried out: read before repeating it`
       })
-      : new ClientError({ reason, message })
+      : new ClientError({ reason, message, ...detail !== undefined && { detail } })
     this.settle(call, Exit.fail(error))
   }
 

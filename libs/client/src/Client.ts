@@ -529,6 +529,15 @@ export const layerConfig = (
 export const layerLoopback = (options: Options): Layer.Layer<Client, ClientError, Loopback.Loopback> =>
   Layer.effect(Client, make(options)).pipe(Layer.provide(loggingIn(options.login, Connector.layerLoopback)))
 
+/** The same client on the connections of any `Connector`. Encryption is the job of that connector, so `tls` is refused. */
+export const layerConnector = (options: Options): Layer.Layer<Client, ClientError, Connector> =>
+  Layer.effect(
+    Client,
+    options.tls === undefined
+      ? make(options)
+      : invalid("tls has no effect on your own connections: leave it out, and encrypt them where you open them")
+  ).pipe(Layer.provide(loggingIn(options.login, Layer.effect(Connector, Connector))))
+
 const invalid = (message: string): Effect.Effect<never, ClientError> =>
   Effect.fail(new ClientError({ reason: "Invalid", message }))
 

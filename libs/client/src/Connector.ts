@@ -4,7 +4,9 @@ import { Credentials, SecureSockets } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Context, Effect, Layer } from "effect"
-import type { Socket } from "effect/socket"
+import type { Scope } from "effect"
+import { Socket } from "effect/socket"
+import type { Duplex } from "node:stream"
 import { ClientError } from "./ClientError.ts"
 import * as Limits from "./Limits.ts"
 
@@ -60,7 +62,28 @@ export class Connector extends Context.Service<Connector, {
       (loopback) => Connector.of({ connect: (endpoint) => Effect.sync(() => loopback.connect(endpoint)) })
     )
   )
+
+  /** Endpoints are whatever `dial` accepts. The client retries a failed dial, and destroys each stream after its use. */
+  static readonly layerDial = (dial: Dial): Layer.Layer<Connector> =>
+    Layer.succeed(Connector)({
+      connect: (endpoint) =>
+        NodeSocket.fromDuplex(
+          Effect.acquireRelease(
+            Effect.suspend(() => dial(endpoint)),
+            (stream) => Effect.sync(() => stream.destroy()),
+            { interruptible: true }
+          ).pipe(
+            Effect.catchDefect(Effect.fail),
+            Effect.mapError((cause) =>
+              new Socket.SocketError({ reason: new Socket.SocketOpenError({ kind: "Unknown", cause }) })
+            )
+          )
+        )
+    })
 }
+
+/** Opens a connection to an address. The scope closes when the connection is no longer needed. */
+export type Dial = (address: string) => Effect.Effect<Duplex, Error, Scope.Scope>
 
 /** Paths of PEM files, for connections with TLS. */
 export interface TlsFiles {

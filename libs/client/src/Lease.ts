@@ -48,11 +48,13 @@ export interface Options {
    * Default 0.
    */
   readonly grace?: Duration.Input | undefined
+  /** Renewal stops when this effect completes, and the lease is lost within `ttl`. */
+  readonly renewUntil?: Effect.Effect<unknown> | undefined
 }
 
 /** Begins a lease and renews it until the scope closes. Then it ends, with its keys. */
 export const make = Effect.fnUntraced(
-  function*({ grace = 0, ttl = Limits.leaseMillis }: Options = {}): Effect.fn.Return<
+  function*({ grace = 0, renewUntil, ttl = Limits.leaseMillis }: Options = {}): Effect.fn.Return<
     Lease,
     ClientError,
     Client | Scope.Scope
@@ -86,9 +88,14 @@ export const make = Effect.fnUntraced(
         }
       }
     })
+    const keeping = renewUntil === undefined ? renewing : Effect.gen(function*() {
+      yield* Effect.raceFirst(renewing, Effect.catchCause(renewUntil, Effect.logWarning))
+      yield* Effect.sleep(Math.max(0, left()))
+      return yield* new LeaseLost({ message: `lease ${id} has ended, because its renewal was stopped` })
+    })
     // It is not completed when the scope closes, which must not interrupt the work.
     const end = yield* Deferred.make<never, LeaseLost>()
-    yield* Effect.forkScoped(Effect.catch(renewing, (error) => {
+    yield* Effect.forkScoped(Effect.catch(keeping, (error) => {
       state.now = "lost"
       return Deferred.fail(end, error)
     }))

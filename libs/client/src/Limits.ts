@@ -169,3 +169,12 @@ export const placesMax = 16
 
 /** A client that logs in waits so much longer for each connection. */
 export const loginMillis = 5_000
+
+/** The time to live of a lock of a `Store` without its own, as in libkv. */
+export const storeLockMillis = 20_000
+
+/** The memory for one list of a `Store`. `list` and `watchTree` of a larger directory fail with `Invalid`. */
+export const listBytesMax: number = 256 * 1024 * 1024
+
+/** What a listed pair takes besides its key and value. */
+export const listPairBytes = 300

@@ -22,6 +22,8 @@ export interface Options {
    * `ttl`. Default 0.
    */
   readonly grace?: Duration.Input | undefined
+  /** Renewal stops when this effect completes, and the turn is lost within `ttl`. */
+  readonly renewUntil?: Effect.Effect<unknown> | undefined
   /** A lease that is there already. Without it, there is a new one, which ends with the scope. */
   readonly lease?: Lease.Lease | undefined
 }
@@ -68,7 +70,10 @@ const isTemporary = (error: ClientError | Lease.LeaseLost): boolean =>
   error instanceof ClientError &&
   (error.reason === "Unavailable" || error.reason === "Unknown" || error.reason === "Busy")
 
-const patiently = <A, E extends ClientError | Lease.LeaseLost, R>(effect: Effect.Effect<A, E, R>) =>
+/** Repeats an effect while the cluster is unavailable. */
+export const patiently = <A, E extends ClientError | Lease.LeaseLost, R>(
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
   Effect.retry(effect, { while: isTemporary, schedule: Schedule.spaced(Limits.renewalRetryMillis) })
 
 interface Entered {

@@ -1,0 +1,257 @@
+/** What a `Store` promises beyond the cases of libkv, on three members under virtual time. */
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect, Fiber, Option, Stream } from "effect"
+import { keysOf, outcomeOf, reading, three, valueOf, virtual } from "./Stores.ts"
+
+const upTo = (count: number): Array<number> => Array.from({ length: count }, (_, at) => at)
+const atOnce = { concurrency: "unbounded" } as const
+
+/** The virtual milliseconds that an effect takes. */
+const millisOf = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
+  const begun = yield* Clock.currentTimeMillis
+  yield* effect
+  return (yield* Clock.currentTimeMillis) - begun
+})
+
+describe("the keys of a Store", () => {
+  it.effect("002.7, 002.9, 002.10: have a growing index, on which one of many atomic calls succeeds", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      const stores = upTo(12).map((at) => members[at % 3]!.store)
+      const race = Effect.fnUntraced(function*(calls: ReadonlyArray<Effect.Effect<string>>, lost: string) {
+        assert.deepStrictEqual((yield* Effect.all(calls, atOnce)).sort(), [...upTo(11).map(() => lost), "Success"])
+      })
+      yield* race(stores.map((store) => outcomeOf(store.atomicPut("k", ""))), "KeyExists")
+      const first = yield* remote.get("k")
+      yield* race(stores.map((store) => outcomeOf(store.atomicPut("k", "", first))), "KeyModified")
+      const second = yield* remote.get("k")
+      yield* race(stores.map((store) => outcomeOf(store.atomicDelete("k", second))), "KeyNotFound")
+      assert.strictEqual(yield* outcomeOf(remote.atomicDelete("k", { lastIndex: 0 })), "KeyNotFound")
+      assert.strictEqual(yield* outcomeOf(remote.atomicPut("k", "", { lastIndex: 0 })), "KeyModified")
+      yield* remote.put("k", "")
+      assert.isAbove(second.lastIndex, first.lastIndex)
+      assert.isAbove((yield* remote.get("k")).lastIndex, second.lastIndex)
+    }).pipe(virtual))
+
+  it.effect("002.11, 002.24: are paths, which are listed in order and deleted by whole segments", () =>
+    Effect.gen(function*() {
+      const { remote: store } = yield* three()
+      for (const key of ["/a/z", "a/b/c", "/ab", "a", "a/b/", "a.b"]) yield* store.put(key, "")
+      assert.deepStrictEqual([yield* store.exists("ab"), yield* store.exists("/a")], [true, true])
+      assert.strictEqual(keysOf(yield* store.list("/a")), "/a/b /a/b/c /a/z")
+      assert.strictEqual(keysOf(yield* store.list("a/", { recursive: false })), "a/b a/z")
+      yield* store.deleteTree("/a/")
+      assert.strictEqual(keysOf(yield* store.list("/")), "/a.b /ab")
+      assert.strictEqual(yield* outcomeOf(store.deleteTree("a")), "KeyNotFound")
+      yield* store.deleteTree("/")
+      assert.strictEqual(yield* outcomeOf(store.list("/")), "KeyNotFound")
+      assert.strictEqual(yield* outcomeOf(store.put("/", "")), "Invalid")
+      assert.strictEqual(yield* outcomeOf(Stream.runHead(store.watch("/"))), "Invalid")
+    }).pipe(virtual))
+
+  it.effect("002.12: end within a second after their time on all members, also under a new leader", () =>
+    Effect.gen(function*() {
+      const { kill, leader, members, remote, restart } = yield* three()
+      const old = yield* leader
+      const expires = Effect.fnUntraced(function*(ttl: number, at: number) {
+        yield* Effect.sleep(at * 130)
+        const key = `${ttl}/${at}`
+        yield* remote.atomicPut(key, "", undefined, { ttl })
+        const gone = members.filter((_, at) => ttl < 5000 || at !== old)
+          .map(({ store }) => millisOf(Stream.runHead(Stream.filter(store.watch(key), Option.isNone))))
+        for (const millis of yield* Effect.all(gone, atOnce)) assert.closeTo(millis, ttl + 500, 500)
+      })
+      yield* remote.put("kept", "", { ttl: "1 second" })
+      yield* remote.put("kept", "")
+      yield* Effect.forEach(upTo(8).map(() => 1000), expires, atOnce)
+      yield* Effect.all(
+        [expires(10_000, 0), Effect.delay(Effect.andThen(kill(old), restart(old)), "3 seconds")],
+        atOnce
+      )
+      for (const { store } of members) assert.strictEqual(keysOf(yield* store.list("")), "kept")
+    }).pipe(virtual))
+
+  it.effect("002.12: do not get their full time again when all members restart", () =>
+    Effect.gen(function*() {
+      const { kill, leader, remote, restart } = yield* three()
+      yield* remote.put("k", "", { ttl: "20 seconds" })
+      yield* Effect.sleep("12 seconds")
+      yield* Effect.forEach(upTo(3), kill, atOnce)
+      yield* Effect.forEach(upTo(3), restart, atOnce)
+      yield* leader
+      assert.isTrue(yield* remote.exists("k"))
+      yield* Effect.sleep("11500 millis")
+      assert.isFalse(yield* remote.exists("k"))
+    }).pipe(virtual))
+
+  it.effect("002.17: are written without delay during ten minutes of puts and expiry", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three(undefined, { heartbeatInterval: 1000, electionTimeout: 10_000 })
+      for (const at of upTo(600)) {
+        const { store } = members[at % 3]!
+        const puts = [store.put(`timed/${at % 3}`, "", { ttl: 1000 * (1 + at % 4) }), store.put("plain", `${at}`)]
+        assert.isBelow(yield* millisOf(Effect.all(puts, atOnce)), 500)
+        yield* Effect.sleep(1010)
+      }
+      yield* Effect.sleep("5 seconds")
+      assert.deepStrictEqual((yield* remote.list("")).map(valueOf), ["599"])
+    }).pipe(virtual))
+})
+
+describe("the watches of a Store", () => {
+  it.effect("002.13, 002.14: deliver the present state and then each change once, also under a new leader", () =>
+    Effect.gen(function*() {
+      const { kill, leader, members, remote } = yield* three()
+      const old = yield* leader
+      const stores = [remote, ...members.filter((_, at) => at !== old).map(({ store }) => store)]
+      const watches = yield* Effect.forEach(
+        stores.flatMap((store) => [
+          Stream.map(store.watch("dir/k"), Option.toArray),
+          store.watchTree("dir")
+        ]),
+        reading
+      )
+      for (const { next } of watches) assert.isEmpty(yield* next)
+      for (const at of upTo(20)) {
+        if (at === 10) yield* kill(old)
+        yield* remote.put("dir/k", `${at}`)
+        yield* remote.put("directory", "")
+      }
+      yield* remote.deleteTree("dir")
+      for (const { next } of watches) {
+        for (const at of upTo(20)) assert.deepStrictEqual((yield* next).map(valueOf), [`${at}`])
+        assert.isEmpty(yield* next)
+      }
+    }).pipe(virtual))
+
+  it.effect("002.15: stop at once, also after close, and writes do not wait for 1000 that never read", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      const writes = millisOf(Effect.forEach(upTo(30), () => remote.put("k", new Uint8Array(1000))))
+      const alone = yield* writes
+      const { store } = members[0]!
+      let stuck = 0
+      const stall = Stream.runForEach(Stream.drop(store.watch("k"), 1), () => {
+        stuck++
+        return Effect.never
+      })
+      const slow = yield* Effect.forEach(upTo(1000), () => Effect.forkChild(stall))
+      const open = yield* Effect.forkChild(Stream.runDrain(store.watch("k")))
+      yield* Effect.sleep("1 second")
+      yield* remote.put("k", "")
+      yield* Effect.sleep("1 second")
+      assert.strictEqual(stuck, 1000)
+      assert.isAtMost(yield* writes, alone)
+      assert.isBelow(yield* millisOf(Fiber.interrupt(slow[0]!)), 10)
+      yield* store.close
+      yield* Fiber.join(open)
+      yield* Fiber.interruptAll([open, ...slow])
+      yield* store.close
+      assert.strictEqual(yield* outcomeOf(store.get("k")), "NotReachable")
+    }).pipe(virtual))
+})
+
+describe("the locks of a Store", () => {
+  it.effect("002.16: have one holder at a time, in order of arrival, for longer than their time to live", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      const seen: Array<string> = []
+      const look = Effect.map(remote.get("lock"), (pair) => seen.push(valueOf(pair)))
+      yield* Effect.forEach(
+        upTo(4),
+        Effect.fnUntraced(function*(at) {
+          yield* Effect.sleep(at * 200)
+          const locker = yield* members[at % 3]!.store.newLock("lock", { value: `${at}`, ttl: "2 seconds" })
+          yield* locker.withLock(Effect.andThen(look, Effect.delay(look, "3 seconds")))
+        }),
+        atOnce
+      )
+      assert.strictEqual(seen.join(""), "00112233")
+      assert.strictEqual(yield* outcomeOf(remote.list("")), "KeyNotFound")
+    }).pipe(virtual))
+
+  for (const event of ["its member is cut off", "its store closes", "its key is deleted"] as const) {
+    it.effect(`002.16: interrupt a holder before the next one begins, when ${event}`, () =>
+      Effect.gen(function*() {
+        const { isolate, members } = yield* three()
+        const [one, other] = [members[0]!.store, members[1]!.store]
+        let isWorking = false
+        const work = Effect.acquireUseRelease(
+          Effect.sync(() => isWorking = true),
+          () => Effect.never,
+          () => Effect.sync(() => isWorking = false)
+        )
+        const holder = yield* Effect.forkChild((yield* one.newLock("lock", { ttl: "3 seconds" })).withLock(work))
+        yield* Effect.sleep("1 second")
+        const next = yield* other.newLock("lock")
+        assert.strictEqual(yield* outcomeOf(next.lock(Effect.sleep("1 second"))), "CannotLock")
+        const overlaps = yield* Effect.forkChild(next.withLock(Effect.sync(() => isWorking)))
+        yield* Effect.sleep("1 second")
+        assert.isTrue(isWorking)
+        yield* {
+          "its member is cut off": isolate(0),
+          "its store closes": one.close,
+          "its key is deleted": other.delete("lock")
+        }[event]
+        assert.isFalse(yield* Fiber.join(overlaps))
+        assert.strictEqual(yield* outcomeOf(Fiber.join(holder)), "CannotLock")
+      }).pipe(virtual))
+  }
+
+  it.effect("refuse a second lock, an unlock without a lock, and a waiter whose store closes", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      const locker = yield* members[0]!.store.newLock("lock")
+      assert.strictEqual(yield* outcomeOf(locker.unlock), "CannotLock")
+      yield* locker.lock()
+      assert.strictEqual(yield* outcomeOf(locker.lock()), "CannotLock")
+      const waiter = yield* remote.newLock("lock")
+      yield* Effect.forkChild(Effect.delay(remote.close, "1 second"))
+      assert.strictEqual(yield* outcomeOf(waiter.lock()), "NotReachable")
+      assert.strictEqual(yield* outcomeOf(waiter.lock()), "NotReachable")
+      yield* locker.unlock
+      assert.strictEqual(yield* outcomeOf(members[0]!.store.list("")), "KeyNotFound")
+    }).pipe(virtual))
+})
+
+describe("a Store without a quorum", () => {
+  it.effect("002.18: fails each call within its timeout", () =>
+    Effect.gen(function*() {
+      const { isolate, members, remote } = yield* three()
+      yield* Effect.forEach(upTo(3), isolate)
+      yield* Effect.sleep("5 seconds")
+      const calls = [remote, members[0]!.store].flatMap((store) => [
+        store.put("k", ""),
+        store.get("k"),
+        store.delete("k"),
+        store.exists("k"),
+        store.list("k"),
+        store.deleteTree("k"),
+        store.atomicPut("k", ""),
+        store.atomicDelete("k", { lastIndex: 1 }),
+        Stream.runDrain(store.watch("k")),
+        Stream.runDrain(store.watchTree("k")),
+        Effect.flatMap(store.newLock("k"), (locker) => locker.lock())
+      ])
+      const outcomes = yield* Effect.timeout(Effect.forEach(calls, outcomeOf<unknown, never>, atOnce), 5100)
+      assert.deepStrictEqual(outcomes, calls.map(() => "NotReachable"))
+    }).pipe(virtual))
+
+  it.effect("002.19: serves no old value on a deposed leader, and reports its write as unknown", () =>
+    Effect.gen(function*() {
+      const { isolate, leader, members } = yield* three()
+      for (const [at, writer] of members.entries()) {
+        yield* writer.store.put("k", `${at}`)
+        for (const { store } of members) assert.strictEqual(valueOf(yield* store.get("k")), `${at}`)
+      }
+      const old = yield* leader
+      const { store } = members[old]!
+      yield* isolate(old)
+      const early = yield* Effect.forkChild(
+        Effect.all([outcomeOf(store.get("k")), outcomeOf(store.put("k", ""))], atOnce)
+      )
+      yield* Effect.delay(members[(old + 1) % 3]!.store.put("k", "new"), "3 seconds")
+      assert.strictEqual(yield* outcomeOf(store.get("k")), "NotReachable")
+      assert.deepStrictEqual(yield* Fiber.join(early), ["NotReachable", "Unknown"])
+    }).pipe(virtual))
+})
