@@ -38,6 +38,8 @@ const inferred = (root, workspaceRoot) => {
     const projects = checked.filter((folder) => has(`${folder}/tsconfig.json`))
     targets.build = command("node ../../tools/workspace/tsc.mjs -b")
     targets.typecheck = command(["node ../../tools/workspace/tsc.mjs -b .", ...projects].join(" "))
+  } else if (has("test/tsconfig.json")) {
+    targets.typecheck = command("node ../../tools/workspace/tsc.mjs -b test", { dependsOn: ["^build"] })
   }
   targets.lint = command("oxlint --config ../../.oxlintrc.json --deny-warnings .")
   if (has("test")) targets.test = command("vitest run --config ../../tools/workspace/vitest.config.mjs --root .")

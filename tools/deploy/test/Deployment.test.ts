@@ -1,0 +1,82 @@
+import { assert, describe, it } from "@effect/vitest"
+import { validate } from "dockerfile-utils"
+import { existsSync } from "node:fs"
+import { vi } from "vitest"
+import * as Files from "./Files.ts"
+import * as Pods from "./Pods.ts"
+
+const eventually = (check: () => Promise<void>): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 200 })
+
+const ready = async (pods: Pods.Pods): Promise<void> => {
+  for (const name of Pods.names) {
+    await eventually(async () => assert.deepStrictEqual(await pods.probe(name), [200, 200]))
+  }
+}
+
+const started = async (pods: Pods.Pods): Promise<void> => {
+  for (const name of Pods.names) pods.start(name)
+  await ready(pods)
+}
+
+describe("the files of the deployment", () => {
+  it("001.21: have a valid container file, whose user is that of the pods and not root", () => {
+    assert.deepStrictEqual(validate(Files.dockerfile), [])
+    const { runAsGroup, runAsUser } = Files.pod.securityContext!
+    assert.isAbove(runAsUser!, 0)
+    assert.strictEqual(Files.instruction("USER"), `${runAsUser}:${runAsGroup}`)
+  })
+
+  it("001.21: need only native modules that exist for both architectures", () => {
+    for (const platform of ["linux-x64", "linux-arm64"]) {
+      assert.include(Files.read("../../package-lock.json"), `node_modules/@node-rs/crc32-${platform}-gnu`)
+      for (const name of ["rocksdb-native", "fs-native-extensions"]) {
+        assert.isTrue(existsSync(new URL(`../../../node_modules/${name}/prebuilds/${platform}`, import.meta.url)), name)
+      }
+    }
+  })
+
+  it("001.21: match the schemas, and let three members find each other before they are ready", () => {
+    for (const resource of Files.resources) resource.validate()
+    const { serviceName, template } = Files.statefulSet.spec!
+    assert.include(Files.statefulSet.spec, { replicas: 3, podManagementPolicy: "Parallel" })
+    const headless = Files.services.find(({ metadata }) => metadata!.name === serviceName)!
+    assert.include(headless.spec, { clusterIP: "None", publishNotReadyAddresses: true })
+    for (const { spec } of Files.services) assert.deepStrictEqual(spec!.selector, template.metadata!.labels)
+  })
+})
+
+// Other systems have only one loopback address.
+describe.skipIf(process.platform !== "linux")("the pods of the StatefulSet", () => {
+  it("001.21: become ready under the user id of the image", async ({ skip }) => {
+    const pods = await Pods.make()
+    skip(!pods.hasUser, "needs root, and a clone that other users can read")
+    await started(pods)
+  })
+
+  it("001.7, 001.14, 001.19, 001.21, 001.23: form a cluster with mutual TLS that survives new addresses, a removal and a lost leader", async () => {
+    const pods = await Pods.make()
+    await started(pods)
+    await pods.ctl("dkv-1", "set", "k", "first")
+
+    assert.strictEqual(await pods.ended("dkv-0", "SIGTERM"), 0)
+    pods.start("dkv-0")
+    await ready(pods)
+    assert.strictEqual(await pods.ctl("dkv-0", "get", "k"), "first")
+
+    await pods.ctl("dkv-0", "member-leave", "dkv-2")
+    assert.strictEqual(await pods.ended("dkv-2"), 3)
+    await pods.ctl("dkv-0", "set", "k", "second")
+    pods.start("dkv-2")
+    await eventually(async () => void await pods.ctl("dkv-0", "member-join", "dkv-2", pods.addressOf("dkv-2", "peer")))
+    await eventually(async () => {
+      const list = await pods.ctl("dkv-0", "member-list")
+      for (const name of Pods.names) assert.include(list, pods.addressOf(name, "peer"))
+      assert.lengthOf(list.match(/voter/g)!, 3)
+    })
+    assert.strictEqual(await pods.ctl("dkv-2", "get", "k"), "second")
+
+    await eventually(async () => void await pods.ctl("dkv-0", "leader-transfer", "dkv-2"))
+    await pods.ended("dkv-2", "SIGKILL")
+    assert.strictEqual((await pods.ctl("dkv-1", "delete", "k")).trim(), "1")
+  })
+})
