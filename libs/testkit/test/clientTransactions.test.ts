@@ -25,36 +25,40 @@ const textOf = (found: Option.Option<Client.KeyValue>) =>
   Option.getOrUndefined(Option.map(found, ({ value }) => Client.text(value)))
 
 describe("a transaction", () => {
-  it.live("takes one path, in one revision, with a typed result for each operation", () =>
-    Effect.gen(function*() {
-      const client = yield* Client.Client
-      const move = client.transact({
-        if: [Transaction.exists("old"), Transaction.isMissing("new")],
-        then: {
-          before: Transaction.replace("new", "1"),
-          gone: Transaction.take({ prefix: "old" }),
-          seen: Transaction.get("new"),
-          left: Transaction.count()
-        },
-        else: { present: Transaction.get("new") }
-      })
-      const early = yield* move
-      assert.isFalse(early.succeeded)
-      if (!early.succeeded) assert.isUndefined(textOf(early.results.present))
-      const { revision } = yield* client.put("old", "0")
-      const moved = yield* move
-      assert.strictEqual(moved.revision, revision + 1)
-      assert.isTrue(moved.succeeded)
-      if (moved.succeeded) {
-        const { before, gone, left, seen } = moved.results
-        assert.deepStrictEqual(
-          [textOf(before), gone.map(({ value }) => Client.text(value)), textOf(seen), left],
-          [undefined, ["0"], "1", 1]
-        )
-      }
-      const late = yield* move
-      assert.strictEqual(late.succeeded ? "" : textOf(late.results.present), "1")
-    }).pipe(Effect.provide(member)), 60_000)
+  it.live(
+    "002.24: takes one path, in one revision, with a typed result for each operation",
+    () =>
+      Effect.gen(function*() {
+        const client = yield* Client.Client
+        const move = client.transact({
+          if: [Transaction.exists("old"), Transaction.isMissing("new")],
+          then: {
+            before: Transaction.replace("new", "1"),
+            gone: Transaction.take({ prefix: "old" }),
+            seen: Transaction.get("new"),
+            left: Transaction.count()
+          },
+          else: { present: Transaction.get("new") }
+        })
+        const early = yield* move
+        assert.isFalse(early.succeeded)
+        if (!early.succeeded) assert.isUndefined(textOf(early.results.present))
+        const { revision } = yield* client.put("old", "0")
+        const moved = yield* move
+        assert.strictEqual(moved.revision, revision + 1)
+        assert.isTrue(moved.succeeded)
+        if (moved.succeeded) {
+          const { before, gone, left, seen } = moved.results
+          assert.deepStrictEqual(
+            [textOf(before), gone.map(({ value }) => Client.text(value)), textOf(seen), left],
+            [undefined, ["0"], "1", 1]
+          )
+        }
+        const late = yield* move
+        assert.strictEqual(late.succeeded ? "" : textOf(late.results.present), "1")
+      }).pipe(Effect.provide(member)),
+    60_000
+  )
 
   it.live("is repeated without being carried out twice, beside many other writes", () =>
     Effect.gen(function*() {

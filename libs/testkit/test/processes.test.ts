@@ -18,7 +18,7 @@ const started = Effect.fnUntraced(function*(members: number, args: ReadonlyArray
 })
 
 describe("a cluster of three processes", () => {
-  it.live("loses nothing when the leader is killed, and still works", () =>
+  it.live("003.10: loses nothing when the leader is killed, and still works", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3)
       const client = yield* Driver.clientOf(cluster.seats)
@@ -33,7 +33,7 @@ describe("a cluster of three processes", () => {
       yield* Driver.grow(ledger, 50)
     }).pipe(Effect.scoped), minutes(3))
 
-  it.live("loses nothing when all three are killed at once and started again", () =>
+  it.live("003.8: loses nothing when all three are killed at once and started again", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3)
       const client = yield* Driver.clientOf(cluster.seats)
@@ -46,29 +46,33 @@ describe("a cluster of three processes", () => {
       assert.deepStrictEqual(yield* Driver.violations(client, ledger), [])
     }).pipe(Effect.scoped), minutes(3))
 
-  it.live("a member that lost its data directory returns by itself, under a new id", () =>
-    Effect.gen(function*() {
-      const cluster = yield* started(3)
-      const client = yield* Driver.clientOf(cluster.seats)
-      const ledger = yield* Driver.write(client, 4)
-      yield* Driver.grow(ledger, 100)
-      const robbed = cluster.seats[0]!
-      const before = yield* Driver.statusOf(robbed)
-      yield* cluster.stop(robbed, "SIGKILL")
-      yield* cluster.robData(robbed)
-      yield* cluster.start(robbed)
-      const members = yield* Driver.eventually(
-        "the member is a voter again, under a new id",
-        Effect.map(client.members(), (list) => {
-          const own = list.members.find((member) => member.name === robbed.name)
-          const back = own !== undefined && own.id !== before.id && own.role === "voter" && list.members.length === 3
-          return back && !list.isJoint ? Option.some(list) : Option.none()
-        })
-      )
-      assert.isFalse(members.members.some((member) => member.id === before.id))
-      yield* Driver.caughtUp(cluster, [robbed])
-      assert.deepStrictEqual(yield* Driver.violations(client, ledger), [])
-    }).pipe(Effect.scoped), minutes(3))
+  it.live(
+    "003.15: a member that lost its data directory returns by itself, under a new id",
+    () =>
+      Effect.gen(function*() {
+        const cluster = yield* started(3)
+        const client = yield* Driver.clientOf(cluster.seats)
+        const ledger = yield* Driver.write(client, 4)
+        yield* Driver.grow(ledger, 100)
+        const robbed = cluster.seats[0]!
+        const before = yield* Driver.statusOf(robbed)
+        yield* cluster.stop(robbed, "SIGKILL")
+        yield* cluster.robData(robbed)
+        yield* cluster.start(robbed)
+        const members = yield* Driver.eventually(
+          "the member is a voter again, under a new id",
+          Effect.map(client.members(), (list) => {
+            const own = list.members.find((member) => member.name === robbed.name)
+            const back = own !== undefined && own.id !== before.id && own.role === "voter" && list.members.length === 3
+            return back && !list.isJoint ? Option.some(list) : Option.none()
+          })
+        )
+        assert.isFalse(members.members.some((member) => member.id === before.id))
+        yield* Driver.caughtUp(cluster, [robbed])
+        assert.deepStrictEqual(yield* Driver.violations(client, ledger), [])
+      }).pipe(Effect.scoped),
+    minutes(3)
+  )
 
   for (const fault of ["cut", "block"] as const) {
     it.live(
@@ -159,7 +163,7 @@ describe("a cluster of three processes", () => {
     }).pipe(Effect.scoped), minutes(3))
 
   it.live(
-    "a new member joins under load and is promoted by itself, and a removed one stays out",
+    "003.11: a new member joins under load and is promoted by itself, and a removed one stays out",
     () =>
       Effect.gen(function*() {
         const cluster = yield* started(3)
@@ -212,7 +216,7 @@ describe("a cluster of three processes", () => {
     minutes(4)
   )
 
-  it.live("a member far behind catches up with a snapshot", () =>
+  it.live("001.18, 003.9: a member far behind catches up with a snapshot", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3, ["--log-max-bytes=1048576", "--log-retain-entries=100"])
       const client = yield* Driver.clientOf(cluster.seats)
