@@ -204,8 +204,8 @@ const accept = (
     })
     raw.once("close", () => done())
     if (raw.destroyed) return done()
+    // `ssh2` resumes the socket once it reads. An earlier `resume` would drop the bytes that have arrived.
     server.injectSocket(raw)
-    raw.resume()
   })
 
 const isSigned = (key: ParsedKey, content: Buffer, signature: Buffer, hash: string | undefined): boolean =>
