@@ -33,6 +33,9 @@ export class ClientPort extends Context.Service<ClientPort, {
   readonly connections: Effect.Effect<number>
 }>()("@dkv/server/ClientPort") {}
 
+/** A listener that another part owns. It calls `serve` for each client until the scope closes. */
+export type Source<Client> = (serve: (client: Client) => Effect.Effect<void>) => Effect.Effect<void, never, Scope.Scope>
+
 /**
  * Listens on `address` (`host:port`). `localhost` means both loopback addresses, no host means every interface, port 0
  * means a free port. Provide this layer with the layers of the gateways, so that it opens after them. When it closes,
@@ -46,6 +49,10 @@ export class ClientPort extends Context.Service<ClientPort, {
  */
 export const layer = (options: {
   readonly address: string
+  /** Further addresses. All serve the same protocols, and share one limit of connections. */
+  readonly moreAddresses?: ReadonlyArray<string> | undefined
+  /** One of the addresses already has a listener, which passes its clients on. */
+  readonly shared?: { readonly address: string; readonly clients: Source<Net.Socket> } | undefined
   readonly connectionsMax?: number
   readonly tls?: PortSecurity.Options | undefined
 }): Layer.Layer<ClientPort, ClientPortError, Gateways> =>
@@ -61,7 +68,11 @@ export const layer = (options: {
         security
       })
       // in its own scope, so that the listeners close before the connections are drained
-      const addresses = yield* listen(options.address, port.acceptTcp)
+      const addresses: Array<Address.Address> = []
+      for (const address of [options.address, ...options.moreAddresses ?? []]) {
+        if (address === options.shared?.address) yield* options.shared.clients(port.serveTcp)
+        else addresses.push(...yield* listen(address, port.acceptTcp))
+      }
       return ClientPort.of({ addresses, connections: port.count })
     })
   )
@@ -91,6 +102,13 @@ export const layerLoopback = (options: {
       return ClientPort.of({ addresses: [], connections: port.count })
     })
   )
+
+/** A port on sockets of any kind. Serves the native protocol. Its clients are no user until they log in. */
+export const layerSockets = (clients: Source<Socket.Socket>): Layer.Layer<never, never, Gateways> =>
+  Layer.effectDiscard(Effect.gen(function*() {
+    const port = yield* makeAcceptor(yield* connectionsMax(Limits.connectionsMax))
+    yield* clients(port.serveSocket)
+  }))
 
 /** The number of connections that the process has open files for, at most `wanted`. */
 const connectionsMax = Effect.fnUntraced(function*(wanted: number): Effect.fn.Return<number> {
@@ -247,14 +265,16 @@ const makeAcceptor = Effect.fnUntraced(function*(
           : dispatch(protocol, connection)
     })
 
+  const refuseAsFull = (connection: Connection, protocol: Protocol | "unknown"): Effect.Effect<void> =>
+    protocol === "batch" || protocol === "watch"
+      ? sendAway(connection, protocol, full)
+      : refuse(connection, protocol, full)
+
   /** Sends the reason why there is no slot for a connection, if its first bytes arrive in time. */
   const turnAway = (raw: Net.Socket, remote: string) =>
     open(raw, remote, {
       millis: Limits.refusalMillis,
-      use: (connection, protocol) =>
-        protocol === "batch" || protocol === "watch"
-          ? sendAway(connection, protocol, full)
-          : refuse(connection, protocol, full)
+      use: refuseAsFull
     })
 
   const start = (
@@ -262,7 +282,7 @@ const makeAcceptor = Effect.fnUntraced(function*(
     handle: (remote: string) => Effect.Effect<void, TlsError>,
     ended: () => void
   ): void => {
-    const remote = `${raw.remoteAddress ?? "?"}:${raw.remotePort ?? 0}`
+    const remote = remoteOf(raw)
     run(
       Effect.ensuring(
         Effect.andThen(logged(handle(remote), remote), hangUp(raw)),
@@ -291,25 +311,37 @@ const makeAcceptor = Effect.fnUntraced(function*(
     start(raw, (remote) => turnAway(raw, remote), () => refusals--)
   }
 
-  const acceptLoopback: Loopback.Handler = (socket) => {
+  const serveTcp = (raw: Net.Socket): Effect.Effect<void> =>
+    Effect.callback((resume) => {
+      if (raw.destroyed) return resume(Effect.void)
+      raw.once("close", () => resume(Effect.void))
+      acceptTcp(raw)
+    })
+
+  /** Serves a connection that has no Node socket, and waits until it ends. */
+  const openSocket = (
+    socket: Socket.Socket,
+    identity: Identity,
+    use: (protocol: Protocol, connection: Connection) => Effect.Effect<void>
+  ): Effect.Effect<void> => {
     count++
     const connection = Effect.gen(function*() {
       const peeked = yield* inTime(peekSocket(socket), Limits.handshakeMillis)
       if (peeked === undefined) return
       const connection: Connection = {
-        remote: "this process",
+        remote: identity.remote,
         socket: peeked.socket,
         raw: Option.none(),
         closing: Deferred.await(closing),
-        identity: new Identity(undefined, logins, "this process", () => {})
+        identity
       }
       const { protocol } = peeked
       yield* protocol === "unknown"
         ? refuse(connection, "unknown", notServed("unknown"))
-        : dispatch(protocol, connection)
+        : use(protocol, connection)
     })
     const contained = Effect.ensuring(
-      logged(Effect.scoped(Effect.ignore(connection)), "this process"),
+      logged(Effect.scoped(Effect.ignore(connection)), identity.remote),
       Effect.sync(() => {
         count--
       })
@@ -317,8 +349,28 @@ const makeAcceptor = Effect.fnUntraced(function*(
     return Effect.flatMap(Effect.sync(() => run(contained)), (fiber) => Effect.asVoid(Fiber.await(fiber)))
   }
 
-  return { acceptTcp, acceptLoopback, count: Effect.sync(() => count) }
+  const acceptLoopback: Loopback.Handler = (socket) =>
+    openSocket(socket, new Identity(undefined, logins, "this process", () => {}), dispatch)
+
+  const serveSocket = Effect.fnUntraced(function*(socket: Socket.Socket): Effect.fn.Return<void> {
+    const raw = Option.getOrUndefined(yield* Effect.serviceOption(NodeSocket.NetSocket))
+    const ended = yield* Deferred.make<void>()
+    const identity = new Identity("", logins, remoteOf(raw), () => Deferred.doneUnsafe(ended, Effect.void))
+    const isFull = count >= connectionsMax
+    if (isFull) slots.refused++
+    if (count >= connectionsMax + Limits.refusalsMax) return
+    yield* openSocket(socket, identity, (protocol, connection) =>
+      isFull
+        ? refuseAsFull(connection, protocol)
+        : protocol === "http1" || protocol === "http2"
+        ? refuse(connection, protocol, notServed(protocol))
+        : Effect.raceFirst(dispatch(protocol, connection), Deferred.await(ended)))
+  })
+
+  return { acceptTcp, acceptLoopback, serveTcp, serveSocket, count: Effect.sync(() => count) }
 })
+
+const remoteOf = (raw: Net.Socket | undefined): string => `${raw?.remoteAddress ?? "?"}:${raw?.remotePort ?? 0}`
 
 const onlyProbes = "this port serves only health checks over HTTP: use the client port of this member"
 

@@ -27,9 +27,12 @@ export const peek = <A>(raw: Net.Socket, decide: (bytes: Uint8Array) => A | "par
       const result = decide(seen)
       if (result !== "partial") done(result)
     }
+    if (raw.destroyed) return ended()
     raw.on("readable", look)
     raw.on("end", ended)
     raw.on("close", ended)
+    // Bytes that an earlier peek has put back cause no event.
+    if (raw.readableLength > 0) look()
     return Effect.sync(stop)
   })
 

@@ -42,7 +42,7 @@ export interface SecureSockets {
    * the error is a `TlsError` if another attempt would not help.
    */
   readonly connect: (
-    options: Net.TcpNetConnectOpts & { readonly host: string }
+    options: Net.TcpNetConnectOpts & { readonly host: string } & Pick<Tls.ConnectionOptions, "ALPNProtocols">
   ) => Effect.Effect<Tls.TLSSocket, Socket.SocketError, Scope.Scope>
 }
 

@@ -1,4 +1,5 @@
 export * as Certificate from "./Certificate.ts"
+export * as ClientHello from "./ClientHello.ts"
 export * as Credentials from "./Credentials.ts"
 export * as Peek from "./Peek.ts"
 export * as PemFile from "./PemFile.ts"

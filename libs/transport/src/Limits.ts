@@ -153,3 +153,10 @@ export const memberAddressesMax = 1_024
 
 /** Keys that one SSH connection may try. After them, it is closed. */
 export const keyAttemptsMax = 6
+
+/**
+ * Connections of a shared port that have not yet shown whether they are members or clients, and the time that each has
+ * for it. If another one arrives, the oldest is destroyed.
+ */
+export const silentConnectionsMax = 1024
+export const firstBytesMillisMax = 10_000

@@ -1,7 +1,6 @@
 /** The peer port over SSH. Everything between members goes over this one port. */
 import type { Transport } from "@dkv/raft"
 import type { Layer } from "effect"
-import type { HostPort } from "./Address.ts"
 import type * as PeerPort from "./PeerPort.ts"
 import * as PeerPortTcp from "./PeerPortTcp.ts"
 import * as PeerSsh from "./PeerSsh.ts"
@@ -11,5 +10,5 @@ import * as PeerSsh from "./PeerSsh.ts"
  * cannot use the keys.
  */
 export const layer = (
-  options: HostPort & Pick<PeerPort.Options, "versions"> & PeerSsh.Options
+  options: PeerPortTcp.Options & PeerSsh.Options
 ): Layer.Layer<PeerPort.PeerPort, Transport.TransportError> => PeerPortTcp.layerSecure(options, PeerSsh.make(options))

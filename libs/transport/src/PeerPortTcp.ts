@@ -9,6 +9,7 @@ import * as NodeSocketServer from "@effect/platform-node/NodeSocketServer"
 import { Effect, Exit, Layer, Scope } from "effect"
 import type * as Socket from "effect/socket/Socket"
 import type * as SocketServer from "effect/socket/SocketServer"
+import type * as Net from "node:net"
 import * as Address from "./Address.ts"
 import type { HostPort } from "./Address.ts"
 import * as Checksum from "./Checksum.ts"
@@ -16,7 +17,13 @@ import { addressMillis, keepAliveMillis, portAttempts } from "./Limits.ts"
 import * as PeerPort from "./PeerPort.ts"
 import * as PeerSecurity from "./PeerSecurity.ts"
 import * as PeerTls from "./PeerTls.ts"
+import type { SharedPort } from "./SharedPort.ts"
 import * as SocketFile from "./SocketFile.ts"
+
+export interface Options extends HostPort, Pick<PeerPort.Options, "versions"> {
+  /** Takes the connections of clients, if they use the same port. */
+  readonly shared?: SharedPort<Net.Socket> | undefined
+}
 
 /**
  * Native code is five times as fast for long inputs. But one call into it costs as much as 150 bytes cost in
@@ -33,13 +40,13 @@ export const checksum: Checksum.Checksum = Checksum.withNative(
  * there, or cannot use the files of certificates; the message says why and what to do.
  */
 export const layer = (
-  options: HostPort & Pick<PeerPort.Options, "versions"> & { readonly tls?: PeerTls.Options | undefined }
+  options: Options & { readonly tls?: PeerTls.Options | undefined }
 ): Layer.Layer<PeerPort.PeerPort, Transport.TransportError> =>
   layerSecure(options, options.tls === undefined ? undefined : PeerTls.make(options.tls))
 
 /** The same with any kind of security. */
 export const layerSecure = (
-  options: HostPort & Pick<PeerPort.Options, "versions">,
+  options: Options,
   making: Effect.Effect<PeerSecurity.PeerSecurity, Transport.TransportError, Scope.Scope> | undefined
 ): Layer.Layer<PeerPort.PeerPort, Transport.TransportError> =>
   Layer.effect(
@@ -48,7 +55,10 @@ export const layerSecure = (
       const security = making === undefined ? undefined : yield* making
       const secured = security === undefined ? undefined : PeerSecurity.secure(security)
       const connect = security?.dial
-      const servers = yield* listen(options)
+      const servers = (yield* listen(options)).map((each) => ({
+        ...each,
+        server: options.shared?.members(each.server) ?? each.server
+      }))
       return yield* PeerPort.make({
         addresses: servers.map(({ host, port }) => Address.format({ host, port })),
         servers: servers.map(({ host, server }) =>

@@ -5,6 +5,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import type * as Crypto from "node:crypto"
+import { peerProtocol } from "./Caller.ts"
 import { handshakeFailed } from "./PeerSecurity.ts"
 import type { PeerSecurity } from "./PeerSecurity.ts"
 
@@ -47,7 +48,7 @@ export const make: (options: Options) => Effect.Effect<PeerSecurity, Transport.T
         if (reason !== undefined) refuse(reason)
         return socket
       }),
-      dial: mode === "accept" ? undefined : sockets.connect
+      dial: mode === "accept" ? undefined : (target) => sockets.connect({ ...target, ALPNProtocols: [peerProtocol] })
     }
   })
 
