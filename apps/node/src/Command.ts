@@ -1,12 +1,12 @@
 /** The command `dkv`: its flags, help and examples. */
 import { Arguments, Environment } from "@dkv/cli"
-import { MemberSettings } from "@dkv/member"
+import { MemberSettings, V0Variables } from "@dkv/member"
 import { Effect, Option, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
 import * as Alone from "./Alone.ts"
 import { flags } from "./Flags.ts"
-import { settingsOf } from "./GivenSettings.ts"
+import { settingsOf, usesV0 } from "./GivenSettings.ts"
 import * as Launch from "./Launch.ts"
 import * as Log from "./Log.ts"
 import * as Recover from "./Recover.ts"
@@ -28,6 +28,9 @@ const description = `One member of dkv, a distributed key-value store.
   Each flag can also be set by the variable in brackets. The first of these that has a value wins: the flag, the
   environment, .env.local, .env. Times are 500ms, 5s or 1m; a number alone means milliseconds.
 
+  The variables of dkv.v0 also start a member, all five together: DKV_NODE_ID, DKV_RPC_PORT, DKV_REST_PORT, DKV_DB_PATH
+  and DKV_CLUSTER=ID@HOST:PORT,...
+
   SIGTERM or Ctrl-C hands leadership over and stops the member; a second one stops it at once. SIGHUP does the same when
   the terminal closes. Without a terminal, as a service, SIGHUP reads DKV_LOG_LEVEL from .env.local and .env again.
 
@@ -38,8 +41,9 @@ const description = `One member of dkv, a distributed key-value store.
 
 const variableNames = MemberSettings.keys.map((key) => MemberSettings.settings[key].variable)
 
-const warnOfUnknownVariables = Effect.gen(function*() {
-  for (const line of Environment.unknown(yield* Environment.Variables, "DKV_", variableNames)) {
+const warnOfUnknownVariables = Effect.fnUntraced(function*(isV0: boolean) {
+  const known = isV0 ? [...variableNames, ...V0Variables.names] : variableNames
+  for (const line of Environment.unknown(yield* Environment.Variables, "DKV_", known)) {
     yield* Effect.logWarning(line)
   }
 })
@@ -66,8 +70,11 @@ export const command = Command.make(
   Effect.fnUntraced(function*(given) {
     const settings = yield* settingsOf(given)
     yield* Tls.check(settings.tls)
-    if (Option.isNone(given.initialCluster) && settings.join === undefined) yield* Alone.check(settings)
-    return yield* Effect.andThen(warnOfUnknownVariables, Launch.run(settings)).pipe(Log.provide(settings.logLevel))
+    const isV0 = yield* usesV0(given)
+    if (!isV0 && Option.isNone(given.initialCluster) && settings.join === undefined) yield* Alone.check(settings)
+    return yield* Effect.andThen(warnOfUnknownVariables(isV0), Launch.run(settings)).pipe(
+      Log.provide(settings.logLevel)
+    )
   })
 ).pipe(
   Command.withDescription(description),

@@ -1,11 +1,11 @@
 /** The settings of a command line: its flags and variables, with `~` in paths replaced by the home directory. */
-import { HomePath } from "@dkv/cli"
-import { MemberSettings } from "@dkv/member"
+import { Environment, HomePath } from "@dkv/cli"
+import { MemberSettings, V0Variables } from "@dkv/member"
 import type { MemberConfig } from "@dkv/member"
 import { Effect } from "effect"
 import { typedOf } from "./Flags.ts"
-import { fromTyped } from "./Settings.ts"
-import type { Settings, UsageError } from "./Settings.ts"
+import { fromTyped, UsageError } from "./Settings.ts"
+import type { Settings } from "./Settings.ts"
 
 const withHome = (typed: MemberConfig.TypedSettings): MemberConfig.TypedSettings =>
   Object.fromEntries(
@@ -17,5 +17,18 @@ const withHome = (typed: MemberConfig.TypedSettings): MemberConfig.TypedSettings
     })
   )
 
+const v0Texts: Effect.Effect<V0Variables.Texts> = Effect.map(
+  Environment.Variables,
+  (variables) => Object.fromEntries(V0Variables.names.map((name) => [name, variables.get(name)?.value]))
+)
+
+/** Whether the variables of dkv.v0 start this member. */
+export const usesV0 = (given: Parameters<typeof typedOf>[0]): Effect.Effect<boolean> =>
+  Effect.map(v0Texts, (texts) => V0Variables.areUsed(typedOf(given), texts))
+
 export const settingsOf = (given: Parameters<typeof typedOf>[0]): Effect.Effect<Settings, UsageError> =>
-  Effect.fromResult(fromTyped(withHome(typedOf(given))))
+  v0Texts.pipe(
+    Effect.flatMap((texts) => Effect.fromResult(V0Variables.apply(typedOf(given), texts))),
+    Effect.mapError(({ message }) => new UsageError({ message })),
+    Effect.flatMap((typed) => Effect.fromResult(fromTyped(withHome(typed))))
+  )

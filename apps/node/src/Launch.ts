@@ -1,6 +1,6 @@
 /** Starts a member from its settings. */
 import { DkvNode } from "@dkv/member/node"
-import { Dkv, MemberStopped } from "@dkv/member"
+import { Dkv, MemberConfig, MemberStopped } from "@dkv/member"
 import { Context, Effect, Layer, Schema } from "effect"
 import * as OpenPorts from "./OpenPorts.ts"
 import type { Settings } from "./Settings.ts"
@@ -19,16 +19,17 @@ export class LaunchError extends Schema.TaggedError<LaunchError>()("LaunchError"
 /** Runs the member until it has to stop, and fails with the reason. An interruption stops it gracefully. */
 export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Effect.fnUntraced(
   function*(settings) {
-    const { listenClientAddress, listenPeerAddress, name } = settings
+    const { listenPeerAddress, name } = settings
+    const clients = MemberConfig.clientAddressesOf(settings).join(", ")
     yield* Effect.logInfo(
-      `dkv ${version}: member ${name} keeps its data in ${settings.dataDirectory}, peers on ${listenPeerAddress}, clients on ${listenClientAddress}`
+      `dkv ${version}: member ${name} keeps its data in ${settings.dataDirectory}, peers on ${listenPeerAddress}, clients on ${clients}`
     )
     const open = OpenPorts.of(settings)
     if (open !== undefined) yield* Effect.logWarning(open)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} has stopped`))
     const context = yield* Layer.build(DkvNode.layer({ ...DkvNode.fromConfig(settings), version }))
     const dkv = Context.get(context, Dkv.Dkv)
-    yield* Effect.logInfo(`serving clients on ${listenClientAddress}`)
+    yield* Effect.logInfo(`serving clients on ${clients}`)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} stops`))
     return yield* dkv.stopped
   },

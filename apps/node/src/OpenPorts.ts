@@ -9,14 +9,16 @@ const isOpen = (address: string, tls: { readonly mode?: string | undefined } | u
 
 /** A warning, or undefined if there is no such port. */
 export const of = (
-  { clientTls, listenClientAddress, listenPeerAddress, peerSsh, peerTls }: Pick<
+  { clientTls, listenClientAddress, listenPeerAddress, moreClientAddresses = [], peerSsh, peerTls }: Pick<
     Settings,
-    "clientTls" | "listenClientAddress" | "listenPeerAddress" | "peerSsh" | "peerTls"
+    "clientTls" | "listenClientAddress" | "listenPeerAddress" | "moreClientAddresses" | "peerSsh" | "peerTls"
   >
 ): string | undefined => {
   const ports = [
     ...peerSsh === undefined && isOpen(listenPeerAddress, peerTls) ? [`peers on ${listenPeerAddress}`] : [],
-    ...isOpen(listenClientAddress, clientTls) ? [`clients on ${listenClientAddress}`] : []
+    ...[listenClientAddress, ...moreClientAddresses].filter((each) => isOpen(each, clientTls)).map((each) =>
+      `clients on ${each}`
+    )
   ]
   const isMoving = peerTls !== undefined || clientTls !== undefined
   return ports.length === 0

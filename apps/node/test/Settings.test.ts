@@ -126,9 +126,9 @@ describe("one line says what to correct", () => {
       /contradicts/
     ],
     [
-      "one port for both",
-      { listenPeerAddress: Option.some(":3000"), listenClientAddress: Option.some(":3000") },
-      /are both ":3000"/
+      "one port for both, on different interfaces",
+      { listenPeerAddress: Option.some(":3000"), listenClientAddress: Option.some("localhost:3000") },
+      /overlap: write the same address to share the port/
     ],
     [
       "a list of advertised addresses without the member",

@@ -139,8 +139,8 @@ const isTrue = (text: string): boolean => /^(?:true|1|y|yes|on)$/i.test(text)
 
 const isTruth = (text: string): boolean => isTrue(text) || /^(?:false|0|n|no|off)$/i.test(text)
 
-/** `dkvctl help` and `dkvctl version` are the same as `--help` and `--version`. */
-const isWord = (arg: string): boolean => arg === "help" || arg === "version"
+/** `dkvctl help` (or `h`) and `dkvctl version` are the same as `--help` and `--version`. */
+const isWord = (arg: string): boolean => arg === "help" || arg === "h" || arg === "version"
 
 interface Cut {
   readonly name: string

@@ -25,9 +25,10 @@ import * as MemberConfig from "./MemberConfig.ts"
 import * as MemberId from "./MemberId.ts"
 import { isAlone } from "./MemberOptions.ts"
 import type { MemberOptions } from "./MemberOptions.ts"
+import * as NodeBackups from "./NodeBackups.ts"
 import * as NodeParts from "./NodeParts.ts"
 
-export interface Options extends MemberOptions {
+export interface Options extends MemberOptions, NodeBackups.Options {
   /** Created if missing, with mode 0700, and locked: one process at a time. */
   readonly dataDirectory: string
   /**
@@ -37,8 +38,11 @@ export interface Options extends MemberOptions {
   readonly listenPeerAddress?: string | undefined
   /**
    * The address to listen on for clients, in the same form. Default `:3000`, and `localhost:3000` for a cluster of one.
+   * If it equals `listenPeerAddress`, members and clients share that port.
    */
   readonly listenClientAddress?: string | undefined
+  /** Further addresses to listen on for clients. Each serves all protocols. Default: none. */
+  readonly moreClientAddresses?: ReadonlyArray<string> | undefined
   /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health` and `/version`. Default: none. */
   readonly listenHealthAddress?: string | undefined
   /** TLS between the members, each of which needs it. Default: none. */
@@ -52,7 +56,7 @@ export interface Options extends MemberOptions {
 /** A durable member over TCP; see `Dkv.layer`. Its ids come from the random numbers of the operating system. */
 export const layer = (options: Options): Layer.Layer<Dkv.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
   const full = withAddresses(options)
-  return Dkv.layer(full, NodeParts.make(full)).pipe(
+  return NodeBackups.around(Dkv.layer(full, NodeParts.make(full)), full).pipe(
     Layer.provide(MemberId.layerSecure)
   )
 }

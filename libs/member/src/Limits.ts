@@ -136,3 +136,36 @@ export const disableAuthMillis = 5_000
 
 /** The longest list of origins whose pages may call a member. A member with a longer list does not start. */
 export const originsMax = 256
+
+/** The most addresses in `--listen-client-address`. A longer list is refused. */
+export const clientAddressesMax = 16
+
+/** The share of the open files of the process that silent connections of a shared port may take. */
+export const silentFilesShare = 1 / 16
+
+/** Backups that a member keeps. The oldest is removed once a new one is whole. */
+export const backupsKept = 5
+
+/** A shorter interval between backups is refused. */
+export const backupIntervalMillisMin = 100
+
+/**
+ * A backup that is due at the start begins after this time, and so does the next attempt after a failure. The time
+ * doubles with each failure, up to the interval.
+ */
+export const backupDelayMillis = 60_000
+
+/** A backup fails if the leader does not confirm within this time that the state is current. */
+export const backupBarrierMillis = 10_000
+
+/** A backup fails before it leaves less free space than this, because a member stops if its log cannot grow. */
+export const backupReserveBytes = 512 * 1024 * 1024
+
+/** A backup is synced after this many bytes, so that one large sync does not delay those of the log. */
+export const backupUnsyncedBytesMax = 16 * 1024 * 1024
+
+/** By default, `Cluster.make` and `join` of `DistKv` fail if the member has not joined within this time. */
+export const embeddedJoinMillis = 30_000
+
+/** The default interval between the backups of `Cluster` and `DistKv`. */
+export const embeddedBackupMillis = 60 * 60_000

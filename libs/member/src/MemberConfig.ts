@@ -8,10 +8,13 @@ import { Config, Effect, Result, Schema, SchemaIssue, SchemaTransformation } fro
 import { choice, Given, isSet, MemberConfigError, wrong } from "./GivenSettings.ts"
 import type { Typed, TypedSettings } from "./GivenSettings.ts"
 import * as Limits from "./Limits.ts"
+import * as ListenSettings from "./ListenSettings.ts"
+import { defaultClientPort, defaultPeerPort } from "./ListenSettings.ts"
 import { keys, logLevels, settings } from "./MemberSettings.ts"
 import type { Setting, SettingKey } from "./MemberSettings.ts"
 import * as OriginSettings from "./OriginSettings.ts"
 import * as TlsSettings from "./TlsSettings.ts"
+import * as V0Variables from "./V0Variables.ts"
 
 export { MemberConfigError }
 export type { Typed, TypedSettings }
@@ -35,6 +38,7 @@ const MemberConfigFields = Schema.Struct({
   witness: Schema.Boolean,
   listenPeerAddress: Schema.String,
   listenClientAddress: Schema.String,
+  moreClientAddresses: Schema.optionalKey(Schema.Array(Schema.String)),
   listenHealthAddress: Schema.optionalKey(Schema.String),
   allowOrigins: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The address at which the other members reach this one: its own entry in the initial cluster. */
@@ -42,6 +46,9 @@ const MemberConfigFields = Schema.Struct({
   /** The address that clients get for this member. */
   clientAddress: Schema.String,
   dataDirectory: Schema.String,
+  /** In milliseconds. Absent without backups. */
+  backupInterval: Schema.optionalKey(Schema.Number),
+  backupDirectory: Schema.optionalKey(Schema.String),
   electionTimeoutMillis: Schema.Number,
   heartbeatMillis: Schema.Number,
   logMaxBytes: Schema.Number,
@@ -62,8 +69,7 @@ export type LogLevelName = MemberConfig["logLevel"]
 
 /** The name of a member that has neither a name nor a cluster in its settings. */
 export const defaultName = "dkv-0"
-export const defaultPeerPort = 2380
-export const defaultClientPort = 3000
+export { defaultClientPort, defaultPeerPort }
 
 /** Returns the configuration, or the first error. */
 export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, MemberConfigError> =>
@@ -82,19 +88,8 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       given.text("initialClusterState").toLowerCase() !== "existing"
     const name = yield* memberName(given, isAlone)
     // Without a host, a cluster of one can only be reached from its own machine.
-    const host = isAlone ? "localhost" : ""
-    const listenPeerAddress = yield* listenAddress(given, "listenPeerAddress", host, defaultPeerPort)
-    const listenClientAddress = yield* listenAddress(given, "listenClientAddress", host, defaultClientPort)
-    if (listenPeerAddress === listenClientAddress) {
-      return yield* wrong(
-        `${given.from("listenPeerAddress")} and ${
-          given.from("listenClientAddress")
-        } are both "${listenPeerAddress}": give them different ports`
-      )
-    }
-    const listenHealthAddress = given.has("listenHealthAddress")
-      ? yield* listenAddress(given, "listenHealthAddress", host, 8080)
-      : undefined
+    const listen = yield* ListenSettings.read(given, isAlone ? "localhost" : "")
+    const { listenClientAddress, listenPeerAddress } = listen
     const allowOrigins = yield* Result.mapError(
       OriginSettings.normalise(given.items("allowOrigin"), given.from("allowOrigin")),
       (message) => new MemberConfigError({ message })
@@ -141,13 +136,12 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       ...keepLevel ? { keepLevel } : {},
       ...disableAuth ? { disableAuth } : {},
       witness,
-      listenPeerAddress,
-      listenClientAddress,
-      ...listenHealthAddress !== undefined && { listenHealthAddress },
+      ...listen,
       ...allowOrigins.length > 0 && { allowOrigins },
       peerAddress,
       clientAddress: ownAdvertised?.address ?? reachable(listenClientAddress, hostOf(peerAddress)),
       dataDirectory: given.text("dataDir"),
+      ...yield* backups(given),
       ...yield* timeouts(given),
       logMaxBytes: yield* count(given, "logMaxBytes", logMaxBytesMin),
       logRetainEntries: yield* count(given, "logRetainEntries", 0),
@@ -157,12 +151,14 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
   })
 
 type VariableFields = {
-  readonly [Key in SettingKey as (typeof settings)[Key]["variable"]]: Schema.optionalKey<Schema.String>
+  readonly [Name in (typeof settings)[SettingKey]["variable"] | V0Variables.Name]: Schema.optionalKey<Schema.String>
 }
 
 const VariableTexts = Schema.Struct(
   Object.fromEntries(
-    keys.map((key) => [settings[key].variable, Schema.optionalKey(Schema.String)])
+    [...keys.map((key) => settings[key].variable), ...V0Variables.names].map((
+      name
+    ) => [name, Schema.optionalKey(Schema.String)])
   ) as unknown as VariableFields
 )
 
@@ -178,7 +174,7 @@ export const schema = VariableTexts.pipe(
     MemberConfigFields,
     SchemaTransformation.transformEffect({
       decode: (texts: Variables, options) =>
-        Result.match(fromTyped(fromVariables(texts)), {
+        Result.match(Result.flatMap(V0Variables.apply(fromVariables(texts), texts), fromTyped), {
           onFailure: ({ message }) => Effect.fail(new SchemaIssue.InvalidValue({ message }, texts, options)),
           onSuccess: (config) => Effect.succeed(config)
         }),
@@ -203,7 +199,7 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_NAME: config.name,
     DKV_ADVERTISE_NODES: `${config.name}=${config.clientAddress}`,
     DKV_LISTEN_PEER_ADDRESS: config.listenPeerAddress,
-    DKV_LISTEN_CLIENT_ADDRESS: config.listenClientAddress,
+    DKV_LISTEN_CLIENT_ADDRESS: clientAddressesOf(config).join(","),
     ...config.listenHealthAddress !== undefined && { DKV_LISTEN_HEALTH_ADDRESS: config.listenHealthAddress },
     ...config.allowOrigins !== undefined && { DKV_ALLOW_ORIGIN: config.allowOrigins.join(",") },
     DKV_INITIAL_CLUSTER: config.initialCluster.map(({ address, name }) => `${name}=${address}`).join(","),
@@ -211,6 +207,8 @@ export const toVariables = (config: MemberConfig): Variables => {
     ...config.join !== undefined && { DKV_JOIN: config.join.join(",") },
     DKV_WITNESS: String(config.witness),
     DKV_DATA_DIR: config.dataDirectory,
+    ...config.backupInterval !== undefined && { DKV_BACKUP_INTERVAL: `${config.backupInterval}ms` },
+    ...config.backupDirectory !== undefined && { DKV_BACKUP_DIR: config.backupDirectory },
     DKV_ELECTION_TIMEOUT: `${config.electionTimeoutMillis}ms`,
     DKV_HEARTBEAT_INTERVAL: `${config.heartbeatMillis}ms`,
     DKV_LOG_MAX_BYTES: String(config.logMaxBytes),
@@ -222,6 +220,11 @@ export const toVariables = (config: MemberConfig): Variables => {
     ...TlsSettings.toVariables(config)
   }
 }
+
+/** All addresses on which the member listens for clients. */
+export const clientAddressesOf = (
+  config: Pick<MemberConfig, "listenClientAddress" | "moreClientAddresses">
+): ReadonlyArray<string> => [config.listenClientAddress, ...config.moreClientAddresses ?? []]
 
 const electionTimeoutMillisMax = 60_000
 const logMaxBytesMin = 64 * 1024
@@ -339,6 +342,7 @@ const levelNames: Readonly<Record<string, LogLevelName>> = {
   warning: "warn",
   err: "error",
   fatal: "error",
+  panic: "error",
   off: "none",
   silent: "none"
 }
@@ -350,26 +354,6 @@ const logLevel = (given: Given): Result.Result<LogLevelName, MemberConfigError> 
   return level === undefined
     ? wrong(`${given.from("logLevel")} "${text}" is unknown: it is one of ${logLevels.join(", ")}`)
     : Result.succeed(level)
-}
-
-const listenAddress = (
-  given: Given,
-  key: SettingKey,
-  host: string,
-  port: number
-): Result.Result<string, MemberConfigError> => {
-  const text = given.text(key, `${host}:${port}`)
-  const typed = Address.fromText(text, port)
-  const address = typed?.host === "" ? { ...typed, host } : typed
-  const isFile = address !== undefined && Address.isPath(address.host)
-  return address === undefined || (isFile ? key !== "listenPeerAddress" : address.port === 0)
-    ? wrong(
-      `${
-        given.from(key)
-      } "${text}" is no address: write HOST:PORT, [IPV6]:PORT or :PORT, for example localhost:${port}` +
-        (key === "listenPeerAddress" && text.startsWith("unix:") ? ". A socket file needs its full path" : "")
-    )
-    : Result.succeed(Address.format(address))
 }
 
 /** The host of a member with this peer address. Empty if it is not known. */
@@ -406,6 +390,25 @@ const count = (given: Given, key: SettingKey, min: number): Result.Result<number
       }`
     )
 }
+
+const backups = (
+  given: Given
+): Result.Result<Pick<MemberConfig, "backupInterval" | "backupDirectory">, MemberConfigError> =>
+  Result.gen(function*() {
+    const [from, text] = [given.from("backupInterval"), given.text("backupInterval")]
+    // A script may have a variable `DKV_BACKUP_DIR` of its own, so only the flag is refused.
+    if (!given.has("backupInterval") && given.has("backupDir") && given.from("backupDir").startsWith("--")) {
+      return yield* wrong("--backup-dir needs --backup-interval: add for example --backup-interval 1h")
+    }
+    const backupInterval = TimeText.parse(text)?.millis
+    if (backupInterval === 0) return {}
+    if (backupInterval === undefined || backupInterval < Limits.backupIntervalMillisMin) {
+      return yield* wrong(
+        `${from} "${text}" is no time from ${Limits.backupIntervalMillisMin} ms up: write for example 1h, or 0 for no backups`
+      )
+    }
+    return { backupInterval, ...given.has("backupDir") && { backupDirectory: given.text("backupDir") } }
+  })
 
 const timeouts = (
   given: Given

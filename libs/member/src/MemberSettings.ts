@@ -81,7 +81,8 @@ export const settings = {
     type: "address",
     metavar: "HOST:PORT",
     default: ":3000",
-    description: "Address to listen on for clients; without --initial-cluster, a port alone is on loopback only"
+    description:
+      "Addresses to listen on for clients, separated by commas; one may be the peer address; without --initial-cluster, a port alone is on loopback only"
   },
   listenHealthAddress: {
     flag: "listen-health-address",
@@ -188,6 +189,15 @@ export const settings = {
     choices: ["rsa", "ed25519"],
     description: "Type of the SSH key that is made on the first start; rsa has 4096 bits"
   },
+  insecurePeers: {
+    flag: "insecure-peers",
+    variable: "DKV_INSECURE_PEERS",
+    type: "switch",
+    metavar: "true|false",
+    default: "false",
+    description:
+      "With DKV_CLUSTER: allow members on other machines without TLS or SSH; anyone who reaches the port can act as a member"
+  },
   clientTls: {
     flag: "client-tls",
     variable: "DKV_CLIENT_TLS",
@@ -204,6 +214,21 @@ export const settings = {
     metavar: "DIRECTORY",
     default: "data",
     description: "Directory for the data of this member"
+  },
+  backupInterval: {
+    flag: "backup-interval",
+    variable: "DKV_BACKUP_INTERVAL",
+    type: "time",
+    metavar: "TIME",
+    default: "0s",
+    description: "Save the state this often, for `dkv restore`, and keep the last five copies; 0 means never"
+  },
+  backupDir: {
+    flag: "backup-dir",
+    variable: "DKV_BACKUP_DIR",
+    type: "directory",
+    metavar: "DIRECTORY",
+    description: "Directory for these copies; without it, they are in backups/ of the data directory"
   },
   electionTimeout: {
     flag: "election-timeout",

@@ -8,12 +8,13 @@ import { DataDirectory, LogRepair, SegmentLog, Quarantine, SnapshotFile } from "
 import type { Disk, Storage } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
 import { RocksDbStorage } from "@dkv/storage/rocksdb"
-import { Address, PeerPort } from "@dkv/transport"
-import { PeerPortTcp } from "@dkv/transport/node"
+import { Address, Limits as TransportLimits, PeerPort } from "@dkv/transport"
+import { PeerPortTcp, SharedPort } from "@dkv/transport/node"
 import type { PeerTls } from "@dkv/transport/node"
 import { PeerPortSsh } from "@dkv/transport/ssh"
 import type { PeerSsh } from "@dkv/transport/ssh"
 import { Effect, Layer } from "effect"
+import type * as Net from "node:net"
 import * as Os from "node:os"
 import * as Process from "node:process"
 import * as Limits from "./Limits.ts"
@@ -27,6 +28,7 @@ export interface Options {
   /** Both are `host:port`. `localhost` means both loopback addresses, no host means every interface. */
   readonly listenPeerAddress: string
   readonly listenClientAddress: string
+  readonly moreClientAddresses?: ReadonlyArray<string> | undefined
   readonly listenHealthAddress?: string | undefined
   readonly peerTls?: PeerTls.Options | undefined
   readonly peerSsh?: PeerSsh.Options | undefined
@@ -97,23 +99,45 @@ export const dataOf = (
   }
 }
 
+/** The peer port on this machine. It passes clients to `shared`. */
+export const peerPortOf = (
+  { listenPeerAddress, peerSsh, peerTls }: Pick<Options, "listenPeerAddress" | "peerSsh" | "peerTls">,
+  shared?: SharedPort.SharedPort<Net.Socket>
+): Layer.Layer<PeerPort.PeerPort, Transport.TransportError> => {
+  const address = Address.parse(listenPeerAddress)
+  return address === undefined
+    ? Layer.effect(
+      PeerPort.PeerPort,
+      Effect.fail(new Transport.TransportError({ message: `"${listenPeerAddress}" is no address: write host:port` }))
+    )
+    : peerSsh === undefined || Address.pathOf(address.host) !== undefined
+    ? PeerPortTcp.layer({ ...address, shared, tls: peerTls })
+    : PeerPortSsh.layer({ ...address, ...peerSsh, shared })
+}
+
+/** The connections of a shared port that may wait for their first bytes. They must leave open files for the data. */
+export const silentMax = (): number =>
+  Math.min(TransportLimits.silentConnectionsMax, Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.silentFilesShare))
+
 /** The parts of a member on this machine. Creating them opens nothing. */
 export const make = (options: Options): Parts<NodePartsError, never> => {
-  const { clientTls, listenClientAddress, listenHealthAddress, listenPeerAddress, peerSsh, peerTls } = options
+  const { clientTls, listenClientAddress, listenHealthAddress, listenPeerAddress } = options
   const address = Address.parse(listenPeerAddress)
+  const moreAddresses = options.moreClientAddresses ?? []
+  // Port 0 means a free port for each listener.
+  const isShared = address?.port !== 0 && [listenClientAddress, ...moreAddresses].includes(listenPeerAddress)
+  const shared = isShared ? SharedPort.makeTcp(silentMax()) : undefined
   return {
     ...dataOf(options),
-    peerPort: address === undefined
-      ? Layer.effect(
-        PeerPort.PeerPort,
-        Effect.fail(new Transport.TransportError({ message: `"${listenPeerAddress}" is no address: write host:port` }))
-      )
-      : peerSsh === undefined || Address.pathOf(address.host) !== undefined
-      ? PeerPortTcp.layer({ ...address, tls: peerTls })
-      : PeerPortSsh.layer({ ...address, ...peerSsh }),
+    peerPort: peerPortOf(options, shared),
     opensWhileWaiting: true,
     clientPort: Layer.effectDiscard(ClientPort.ClientPort).pipe(
-      Layer.provide(ClientPort.layer({ address: listenClientAddress, tls: clientTls })),
+      Layer.provide(ClientPort.layer({
+        address: listenClientAddress,
+        moreAddresses,
+        shared: shared && { address: listenPeerAddress, clients: shared.clients },
+        tls: clientTls
+      })),
       Layer.provide(
         listenHealthAddress === undefined ? Layer.empty : ClientPort.layerHealth({ address: listenHealthAddress })
       )

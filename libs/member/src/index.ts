@@ -13,5 +13,6 @@ export * as MemoryParts from "./MemoryParts.ts"
 export * as Parts from "./Parts.ts"
 export * as Restore from "./Restore.ts"
 export * as TakeOver from "./TakeOver.ts"
+export * as V0Variables from "./V0Variables.ts"
 /** @deprecated The former name of `MemberIdentity`. */
 export * as Self from "./MemberIdentity.ts"

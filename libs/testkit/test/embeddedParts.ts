@@ -1,0 +1,66 @@
+/** Directories, ports and keys for durable members within the process of a test. */
+import { Certificate } from "@dkv/tls"
+import { SshKeys } from "@dkv/transport/ssh"
+import { Effect, Logger, Random, Schedule } from "effect"
+import * as Fs from "node:fs"
+import * as Net from "node:net"
+import * as Os from "node:os"
+
+export const fast = { electionTimeout: 300, heartbeatInterval: 30 }
+
+export const quiet = Effect.provide(Logger.layer([]))
+
+export const temporary = Effect.acquireRelease(
+  Effect.sync(() => Fs.mkdtempSync(`${Os.tmpdir()}/dkv-embedded-`)),
+  (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
+)
+
+const taken = new Set<number>()
+
+/** Its port is below those of outgoing connections, so it stays free while a member restarts. */
+export const freeAddress: Effect.Effect<string> = Effect.flatMap(
+  Random.nextIntBetween(10_000, 32_000),
+  (port) =>
+    taken.has(port) ? freeAddress : Effect.callback<string>((resume) => {
+      taken.add(port)
+      const server = Net.createServer().once("error", () => resume(freeAddress))
+      server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(`127.0.0.1:${port}`))))
+    })
+)
+
+/** Repeats the effect until it succeeds with a value that fits. */
+export const eventually = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  fits: (value: A) => boolean = () => true
+): Effect.Effect<A, never, R> =>
+  effect.pipe(
+    Effect.filterOrFail(fits, (value) => new Error(`the value is still ${JSON.stringify(value)}`)),
+    Effect.retry(Schedule.spaced(25).pipe(Schedule.upTo({ duration: "30 seconds" }))),
+    Effect.orDie
+  )
+
+/** Gives each directory an SSH key, and authorises all of them in each. */
+export const shareSshKeys = Effect.fnUntraced(function*(directories: ReadonlyArray<string>) {
+  const pairs = yield* Effect.forEach(directories, () => SshKeys.make("ed25519"))
+  for (const [at, directory] of directories.entries()) {
+    Fs.mkdirSync(directory, { recursive: true })
+    Fs.writeFileSync(`${directory}/id_ed25519`, pairs[at]!.private, { mode: 0o600 })
+    Fs.writeFileSync(`${directory}/authorized_keys`, pairs.map((pair) => `${pair.public.trim()}\n`).join(""))
+  }
+})
+
+/** A new authority, and a certificate of it for the name `root` that is valid for servers and clients. */
+export const certified = Effect.fnUntraced(function*(directory: string, name: string) {
+  const authority = yield* Certificate.makeAuthority({ name })
+  const { certificate, key } = yield* Certificate.issue(authority, { name: "root", hosts: ["127.0.0.1"], use: "both" })
+  const write = (ending: string, text: string): string => {
+    const path = `${directory}/${name}${ending}`
+    Fs.writeFileSync(path, text, { mode: 0o600 })
+    return path
+  }
+  return {
+    certFile: write(".pem", certificate),
+    keyFile: write(".key", key),
+    trustedCaFile: write("-ca.pem", authority.certificate)
+  }
+})
