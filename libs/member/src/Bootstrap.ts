@@ -5,8 +5,10 @@
  * notifies it first. Meanwhile it answers requests itself (`Answers`). After a crash at any point the member starts
  * here again with the same id, and the next rounds show how far it had got.
  */
+import { MembershipError } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
 import { Clock, Deferred, Effect, Option } from "effect"
+import type { Duration } from "effect"
 import * as ControlMessage from "./ControlMessage.ts"
 import { decide } from "./Decision.ts"
 import type { Decision, Reply } from "./Decision.ts"
@@ -55,6 +57,22 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
     Effect.andThen(rounds, Deferred.await(self.initialised))
   )
 })
+
+/** The same with a time limit, if there is one. The error says what the member was waiting for. */
+export const runWithin = (
+  self: MemberIdentity,
+  duration: Duration.Input | undefined
+): Effect.Effect<Record, MemberRecordError | MembershipError, Control.Control> =>
+  duration === undefined ? run(self) : Effect.timeoutOrElse(run(self), {
+    duration,
+    orElse: () =>
+      Effect.fail(new MembershipError({
+        reason: "Timeout",
+        message: `this member has not joined a cluster within joinTimeout: ${
+          self.waiting() ?? "no member has answered yet"
+        }`
+      }))
+  })
 
 /** Asks the other listed members for their ids and their cluster. */
 export const probeListed = (self: MemberIdentity): Effect.Effect<ReadonlyArray<Reply>, never, Control.Control> => {

@@ -73,10 +73,11 @@ export const layer = <E, R>(
     yield* TakeOver.settle(parts)
     const self = yield* MemberIdentity.make(full)
     yield* Answers.serve(self)
+    const bootstrap = Bootstrap.runWithin(self, options.joinTimeout)
     const hasCluster = Option.isSome(self.record().clusterId)
     yield* hasCluster || parts.opensWhileWaiting !== true
-      ? Bootstrap.run(self)
-      : Effect.scoped(Effect.raceFirst(Bootstrap.run(self), WaitingMember.serve(full, self, parts.clientPort)))
+      ? bootstrap
+      : Effect.scoped(Effect.raceFirst(bootstrap, WaitingMember.serve(full, self, parts.clientPort)))
     return composed(full, parts, self)
   })).pipe(
     Layer.provide(Layer.mergeAll(parts.record, Layer.provideMerge(Control.Control.layer, parts.peerPort)))

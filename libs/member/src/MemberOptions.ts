@@ -26,6 +26,8 @@ export interface MemberOptions {
   readonly initialClusterState?: "new" | "existing" | undefined
   /** Peer addresses of members of a running cluster, `host:port`. A new member asks them to be let in. Default: none. */
   readonly join?: ReadonlyArray<string> | undefined
+  /** The start fails with `MembershipError` if the member is in no cluster after this time. Default: no limit. */
+  readonly joinTimeout?: Duration.Input | undefined
   /**
    * The address at which the other members reach this one, `host:port`. Default: its own entry in `initialCluster`, or
    * `localhost:2380` for a cluster of one.
