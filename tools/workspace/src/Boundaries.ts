@@ -26,7 +26,8 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/protocol": [],
   "libs/cli": [],
   "libs/tls": [],
-  "libs/server": ["kv", "raft", "protocol", "tls"],
+  "libs/http2": [],
+  "libs/server": ["kv", "raft", "protocol", "tls", "http2"],
   "libs/client": ["protocol", "tls"],
   "libs/gossip": ["storage", "transport", "protocol"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
@@ -37,6 +38,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
 
 /** Libraries that may import only `effect`, and not even Node's modules. */
 export const pure: ReadonlyArray<string> = ["libs/raft", "libs/protocol"]
+
+/** What generated codecs import. It does no input or output either. */
+const codecs = "@bufbuild/protobuf"
 
 /** Folders that may import only their own files. */
 export const closed: ReadonlyArray<string> = ["libs/raft/src/core"]
@@ -91,7 +95,7 @@ const checkDeclared = (project: Project, byName: ReadonlyMap<string, Project>): 
       return mayImport(project, target) ? [] : [{ at, message: `${project.root} may not depend on ${target.root}` }]
     }
     if (name.startsWith(scope)) return [{ at, message: `${name} is not a package of this workspace` }]
-    return pure.includes(project.root) && name !== "effect"
+    return pure.includes(project.root) && name !== "effect" && !(project.root === "libs/protocol" && name === codecs)
       ? [{ at, message: `${project.root} may import only effect, not ${name}` }]
       : []
   })

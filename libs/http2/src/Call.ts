@@ -1,0 +1,184 @@
+/** One call on the server, in any dialect. Methods get and give binary messages; JSON is converted here. */
+import type { DescMethod } from "@bufbuild/protobuf"
+import { Cause, Effect, Latch, Result, Stream } from "effect"
+import type { Fiber } from "effect"
+import { Collector } from "./Collector.ts"
+import type { Deadlines } from "./Deadlines.ts"
+import * as Dialect from "./Dialect.ts"
+import * as Envelope from "./Envelope.ts"
+import type { Exchange, Listener } from "./Exchange.ts"
+import { empty } from "./Frame.ts"
+import { Inbox } from "./Inbox.ts"
+import * as Limits from "./Limits.ts"
+import * as Message from "./Message.ts"
+import * as Status from "./Status.ts"
+
+/** `Peer` is what the program knows about the connection. */
+export interface Method<in Peer> {
+  readonly descriptor: DescMethod
+  /** Called with the request. If the client sends a stream, it is called at once, and reads `call.requests`. */
+  readonly start: (call: Call<Peer>, request: Uint8Array) => void
+}
+
+/** What the headers of a request say. */
+export interface Route<in Peer> {
+  readonly method: Method<Peer>
+  readonly dialect: Dialect.Dialect
+  readonly timeoutMillis: number
+  readonly hasRequestStream: boolean
+}
+
+export interface Runtime {
+  readonly deadlines: Deadlines
+  readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+}
+
+/** Mutable. */
+export class Call<out Peer> implements Listener {
+  /** Its `headers` are the metadata of the client, and its `extraHeaders` that of the answer. */
+  readonly exchange: Exchange
+  readonly peer: Peer
+  /** It was answered or cancelled, or its deadline has passed. Further answers are dropped. */
+  isOver = false
+  private readonly route: Route<never>
+  private readonly runtime: Runtime
+  private body: Collector | undefined
+  private inbox: Inbox | undefined
+  private fiber: Fiber.Fiber<void> | undefined
+  private writable: Latch.Latch | undefined
+  private heldBytes = 0
+  private hasBegun = false
+
+  constructor(exchange: Exchange, peer: Peer, route: Route<Peer>, runtime: Runtime) {
+    this.exchange = exchange
+    this.peer = peer
+    this.route = route
+    this.runtime = runtime
+    if (route.timeoutMillis !== Infinity) runtime.deadlines.add(this, route.timeoutMillis)
+    if (!route.hasRequestStream) return
+    exchange.isLasting = true
+    this.inbox = new Inbox((bytes, isFull) => {
+      if (this.hold(bytes)) exchange.setPaused(isFull)
+    })
+    route.method.start(this, empty)
+  }
+
+  /** The time that the client has given the call, or Infinity. */
+  get timeoutMillis(): number {
+    return this.route.timeoutMillis
+  }
+
+  /** Undefined if the method has one request. */
+  get requests(): Stream.Stream<Uint8Array, Status.Status> | undefined {
+    const { dialect, method } = this.route
+    return this.inbox === undefined || !dialect.isJson
+      ? this.inbox?.messages
+      : Stream.mapEffect(
+        this.inbox.messages,
+        (json) => Effect.fromResult(Message.fromJson(method.descriptor.input, json))
+      )
+  }
+
+  /** Sends the only message, and ends the call. */
+  reply(message: Uint8Array): void {
+    this.write(message)
+    this.finish()
+  }
+
+  /** Sends one message of a stream, and waits while the client does not read. */
+  send(message: Uint8Array): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      if (this.write(message)) return Effect.void
+      this.writable = Latch.makeUnsafe()
+      return this.writable.await
+    })
+  }
+
+  /** Ends the call. Without a `status` it is a success. */
+  finish(status?: Status.Status): void {
+    if (this.isOver) return
+    this.closed()
+    Dialect.finish(this.route.dialect, this.exchange, this.hasBegun, status)
+  }
+
+  /** Runs an effect until the call is over. If the effect fails, so does the call. */
+  run(effect: Effect.Effect<unknown, Status.Status>): void {
+    const fiber = this.runtime.fork(Effect.catchCause(Effect.asVoid(effect), (cause) => {
+      const failure = Cause.findError(cause)
+      if (Result.isSuccess(failure)) return Effect.sync(() => this.finish(failure.success))
+      return Effect.map(
+        Effect.logError(`${Message.pathOf(this.route.method.descriptor)} failed`, cause),
+        () => this.finish(Status.make("Unknown", "the server failed while it worked on this call: see its log"))
+      )
+    }))
+    if (this.isOver) fiber.interruptUnsafe()
+    else this.fiber = fiber
+  }
+
+  data(bytes: Buffer, isLast: boolean): void {
+    if (this.isOver) return
+    if (this.inbox !== undefined) {
+      this.inbox.add(bytes)
+      return isLast ? this.inbox.end() : undefined
+    }
+    const size = this.heldBytes + bytes.length
+    if (size > Limits.messageBytesMax + Envelope.headBytes) return this.finish(Envelope.tooLarge)
+    if (!this.hold(size)) return
+    if (isLast && this.body === undefined) return this.start(bytes)
+    this.body ??= new Collector()
+    this.body.add(bytes)
+    if (isLast) this.start(this.body.take())
+  }
+
+  drained(): void {
+    this.writable?.openUnsafe()
+  }
+
+  stopping(): void {
+    if (this.route.method.descriptor.methodKind === "unary") return
+    this.finish(Status.make("Unavailable", "the server stops: call again, or use another one"))
+  }
+
+  closed(): void {
+    if (this.isOver) return
+    this.hold(0)
+    this.isOver = true
+    if (this.route.timeoutMillis !== Infinity) this.runtime.deadlines.remove(this)
+    this.fiber?.interruptUnsafe()
+  }
+
+  private start(body: Buffer): void {
+    const { dialect: { isJson, kind }, method } = this.route as Route<Peer>
+    const message = kind === "connect" ? body : Envelope.only(kind === "webText" ? Dialect.fromBase64(body) : body)
+    if (!(message instanceof Uint8Array)) return this.finish(message)
+    if (!isJson) return method.start(this, message)
+    const binary = Message.fromJson(method.descriptor.input, message)
+    if (Result.isFailure(binary)) this.finish(binary.failure)
+    else method.start(this, binary.success)
+  }
+
+  /** Returns false if the next message should wait. */
+  private write(message: Uint8Array): boolean {
+    if (this.isOver) return true
+    const { exchange, route: { dialect, method } } = this
+    const bytes = dialect.wrap(dialect.isJson ? Message.toJson(method.descriptor.output, message) : message)
+    // A small answer may confirm a change, so it is never refused.
+    if (bytes.length > Limits.streamOverheadBytes && !exchange.account.hasRoom(bytes.length)) {
+      this.finish(Status.noMemory)
+      return true
+    }
+    if (!this.hasBegun) exchange.begin(dialect.head, false)
+    this.hasBegun = true
+    return exchange.write(bytes)
+  }
+
+  /** Sets the bytes of requests that the call holds. Returns false if the call is over. */
+  private hold(bytes: number): boolean {
+    const more = bytes - this.heldBytes
+    if (more > 0 && !this.exchange.account.hasRoom(more)) this.finish(Status.noMemory)
+    if (this.isOver) return false
+    this.exchange.account.add(more)
+    this.heldBytes = bytes
+    return true
+  }
+}

@@ -1,0 +1,38 @@
+/** A message in a body: flags u8, length u32, bytes (gRPC `doc/PROTOCOL-HTTP2.md`, "Length-Prefixed-Message"). */
+import * as Limits from "./Limits.ts"
+import * as Status from "./Status.ts"
+
+export const headBytes = 5
+
+export const wrap = (message: Uint8Array, flags = 0): Buffer => {
+  if (message.length === 0 && flags === 0) return ofEmpty
+  const bytes = Buffer.allocUnsafe(headBytes + message.length)
+  bytes[0] = flags
+  bytes.writeUInt32BE(message.length, 1)
+  bytes.set(message, headBytes)
+  return bytes
+}
+
+const ofEmpty = Buffer.alloc(headBytes)
+
+export const tooLarge: Status.Status = Status.make(
+  "ResourceExhausted",
+  `the message has more than ${Limits.messageBytesMax} bytes: send a smaller one`
+)
+export const incomplete: Status.Status = Status.make("Internal", "the body ends within a message")
+export const notOne: Status.Status = Status.make("Unimplemented", "this method has exactly one message here")
+const compressed = Status.make("Internal", "a message is marked as compressed, but the call has no compression")
+
+/** The size of the first envelope, or of its head while that is incomplete. */
+export const sizeOf = (bytes: Buffer): number | Status.Status => {
+  if (bytes.length < headBytes) return headBytes
+  const length = bytes.readUInt32BE(1)
+  return bytes[0] !== 0 ? compressed : length > Limits.messageBytesMax ? tooLarge : headBytes + length
+}
+
+/** The only message of a body. */
+export const only = (body: Buffer): Buffer | Status.Status => {
+  const size = sizeOf(body)
+  if (typeof size !== "number") return size
+  return size === body.length ? body.subarray(headBytes) : size < body.length || body.length === 0 ? notOne : incomplete
+}

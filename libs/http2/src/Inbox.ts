@@ -1,0 +1,56 @@
+/** The received messages of a streaming call. The sender gets no more credit while a whole message is not taken. */
+import { Cause, Effect, Latch, Stream } from "effect"
+import type { Pull } from "effect"
+import { Collector } from "./Collector.ts"
+import * as Envelope from "./Envelope.ts"
+import type { Status } from "./Status.ts"
+
+/** Mutable. */
+export class Inbox {
+  private readonly bytes = new Collector()
+  private readonly arrived = Latch.makeUnsafe()
+  private readonly onChange: (heldBytes: number, isFull: boolean) => void
+  private isOver = false
+  private failure: Status | undefined
+
+  constructor(onChange: (heldBytes: number, isFull: boolean) => void) {
+    this.onChange = onChange
+  }
+
+  add(bytes: Buffer): void {
+    this.bytes.add(bytes)
+    this.report()
+    this.arrived.openUnsafe()
+  }
+
+  /** The messages that have arrived are still delivered. */
+  end(failure?: Status): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.failure = failure
+    this.arrived.openUnsafe()
+  }
+
+  private readonly next: Pull.Pull<readonly [Buffer], Status> = Effect.suspend(
+    (): Pull.Pull<readonly [Buffer], Status> => {
+      const size = Envelope.sizeOf(this.bytes.peek())
+      if (typeof size !== "number") return Effect.fail(size)
+      if (size <= this.bytes.size) {
+        const message = this.bytes.take(size).subarray(Envelope.headBytes)
+        this.report()
+        return Effect.succeed([message])
+      }
+      if (this.failure !== undefined) return Effect.fail(this.failure)
+      if (this.isOver) return this.bytes.size > 0 ? Effect.fail(Envelope.incomplete) : Cause.done()
+      this.arrived.closeUnsafe()
+      return this.arrived.whenOpen(this.next)
+    }
+  )
+
+  readonly messages: Stream.Stream<Buffer, Status> = Stream.fromPull(Effect.succeed(this.next))
+
+  private report(): void {
+    const size = Envelope.sizeOf(this.bytes.peek())
+    this.onChange(this.bytes.size, typeof size !== "number" || size <= this.bytes.size)
+  }
+}
