@@ -85,10 +85,15 @@ const bundle = async (name) => {
     const { output } = await build.generate({
       format: "cjs",
       codeSplitting: true,
+      chunkFileNames: `${name}-[name].cjs`,
       // Names are kept for stack traces.
       minify: { compress: true, mangle: false, codegen: { removeWhitespace: true } }
     })
-    if (output.length !== 1) throw new Error(`${name} is bundled into ${output.length} files instead of one`)
+    // The page /docs has 2 MB of scripts, which are loaded when it is first opened.
+    for (const { code, fileName, imports } of output.slice(1)) {
+      if (imports.length > 0) throw new Error(`${fileName} would load ${name} a second time: import it statically`)
+      replace(join(folder, fileName), code)
+    }
     replace(join(folder, `${name}.cjs`), name === "dkvctl" ? startingFast(output[0].code) : output[0].code)
     replace(inputsOf(name), JSON.stringify([...before]))
   } finally {

@@ -1,6 +1,7 @@
 /** The command lines of dkv.v0 and dkv.v1. Their examples run as written, except that each port is a free one. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result, Schedule } from "effect"
+import { execFileSync } from "node:child_process"
 import * as Fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { fromTyped } from "../src/Settings.ts"
@@ -21,10 +22,12 @@ const ready = (port: number): Effect.Effect<unknown> =>
     Effect.orDie
   )
 
+const curl = (line: string): string => execFileSync("curl", ["-sS", ...line.split(" ")], { encoding: "utf8" })
+
 const variableOf = (prefix: string, flag: string): string => `${prefix}_${flag.toUpperCase().replaceAll("-", "_")}`
 
 describe("dkv.v0", { timeout: 90_000 }, () => {
-  it.live("003.4, 003.17: six variables start three members, which log at their level and stop on a signal", () =>
+  it.live("003.1, 003.4, 003.17: six variables start three members, which log at their level and stop on a signal", () =>
     Effect.gen(function*() {
       const cwd = yield* temporaryDirectory
       const ports = yield* freePorts(6)
@@ -43,7 +46,9 @@ describe("dkv.v0", { timeout: 90_000 }, () => {
         })
       const [a, b, c] = yield* Effect.all([member("a", 0), member("b", 1), member("c", 2)])
       yield* Effect.forEach(ports, ready)
-      yield* dkvctl(cwd, `--endpoint=localhost:${rest[0]} set hello world`)
+      const pair = `{"key":"aGVsbG8=","value":"d29ybGQ="}`
+      assert.strictEqual(curl(`-X POST localhost:${rest[0]}/v0/kv -d ${pair}`), `{"message":"success"}`)
+      assert.strictEqual(curl(`-X GET localhost:${rest[2]}/v0/kv/key/aGVsbG8=`), pair)
       for (const [running, signal] of [[a, "SIGTERM"], [b, "SIGINT"], [c, "SIGTERM"]] as const) {
         running.child.kill(signal)
         assert.strictEqual(yield* running.ended, 0)

@@ -1,5 +1,5 @@
 /** A gRPC client for one server. It connects at the first call, and again when its connection has ended. */
-import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
+import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
 import { Duration, Effect, Latch, Stream } from "effect"
 import type { Scope } from "effect"
 import * as Net from "node:net"
@@ -46,8 +46,8 @@ export interface GrpcClient {
     requests: Stream.Stream<MessageInitShape<NoInfer<I>>, E, R>,
     options?: CallOptions
   ) => Stream.Stream<MessageShape<O>, Status.GrpcError | E, R>
-  /** A unary method for many calls, without fibers and codecs. */
-  readonly prepare: (method: DescMethod, options?: CallOptions) => Prepared
+  /** The unary method `/package.Service/Method` for many calls, without fibers and codecs. */
+  readonly prepare: (path: string, options?: CallOptions) => Prepared
 }
 
 const cancelled = Status.make("Canceled", "the call was cancelled")
@@ -71,8 +71,8 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
     return call
   }
 
-  const prepare: GrpcClient["prepare"] = (method, options) => {
-    const head = headOf(target, method, options)
+  const prepare: GrpcClient["prepare"] = (path, options) => {
+    const head = headOf(target, path, options)
     const timeoutMillis = millisOf(options)
     return (request, done) => {
       const body = new Collector()
@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
   const unary: GrpcClient["unary"] = (method, request, options) =>
     Effect.callback<Uint8Array, Status.Status>((resume) =>
       Effect.sync(
-        prepare(method, options)(
+        prepare(Message.pathOf(method), options)(
           Message.encode(method.input, request),
           (result) => resume(result instanceof Uint8Array ? Effect.succeed(result) : Effect.fail(result))
         )
@@ -111,7 +111,7 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
       const inbox = new Inbox((_, isFull) => call?.stream?.setPaused(isFull))
       const events: Events = {
         opened: (stream) => {
-          stream.begin(headOf(target, method, options), false)
+          stream.begin(headOf(target, Message.pathOf(method), options), false)
           writable.openUnsafe()
         },
         data: (bytes) => inbox.add(bytes),
@@ -164,12 +164,12 @@ const connector = Effect.fnUntraced(function*({ host, port, tls }: Options) {
 const millisOf = (options: CallOptions | undefined): number =>
   options?.timeout === undefined ? Infinity : Math.max(0, Math.ceil(Duration.toMillis(options.timeout)))
 
-const headOf = ({ host, port, tls }: Options, method: DescMethod, options: CallOptions | undefined): HeaderBlock => {
+const headOf = ({ host, port, tls }: Options, path: string, options: CallOptions | undefined): HeaderBlock => {
   const millis = millisOf(options)
   return new HeaderBlock({
     ":method": "POST",
     ":scheme": tls === undefined ? "http" : "https",
-    ":path": Message.pathOf(method),
+    ":path": path,
     ":authority": `${Net.isIPv6(host) ? `[${host}]` : host}:${port}`,
     "content-type": "application/grpc",
     te: "trailers",

@@ -4,6 +4,7 @@ import type { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
 import { RaftNode } from "@dkv/raft"
 import {
+  Apis,
   BatchGateway,
   ClientPort,
   Gateways,
@@ -18,13 +19,14 @@ import type { Control } from "@dkv/transport"
 import { Context, Effect, Exit, Layer, Option, Scope } from "effect"
 import * as Admission from "./Admission.ts"
 import type { Options, MemberIdentity } from "./MemberIdentity.ts"
+import type { FullOptions } from "./MemberOptions.ts"
 
 /**
  * Opens the client port once all gateways are registered. The client within the process uses the same gateways, in
  * memory.
  */
 export const layer = <E, R>(
-  options: Options & { readonly version: string },
+  options: Options & Pick<FullOptions, "version" | "allowOrigins">,
   self: MemberIdentity,
   clientPort: Layer.Layer<never, E, R | Gateways.Gateways>
 ): Layer.Layer<Client.Client, E, Exclude<R, Gateways.Gateways> | Kv.Kv | RaftNode.RaftNode | Control.Control> => {
@@ -38,17 +40,24 @@ export const layer = <E, R>(
     differing: Effect.sync(self.differing)
   })
   const gateways = Layer.mergeAll(
+    Apis.layer,
     BatchGateway.layer,
     HttpGateway.layer,
     RpcGateway.layer,
     WatchGateway.layer,
     Logins.layer
   ).pipe(
-    Layer.provide([info, Leadership.layer, Admission.layer(self)]),
+    Layer.provide([info, layerOrigins(options), Leadership.layer, Admission.layer(self)]),
     Layer.provideMerge(Gateways.Gateways.layer)
   )
   return Layer.provide(Layer.mergeAll(clientPort, client), gateways)
 }
+
+/** The sites whose pages may call this member. */
+export const layerOrigins = (
+  { allowOrigins = [], clientAddress, peerAddress }: Pick<FullOptions, "allowOrigins" | "clientAddress" | "peerAddress">
+): Layer.Layer<never> =>
+  Layer.succeed(Apis.AllowedOrigins, { origins: allowOrigins, addresses: [clientAddress, peerAddress] })
 
 const name = "this member"
 

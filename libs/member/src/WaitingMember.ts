@@ -1,14 +1,16 @@
 /**
  * The client port of a member that belongs to no cluster yet. It answers `/livez` and `/version`. `/readyz` and the
- * status say what the member waits for. It refuses everything else. Connections for reads and writes are closed without
+ * status say what the member waits for. It refuses everything else. Native connections for reads and writes are closed without
  * a reply, as if the port were closed, so that clients try again or use another member.
  */
+import { Kv } from "@dkv/kv"
 import { Configuration, MembershipError, RaftError, RaftNode } from "@dkv/raft"
-import { Gateways, HttpGateway, MemberInfo, RpcGateway } from "@dkv/server"
+import { Apis, Gateways, HttpGateway, MemberInfo, RpcGateway } from "@dkv/server"
 import type { Control } from "@dkv/transport"
 import { Effect, Layer, Option, Stream } from "effect"
 import type { Scope } from "effect"
 import * as Admission from "./Admission.ts"
+import { layerOrigins } from "./ClientSide.ts"
 import * as Limits from "./Limits.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
 import type { FullOptions } from "./MemberOptions.ts"
@@ -25,6 +27,7 @@ export const serve = Effect.fnUntraced(function*<E, R>(
 ): Effect.fn.Return<never, E, Exclude<R, Gateways.Gateways> | Control.Control | Scope.Scope> {
   yield* Effect.sleep(Limits.waitingPortMillis)
   const why = () => `${options.name} is in no cluster yet: ${self.waiting() ?? "it has just started"}`
+  const refuse = () => Effect.fail(new RaftError({ reason: "Stopped", message: why() }))
   const services = Layer.mergeAll(
     Layer.succeed(RaftNode.RaftNode, nodeOf(self, why)),
     Layer.succeed(MemberInfo.MemberInfo, {
@@ -35,12 +38,14 @@ export const serve = Effect.fnUntraced(function*<E, R>(
       fenced: Effect.succeedNone,
       waiting: Effect.sync(() => Option.fromUndefinedOr(self.waiting()))
     }),
+    Layer.succeed(Kv.Kv, { read: refuse, write: refuse, transact: refuse }),
+    layerOrigins(options),
     Admission.layer(self)
   )
   const hangUp = Layer.effectDiscard(
     Effect.flatMap(Gateways.Gateways, (gateways) => gateways.register("batch", () => Effect.void))
   )
-  const gateways = Layer.mergeAll(HttpGateway.layer, RpcGateway.layer, hangUp).pipe(
+  const gateways = Layer.mergeAll(Apis.layer, HttpGateway.layer, RpcGateway.layer, hangUp).pipe(
     Layer.provide(services),
     Layer.provideMerge(Gateways.Gateways.layer)
   )

@@ -16,7 +16,7 @@ import { callerOf, type RpcCallers } from "./RpcCallers.ts"
 
 type Callers = RpcCallers["Service"]
 
-interface Timeout {
+export interface Timeout {
   readonly timeoutMillis: number
 }
 
@@ -47,7 +47,7 @@ const needs: { readonly [Call in keyof Calls]: Need | ((payload: never) => Need)
   Logout: "health"
 }
 
-interface About {
+export interface About {
   readonly client: Rpc.ServerClient
 }
 

@@ -19,7 +19,8 @@ import { RpcCallers } from "./RpcCallers.ts"
 
 type Node = RaftNode.RaftNode["Service"]
 
-export const layer = Admin.group.toLayer(Effect.gen(function*() {
+/** The handlers. Each checks the rights of its caller. */
+export const make = Effect.gen(function*() {
   const node = yield* RaftNode.RaftNode
   const info = yield* MemberInfo
   const admission = yield* Admission
@@ -197,7 +198,9 @@ export const layer = Admin.group.toLayer(Effect.gen(function*() {
         )
     })
   )
-}))
+})
+
+export const layer = Admin.group.toLayer(make)
 
 /** The lease with those of its keys after `after` that fit into one answer, and at least one. */
 const pageOf = ({ keys, leftMillis, ttlMillis }: LeaseView, after: Uint8Array): Admin.LeaseView => {

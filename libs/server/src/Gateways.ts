@@ -34,28 +34,35 @@ export type Handler = (connection: Connection) => Effect.Effect<void, never, Sco
 export class Gateways extends Context.Service<Gateways, {
   /**
    * Serves `protocol` until the scope closes. Dies if the protocol has a gateway already, since that is a mistake in
-   * the program.
+   * the program. A gateway with `isDefault` serves only while there is no other.
    */
-  readonly register: (protocol: Protocol, handler: Handler) => Effect.Effect<void, never, Scope.Scope>
+  readonly register: (
+    protocol: Protocol,
+    handler: Handler,
+    options?: { readonly isDefault: boolean }
+  ) => Effect.Effect<void, never, Scope.Scope>
   readonly find: (protocol: Protocol) => Handler | undefined
   /** Uses these logins for all connections until the scope closes. */
   readonly checkLogins?: (logins: Logins) => Effect.Effect<void, never, Scope.Scope>
   readonly logins?: () => Logins | undefined
 }>()("@dkv/server/Gateways") {
   static readonly layer: Layer.Layer<Gateways> = Layer.sync(Gateways, () => {
-    const handlers = new Map<Protocol, Handler>()
+    const chosen = new Map<Protocol, Handler>()
+    const defaults = new Map<Protocol, Handler>()
     let present: Logins | undefined
     return Gateways.of({
-      register: (protocol, handler) =>
-        Effect.acquireRelease(
+      register: (protocol, handler, options) => {
+        const handlers = options?.isDefault === true ? defaults : chosen
+        return Effect.acquireRelease(
           Effect.suspend(() => {
             if (handlers.has(protocol)) return Effect.die(new Error(`two gateways want to serve ${protocol}`))
             handlers.set(protocol, handler)
             return Effect.void
           }),
           () => Effect.sync(() => handlers.delete(protocol))
-        ),
-      find: (protocol) => handlers.get(protocol),
+        )
+      },
+      find: (protocol) => chosen.get(protocol) ?? defaults.get(protocol),
       checkLogins: (logins) =>
         Effect.acquireRelease(
           Effect.sync(() => void (present = logins)),

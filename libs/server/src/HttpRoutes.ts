@@ -1,5 +1,5 @@
 /**
- * The HTTP/1.1 routes, by the first segment of the path. A layer adds its routes while it is built, so new routes need
+ * HTTP routes without a login, by the first segment of the path. A layer adds its routes while it is built, so new routes need
  * no change in the gateway.
  */
 import { Context, Effect, Layer } from "effect"

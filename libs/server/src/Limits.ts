@@ -223,3 +223,39 @@ export const wrongPasswordsMillis = 60_000
 
 /** A login that cannot be checked, because too many wait, is refused after this time. */
 export const loginPauseMillis = 1_000
+
+/** REST and gRPC-Web requests that wait behind another one on an HTTP/1.1 connection. One more closes it. */
+export const httpPipelinedMax = 128
+
+/** Logins that one HTTP connection keeps checked. The oldest is dropped. */
+export const httpLoginsMax = 16
+
+/** A gRPC or REST call that the cluster has not answered in this time fails. Between leaders it is repeated this often. */
+export const apiTimeoutMillis = 5_000
+export const apiRetryMillis = 20
+
+/** A group of single reads or writes is sent before the end of its turn once it has this size. */
+export const apiGroupBytes: number = 2 * 1024 * 1024
+
+/** What a single read or write counts for in `inflightBytesTotalMax`, and a REST call in the memory of HTTP. */
+export const apiCallOverheadBytes = 512
+export const restCallOverheadBytes: number = 16 * 1024
+
+/** Pairs of one `POST /key` that are written at once. The others wait. */
+export const restPairsAtOnce = 32
+
+/** Keys in one page of REST, by default and at most. `more` is true if the range has further ones. */
+export const restPageKeys = 1000
+export const restPageKeysMax = 10_000
+
+/** Changes in one event of a watch. The other changes of the revision follow in further events. */
+export const restEventChangesMax = 1000
+
+/** A watch over REST ends if its member has not reached the leader for this time. */
+export const restWatchSilenceMillis = 10_000
+
+/** An idle watch sends a `progress` event after this many confirmations, about one each second. */
+export const restProgressRounds = 15
+
+/** How long a request waits for a lock, unless it names a time. */
+export const restLockWaitMillis = 30_000

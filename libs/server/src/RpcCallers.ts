@@ -3,8 +3,10 @@ import type { Access } from "@dkv/kv"
 import { Context } from "effect"
 import type { Identity } from "./Identity.ts"
 
+type Known = Pick<Identity, "caller" | "proof" | "remote">
+
 /** By the numbers of the connections. `undefined` is the program that the member runs in, which needs no rights. */
-export class RpcCallers extends Context.Service<RpcCallers, Map<number, Identity | undefined>>()(
+export class RpcCallers extends Context.Service<RpcCallers, Map<number, Known | undefined>>()(
   "@dkv/server/RpcCallers"
 ) {}
 

@@ -1,5 +1,6 @@
 /** The client port of a member: one listener, and the gateways that serve what arrives on it. */
 export * as Admission from "./Admission.ts"
+export * as Apis from "./Apis.ts"
 export * as BatchGateway from "./BatchGateway.ts"
 export * as ClientPort from "./ClientPort.ts"
 export * as Gateways from "./Gateways.ts"

@@ -38,6 +38,7 @@ export const served = Effect.gen(function*() {
         forceNewCluster: false,
         electionTimeoutMillis: 100,
         heartbeatMillis: 10,
+        allowOrigins: ["https://app.example"],
         ...names
       },
       { ...MemoryParts.make(names), clientPort }

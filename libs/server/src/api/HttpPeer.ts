@@ -1,0 +1,90 @@
+/**
+ * Who makes the requests of one HTTP connection: the user in the header `authorization` (RFC 7617, RFC 6750), or else
+ * the user of the certificate. A proxy may send the requests of many users over one connection.
+ */
+import { type Exchange, Status } from "@dkv/http2"
+import { Limits as WireLimits } from "@dkv/protocol"
+import type { Login } from "@dkv/protocol"
+import { Effect, Option, Semaphore } from "effect"
+import type { Connection } from "../Gateways.ts"
+import * as Limits from "../Limits.ts"
+import type { Logins, Proof } from "../Logins.ts"
+
+const ofProgram: Proof = { caller: () => undefined, isToken: false, hash: "" }
+
+interface Checked {
+  readonly found: Proof | string
+  /** The revision of the users at the time of the check. */
+  readonly revision: number | undefined
+}
+
+/** Mutable. It keeps checked logins, so that a password is hashed once for a connection. */
+export class HttpPeer {
+  readonly connection: Connection
+  /** The connection has TLS. */
+  readonly isSecure: boolean
+  private readonly logins: () => Logins | undefined
+  private readonly checked = new Map<string, Checked>()
+  private readonly turn = Semaphore.makeUnsafe(1)
+
+  constructor(connection: Connection, logins: () => Logins | undefined) {
+    this.connection = connection
+    this.isSecure = Option.exists(connection.raw, (raw) => "encrypted" in raw)
+    this.logins = logins
+  }
+
+  /** Undefined if it takes `identify` to find out. */
+  known(headers: Exchange.Headers): Proof | undefined {
+    const header = headers.get("authorization")
+    if (header === undefined || !this.logins()?.accounts.present()?.users.size) return this.own()
+    const found = this.checked.get(header)?.found
+    return typeof found === "object" && found.caller() !== "" ? found : undefined
+  }
+
+  /** While authorization is off, a wrong login counts as none. */
+  identify(headers: Exchange.Headers): Effect.Effect<Proof, Status.Status> {
+    const known = this.known(headers)
+    if (known !== undefined) return Effect.succeed(known)
+    const logins = this.logins()!
+    const header = headers.get("authorization")!
+    const login = loginOf(header)
+    if (login === undefined) return this.settle(logins, "write the header authorization as Bearer TOKEN, or as Basic")
+    const check = Effect.suspend(() => {
+      const revision = logins.accounts.present()?.revision
+      const before = this.checked.get(header)
+      if (login._tag === "Password" && before !== undefined && before.revision === revision) {
+        return Effect.succeed(before.found)
+      }
+      return Effect.map(logins.check(login, this.connection.remote), (found) => {
+        if (this.checked.size >= Limits.httpLoginsMax) this.checked.delete(this.checked.keys().next().value!)
+        this.checked.set(header, { found, revision })
+        return found
+      })
+    })
+    return (login._tag === "Password" ? this.turn.withPermit(check) : check).pipe(
+      Effect.mapError(({ message }) => Status.make("ResourceExhausted", message)),
+      Effect.flatMap((found) => this.settle(logins, found))
+    )
+  }
+
+  private settle({ accounts }: Logins, found: Proof | string): Effect.Effect<Proof, Status.Status> {
+    if (typeof found !== "string") return Effect.succeed(found)
+    return accounts.present()?.isEnabled
+      ? Effect.fail(Status.make("Unauthenticated", found))
+      : Effect.succeed(this.own())
+  }
+
+  private own(): Proof {
+    return this.connection.identity?.proof() ?? ofProgram
+  }
+}
+
+/** Undefined if the header is no login. */
+export const loginOf = (header: string): Login.Login | undefined => {
+  if (header.length > 2 * WireLimits.loginBytesMax) return undefined
+  const token = /^bearer +([0-9a-f]{64})$/i.exec(header)?.[1]
+  if (token !== undefined) return { _tag: "Token", token: Buffer.from(token, "hex") }
+  const pair = Buffer.from(/^basic +(\S+)$/i.exec(header)?.[1] ?? "", "base64").toString()
+  const colon = pair.indexOf(":")
+  return colon < 1 ? undefined : { _tag: "Password", user: pair.slice(0, colon), password: pair.slice(colon + 1) }
+}

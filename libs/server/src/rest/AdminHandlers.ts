@@ -1,0 +1,71 @@
+/** Serves members, settings, backups, users and roles, by the admin calls. */
+import type { Admin } from "@dkv/protocol"
+import { Effect, Option, Pull, Stream } from "effect"
+import { HttpApiBuilder } from "effect/http-api"
+import { invalid } from "../api/Failures.ts"
+import { loginOf } from "../api/HttpPeer.ts"
+import * as Joining from "../api/Joining.ts"
+import { Api } from "./Api.ts"
+import { admin, type Asked, Asking } from "./Asking.ts"
+import * as Json from "./Json.ts"
+import { millisOf } from "./Schemas.ts"
+
+export const layerCluster = HttpApiBuilder.group(Api, "cluster", (handlers) =>
+  handlers.handleAll({
+    status: () => admin("Status", {}),
+    members: ({ query }) => admin("MemberList", { stale: false, ...query }),
+    join: ({ payload }) => Asking.use(({ admin, call }) => Joining.join(admin, call, payload)),
+    update: ({ params, payload }) => admin("MemberUpdate", { ...params, changes: payload }),
+    leave: ({ params, query }) => admin("MemberLeave", { force: false, ...params, ...query }),
+    promote: ({ params, query }) => admin("MemberPromote", { force: false, ...params, ...query }),
+    transferLeader: ({ payload }) => admin("LeaderTransfer", { to: Option.fromUndefinedOr(payload.to) }),
+    settings: () => admin("ClusterSettings", { changes: {} }),
+    configure: ({ payload }) => admin("ClusterSettings", { changes: payload }),
+    compact: ({ payload }) => admin("Compact", { revision: Option.fromUndefinedOr(payload.revision) }),
+    backup: Effect.fnUntraced(function*() {
+      const { admin, call } = yield* Asking
+      const pull = yield* Stream.toPull(admin.backup(call))
+      // A refusal comes before the first bytes, and gets its status.
+      const first = yield* Pull.catchDone(pull, () => Effect.die("the backup is empty"))
+      return Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull)))
+    })
+  }))
+
+const change = (change: Admin.AccessChange): Asked<void> => admin("AccessChange", { change })
+
+export const layerAccess = HttpApiBuilder.group(Api, "access", (handlers) =>
+  handlers.handleAll({
+    login: ({ payload: { password = "", ttl, user = "" } }) =>
+      admin("Login", { user, password, ttlMillis: ttl === undefined ? 0 : Math.max(1, millisOf(ttl)) }),
+    logout: () =>
+      Asking.use(({ call }) => {
+        const login = loginOf(call.exchange.headers.get("authorization") ?? "")
+        return login?._tag === "Token"
+          ? admin("Logout", login)
+          : Effect.fail(invalid("send the token as Authorization: Bearer TOKEN"))
+      }),
+    list: () =>
+      Effect.map(admin("AccessList", {}), ({ enabled, roles, users }) => ({
+        enabled,
+        users,
+        roles: roles.map(({ name, permissions }) => ({
+          name,
+          permissions: permissions.map((each) => ({ kind: each.kind, ...Json.fromBounds(each) }))
+        }))
+      })),
+    enable: ({ payload }) => change({ _tag: payload.enabled ? "Enable" : "Disable" }),
+    addUser: ({ payload }) => change({ _tag: "AddUser", user: payload.name, password: payload.password }),
+    setPassword: ({ params, payload }) => change({ _tag: "SetPassword", ...params, ...payload }),
+    deleteUser: ({ params }) => change({ _tag: "DeleteUser", ...params }),
+    grantRole: ({ params }) => change({ _tag: "GrantRole", ...params }),
+    revokeRole: ({ params }) => change({ _tag: "RevokeRole", ...params }),
+    addRole: ({ payload }) => change({ _tag: "AddRole", role: payload.name }),
+    deleteRole: ({ params }) => change({ _tag: "DeleteRole", ...params }),
+    grantPermission: ({ params, payload }) =>
+      Effect.flatMap(
+        Json.boundsOf(payload),
+        (bounds) => change({ _tag: "GrantPermission", ...params, permission: { kind: payload.kind, ...bounds } })
+      ),
+    revokePermission: ({ params, payload }) =>
+      Effect.flatMap(Json.boundsOf(payload), (bounds) => change({ _tag: "RevokePermission", ...params, ...bounds }))
+  }))

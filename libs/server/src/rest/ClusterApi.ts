@@ -1,0 +1,93 @@
+/** The endpoints for members, settings, compaction and backups. */
+import { Admin } from "@dkv/protocol"
+import { Schema, Struct } from "effect"
+import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
+import { about, Count, error, optional } from "./Schemas.ts"
+
+const { Boolean, Int, optionalKey, String } = Schema
+const leader = Schema.OptionFromNullOr(String)
+
+const Member = Schema.Struct({ ...Admin.MemberView.fields, priority: Int }).annotate({ identifier: "Member" })
+
+const Members = Schema.Struct({ members: Schema.Array(Member), leader, isJoint: Boolean }).annotate({
+  identifier: "Members"
+})
+
+const MemberStatus = Schema.Struct({
+  ...Admin.StatusView.fields,
+  term: Int,
+  leader,
+  commitIndex: Int,
+  appliedIndex: Int,
+  lastIndex: Int,
+  previousIndex: Int,
+  members: Int,
+  voters: Int,
+  copies: Int,
+  peers: Schema.Array(Schema.Struct({ ...Admin.PeerView.fields, matchIndex: Int })),
+  fenced: Schema.OptionFromNullOr(String),
+  level: optionalKey(Int),
+  spaceBytes: optionalKey(Int),
+  spaceBytesMax: optionalKey(Int)
+})
+
+const Settings = Schema.Struct({
+  ...Admin.SettingsView.fields,
+  deadMemberMillis: Count,
+  historyMillis: Count,
+  historyRevisions: Count,
+  spaceBytesMax: Count
+}).mapFields(Struct.map(optionalKey)).annotate({ identifier: "Settings", examples: [{ historyMillis: 3_600_000 }] })
+
+const params = { member: String.annotate({ description: "Its name or id" }) }
+const query = { force: optional(Boolean, "Make the change even if the new majority does not answer") }
+
+export const group = HttpApiGroup.make("cluster").add(
+  HttpApiEndpoint.get("status", "/status", { success: MemberStatus, error })
+    .annotateMerge(about("Show the status of the member that answers")),
+  HttpApiEndpoint.get("members", "/members", {
+    query: { stale: optional(Boolean, "Do not ask the leader") },
+    success: Members,
+    error
+  })
+    .annotateMerge(about("List the members")),
+  HttpApiEndpoint.post("join", "/members", {
+    payload: Schema.Struct({
+      name: String,
+      peerAddress: String,
+      clientAddress: optionalKey(String),
+      learnerOnly: optional(Boolean, "It stays a learner until it is promoted"),
+      id: optional(String, "For a member that does not run yet"),
+      witness: optional(Boolean, "Together with id")
+    }).annotate({ examples: [{ name: "dkv-3", peerAddress: "localhost:2383" }] }),
+    success: Member,
+    error
+  }).annotateMerge(about("Add a member")),
+  HttpApiEndpoint.patch("update", "/members/:member", {
+    params,
+    payload: Schema.Struct({ priority: Int }),
+    success: Members,
+    error
+  })
+    .annotateMerge(about("Change the priority of a member in elections")),
+  HttpApiEndpoint.delete("leave", "/members/:member", { params, query, success: Members, error })
+    .annotateMerge(about("Remove a member")),
+  HttpApiEndpoint.post("promote", "/members/:member/promote", { params, query, success: Members, error })
+    .annotateMerge(about("Make a learner a voter")),
+  HttpApiEndpoint.post("transferLeader", "/leader", {
+    payload: Schema.Struct({ to: optional(String, "Default: the voter that is most up to date") }),
+    success: Member,
+    error
+  }).annotateMerge(about("Make another member lead")),
+  HttpApiEndpoint.get("settings", "/settings", { success: Settings, error })
+    .annotateMerge(about("Show the settings of the cluster")),
+  HttpApiEndpoint.patch("configure", "/settings", { payload: Settings, success: Settings, error })
+    .annotateMerge(about("Change some settings")),
+  HttpApiEndpoint.post("compact", "/compact", {
+    payload: Schema.Struct({ revision: optional(Count, "Default: the newest one") }),
+    success: Schema.Struct({ revision: Int, compactedRevision: Int }),
+    error
+  }).annotateMerge(about("Remove the history before a revision")),
+  HttpApiEndpoint.get("backup", "/backup", { success: HttpApiSchema.StreamUint8Array(), error })
+    .annotateMerge(about("Download a backup for dkv restore"))
+)

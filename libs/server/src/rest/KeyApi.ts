@@ -1,0 +1,200 @@
+/** The endpoints for keys, transactions and watches. */
+import { Operation } from "@dkv/protocol"
+import { Schema } from "effect"
+import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
+import * as Limits from "../Limits.ts"
+import { about, bytes, Count, error, Failure, keys, LeaseId, optional, Time } from "./Schemas.ts"
+
+export const KeyValue = Schema.Struct({
+  ...bytes("key"),
+  ...bytes("value"),
+  createRevision: Schema.Int,
+  modRevision: Schema.Int,
+  version: Schema.Int,
+  lease: Schema.Int
+}).annotate({ identifier: "KeyValue" })
+
+const revision = Schema.Int.annotate({ description: "The revision of the store" })
+const params = { key: Schema.String.annotate({ description: "The rest of the path. It may contain slashes" }) }
+const ifRevision = optional(
+  Count,
+  "Only if this is the modRevision of the key, else 409. 0: only if the key is missing"
+)
+const withPrevious = optional(Schema.Boolean, "Also return the keys as they were before")
+
+const range = {
+  prefix: optional(Schema.String, "The keys that begin with this"),
+  from: optional(Schema.String, "The first key"),
+  to: optional(Schema.String, "The key at which the range ends, without it")
+}
+
+const reading = {
+  revision: optional(Count, "Read the store as it was at this revision"),
+  consistency: optional(Schema.String, "linearizable (default), stale, or a greatest age such as 2s")
+}
+
+export const Listing = Schema.Struct({
+  limit: optional(
+    Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: Limits.restPageKeysMax })),
+    `Default ${Limits.restPageKeys}`
+  ),
+  reverse: Schema.optionalKey(Schema.Boolean),
+  sortBy: Schema.optionalKey(Schema.Literals(Operation.sortKeys)),
+  keysOnly: optional(Schema.Boolean, "Leave the values empty"),
+  count: optional(Schema.Boolean, "Also count all keys of the range"),
+  countOnly: optional(Schema.Boolean, "Only count them"),
+  minModRevision: Schema.optionalKey(Count),
+  maxModRevision: Schema.optionalKey(Count),
+  minCreateRevision: Schema.optionalKey(Count),
+  maxCreateRevision: Schema.optionalKey(Count)
+})
+
+const page = { kvs: Schema.Array(KeyValue), more: Schema.Boolean, count: Schema.optionalKey(Schema.Int) }
+
+export const Content = Schema.Struct({
+  ...bytes("value"),
+  lease: optional(LeaseId, "The key is deleted when this lease ends"),
+  ttl: optional(Time, "The key is deleted after this time")
+})
+
+export const Condition = Schema.Struct({
+  ...keys,
+  relation: optional(Schema.Literals(Operation.relations), "Default ="),
+  ...bytes("value"),
+  version: Schema.optionalKey(Count),
+  createRevision: Schema.optionalKey(Count),
+  modRevision: Schema.optionalKey(Count),
+  lease: Schema.optionalKey(Count)
+}).annotate({
+  identifier: "Condition",
+  description: "Compares the value or one number. A missing key has 0 for each number"
+})
+
+export const Grant = Schema.Struct({ ttl: Time, id: optional(LeaseId, "Default: a random one") })
+
+const SimpleStep = Schema.Struct({
+  put: Schema.optionalKey(Schema.Struct({ ...bytes("key"), ...Content.fields, withPrevious })),
+  delete: Schema.optionalKey(Schema.Struct({ ...keys, withPrevious })),
+  get: Schema.optionalKey(Schema.Struct({ ...keys, ...Listing.fields })),
+  grant: Schema.optionalKey(Schema.Struct({ ttl: Time, id: LeaseId })),
+  revoke: Schema.optionalKey(Schema.Struct({ id: LeaseId }))
+})
+
+export type Step = typeof SimpleStep.Type & { readonly txn?: Transaction }
+
+export interface Transaction {
+  readonly if?: ReadonlyArray<typeof Condition.Type>
+  readonly then?: ReadonlyArray<Step>
+  readonly else?: ReadonlyArray<Step>
+}
+
+const Step = Schema.Struct({
+  ...SimpleStep.fields,
+  txn: Schema.optionalKey(Schema.suspend((): Schema.Codec<Transaction> => Transaction))
+}).annotate({ identifier: "Step", description: "Has exactly one of its fields" })
+
+const Transaction: Schema.Codec<Transaction> = Schema.Struct({
+  if: Schema.optionalKey(Schema.Array(Condition)),
+  then: Schema.optionalKey(Schema.Array(Step)),
+  else: Schema.optionalKey(Schema.Array(Step))
+}).annotate({
+  identifier: "Transaction",
+  examples: [{
+    if: [{ key: "a", version: 0 }],
+    then: [{ put: { key: "a", value: "1" } }],
+    else: [{ get: { key: "a" } }]
+  }]
+})
+
+const previous = Schema.optionalKey(Schema.Array(KeyValue))
+
+const SimpleResult = Schema.Struct({
+  put: Schema.optionalKey(Schema.Struct({ previous })),
+  delete: optional(Schema.Struct({ deleted: Schema.Int, previous }), "Of a delete or a revoke"),
+  get: Schema.optionalKey(Schema.Struct(page)),
+  grant: Schema.optionalKey(Schema.Struct({ ttlMillis: Schema.Int }))
+})
+
+export interface Outcome {
+  readonly revision: number
+  readonly succeeded: boolean
+  readonly results: ReadonlyArray<typeof SimpleResult.Type & { readonly txn?: Outcome }>
+}
+
+const Outcome: Schema.Codec<Outcome> = Schema.Struct({
+  revision,
+  succeeded: Schema.Boolean,
+  results: Schema.Array(
+    Schema.Struct({
+      ...SimpleResult.fields,
+      txn: Schema.optionalKey(Schema.suspend((): Schema.Codec<Outcome> => Outcome))
+    })
+  )
+}).annotate({ identifier: "Outcome" })
+
+export const Deleted = Schema.Struct({ revision, deleted: Schema.Int }).annotate({ identifier: "Deleted" })
+
+const Change = Schema.Struct({
+  type: Schema.Literals(["put", "delete"]),
+  ...KeyValue.fields,
+  previous: Schema.optionalKey(KeyValue)
+})
+
+const event = <const Name extends string, Data extends Schema.Top>(name: Name, data: Data) =>
+  Schema.Struct({ id: Schema.optional(Schema.String), event: Schema.Literal(name), data: Schema.fromJsonString(data) })
+
+export const WatchEvent = Schema.Union([
+  event("changes", Schema.Struct({ revision, changes: Schema.Array(Change), more: Schema.Boolean })),
+  event("progress", Schema.Struct({ revision })),
+  event("ended", Failure)
+])
+
+export const group = HttpApiGroup.make("keys").add(
+  HttpApiEndpoint.get("get", "/kv/:key", {
+    params,
+    query: reading,
+    success: Schema.Struct({ ...KeyValue.fields, revision }),
+    error
+  }).annotateMerge(about("Read a key")),
+  HttpApiEndpoint.put("put", "/kv/:key", {
+    params,
+    query: { ifRevision },
+    payload: Content.annotate({ examples: [{ value: "hello" }] }),
+    success: Schema.Struct({ revision }),
+    error
+  }).annotateMerge(about("Create or overwrite a key")),
+  HttpApiEndpoint.delete("delete", "/kv/:key", { params, query: { ifRevision }, success: Deleted, error })
+    .annotateMerge(about("Delete a key")),
+  HttpApiEndpoint.get("list", "/kv", {
+    query: {
+      ...range,
+      after: optional(Schema.String, "The last key of the page before"),
+      ...Listing.fields,
+      ...reading
+    },
+    success: Schema.Struct({ revision, ...page }),
+    error
+  }).annotateMerge(
+    about("List or count keys", "While `more` is true, ask again with `after` and the `revision` of the first page.")
+  ),
+  HttpApiEndpoint.delete("deleteRange", "/kv", {
+    query: { ...range, all: optional(Schema.Boolean, "Needed to delete every key") },
+    success: Deleted,
+    error
+  }).annotateMerge(about("Delete a range of keys")),
+  HttpApiEndpoint.post("transact", "/txn", { payload: Transaction, success: Outcome, error })
+    .annotateMerge(about("Read and write several keys in one revision")),
+  HttpApiEndpoint.get("watch", "/watch", {
+    query: {
+      key: Schema.optionalKey(Schema.String),
+      ...range,
+      afterRevision: optional(Count, "Default: the present one. The header Last-Event-ID takes its place"),
+      withPrevious,
+      only: Schema.optionalKey(Schema.Literals(["puts", "deletes"]))
+    },
+    success: HttpApiSchema.StreamSse({ events: WatchEvent }),
+    error
+  }).annotateMerge(
+    about("Watch keys", "Server-sent events without an end, which this page cannot show: use `curl -N`.")
+  )
+)

@@ -1,0 +1,72 @@
+/** The endpoints for leases, and for the locks and elections that are built on them. */
+import { Schema } from "effect"
+import { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import * as Limits from "../Limits.ts"
+import { Deleted, Grant } from "./KeyApi.ts"
+import { about, bytes, Count, error, LeaseId, optional, Time } from "./Schemas.ts"
+
+const params = { id: Count }
+const Lease = Schema.Struct({ id: Schema.Int, ttlMillis: Schema.Finite }).annotate({ identifier: "Lease" })
+
+export const leases = HttpApiGroup.make("leases").add(
+  HttpApiEndpoint.post("grant", "/leases", {
+    payload: Grant.annotate({ examples: [{ ttl: "30s" }] }),
+    success: Lease,
+    error
+  })
+    .annotateMerge(about("Begin a lease")),
+  HttpApiEndpoint.get("list", "/leases", {
+    query: { after: optional(Count, "The last id of the page before") },
+    success: Schema.Struct({ ids: Schema.Array(Schema.Int), more: Schema.Boolean }),
+    error
+  }).annotateMerge(about("List leases")),
+  HttpApiEndpoint.get("get", "/leases/:id", {
+    params,
+    query: { after: optional(Schema.String, "The last key of the page before") },
+    success: Schema.Struct({
+      ...Lease.fields,
+      leftMillis: Schema.Finite,
+      keys: Schema.Array(Schema.Struct(bytes("key"))),
+      more: Schema.Boolean
+    }),
+    error
+  }).annotateMerge(about("Show the time and the keys of a lease")),
+  HttpApiEndpoint.post("renew", "/leases/:id/renew", { params, success: Lease, error })
+    .annotateMerge(about("Give a lease its full time again")),
+  HttpApiEndpoint.delete("revoke", "/leases/:id", { params, success: Deleted, error })
+    .annotateMerge(about("End a lease, and delete its keys"))
+)
+
+const name = { name: Schema.String }
+
+export const Holder = Schema.Struct({
+  ...bytes("key"),
+  ...bytes("value"),
+  lease: Schema.Int,
+  token: Schema.Int.annotate({ description: "Grows from holder to holder: the createRevision of the key" })
+}).annotate({ identifier: "Holder" })
+
+export const locks = HttpApiGroup.make("locks").add(
+  HttpApiEndpoint.post("take", "/locks/:name", {
+    params: name,
+    payload: Schema.Struct({
+      lease: LeaseId,
+      ...bytes("value"),
+      wait: optional(Time, `Default ${Limits.restLockWaitMillis / 1000}s`)
+    }).annotate({ examples: [{ lease: 1, value: "worker-1" }] }),
+    success: Holder,
+    error
+  }).annotateMerge(about(
+    "Take a lock, or win an election",
+    "Each rival needs its own lease. After an error the lease may keep its place in line: repeat the request, or release the lock."
+  )),
+  HttpApiEndpoint.get("holder", "/locks/:name", { params: name, success: Holder, error })
+    .annotateMerge(about("Show the holder of a lock, or the leader of an election")),
+  HttpApiEndpoint.delete("release", "/locks/:name", {
+    params: name,
+    query: { lease: LeaseId },
+    success: Deleted,
+    error
+  })
+    .annotateMerge(about("Release a lock, or leave its line"))
+)

@@ -1,0 +1,94 @@
+/**
+ * Serves locks and elections, with the keys that the Effect client uses: each rival puts `NAME/LEASE`, and the oldest
+ * key holds the lock. A request never deletes its key by itself. Its client may have repeated it on another member, and
+ * hold the lock by now.
+ */
+import { Status } from "@dkv/http2"
+import { Bytes } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { Effect } from "effect"
+import { HttpApiBuilder } from "effect/http-api"
+import * as Limits from "../Limits.ts"
+import { Api } from "./Api.ts"
+import { type Asked, Asking, read, transact, watch } from "./Asking.ts"
+import * as Json from "./Json.ts"
+import { remove } from "./KeyHandlers.ts"
+import type { Holder } from "./LeaseApi.ts"
+import { millisOf } from "./Schemas.ts"
+
+const end = Bytes.empty
+const free = Status.make("NotFound", "the lock has no holder")
+const gone = Status.make("NotFound", "the place in line is gone: its lease has ended, or it was released")
+const taken = Status.make(
+  "Aborted",
+  "the lock is still taken, and the lease keeps its place in line: ask again, or leave with DELETE"
+)
+
+const keyOf = (lease?: number): Asked<Buffer> =>
+  Asking.useSync(({ key }) => Buffer.concat([key, Buffer.from(`/${lease?.toString(16) ?? ""}`)]))
+
+const get = (key: Uint8Array, revision: number): Asked<Operation.KeyValue | undefined> =>
+  Effect.map(read(Json.rangeOf({ key, end }, { revision })), ({ kvs }) => kvs[0])
+
+/** The place just before the one with this token, or without a token the first, and the revision of the search. */
+const findPlace = Effect.fnUntraced(function*(token?: number) {
+  const prefix = yield* keyOf()
+  const isPlace = ({ createRevision, key, lease }: Operation.KeyValue): boolean =>
+    createRevision !== token && lease > 0 && /^[0-9a-f]+(?:-\d+)?$/.test(Bytes.text(key.subarray(prefix.length)))
+  let bound = token ?? 0
+  let revision = 0
+  while (true) {
+    const part = token === undefined ? { minCreateRevision: bound } : { maxCreateRevision: bound, reverse: true }
+    const page = yield* read(
+      Json.rangeOf(Json.below(prefix), { ...part, sortBy: "createRevision", keysOnly: true, revision })
+    )
+    revision ||= page.revision
+    const place = page.kvs.find(isPlace)
+    if (place !== undefined || !page.more) return { place, revision }
+    bound = page.kvs.at(-1)!.createRevision + (token === undefined ? 1 : -1)
+  }
+})
+
+/** Returns when the key was deleted after `revision`, or when the watch has ended. */
+const untilDeleted = (key: Uint8Array, revision: number): Asked<unknown> =>
+  Effect.scoped(Effect.flatMap(
+    watch({ key, end, from: revision + 1, previous: false, puts: false, deletes: true }),
+    (next) => Effect.repeat(next, { while: (all) => all.every(({ _tag }) => _tag === "Begun" || _tag === "Progress") })
+  ))
+
+const holderOf = (place: Operation.KeyValue): typeof Holder.Type => ({
+  ...Json.fromKeyValue(place),
+  token: place.createRevision
+})
+
+export const layer = HttpApiBuilder.group(Api, "locks", (handlers) =>
+  handlers.handleAll({
+    take: Effect.fnUntraced(function*({ payload }) {
+      const { lease, wait } = payload
+      const key = yield* keyOf(lease)
+      const value = (yield* Json.bytesOf(payload, "value")) ?? Bytes.empty
+      // A put keeps the create revision of a key that exists.
+      const { results } = yield* transact({
+        success: [{ _tag: "Put", key, value, lease }, Json.rangeOf({ key, end }, {})]
+      })
+      const own = (results[1] as Operation.RangeResult).kvs[0]!
+      const look = Effect.tap(
+        findPlace(own.createRevision),
+        () => Effect.filterOrFail(get(key, 0), (found) => found?.createRevision === own.createRevision, () => gone)
+      )
+      let before = yield* look
+      if (before.place === undefined) return holderOf(own)
+      return yield* Effect.gen(function*() {
+        for (; before.place !== undefined; before = yield* look) yield* untilDeleted(before.place.key, before.revision)
+        return holderOf(own)
+      }).pipe(Effect.timeoutOrElse({
+        duration: wait === undefined ? Limits.restLockWaitMillis : millisOf(wait),
+        orElse: () => Effect.fail(taken)
+      }))
+    }),
+    holder: Effect.fnUntraced(function*() {
+      const { place, revision } = yield* findPlace()
+      return holderOf((place && (yield* get(place.key, revision))) ?? (yield* Effect.fail(free)))
+    }),
+    release: ({ query }) => Effect.flatMap(keyOf(query.lease), (key) => remove({ key, end }))
+  }))

@@ -1,0 +1,106 @@
+/**
+ * A watch as server-sent events (HTML Standard §9.2). The id of an event is the revision up to which everything was
+ * sent. So a client that connects again with `Last-Event-ID`, to any member, misses nothing.
+ */
+import { Status } from "@dkv/http2"
+import type { Watch } from "@dkv/protocol"
+import { Array as Arr, Effect, Stream } from "effect"
+import type { Scope } from "effect"
+import { invalid, statusOf } from "../api/Failures.ts"
+import * as Limits from "../Limits.ts"
+import type { Caller } from "../Logins.ts"
+import { Asking, watch } from "./Asking.ts"
+import * as Json from "./Json.ts"
+import type { WatchEvent } from "./KeyApi.ts"
+
+type Event = typeof WatchEvent.Type
+
+export interface Options {
+  readonly afterRevision?: number
+  readonly withPrevious?: boolean
+  readonly only?: "puts" | "deletes"
+}
+
+/** Fails if the watch cannot begin. A later failure is its last event. */
+export const open = Effect.fnUntraced(function*(
+  bounds: Json.Bounds,
+  { afterRevision, only, withPrevious = false }: Options
+): Effect.fn.Return<Stream.Stream<Event>, Status.Status, Asking | Scope.Scope> {
+  const { call, caller } = yield* Asking
+  const lastId = call.exchange.headers.get("last-event-id") ?? ""
+  if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
+  const from = (lastId === "" ? afterRevision ?? -1 : Number(lastId)) + 1
+  const next = yield* watch({
+    ...bounds,
+    from,
+    previous: withPrevious,
+    puts: only !== "deletes",
+    deletes: only !== "puts"
+  })
+  let first: ReadonlyArray<Watch.Delivery> | undefined = yield* next
+  const refusal = first.map((delivery) => failureOf(delivery, caller)).find((status) => status !== undefined)
+  if (refusal !== undefined) return yield* Effect.fail(refusal)
+
+  let idleRounds = 0
+  const progress = (reached: number): Event => {
+    const revision = Math.max(reached, from - 1)
+    return { id: String(revision), event: "progress", data: { revision } }
+  }
+  const eventsOf = (delivery: Watch.Delivery): ReadonlyArray<Event> => {
+    if (delivery._tag === "Begun") return [progress(from === 0 ? delivery.revision : 0)]
+    if (delivery._tag === "Changes") return changesOf(delivery)
+    if (delivery._tag === "Progress") {
+      return ++idleRounds % Limits.restProgressRounds === 0 && delivery.except.length === 0
+        ? [progress(delivery.revision)]
+        : []
+    }
+    const failure = failureOf(delivery, caller)
+    return failure === undefined ? [] : [ended(failure)]
+  }
+  const pull: Effect.Effect<Arr.NonEmptyReadonlyArray<Event>> = Effect.matchEffect(
+    Effect.suspend(() => first === undefined ? next : Effect.succeed(first)),
+    {
+      onFailure: (status) => Effect.succeed([ended(status)] as const),
+      onSuccess: (deliveries) => {
+        first = undefined
+        const events = deliveries.flatMap(eventsOf)
+        return Arr.isArrayNonEmpty(events) ? Effect.succeed(events) : pull
+      }
+    }
+  )
+  return Stream.takeUntil(Stream.fromPull(Effect.succeed(pull)), ({ event }) => event === "ended")
+})
+
+const ended = ({ code, message }: Status.Status): Event => ({
+  event: "ended",
+  data: { code: Status.nameOf(code), message }
+})
+
+const changesOf = (
+  { changes, more: hasMore, revision }: Watch.Delivery & { readonly _tag: "Changes" }
+): ReadonlyArray<Event> =>
+  (changes.length === 0 ? [changes] : Arr.chunksOf(changes, Limits.restEventChangesMax)).map((part, at, parts) => {
+    const more = hasMore || at < parts.length - 1
+    const changes = part.map(({ kv, previous }) => ({
+      type: kv.version === 0 ? "delete" as const : "put" as const,
+      ...Json.fromKeyValue(kv),
+      ...previous && { previous: Json.fromKeyValue(previous) }
+    }))
+    return { ...!more && { id: String(revision) }, event: "changes", data: { revision, changes, more } }
+  })
+
+const failureOf = (delivery: Watch.Delivery, caller: Caller): Status.Status | undefined => {
+  switch (delivery._tag) {
+    case "Compacted":
+      return Status.make(
+        "OutOfRange",
+        `the changes before revision ${delivery.revision} are compacted: read the keys again, and watch from the revision of that read`
+      )
+    case "Refused":
+      return invalid(delivery.message)
+    case "Denied":
+      return statusOf({ reason: "PermissionDenied", message: delivery.message }, caller())
+    default:
+      return undefined
+  }
+}
