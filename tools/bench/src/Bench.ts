@@ -15,6 +15,8 @@ import * as DiskRow from "./rows/DiskRow.ts"
 import * as FailoverRow from "./rows/FailoverRow.ts"
 import * as GeneratorRow from "./rows/GeneratorRow.ts"
 import * as GrowthRow from "./rows/GrowthRow.ts"
+import * as GrpcRow from "./rows/GrpcRow.ts"
+import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
 import * as KeysRow from "./rows/KeysRow.ts"
 import * as LeasesRow from "./rows/LeasesRow.ts"
 import * as LocksRow from "./rows/LocksRow.ts"
@@ -52,6 +54,10 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return LocksRow.run(options)
     case "security":
       return SecurityRow.run(options)
+    case "grpc":
+      return GrpcRow.run(options)
+    case "idle-watches":
+      return IdleWatchesRow.run(options)
     case "disk":
       return DiskRow.run(options)
   }

@@ -99,3 +99,7 @@ export const otherWatchers = 10_000
 export const lockCallers = 100
 export const lockMillis = 2000
 export const lockDeaths = 10
+
+/** Watches of the row `idle-watches`, and how long they are idle while the memory is measured. */
+export const idleWatches = 1000
+export const idleWatchMillis = 20_000

@@ -37,6 +37,8 @@ export interface Options {
  * - `watches`: how soon watchers see a put, and what watchers of other keys cost.
  * - `locks`: locks without rivals, and the time until the next in line has one when its holder and the leader die.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
+ * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
+ * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
  * - `disk`: disk space after a million overwrites and a compaction.
  */
 export const rowNames = [
@@ -52,6 +54,8 @@ export const rowNames = [
   "watches",
   "locks",
   "security",
+  "grpc",
+  "idle-watches",
   "disk"
 ] as const
 export type RowName = (typeof rowNames)[number]

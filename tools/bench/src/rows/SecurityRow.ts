@@ -7,9 +7,9 @@ import type { Admin } from "@dkv/protocol"
 import { SshKeys } from "@dkv/transport/ssh"
 import type { FileSystem } from "effect"
 import { Clock, Effect } from "effect"
-import { ChildProcess, ChildProcessSpawner } from "effect/process"
-import { fileURLToPath } from "node:url"
+import type { ChildProcessSpawner } from "effect/process"
 import { BenchError } from "../BenchError.ts"
+import * as Certificates from "../clusters/Certificates.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import { warmupCallers, warmupMillis } from "../Limits.ts"
@@ -21,24 +21,7 @@ import type { Row } from "../Report.ts"
 import * as Statistics from "../Statistics.ts"
 import * as Table from "../Table.ts"
 
-const dkvctl = fileURLToPath(new URL("../../../../apps/ctl/bin/dkvctl.mjs", import.meta.url))
-
 const failed = (what: string) => (cause: unknown) => new BenchError({ message: what, cause })
-
-/** Certificates for all members and the client. */
-const tls = Effect.fnUntraced(function*(directory: string) {
-  const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
-  const members = ["dkv-0", "dkv-1", "dkv-2"].map((name) => `${name}=127.0.0.1`)
-  yield* Effect.mapError(
-    spawner.string(ChildProcess.make(process.execPath, [dkvctl, "cert", "create", `--dir=${directory}`, ...members])),
-    failed("no certificates could be made")
-  )
-  const own = `${directory}/root`
-  return {
-    args: (name) => [`--certs-dir=${directory}/${name}`],
-    tls: { caFile: `${own}/ca.pem`, certFile: `${own}/client.pem`, keyFile: `${own}/client.key` }
-  } satisfies DkvCluster.Security
-})
 
 /** One key for all members. */
 const ssh = Effect.fnUntraced(function*(directory: string) {
@@ -120,7 +103,7 @@ interface Kind {
 
 const kinds: ReadonlyArray<Kind> = [
   { name: "without security", securityOf: open },
-  { name: "with TLS on both ports", securityOf: tls, over: 0 },
+  { name: "with TLS on both ports", securityOf: Certificates.create, over: 0 },
   { name: "with SSH between members", securityOf: ssh, over: 0 },
   { name: "with authorization", securityOf: open, guessers: 0, over: 0 },
   { name: "while 50 clients guess passwords", securityOf: open, guessers: 50, over: 3 }
