@@ -167,6 +167,9 @@ export const watchStretchMax = 10_000
  */
 export const watchProgressMillis = 1000
 
+/** After this many failed confirmations in a row, about two seconds each, the lines that need a leader end. */
+export const watchMissesMax = 3
+
 /**
  * *Replicated.* The shortest and the longest time of a lease. A shorter one gets the shortest, as in etcd, so that an
  * election does not end it. A longer one is refused as `LeaseInvalid`.

@@ -55,6 +55,7 @@ export class WatchLine implements StateLine {
     this.isStopped = true
     this.queue.clear()
     watches.close(this)
+    this.filled.raise()
   }
 
   begin(request: Watch.Watch): boolean {

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import type { Caller } from "./Access.ts"
 import type { KvReader } from "./KvReader.ts"
 import * as Limits from "./Limits.ts"
-import type { Watches } from "./Watches.ts"
+import type { StateLine, Watches } from "./Watches.ts"
 
 const stopped = (error: StateMachine.StateMachineError): RaftError =>
   new RaftError({ reason: "Stopped", message: `this member cannot read its history: ${error.message}` })
@@ -14,6 +14,8 @@ const full = new RaftError({
   reason: "Busy",
   message: `this member has ${Limits.watchesMax} watches, as many as it takes: use another one, or watch a prefix`
 })
+
+const cutOff = new RaftError({ reason: "NoLeader", message: "this member does not reach the leader: use another one" })
 
 const notNow = new RaftError({ reason: "Stopped", message: "this member has no data now: use another one" })
 
@@ -24,27 +26,37 @@ export const make = Effect.fnUntraced(function*(
 ) {
   if (watch === undefined || watchProgress === undefined) return undefined
   let lines = 0
+  let misses = 0
+  const needLeader = new Set<StateLine>()
+  const missed = Effect.sync(() => {
+    if (++misses < Limits.watchMissesMax) return
+    for (const line of needLeader) {
+      needLeader.delete(line)
+      line.close()
+    }
+  })
   const confirm = Effect.suspend(() =>
     lines === 0
       ? Effect.void
       : Effect.andThen(raft.readBarrier({ timeoutMillis: Limits.watchProgressMillis }), watchProgress)
-  )
+  ).pipe(Effect.map(() => void (misses = 0)))
   yield* Effect.forkScoped(Effect.forever(
     // Without a leader there is no progress, and the clients look for another member.
-    Effect.andThen(Effect.sleep(Limits.watchProgressMillis), Effect.ignore(confirm))
+    Effect.andThen(Effect.sleep(Limits.watchProgressMillis), Effect.catch(confirm, () => missed))
   ))
-  const openFor: Watches["openFor"] = Effect.fnUntraced(function*(caller: () => Caller) {
+  const openFor: Watches["openFor"] = Effect.fnUntraced(function*(caller: () => Caller, { needsLeader = false } = {}) {
     const line = yield* Effect.acquireRelease(
       Effect.suspend(() => {
         const line = watch(caller)
         if (line === undefined) return Effect.fail(notNow)
         lines++
+        if (needsLeader) needLeader.add(line)
         return Effect.succeed(line)
       }),
       (line) =>
         Effect.sync(() => {
           lines--
-          line.close()
+          if (!needsLeader || needLeader.delete(line)) line.close()
         })
     )
     return {
@@ -53,7 +65,7 @@ export const make = Effect.fnUntraced(function*(
         for (const each of watches) if (!line.begin(each)) return yield* full
       }),
       end: (id) => line.end(id),
-      next: Effect.mapError(line.next, stopped)
+      next: Effect.mapError(line.next, (error) => needsLeader && !needLeader.has(line) ? cutOff : stopped(error))
     }
   })
   const watches: Watches = { open: openFor(() => undefined), openFor }

@@ -20,11 +20,16 @@ export interface WatchLine {
   readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, RaftError>
 }
 
+export interface LineOptions {
+  /** `next` fails with `NoLeader` when this member is cut off. For clients that do not notice missing progress. */
+  readonly needsLeader?: boolean
+}
+
 export interface Watches {
   /** All its watches end with the scope. */
   readonly open: Effect.Effect<WatchLine, RaftError, Scope.Scope>
   /** The same for a caller, whose watches are refused, or end, if he may not read the keys. */
-  readonly openFor?: (caller: () => Caller) => Effect.Effect<WatchLine, RaftError, Scope.Scope>
+  readonly openFor?: (caller: () => Caller, options?: LineOptions) => Effect.Effect<WatchLine, RaftError, Scope.Scope>
 }
 
 /** A line on the state of one member. */

@@ -251,9 +251,6 @@ export const restPageKeysMax = 10_000
 /** Changes in one event of a watch. The other changes of the revision follow in further events. */
 export const restEventChangesMax = 1000
 
-/** A watch over REST ends if its member has not reached the leader for this time. */
-export const restWatchSilenceMillis = 10_000
-
 /** An idle watch sends a `progress` event after this many confirmations, about one each second. */
 export const restProgressRounds = 15
 

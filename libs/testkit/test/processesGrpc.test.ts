@@ -53,7 +53,7 @@ const three = Effect.gen(function*() {
 })
 
 describe("three members", () => {
-  it.live("001.1, 001.3, 001.4, 001.13, 003.2, 003.3, 003.6, 003.7, 003.14: each serves every call, and confirms no write without a majority", () =>
+  it.live("001.1, 001.3, 001.4, 001.13, 001.23, 003.2, 003.3, 003.6, 003.7, 003.14: each serves every call, and confirms no write without a majority", () =>
     Effect.gen(function*() {
       const { cluster, follower, leader, other } = yield* three
       for (const [writer, reader] of [[follower, other], [leader, follower], [other, leader]] as const) {
@@ -77,6 +77,8 @@ describe("three members", () => {
       assert.deepStrictEqual(yield* Effect.promise(() => web.ok("GET /v0/cluster/status")), status)
       expect(yield* call(follower, V0.ClusterService.method.status, {})).toMatchObject(status)
 
+      const ofLeader = yield* webOf(leader.clientAddress, "2")
+      const next = yield* Effect.promise(() => ofLeader.watch("key=none"))
       for (const seat of [follower, other]) yield* cluster.stop(seat, "SIGKILL")
       assert.strictEqual(yield* call(leader, V0.KVStore.method.put, pair, {}, 100), "DEADLINE_EXCEEDED")
       yield* until(
@@ -91,6 +93,7 @@ describe("three members", () => {
         call(leader, GrpcHealth.Health.method.check, {})
       ], { concurrency: "unbounded" })
       expect(alone).toMatchObject(["UNAVAILABLE", "UNAVAILABLE", "NOT_FOUND", { status: 2 }])
+      expect(yield* Effect.promise(() => next().then(next))).toMatchObject({ event: "ended", code: "unavailable" })
       yield* cluster.start(other)
       yield* until("a put succeeds", call(leader, V0.KVStore.method.put, pair))
     }))

@@ -70,8 +70,6 @@ export const transact = (parts: Partial<Operation.Transaction>): Asked<Operation
     return Operation.returnsKeys(transaction) ? inTurn(turns.confirmed, done) : done
   })
 
-const cutOff = Status.make("Unavailable", "this member does not reach the leader: continue on another one")
-
 /** Begins a watch, and returns the effect that waits for its next deliveries. */
 export const watch = Effect.fnUntraced(function*(watch: Omit<Watch.Watch, "id">): Effect.fn.Return<
   Effect.Effect<ReadonlyArray<Watch.Delivery>, Status.Status>,
@@ -81,12 +79,9 @@ export const watch = Effect.fnUntraced(function*(watch: Omit<Watch.Watch, "id">)
   const { call, caller, kv: { watches } } = yield* Asking
   if (watches?.openFor === undefined) return yield* Effect.fail(noData)
   call.markLasting()
-  const line = yield* Effect.mapError(watches.openFor(caller), statusOf)
+  const line = yield* Effect.mapError(watches.openFor(caller, { needsLeader: true }), statusOf)
   yield* Effect.mapError(line.begin([{ id: 1, ...watch }], { timeoutMillis }), statusOf)
-  return Effect.timeoutOrElse(Effect.mapError(line.next, statusOf), {
-    duration: Limits.restWatchSilenceMillis,
-    orElse: () => Effect.fail(cutOff)
-  })
+  return Effect.mapError(line.next, statusOf)
 })
 
 const crowded = Status.make("Unavailable", "too many calls with large results wait on this member: try again later")

@@ -4,8 +4,9 @@
  */
 import { Status } from "@dkv/http2"
 import type { Watch } from "@dkv/protocol"
-import { Array as Arr, Effect, Stream } from "effect"
-import type { Scope } from "effect"
+import { Array as Arr, Cause, Effect, Stream } from "effect"
+import type { Pull, Scope } from "effect"
+import { HttpServerResponse } from "effect/http"
 import { invalid, statusOf } from "../api/Failures.ts"
 import * as Limits from "../Limits.ts"
 import type { Caller } from "../Logins.ts"
@@ -25,7 +26,7 @@ export interface Options {
 export const open = Effect.fnUntraced(function*(
   bounds: Json.Bounds,
   { afterRevision, only, withPrevious = false }: Options
-): Effect.fn.Return<Stream.Stream<Event>, Status.Status, Asking | Scope.Scope> {
+): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Status.Status, Asking | Scope.Scope> {
   const { call, caller } = yield* Asking
   const lastId = call.exchange.headers.get("last-event-id") ?? ""
   if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
@@ -47,7 +48,7 @@ export const open = Effect.fnUntraced(function*(
     return { id: String(revision), event: "progress", data: { revision } }
   }
   const eventsOf = (delivery: Watch.Delivery): ReadonlyArray<Event> => {
-    if (delivery._tag === "Begun") return [progress(from === 0 ? delivery.revision : 0)]
+    if (delivery._tag === "Begun") return [progress(delivery.revision)]
     if (delivery._tag === "Changes") return changesOf(delivery)
     if (delivery._tag === "Progress") {
       return ++idleRounds % Limits.restProgressRounds === 0 && delivery.except.length === 0
@@ -57,19 +58,25 @@ export const open = Effect.fnUntraced(function*(
     const failure = failureOf(delivery, caller)
     return failure === undefined ? [] : [ended(failure)]
   }
-  const pull: Effect.Effect<Arr.NonEmptyReadonlyArray<Event>> = Effect.matchEffect(
-    Effect.suspend(() => first === undefined ? next : Effect.succeed(first)),
-    {
-      onFailure: (status) => Effect.succeed([ended(status)] as const),
-      onSuccess: (deliveries) => {
-        first = undefined
-        const events = deliveries.flatMap(eventsOf)
-        return Arr.isArrayNonEmpty(events) ? Effect.succeed(events) : pull
-      }
-    }
-  )
-  return Stream.takeUntil(Stream.fromPull(Effect.succeed(pull)), ({ event }) => event === "ended")
+  let isOver = false
+  const send = (events: ReadonlyArray<Event>): Pull.Pull<readonly [Uint8Array]> => {
+    first = undefined
+    if (events.length === 0) return later
+    const last = events.findIndex(({ event }) => event === "ended")
+    isOver = last >= 0
+    return Effect.succeed([Buffer.from((isOver ? events.slice(0, last + 1) : events).map(textOf).join(""))])
+  }
+  const later = Effect.matchEffect(next, {
+    onFailure: (status) => send([ended(status)]),
+    onSuccess: (deliveries) => send(deliveries.flatMap(eventsOf))
+  })
+  const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : send(first.flatMap(eventsOf)))
+  return HttpServerResponse.stream(Stream.fromPull(Effect.succeed(pull)), { contentType: "text/event-stream" })
 })
+
+/** The encoder of the schema would take several streams for each watch, and most of the time for each change. */
+const textOf = ({ data, event, id }: Event): string =>
+  `event: ${event}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 
 const ended = ({ code, message }: Status.Status): Event => ({
   event: "ended",
