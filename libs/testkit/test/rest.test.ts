@@ -5,9 +5,10 @@ import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { HttpApiClient } from "effect/http-api"
+import * as Fs from "node:fs"
 import * as Net from "node:net"
 import { text } from "node:stream/consumers"
-import { asJson, type Web, webOf } from "./httpParts.ts"
+import { asJson, run, type Web, webOf } from "./httpParts.ts"
 import { served } from "./programs.ts"
 
 const basic = (pair: string) => ({ authorization: `Basic ${btoa(pair)}` })
@@ -288,3 +289,13 @@ it.live("a client that is derived from the description works", () =>
     )
     expect(events[1]).toMatchObject({ data: { changes: [{ key: "a b/c" }] } })
   }).pipe(Effect.provide(FetchHttpClient.layer)))
+
+it.live("each command of docs/api.md succeeds", () =>
+  Effect.gen(function*() {
+    const page = Fs.readFileSync(new URL("../../../docs/api.md", import.meta.url), "utf8")
+    const commands = page.match(/(?<=```sh\n)[^`]+/g)!.join("").replaceAll("localhost:3000", yield* served)
+    assert.include(
+      yield* Effect.promise(() => run("sh", "-ec", commands.replaceAll("curl ", "curl -fsS "))),
+      `{"a":"1"}`
+    )
+  }))
