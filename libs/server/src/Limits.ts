@@ -237,6 +237,10 @@ export const apiRetryMillis = 20
 /** A group of single reads or writes is sent before the end of its turn once it has this size. */
 export const apiGroupBytes: number = 2 * 1024 * 1024
 
+/** While this many single writes are under way, new ones wait until there are fewer, but at most for this time. */
+export const apiBusyWrites = 4
+export const apiCollectMillis = 5
+
 /** What a single read or write counts for in `inflightBytesTotalMax`, and a REST call in the memory of HTTP. */
 export const apiCallOverheadBytes = 512
 export const restCallOverheadBytes: number = 16 * 1024

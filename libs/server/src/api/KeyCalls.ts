@@ -9,6 +9,7 @@ import { Bytes } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
 import { Clock, Context, Effect, FiberSet, Layer, Result } from "effect"
+import type { Fiber } from "effect"
 import { setImmediate } from "node:timers"
 import * as Limits from "../Limits.ts"
 import { statusOf } from "./Failures.ts"
@@ -60,8 +61,12 @@ const unread = statusOf({ reason: "Busy", message: "too many large values are on
 const mayReceive = ({ waiter }: { readonly waiter: Waiter }): boolean =>
   waiter.exchange.account.unsentBytes < Limits.answerBytesMax
 
-/** Returns a function that adds an operation to its group. `key` is the same for those that may share one. */
+/**
+ * Returns a function that adds an operation to its group. `key` is the same for those that may share one. While
+ * `busyCount` operations are under way, new ones collect for a moment, because a larger group costs hardly more.
+ */
 const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.RangeResult>(
+  busyCount: number,
   send: (
     ops: ReadonlyArray<Op>,
     group: Group<Op, A>,
@@ -73,6 +78,8 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
   const now = (): number => Math.floor(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
   const open = new Map<unknown, Group<Op, A>>()
   let heldBytes = 0
+  let underWay = 0
+  let timer: Fiber.Fiber<void> | undefined
 
   const run = Effect.fnUntraced(function*(group: Group<Op, A>) {
     const deadline = now() + Limits.apiTimeoutMillis
@@ -102,13 +109,27 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
         for (const { waiter } of group.items) waiter.finish(status)
         return Effect.logError("a group of calls failed", defect)
       }),
-      Effect.ensuring(Effect.sync(() => heldBytes -= group.bytes))
+      Effect.ensuring(Effect.sync(() => {
+        heldBytes -= group.bytes
+        underWay -= group.items.length
+        if (open.size > 0) setImmediate(endTurn)
+      }))
     ))
 
   const flush = (): void => {
     const groups = [...open.values()]
     open.clear()
-    for (const group of groups) fork(run(group))
+    timer?.interruptUnsafe()
+    timer = undefined
+    for (const group of groups) {
+      underWay += group.items.length
+      fork(run(group))
+    }
+  }
+
+  const endTurn = (): void => {
+    if (underWay < busyCount) flush()
+    else if (open.size > 0) timer ??= fork(Effect.map(Effect.sleep(Limits.apiCollectMillis), flush))
   }
 
   return (
@@ -122,7 +143,7 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
     if (heldBytes + bytes > Limits.inflightBytesTotalMax) return item.waiter.finish(busy)
     let group = open.get(key)
     if (group === undefined) {
-      if (open.size === 0) setImmediate(flush)
+      if (open.size === 0) setImmediate(endTurn)
       open.set(key, group = { items: [], caller, consistency, bytes: 0 })
     }
     group.items.push(item)
@@ -148,11 +169,14 @@ export const layer: Layer.Layer<KeyCalls, never, Kv.Kv> = Layer.effect(
   KeyCalls,
   Effect.gen(function*() {
     const kv = yield* Kv.Kv
-    const write = yield* grouping<Operation.Write, Written>((ops, { caller }, timeoutMillis) =>
-      kv.write(ops, { caller, timeoutMillis })
+    const write = yield* grouping<Operation.Write, Written>(
+      Limits.apiBusyWrites,
+      (ops, { caller }, timeoutMillis) => kv.write(ops, { caller, timeoutMillis })
     )
-    const read = yield* grouping<Kv.RangeOp, Operation.RangeResult>((ops, { caller, consistency }, timeoutMillis) =>
-      kv.read(ops, { caller, consistency, timeoutMillis, answerBytesMax: Limits.answerBytesMax })
+    const read = yield* grouping<Kv.RangeOp, Operation.RangeResult>(
+      Infinity,
+      (ops, { caller, consistency }, timeoutMillis) =>
+        kv.read(ops, { caller, consistency, timeoutMillis, answerBytesMax: Limits.answerBytesMax })
     )
     return KeyCalls.of({
       write: (op, caller, waiter, done) =>
