@@ -5,6 +5,7 @@
 import * as Envelope from "./Envelope.ts"
 import type { Exchange, Headers } from "./Exchange.ts"
 import { type Fields, HeaderBlock } from "./HeaderBlock.ts"
+import * as Limits from "./Limits.ts"
 import * as Status from "./Status.ts"
 
 export interface Dialect {
@@ -67,7 +68,9 @@ export const isCompressed = ({ kind }: Dialect, headers: Headers): boolean => {
 export const fromBase64 = (body: Buffer): Buffer => {
   const bytes = Buffer.allocUnsafe(body.length)
   let size = 0
-  for (const [part] of body.toString("latin1").matchAll(/[^=]+/g)) size += bytes.write(part, size, "base64")
+  for (const part of body.toString("latin1").split(/==?/, Limits.base64PartsMax)) {
+    size += bytes.write(part, size, "base64")
+  }
   return bytes.subarray(0, size)
 }
 

@@ -23,6 +23,8 @@ export class Http2Stream implements Exchange {
   isClosed = false
   /** Bytes of the body that `content-length` still promises; -1 without that field. */
   promisedBytes = -1
+  /** When the server has ended its answer, if that was before the end of the request. */
+  answeredAt: number | undefined
   /** Negative after the other side has lowered its setting. */
   sendWindow: number
   private readonly connection: Connection

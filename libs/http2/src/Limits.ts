@@ -48,6 +48,13 @@ export const connectionBytesMax: number = 128 * 1024 * 1024
 export const serverBytesMax: number = 256 * 1024 * 1024
 export const connectionFloorBytes: number = 64 * 1024
 
+/** This part of `serverBytesMax` is only for connections that hold at most `modestBytes`. */
+export const reservedBytes: number = 64 * 1024 * 1024
+export const modestBytes: number = 2 * 1024 * 1024
+
+/** Parts with their own padding in a request of gRPC-Web as text. With more, its message is incomplete. */
+export const base64PartsMax = 4096
+
 /** What an open stream counts for, besides its headers and data. */
 export const streamOverheadBytes = 512
 
@@ -76,7 +83,10 @@ export const silenceMillis = 120_000
 /** A server that stops accepts streams until the client has confirmed the notice, at most for this time. */
 export const farewellMillis = 1000
 
-/** After a connection has ended, the other side has this time to read the last bytes. */
+/**
+ * After a connection has ended, the other side has this time to read the last bytes. After an early answer, a client has
+ * this time to end its request. Then the stream is reset.
+ */
 export const lingerMillis = 1000
 
 /** How often the time limits of connections, and the deadlines of calls, are checked. */

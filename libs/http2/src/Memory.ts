@@ -19,8 +19,9 @@ export class Account {
 
   hasRoom(bytes: number): boolean {
     const own = this.bytes + bytes
-    return own <= Limits.connectionFloorBytes ||
-      (own <= Limits.connectionBytesMax && this.total.bytes + bytes <= Limits.serverBytesMax)
+    if (own <= Limits.connectionFloorBytes) return true
+    const reserved = own > Limits.modestBytes ? Limits.reservedBytes : 0
+    return own <= Limits.connectionBytesMax && this.total.bytes + bytes + reserved <= Limits.serverBytesMax
   }
 
   add(bytes: number): void {

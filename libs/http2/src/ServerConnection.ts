@@ -13,6 +13,9 @@ const ofRequest = Pseudo.method | Pseudo.scheme | Pseudo.path
 const farewell = Buffer.from("farewell")
 const liveness = Buffer.from("liveness")
 
+/** RFC 9110 §10.1.1 */
+const proceed = new HeaderBlock({ ":status": "100" })
+
 const tooLarge = new HeaderBlock({
   ":status": "431",
   "content-type": "application/grpc",
@@ -62,11 +65,19 @@ export class ServerConnection extends Connection {
   onSent(stream: Http2Stream): void {
     // Clients may follow each answer with a PING or a reset, also one without data.
     this.earn(2)
-    if (stream.isReceiving) stream.reset(ErrorCode.none)
-    else stream.close(ErrorCode.none)
+    if (!stream.isReceiving) return stream.close(ErrorCode.none)
+    if (stream.isLasting) return stream.reset(ErrorCode.none)
+    // curl 7 drops an answer that a reset follows at once. It ends its request early by itself.
+    stream.answeredAt = this.now
+    stream.promisedBytes = -1
   }
 
-  onReceived(): void {}
+  onReceived(stream: Http2Stream): void {
+    if (stream.answeredAt === undefined) return
+    // curl 7 notices that such a stream has closed only when another frame arrives.
+    this.output.frame(Type.ping, 0, 0, liveness)
+    stream.close(ErrorCode.none)
+  }
 
   override forget(stream: Http2Stream): void {
     super.forget(stream)
@@ -76,7 +87,10 @@ export class ServerConnection extends Connection {
   override tick(): void {
     super.tick()
     if (this.endReason !== undefined) return
-    for (const stream of this.streams.values()) if (stream.isStalled(this.now)) stream.abort()
+    for (const stream of this.streams.values()) {
+      if (this.now - (stream.answeredAt ?? Infinity) >= Limits.lingerMillis) stream.reset(ErrorCode.none)
+      else if (stream.isStalled(this.now)) stream.abort()
+    }
     if (this.now - (this.stoppingSince ?? Infinity) >= Limits.farewellMillis) this.acceptNoMore()
     this.silentMillis = this.frameCount === this.reader.count ? this.silentMillis + Limits.checkMillis : 0
     this.frameCount = this.reader.count
@@ -100,6 +114,7 @@ export class ServerConnection extends Connection {
       return this.output.number(Type.reset, id, ErrorCode.refusedStream)
     }
     const stream = new Http2Stream(this, id, heldBytes)
+    stream.isReceiving = !isLast
     this.streams.set(id, stream)
     if (decoded.bytes > Limits.headerBytesMax) {
       this.charge(10)
@@ -109,7 +124,7 @@ export class ServerConnection extends Connection {
     if (isLast && decoded.contentLength > 0) return stream.refuse(ErrorCode.protocol)
     stream.headers = decoded.headers
     stream.promisedBytes = decoded.contentLength
-    stream.isReceiving = !isLast
+    if (!isLast && decoded.headers.has("expect")) stream.begin(proceed, false)
     const listener = this.handler(stream)
     if (stream.isClosed) return listener.closed(ErrorCode.none)
     stream.listener = listener

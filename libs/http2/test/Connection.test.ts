@@ -5,6 +5,7 @@ import { type Handler, ignore } from "../src/Exchange.ts"
 import { ErrorCode, Flag, int31Max, preface, Setting, Type } from "../src/Frame.ts"
 import { HeaderBlock } from "../src/HeaderBlock.ts"
 import * as Limits from "../src/Limits.ts"
+import { Account } from "../src/Memory.ts"
 import { ServerConnection } from "../src/ServerConnection.ts"
 import { block, credit, data, frame, headers, RawPeer, reset, seeded, setting, u32 } from "./RawPeer.ts"
 
@@ -196,9 +197,22 @@ describe("a server", () => {
 
   it("resets a stream after an early answer, and gives back the credit of what it drops", async () => {
     const peer = await connected()
-    assert.strictEqual(await peer.send(headers(1, to("/early"), false)), "headers 1 end, reset 1 error 0")
+    assert.strictEqual(await peer.send(headers(1, to("/early"), false)), "headers 1 end")
+    assert.strictEqual(await peer.pass(Limits.lingerMillis), "reset 1 error 0")
     const full = data(1, Limits.frameBytesMax)
     assert.strictEqual(await peer.send(...times(256, () => full)), "credit 0")
+  })
+
+  it("lets a client go on that expects status 100", async () => {
+    const peer = await connected()
+    assert.strictEqual(await peer.send(headers(1, to("/5", { expect: "100-continue" }), false)), "headers 1")
+    assert.strictEqual(await peer.send(data(1, 1, true)), answer(1))
+  })
+
+  it("keeps memory for connections that hold little", () => {
+    const total = { bytes: 0 }
+    for (const account of [1, 2, 3].map(() => new Account(total))) while (account.hasRoom(1e5)) account.add(1e5)
+    assert.deepStrictEqual([1e6, 1e7].map((bytes) => new Account(total).hasRoom(bytes)), [true, false])
   })
 
   it("refuses a stream beyond its limit, or beyond its memory", async () => {

@@ -118,7 +118,9 @@ const checkName = (name: string): Effect.Effect<void, Admin.AdminError> =>
     new TextEncoder().encode(name).length > WireLimits.userBytesMax
     ? refuse(
       "Invalid",
-      `"${name}" is no name: it has 1 to ${WireLimits.userBytesMax} bytes, no blanks around it, and no control characters`
+      `"${
+        name.slice(0, WireLimits.userBytesMax)
+      }" is no name: it has 1 to ${WireLimits.userBytesMax} bytes, no blanks around it, and no control characters`
     )
     : Effect.void
 
@@ -194,6 +196,8 @@ export const make = ({ accounts, callers, logins: loginsOf, node }: {
         return yield* apply({ _tag: wanted._tag, role, kind, key: latin1(key), end: latin1(end) }, options)
       }
       case "RevokePermission":
+        yield* checkKey(wanted.key)
+        yield* checkKey(wanted.end)
         return yield* apply(
           { _tag: wanted._tag, role: wanted.role, key: latin1(wanted.key), end: latin1(wanted.end) },
           options
@@ -260,6 +264,9 @@ export const make = ({ accounts, callers, logins: loginsOf, node }: {
     ) {
       const logins = loginsOf?.()
       if (logins === undefined || accounts?.present() === undefined) return yield* noUsers
+      if (user.length > WireLimits.userBytesMax || password.length > WireLimits.passwordBytesMax) {
+        return yield* refuse("PermissionDenied", "the name or the password is longer than any user can have")
+      }
       if (!(ttlMillis <= Limits.tokenMillisMax)) {
         return yield* refuse("Invalid", `a token lasts at most ${Limits.tokenMillisMax / 86_400_000} days`)
       }

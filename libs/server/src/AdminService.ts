@@ -343,6 +343,7 @@ const checkText = (
     if (new TextEncoder().encode(text).length > Limits.nameBytesMax) {
       return refuse("Invalid", `${what} is longer than ${Limits.nameBytesMax} bytes`)
     }
+    if (/[\p{Cc}\p{Cs}]/u.test(text)) return refuse("Invalid", `${what} has a control character`)
   }
   return Effect.void
 }

@@ -260,3 +260,10 @@ export const restProgressRounds = 15
 
 /** How long a request waits for a lock, unless it names a time. */
 export const restLockWaitMillis = 30_000
+
+/** Parameters in a query, and characters of a time such as `30s`. A request with more gets status 400. */
+export const restParametersMax = 64
+export const timeCharactersMax = 64
+
+/** Results with more bytes of keys and values become JSON one at a time, each in its own turn of the event loop. */
+export const restLargeBytes: number = 32 * 1024

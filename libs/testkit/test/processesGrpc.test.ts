@@ -80,6 +80,7 @@ describe("three members", () => {
       const ofLeader = yield* webOf(leader.clientAddress, "2")
       const next = yield* Effect.promise(() => ofLeader.watch("key=none"))
       for (const seat of [follower, other]) yield* cluster.stop(seat, "SIGKILL")
+      // This client times out, and then closes its connection while the put is in the log.
       assert.strictEqual(yield* call(leader, V0.KVStore.method.put, pair, {}, 100), "DEADLINE_EXCEEDED")
       yield* until(
         "no leader",
@@ -184,6 +185,9 @@ it.live("001.1, 001.2: grpc-js, curl and h2load work on one port, with TLS and w
           `{"value":"v"} ${version}`
         )
       }
+      Fs.writeFileSync(`${certs}/large`, Buffer.alloc(5e6))
+      const early = await curl("--data-binary", `@${certs}/large`, `https://${seat.clientAddress}/dkv.v1.DkvAPI/Set`)
+      assert.include(early, "set the content type")
       await web.ok("POST /v1/users", { name: "root", password: "" })
       await web.ok("PUT /v1/users/root/roles/root")
       await curl("-XPATCH", "-d", `{"enabled":true}`, `https://${seat.clientAddress}/v1/access`)

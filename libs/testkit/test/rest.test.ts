@@ -30,6 +30,7 @@ describe.each(["1.1", "2"] as const)("over HTTP/%s", (version) => {
     }
     assert.sameMembers(keysOf(await ok("GET /v1/kv")), keys)
     assert.include(await ok("GET /v1/kv/a%2F..%2Fb"), { key: "a/../b", value: "\uFEFFü", version: 1 })
+    assert.isEmpty(keysOf(await ok(`GET /v1/kv?after=${keys[4]}`)))
     await ok("PUT /v1/kv/%FF%00", { valueBase64: "_wA" })
     assert.include((await ok("GET /v1/kv?prefix=%FF")).kvs[0], { keyBase64: "/wA=", valueBase64: "/wA=" })
     expect(await ask("HEAD /v1/kv/%FF%00")).toMatchObject({ status: 200, json: undefined })
@@ -82,6 +83,10 @@ describe.each(["1.1", "2"] as const)("over HTTP/%s", (version) => {
       ["POST /v1/txn", "[".repeat(100), 400, /levels/],
       ["POST /v1/txn", Array(20_000).fill(1), 400, /values/],
       ["GET /v1/kv/a?consistency=weak", undefined, 400, /linearizable/],
+      ["POST /v1/members", { name: "a", peerAddress: `${":".repeat(1e6)} x` }, 400, /no address/],
+      ["POST /v1/roles/r/revoke", { key: "x".repeat(70_000) }, 400, /at most 8192/],
+      ["POST /v1/login", { user: "x".repeat(1e6) }, 401, /longer/],
+      [`GET /v1/kv?${"&".repeat(100)}`, undefined, 400, /parameters/],
       ["POST /v1/kv/a", undefined, 405, /GET, PUT, DELETE/],
       ["GET /v1/keys", undefined, 404, /docs/],
       ["PUT /v1/kv/a", { value: "x".repeat(5e6) }, 413, /bytes/]
@@ -90,6 +95,24 @@ describe.each(["1.1", "2"] as const)("over HTTP/%s", (version) => {
       expect(await ask(line, body), line).toMatchObject({ status, json: { message: expect.stringMatching(message) } })
     }
     assert.strictEqual((await ok("GET /v1/kv/a")).revision, revision)
+  })
+
+  test("a name with a semicolon is not taken for a shorter one", async ({ ok }) => {
+    for (const name of ["a", "a;b"]) await ok("POST /v1/roles", { name })
+    await ok("DELETE /v1/roles/a;b")
+    expect((await ok("GET /v1/access")).roles).toMatchObject([{ name: "a" }])
+  })
+
+  test("a large value reaches more watches than fit into the memory at once", async ({ ok, watch }) => {
+    const all = await Promise.all(Array.from({ length: 150 }, () => watch("key=a")))
+    await ok("PUT /v1/kv/a", { value: "x".repeat(1e6) })
+    for (const next of all) assert.strictEqual((await next().then(next)).event, "changes")
+  })
+
+  test("a request for a lock ends with its lease", async ({ ok, status }) => {
+    for (const id of [1, 2]) await ok("POST /v1/leases", { id, ttl: id === 1 ? "1h" : "2s" })
+    await ok("POST /v1/locks/a", { lease: 1 })
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: 2, wait: "1h" }), 404)
   })
 
   test("many large values can be read at once", async ({ ok }) => {

@@ -3,6 +3,7 @@ import type { Status } from "@dkv/http2"
 import { Address } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
+import * as Limits from "../Limits.ts"
 import type { AdminCalls, Asker } from "./AdminCalls.ts"
 import { invalid } from "./Failures.ts"
 
@@ -31,7 +32,7 @@ export const join = Effect.fnUntraced(function*(
 })
 
 const addressOf = (text: string): Effect.Effect<string, Status.Status> => {
-  const address = Address.fromText(text, 0)
+  const address = text.length > Limits.nameBytesMax ? undefined : Address.fromText(text, 0)
   return address === undefined || address.host === "" || (address.port === 0 && !Address.isPath(address.host))
     ? Effect.fail(invalid(`"${text.slice(0, 100)}" is no address: write HOST:PORT`))
     : Effect.succeed(Address.format(address))

@@ -29,8 +29,9 @@ const tooLarge = failure(
   invalid(`the body has more than ${Http2Limits.messageBytesMax} bytes: send a smaller one`),
   413
 )
+const tooMany = failure(invalid(`the query has more than ${Limits.restParametersMax} parameters`))
 const broken = failure(Status.make("Internal", "this member failed while it worked on this: see its log"))
-const stops = failure(Status.make("Unavailable", "this member is shutting down: use another one"))
+const stops = "this member is shutting down, or the client has closed its sending side: repeat the request"
 
 /** Mutable. */
 export class RestCall implements Exchange.Listener {
@@ -60,7 +61,9 @@ export class RestCall implements Exchange.Listener {
     this.isHead = exchange.headers.get(":method") === "HEAD"
     this.method = this.isHead ? "GET" : exchange.headers.get(":method")!
     if (Number(exchange.headers.get("content-length")) > Http2Limits.messageBytesMax) this.answer(tooLarge)
-    else this.hold(Limits.restCallOverheadBytes)
+    else if (this.target.query.split("&", Limits.restParametersMax + 1).length > Limits.restParametersMax) {
+      this.answer(tooMany)
+    } else this.hold(Limits.restCallOverheadBytes)
   }
 
   /** The body as JSON, whatever its content type. */
@@ -106,7 +109,7 @@ export class RestCall implements Exchange.Listener {
   stopping(): void {
     this.isStopping = true
     if (!this.isLasting) return
-    this.answer(stops)
+    this.answer(failure(Status.make(this.method === "GET" ? "Unavailable" : "DeadlineExceeded", stops)))
     this.exchange.end()
     this.closed()
   }

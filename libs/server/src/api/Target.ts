@@ -29,8 +29,10 @@ export const bytesOf = (text: string): Result.Result<Buffer, Status.Status> =>
 /** A parameter of the query as bytes. As in forms, `+` is a blank. */
 export const parameter = ({ query }: Target, name: string): Result.Result<Buffer | undefined, Status.Status> => {
   for (const part of query.split("&")) {
-    const [, given, value] = /^([^=]*)=?(.*)$/s.exec(part)!
-    if (Result.getOrUndefined(bytesOf(given!))?.toString() === name) return bytesOf(value!.replaceAll("+", " "))
+    const given = part.split("=", 1)[0]!
+    if (given.length <= 3 * name.length && Result.getOrUndefined(bytesOf(given))?.toString() === name) {
+      return bytesOf(part.slice(given.length + 1).replaceAll("+", " "))
+    }
   }
   return Result.succeed(undefined)
 }

@@ -24,12 +24,18 @@ export class Asking extends Context.Service<Asking, {
   readonly keys: KeyCalls["Service"]
   readonly admin: AdminCalls.AdminCalls["Service"]
   /** For calls with large results. Stale reads have their own, because they must work without a majority. */
-  readonly turns: Readonly<Record<"stale" | "confirmed", Semaphore.Semaphore>>
+  readonly turns: Readonly<Record<"stale" | "confirmed" | "encoding", Semaphore.Semaphore>>
 }>()("@dkv/server/Asking") {}
 
 export type Asked<A> = Effect.Effect<A, Status.Status, Asking>
 
 const timeoutMillis = Limits.apiTimeoutMillis
+
+export const sizeOf = (kvs: ReadonlyArray<Operation.KeyValue>): number =>
+  kvs.reduce((bytes, { key, value }) => bytes + key.length + value.length + Limits.operationOverheadBytes, 0)
+
+/** Waits for a turn of the event loop. Many large results in one turn would delay the heartbeats of raft. */
+export const pace = (encoding: Semaphore.Semaphore): Effect.Effect<void> => encoding.withPermit(Effect.sleep(1))
 
 export const parameter = (name: string): Asked<Uint8Array | undefined> =>
   Asking.use(({ call }) => Effect.fromResult(Target.parameter(call.target, name)))
@@ -49,7 +55,10 @@ export const read = (
   Asking.use(({ caller, kv, turns }) =>
     inTurn(
       consistency === "stale" ? turns.stale : turns.confirmed,
-      only(caller, () => kv.read([range], { caller: caller(), consistency, timeoutMillis }))
+      only<Operation.RangeResult>(caller, () => kv.read([range], { caller: caller(), consistency, timeoutMillis }))
+        .pipe(
+          Effect.tap(({ kvs }) => sizeOf(kvs) > Limits.restLargeBytes ? pace(turns.encoding) : Effect.void)
+        )
     )
   )
 

@@ -1,5 +1,6 @@
 /** Serves keys, transactions and watches. */
 import { Status } from "@dkv/http2"
+import { Limits as KvLimits } from "@dkv/kv"
 import { Bytes } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
@@ -25,11 +26,16 @@ const ifUnchanged = <A extends object>(result: A): Effect.Effect<A, Status.Statu
 export const remove = (range: Json.Bounds): Asked<Operation.DeleteResult> =>
   write({ _tag: "Delete", ...range }) as Asked<Operation.DeleteResult>
 
+const nothing: Json.Bounds = { key: Uint8Array.of(1), end: Uint8Array.of(1) }
+
 /** The part of a range that follows a page whose last key is `after`. */
 const following = ({ end, key }: Json.Bounds, after: Uint8Array, reverse: boolean): Json.Bounds => {
-  if (!reverse) return { key: Buffer.compare(after, key) < 0 ? key : Buffer.concat([after, Uint8Array.of(0)]), end }
+  if (!reverse) {
+    const next = after.length < KvLimits.keyBytesMax ? Buffer.concat([after, Uint8Array.of(0)]) : Json.below(after).end
+    return Json.isZero(next) ? nothing : { key: Buffer.compare(after, key) < 0 ? key : next, end }
+  }
   // One zero byte as the end would mean all keys.
-  if (Json.isZero(after)) return { key: Uint8Array.of(1), end: Uint8Array.of(1) }
+  if (Json.isZero(after)) return nothing
   return { key, end: Json.isZero(end) || Buffer.compare(after, end) < 0 ? after : end }
 }
 

@@ -56,6 +56,26 @@ const untilDeleted = (key: Uint8Array, revision: number): Asked<unknown> =>
     (next) => Effect.repeat(next, { while: (all) => all.every(({ _tag }) => _tag === "Begun" || _tag === "Progress") })
   ))
 
+const awaitTurn = Effect.fnUntraced(function*({ createRevision: token, key }: Operation.KeyValue, waitMillis: number) {
+  const look = Effect.tap(
+    findPlace(token),
+    Effect.filterOrFail(get(key, 0), (own) => own?.createRevision === token, () => gone)
+  )
+  let before = yield* look
+  if (before.place === undefined) return
+  yield* Effect.gen(function*() {
+    for (; before.place !== undefined; before = yield* look) {
+      yield* Effect.raceFirst(untilDeleted(before.place.key, before.revision), untilDeleted(key, before.revision))
+    }
+  }).pipe(Effect.timeoutOrElse({ duration: waitMillis, orElse: () => Effect.fail(taken) }))
+})
+
+/** After the key was put, an error must not say that nothing was changed. */
+const inLine = (status: Status.Status): Status.Status =>
+  status.code === "Unavailable"
+    ? Status.make("DeadlineExceeded", `the lease keeps its place in line, so repeat the request: ${status.message}`)
+    : status
+
 const holderOf = (place: Operation.KeyValue): typeof Holder.Type => ({
   ...Json.fromKeyValue(place),
   token: place.createRevision
@@ -72,19 +92,8 @@ export const layer = HttpApiBuilder.group(Api, "locks", (handlers) =>
         success: [{ _tag: "Put", key, value, lease }, Json.rangeOf({ key, end }, {})]
       })
       const own = (results[1] as Operation.RangeResult).kvs[0]!
-      const look = Effect.tap(
-        findPlace(own.createRevision),
-        () => Effect.filterOrFail(get(key, 0), (found) => found?.createRevision === own.createRevision, () => gone)
-      )
-      let before = yield* look
-      if (before.place === undefined) return holderOf(own)
-      return yield* Effect.gen(function*() {
-        for (; before.place !== undefined; before = yield* look) yield* untilDeleted(before.place.key, before.revision)
-        return holderOf(own)
-      }).pipe(Effect.timeoutOrElse({
-        duration: wait === undefined ? Limits.restLockWaitMillis : millisOf(wait),
-        orElse: () => Effect.fail(taken)
-      }))
+      yield* Effect.mapError(awaitTurn(own, wait === undefined ? Limits.restLockWaitMillis : millisOf(wait)), inLine)
+      return holderOf(own)
     }),
     holder: Effect.fnUntraced(function*() {
       const { place, revision } = yield* findPlace()

@@ -1,9 +1,9 @@
 /** Serves `/v1`, `/openapi.json` and `/docs`: it passes requests of the gateway to Effect's router. */
 import { Status } from "@dkv/http2"
 import { Kv } from "@dkv/kv"
-import { Effect, Layer, Scope, Semaphore } from "effect"
-import { HttpClientRequest, HttpRouter, HttpServer, HttpServerRequest } from "effect/http"
-import type { HttpMethod, HttpServerResponse } from "effect/http"
+import { Effect, Layer, Scope, Semaphore, Stream } from "effect"
+import { HttpClientRequest, HttpRouter, HttpServer, HttpServerRequest, HttpServerResponse } from "effect/http"
+import type { HttpMethod } from "effect/http"
 import { HttpApiBuilder, HttpApiError, HttpApiSwagger, OpenApi } from "effect/http-api"
 import { AdminCalls } from "../api/AdminCalls.ts"
 import { Endpoints } from "../api/Endpoints.ts"
@@ -11,7 +11,6 @@ import { invalid } from "../api/Failures.ts"
 import { KeyCalls } from "../api/KeyCalls.ts"
 import { type Reply, type RestCall, wrongMethod } from "../api/RestCall.ts"
 import * as Target from "../api/Target.ts"
-import { json } from "../HttpRoutes.ts"
 import * as Limits from "../Limits.ts"
 import * as AdminHandlers from "./AdminHandlers.ts"
 import { Api } from "./Api.ts"
@@ -48,6 +47,7 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
     const { addRest } = yield* Endpoints
     const turns = {
       stale: Semaphore.makeUnsafe(Limits.scanReadsMax),
+      encoding: Semaphore.makeUnsafe(1),
       confirmed: Semaphore.makeUnsafe(Limits.scanReadsMax)
     }
     const services = { kv: yield* Kv.Kv, keys: yield* KeyCalls, admin: yield* AdminCalls, turns }
@@ -68,7 +68,9 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
         Effect.orDie
       )
     )
-    const description = yield* atFirstUse(Effect.sync(() => json(200, OpenApi.fromApi(Api))))
+    const description = yield* atFirstUse(
+      Effect.sync(() => replyOf(HttpServerResponse.jsonUnsafe(OpenApi.fromApi(Api))))
+    )
 
     const serve = Effect.fnUntraced(function*(call: RestCall): Effect.fn.Return<Reply, Status.Status, Scope.Scope> {
       const { caller } = yield* call.peer.identify(call.exchange.headers)
@@ -85,9 +87,11 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
       const body = JSON.stringify(yield* Effect.fromResult(call.json()))
       if (body !== "{}" && !endpoint.hasBody) return yield* Effect.fail(invalid("this request takes no body"))
       const key = yield* Effect.fromResult(Target.bytesOf(rest ?? ""))
+      // The router would end the path at these characters, and take the user `a;b` for `a`.
+      const url = `${path}?${query}`.replace(/[;#]/g, encodeURIComponent)
       const request = HttpServerRequest.fromClientRequest(
         HttpClientRequest.bodyText(HttpClientRequest.make(endpoint.method)("http://member/"), body, "application/json")
-      ).modify({ url: `${path}?${query}` })
+      ).modify({ url })
       return yield* (yield* router).pipe(
         Effect.provideService(HttpServerRequest.HttpServerRequest, request),
         Effect.provideService(Asking, { ...services, call, caller, key }),
@@ -97,7 +101,7 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
     })
 
     const onlyGet = (reply: Effect.Effect<Reply>) => ({ method }: RestCall) =>
-      method === "GET" ? reply : Effect.succeed(wrongMethod("GET"))
+      method === "GET" ? Effect.map(reply, inPieces) : Effect.succeed(wrongMethod("GET"))
     yield* addRest("v1", serve)
     yield* addRest("openapi.json", onlyGet(description))
     yield* addRest("docs", onlyGet(page))
@@ -115,6 +119,17 @@ const replyOf = ({ body, status }: HttpServerResponse.HttpServerResponse): Reply
   type: body._tag === "Stream" || body._tag === "Uint8Array" ? body.contentType : "application/json",
   body: body._tag === "Stream" ? body.stream : body._tag === "Uint8Array" ? body.body : ""
 })
+
+/** These replies need no login. A client that does not read one holds only a piece of the memory for answers. */
+const inPieces = ({ body, ...reply }: Reply): Reply => {
+  const bytes = body as Uint8Array
+  const size = Limits.restCallOverheadBytes
+  const pieces = Array.from(
+    { length: Math.ceil(bytes.length / size) },
+    (_, at) => bytes.subarray(at * size, (at + 1) * size)
+  )
+  return { ...reply, body: Stream.fromArray(pieces) }
+}
 
 const places: Readonly<Record<string, string>> = { Params: "path", Query: "query", Payload: "body" }
 

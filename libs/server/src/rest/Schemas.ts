@@ -4,6 +4,7 @@ import { Limits as WireLimits, TimeText } from "@dkv/protocol"
 import { Schema } from "effect"
 import { HttpApiSchema, OpenApi } from "effect/http-api"
 import { fromBase64 } from "../api/Target.ts"
+import * as Limits from "../Limits.ts"
 
 /** An optional field with its description. */
 export const optional = <S extends Schema.Top>(schema: S, description: string): Schema.optionalKey<S["Rebuild"]> =>
@@ -27,7 +28,8 @@ const noTime = "Expected a time with its unit, such as \"30s\" or \"1h\""
 
 export const Time = Schema.String.annotate({ examples: ["30s"], message: noTime }).check(
   Schema.makeFilter((text) =>
-    (text.length < 64 && TimeText.parse(text)?.hasUnit === true && Number.isSafeInteger(millisOf(text))) || noTime
+    (text.length <= Limits.timeCharactersMax && TimeText.parse(text)?.hasUnit === true &&
+      Number.isSafeInteger(millisOf(text))) || noTime
   )
 )
 

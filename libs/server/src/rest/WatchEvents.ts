@@ -3,14 +3,15 @@
  * sent. So a client that connects again with `Last-Event-ID`, to any member, misses nothing.
  */
 import { Status } from "@dkv/http2"
-import type { Watch } from "@dkv/protocol"
+import { Limits as WireLimits } from "@dkv/protocol"
+import type { Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
 import { HttpServerResponse } from "effect/http"
 import { invalid, statusOf } from "../api/Failures.ts"
 import * as Limits from "../Limits.ts"
 import type { Caller } from "../Logins.ts"
-import { Asking, watch } from "./Asking.ts"
+import { Asking, pace, sizeOf, watch } from "./Asking.ts"
 import * as Json from "./Json.ts"
 import type { WatchEvent } from "./KeyApi.ts"
 
@@ -27,7 +28,7 @@ export const open = Effect.fnUntraced(function*(
   bounds: Json.Bounds,
   { afterRevision, only, withPrevious = false }: Options
 ): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Status.Status, Asking | Scope.Scope> {
-  const { call, caller } = yield* Asking
+  const { call, caller, turns } = yield* Asking
   const lastId = call.exchange.headers.get("last-event-id") ?? ""
   if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
   const from = (lastId === "" ? afterRevision ?? -1 : Number(lastId)) + 1
@@ -66,13 +67,27 @@ export const open = Effect.fnUntraced(function*(
     isOver = last >= 0
     return Effect.succeed([Buffer.from((isOver ? events.slice(0, last + 1) : events).map(textOf).join(""))])
   }
+  const deliver = (deliveries: ReadonlyArray<Watch.Delivery>): Pull.Pull<readonly [Uint8Array]> => {
+    const bytes = sizeOf(deliveries.flatMap(keysOf))
+    const ifRoom = () =>
+      bytes === 0 || call.exchange.account.hasRoom(Math.min(jsonGrowthMax * bytes, WireLimits.replyBytesMax))
+        ? send(deliveries.flatMap(eventsOf))
+        : Effect.flatMap(Effect.sleep(Limits.httpCheckMillis), () => deliver(deliveries))
+    return bytes > Limits.restLargeBytes ? Effect.flatMap(pace(turns.encoding), ifRoom) : ifRoom()
+  }
   const later = Effect.matchEffect(next, {
     onFailure: (status) => send([ended(status)]),
-    onSuccess: (deliveries) => send(deliveries.flatMap(eventsOf))
+    onSuccess: deliver
   })
-  const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : send(first.flatMap(eventsOf)))
+  const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : deliver(first))
   return HttpServerResponse.stream(Stream.fromPull(Effect.succeed(pull)), { contentType: "text/event-stream" })
 })
+
+/** A control character takes six bytes in JSON. */
+const jsonGrowthMax = 6
+
+const keysOf = (delivery: Watch.Delivery): ReadonlyArray<Operation.KeyValue> =>
+  delivery._tag === "Changes" ? delivery.changes.flatMap(({ kv, previous }) => previous ? [kv, previous] : [kv]) : []
 
 /** The encoder of the schema would take several streams for each watch, and most of the time for each change. */
 const textOf = ({ data, event, id }: Event): string =>
