@@ -4,15 +4,19 @@ import { empty, fromText } from "./Bytes.ts"
 import * as Command from "./Command.ts"
 import type { TimedPut } from "./KeyTimers.ts"
 
-export const commandOf = (puts: ReadonlyArray<TimedPut>): Uint8Array =>
+/** `writer` is the prefix from `Writer`. Without it, the command is denied while authorization is on. */
+export const commandOf = (puts: ReadonlyArray<TimedPut>, writer: Uint8Array | undefined): Uint8Array =>
   puts.length === 1
-    ? Command.encode({ _tag: "CompareAndDelete", key: fromText(puts[0]!.key), expected: puts[0]!.revision })
+    ? Command.encodeAll(
+      [{ _tag: "CompareAndDelete", key: fromText(puts[0]!.key), expected: puts[0]!.revision }],
+      writer
+    )[0]!
     : Command.encodeTransaction({
       _tag: "Transaction",
       conditions: [],
       success: puts.map(deleteUnchanged),
       failure: []
-    })
+    }, writer)
 
 const deleteUnchanged = ({ key, revision }: TimedPut): Operation.Transaction => {
   const range = { key: fromText(key), end: empty }

@@ -282,7 +282,7 @@ const make = Effect.gen(function*() {
       : Effect.andThen(ownSession(options), effect)
   const { backup, history, leases, space } = reader
   const watches = yield* WatchLines.make(raft, reader)
-  const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases)
+  const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases, reader.access)
   return Kv.of({
     ...operations,
     write: (ops, options) => loading(reader, ops, singleKey, checking(options, write(ops, options))),

@@ -8,6 +8,7 @@
  */
 import { RaftError, type RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
+import type { Access } from "./Access.ts"
 import { fromText } from "./Bytes.ts"
 import * as Command from "./Command.ts"
 import * as KeyExpiry from "./KeyExpiry.ts"
@@ -15,7 +16,9 @@ import { LeaderLine, type Leases, type Life, type Question } from "./Leases.ts"
 import { LeaseReign, type Watch } from "./LeaseReign.ts"
 import { isOpen, isTimed, type LeaseTable, secondOf } from "./LeaseTable.ts"
 import * as Limits from "./Limits.ts"
+import * as Outcome from "./Outcome.ts"
 import { monotonicMillis } from "./Proposals.ts"
+import * as Writer from "./Writer.ts"
 
 type Raft = RaftNode.RaftNode["Service"]
 
@@ -25,7 +28,11 @@ const noLeader = (message: string) => new RaftError({ reason: "NoLeader", messag
  * Serves the leases until the scope closes, and ends them while this member leads. `tableOf` returns those of its
  * state.
  */
-export const make = Effect.fnUntraced(function*(raft: Raft, tableOf: () => LeaseTable | undefined) {
+export const make = Effect.fnUntraced(function*(
+  raft: Raft,
+  tableOf: () => LeaseTable | undefined,
+  accessOf?: () => Access | undefined
+) {
   const now = yield* monotonicMillis
   const line = yield* LeaderLine
   let reign: LeaseReign | undefined
@@ -86,10 +93,20 @@ export const make = Effect.fnUntraced(function*(raft: Raft, tableOf: () => Lease
   })
 
   const deleteDueKeys = Effect.fnUntraced(function*({ timers }: LeaseTable) {
-    const commands = timers.takeDue(now()).map(KeyExpiry.commandOf)
-    if (commands.length === 0) return
-    const error = (yield* propose(commands)).find((error) => error !== undefined)
-    if (error !== undefined) yield* Effect.logDebug(`some keys will end late, by the store's clock: ${error.message}`)
+    const due = timers.takeDue(now())
+    if (due.length === 0) return
+    const access = accessOf?.()
+    const writer = access && Writer.prefixOf(access, undefined)
+    const commands = due.map((puts) => KeyExpiry.commandOf(puts, writer))
+    const results = yield* Effect.catch(
+      raft.proposeEach(commands, { timeoutMillis: Limits.leaseProposalMillis }),
+      (error) => Effect.succeed([error])
+    )
+    const late = "some keys will end late, by the store's clock"
+    for (const result of results) {
+      if (result instanceof RaftError) return yield* Effect.logDebug(`${late}: ${result.message}`)
+      if (result[0] === Outcome.denied[0]) return yield* Effect.logWarning(`${late}: their deletion was denied`)
+    }
   })
 
   const checkpoint = Effect.fnUntraced(function*(reign: LeaseReign) {

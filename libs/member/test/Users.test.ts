@@ -40,6 +40,18 @@ const secured = Effect.gen(function*() {
 })
 
 describe("with authorization on", () => {
+  it.effect("keys with a time to live end on time, alone or together", () =>
+    Effect.gen(function*() {
+      const { client } = yield* secured
+      for (const keys of [["a"], ["b", "c"]]) {
+        yield* passing(Effect.gen(function*() {
+          yield* Effect.forEach(keys, (key) => client.put(key, "", { ttl: 1000 }), { concurrency: 2 })
+          yield* Effect.sleep(1500)
+          for (const key of keys) assert.strictEqual((yield* client.get(key))._tag, "None")
+        }))
+      }
+    }))
+
   it.effect("a witness sends every user to another member, and still serves its own program", () =>
     Effect.gen(function*() {
       const { all } = yield* secured
