@@ -3,6 +3,7 @@
  * Used only when a call takes long or has failed.
  */
 import { Client } from "@dkv/client"
+import { Hello } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import * as Net from "node:net"
@@ -117,17 +118,23 @@ const ask = <A, E>(
   )
 
 /** Finds out what listens at an endpoint. */
-export const inspect = (endpoint: string, access: Access = {}): Effect.Effect<Found> =>
-  Effect.flatMap(knock(endpoint), (found) =>
-    found !== undefined
-      ? Effect.succeed(found)
-      : Effect.map(
-        ask(endpoint, access, (client) => client.status),
-        Option.match({
-          onNone: (): Found => ({ _tag: "Silent" }),
-          onSome: (status): Found => ({ _tag: "Member", status })
-        })
-      ))
+export const inspect = Effect.fnUntraced(function*(endpoint: string, access: Access = {}): Effect.fn.Return<Found> {
+  const reply = yield* knock(endpoint, peerHello)
+  if (reply._tag !== "Reply" && reply._tag !== "NoReply") return reply
+  if (isPeerAnswer(reply) && (yield* rejectsClients(endpoint))) return { _tag: "PeerPort" }
+  const status = yield* ask(endpoint, access, (client) => client.status)
+  return Option.isSome(status) ? { _tag: "Member", status: status.value } : { _tag: "Silent" }
+})
+
+/** A port may serve both members and clients. Then it replies to the hello of a client, if only to ask for TLS. */
+const rejectsClients = (endpoint: string): Effect.Effect<boolean> =>
+  Effect.map(
+    knock(endpoint, clientHello),
+    (reply) => reply._tag === "Reply" && (reply.bytes.length === 0 || isPeerAnswer(reply))
+  )
+
+/** The port for members reads nine bytes before it rejects a connection, and the hello has only eight. */
+const clientHello = Buffer.concat([Hello.encodeClient("rpc"), Buffer.alloc(1)])
 
 /**
  * The hello of a member, with a query in a version that every member supports (`Handshake` of `@dkv/transport`). The
@@ -138,29 +145,37 @@ const peerHello = Buffer.from(
   "hex"
 )
 /** The type of the answer's frame, after four bytes of length. */
-const isPeerAnswer = (bytes: Buffer): boolean => bytes.length > 4 && bytes[0] === 0 && bytes[4] === 1
+const isPeerAnswer = (reply: Knocked): boolean => reply._tag === "Reply" && reply.bytes[0] === 0 && reply.bytes[4] === 1
 
-/** `undefined` if something listens that is not the port for members. */
-const knock = (endpoint: string): Effect.Effect<Found | undefined> =>
+/** `Reply` has no bytes if the other side has closed the connection. `NoReply`: it has kept the connection open. */
+type Knocked =
+  | { readonly _tag: "Reply"; readonly bytes: Uint8Array }
+  | { readonly _tag: "NoReply" }
+  | { readonly _tag: "Nothing" | "NoHost" | "Silent" }
+
+const closed: Knocked = { _tag: "Reply", bytes: new Uint8Array(0) }
+
+/** Sends a hello on a new connection, and returns the first bytes of the reply. */
+const knock = (endpoint: string, hello: Uint8Array): Effect.Effect<Knocked> =>
   Effect.callback((resume) => {
     const at = endpoint.lastIndexOf(":")
     const host = endpoint.slice(0, at).replace(/^\[(.*)\]$/, "$1")
     const socket = Net.connect({ host, port: Number(endpoint.slice(at + 1)), autoSelectFamily: true })
     let isConnected = false
-    const done = (found: Found | undefined) => {
+    const done = (found: Knocked) => {
       clearTimeout(timer)
       socket.destroy()
       resume(Effect.succeed(found))
     }
-    const timer = setTimeout(() => done(isConnected ? undefined : { _tag: "Silent" }), Limits.diagnosisMillis)
+    const timer = setTimeout(() => done(isConnected ? { _tag: "NoReply" } : { _tag: "Silent" }), Limits.diagnosisMillis)
     socket.on("connect", () => {
       isConnected = true
-      socket.write(peerHello)
+      socket.write(hello)
     })
-    socket.on("data", (bytes: Buffer) => done(isPeerAnswer(bytes) ? { _tag: "PeerPort" } : undefined))
-    socket.on("close", () => done(isConnected ? undefined : { _tag: "Silent" }))
+    socket.on("data", (bytes: Buffer) => done({ _tag: "Reply", bytes }))
+    socket.on("close", () => done(isConnected ? closed : { _tag: "Silent" }))
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      if (isConnected) done(undefined)
+      if (isConnected) done(closed)
       else if (error.code === "ECONNREFUSED") done({ _tag: "Nothing" })
       else if (error.code === "ENOTFOUND") done({ _tag: "NoHost" })
       else done({ _tag: "Silent" })

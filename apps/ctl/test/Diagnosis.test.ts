@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Admin } from "@dkv/protocol"
+import { Admin, Hello } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import * as Net from "node:net"
 import * as Diagnosis from "../src/Diagnosis.ts"
@@ -36,6 +36,18 @@ describe("endpoints that lead to no member", () => {
             `${members.endpoint} is the port for members, not for clients`
         }
       )
+    }))
+})
+
+describe("a port for both members and clients", () => {
+  it.live("is not reported as the port for members when it asks a client for a certificate", () =>
+    Effect.gen(function*() {
+      const refusal = Hello.encodeServer("rpc", { _tag: "Refused", message: "use TLS", isUntrusted: true })
+      const { endpoint } = yield* port((socket) => {
+        socket.on("error", () => {})
+        socket.once("data", (hello) => socket.end(hello[0] === 0 ? Buffer.from("000000070100000000", "hex") : refusal))
+      })
+      assert.isUndefined(yield* Diagnosis.find({ endpoints: [endpoint] }))
     }))
 })
 
