@@ -1,10 +1,10 @@
 /** `PeriodicBackup` on the disk of this machine. */
 import type { Kv } from "@dkv/kv"
-import type { RaftNode } from "@dkv/raft"
 import { Disk } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
-import { Duration, Effect, Layer, Option } from "effect"
+import { Context, Duration, Effect, Layer, Option } from "effect"
 import * as Fs from "node:fs/promises"
+import { Dkv } from "./Dkv.ts"
 import * as Limits from "./Limits.ts"
 import type { MemberOptions } from "./MemberOptions.ts"
 import { MemberRecordError } from "./MemberRecord.ts"
@@ -20,9 +20,9 @@ export interface Options {
 
 /** Adds the backups to the layer of a member. Fails before the member starts if the interval is not valid. */
 export const around = <A, E, R>(
-  member: Layer.Layer<A | Kv.Kv | RaftNode.RaftNode, E, R>,
+  member: Layer.Layer<A | Kv.Kv | Dkv, E, R>,
   options: Options & Pick<MemberOptions, "name" | "version"> & { readonly dataDirectory: string }
-): Layer.Layer<A | Kv.Kv | RaftNode.RaftNode, E | MemberRecordError, R> => {
+): Layer.Layer<A | Kv.Kv | Dkv, E | MemberRecordError, R> => {
   const { backupDirectory: path = `${options.dataDirectory}/backups`, backupInterval = 0 } = options
   const intervalMillis = typeof backupInterval === "number"
     ? backupInterval
@@ -37,9 +37,13 @@ export const around = <A, E, R>(
   return Layer.tap(
     member,
     (services) =>
-      PeriodicBackup.run({ directory, intervalMillis, version: options.version ?? version }).pipe(
+      PeriodicBackup.run({
+        directory: { ...directory, clusterId: Context.get(services, Dkv).clusterId },
+        intervalMillis,
+        version: options.version ?? version
+      }).pipe(
         Effect.provide(NodeDisk.layer),
-        Effect.provideContext<Kv.Kv | RaftNode.RaftNode>(services),
+        Effect.provideContext<Kv.Kv>(services),
         Effect.catchDefect((defect) => Effect.logError("backups have stopped: restart this member", defect)),
         Effect.forkScoped
       )

@@ -1,5 +1,4 @@
 import { Kv } from "@dkv/kv"
-import { RaftNode } from "@dkv/raft"
 import { Disk, MemoryDisk } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Random, Stream } from "effect"
@@ -14,11 +13,12 @@ const content = (byte: number) => Stream.make(new Uint8Array(700).fill(byte), ne
 const setUp = Effect.gen(function*() {
   const { disk, memory } = yield* MemoryDisk.make
   const free = { bytes: Infinity }
-  const directory = { path: "/backups", member: "a", freeBytes: Effect.sync(() => free.bytes) }
+  const directory = { path: "/backups", member: "a", clusterId: "c1", freeBytes: Effect.sync(() => free.bytes) }
   const onDisk = Effect.provideService(Disk.Disk, disk)
   const copies = Effect.orDie(onDisk(BackupDirectory.list(directory)))
   const numbers = Effect.map(copies, (all) => all.map(({ number }) => number))
-  const add = (byte: number, member = "a") => onDisk(BackupDirectory.add({ ...directory, member }, content(byte)))
+  const add = (byte: number, member = "a", clusterId = "c1") =>
+    onDisk(BackupDirectory.add({ ...directory, member, clusterId }, "00", content(byte)))
   return { add, copies, directory, disk, free, memory, numbers, onDisk }
 })
 
@@ -33,13 +33,12 @@ const withMember = Effect.gen(function*() {
     PeriodicBackup.run({ directory: parts.directory, intervalMillis, version: "1" }).pipe(
       parts.onDisk,
       Effect.provideService(Kv.Kv, kv),
-      Effect.provideService(RaftNode.RaftNode, node),
       Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
       Effect.forkScoped
     )
   const logged = (pattern: RegExp, seconds?: number) =>
     until(Effect.sync(() => lines.some((line) => pattern.test(line))), seconds)
-  return { ...parts, logged, run, write: passing(client.put("k", "v")) }
+  return { ...parts, client, node, logged, run, write: passing(client.put("k", "v")) }
 })
 
 describe("backups at intervals", () => {
@@ -71,6 +70,31 @@ describe("backups at intervals", () => {
       for (let count = 1; count <= 7; count++) yield* Effect.andThen(TestClock.setTime(1e9 - count * 1e6), add(count))
       assert.deepStrictEqual(yield* numbers, [3, 4, 5, 6, 7])
       assert.lengthOf(yield* disk.list("/backups"), 6)
+    }))
+
+  it.effect("a new cluster keeps the copies of the lost one", () =>
+    Effect.gen(function*() {
+      const { add, copies } = yield* setUp
+      const kept = yield* add(1)
+      for (let count = 0; count < 7; count++) yield* add(2, "a", "c2")
+      assert.deepStrictEqual((yield* copies).map(({ path }) => path), [kept])
+    }))
+
+  it.effect("a restart saves no unchanged state, but saves changes that have no revision", () =>
+    Effect.gen(function*() {
+      const { client, logged, node, numbers, run, write } = yield* withMember
+      yield* write
+      const first = yield* run(1000)
+      yield* logged(/saved in .*a-000001/)
+      yield* Fiber.interrupt(first)
+      yield* passing(node.openSession({ timeoutMillis: 1000 }))
+      yield* run(1000)
+      yield* passing(Effect.sleep(3000))
+      assert.deepStrictEqual(yield* numbers, [1])
+      yield* passing(client.changeAccess({ _tag: "AddUser", user: "ann", password: "" }))
+      yield* logged(/saved in .*a-000002/)
+      yield* passing(client.grantLease("1 hour"))
+      yield* logged(/saved in .*a-000003/)
     }))
 
   it.effect("a full disk is logged, the old copy stays, and backups go on when there is room", () =>

@@ -160,6 +160,16 @@ describe("a backup", () => {
       assert.notInclude(Fs.readdirSync(dataDirectory), MemberRecordFile.restoringName)
     }))
 
+  it.live("is restored into a data directory that holds only backups", () =>
+    Effect.gen(function*() {
+      const path = yield* Effect.provide(saved, TestClock.layer())
+      const dataDirectory = `${Path.dirname(path)}/data`
+      const copy = `${dataDirectory}/backups/copy.dkv`
+      Fs.cpSync(path, copy)
+      yield* Effect.provide(NodeRestore.run(copy, { name: "dkv-0", dataDirectory }), NodeFileSystem.layer)
+      assert.isTrue(Fs.existsSync(copy))
+    }))
+
   it.effect("that cannot be read is refused with the reason of the system", () =>
     Effect.gen(function*() {
       const path = yield* temporaryFile

@@ -19,10 +19,15 @@ export const formatVersion = 1
 const lockName = "LOCK"
 const formatName = "FORMAT"
 /**
- * Files that a new data directory may already contain: the first ones of an interrupted start, and those of a new file
- * system.
+ * Files that a new data directory may already contain: the first ones of an interrupted start, those of a new file
+ * system, and the backups of a member whose data is lost.
  */
-const harmless: ReadonlySet<string> = new Set([lockName, formatName + AtomicFile.temporarySuffix, "lost+found"])
+const harmless: ReadonlySet<string> = new Set([
+  lockName,
+  formatName + AtomicFile.temporarySuffix,
+  "lost+found",
+  "backups"
+])
 
 const formatText = `dkv data directory\nversion ${formatVersion}\n`
 
