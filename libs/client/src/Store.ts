@@ -16,7 +16,7 @@
  * }).pipe(Effect.provide(Store.layerRemote({ endpoints: ["localhost:3000"], retryTimeout: "10 seconds" })))
  * ```
  */
-import { Context, Deferred, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
+import { Context, Deferred, Effect, Layer, Option, Scope, Stream } from "effect"
 import type { Duration } from "effect"
 import * as Client from "./Client.ts"
 import type { ClientError } from "./ClientError.ts"
@@ -55,22 +55,25 @@ export interface ListOptions {
 
 export class Store extends Context.Service<Store, {
   /** Creates or overwrites a key. */
-  readonly put: (key: string, value: Client.Bytes, options?: WriteOptions) => Effect.Effect<void, StoreError>
+  readonly put: (key: string, value: Client.Bytes, options?: WriteOptions | null) => Effect.Effect<void, StoreError>
   /** Reads a key. Fails with `KeyNotFound`. */
   readonly get: (key: string) => Effect.Effect<Pair, StoreError>
   /** Deletes a key. Fails with `KeyNotFound`. */
   readonly delete: (key: string) => Effect.Effect<void, StoreError>
   readonly exists: (key: string) => Effect.Effect<boolean, StoreError>
   /** The pairs below a directory, in order and at one revision. Fails with `KeyNotFound` if there are none. */
-  readonly list: (directory: string, options?: ListOptions) => Effect.Effect<ReadonlyArray<Pair>, StoreError>
+  readonly list: (directory: string, options?: ListOptions | null) => Effect.Effect<ReadonlyArray<Pair>, StoreError>
   /** Deletes the key of a directory and all keys below it. Fails with `KeyNotFound` if there are none. */
   readonly deleteTree: (directory: string) => Effect.Effect<void, StoreError>
   /** The present pair, and then each change. None means that the key does not exist. */
   readonly watch: (key: string) => Stream.Stream<Option.Option<Pair>, StoreError>
   /** The pairs below a directory, now and after each change. The list may be empty. */
-  readonly watchTree: (directory: string, options?: ListOptions) => Stream.Stream<ReadonlyArray<Pair>, StoreError>
+  readonly watchTree: (
+    directory: string,
+    options?: ListOptions | null
+  ) => Stream.Stream<ReadonlyArray<Pair>, StoreError>
   /** Makes a locker for a key. It does not acquire the lock yet. */
-  readonly newLock: (key: string, options?: LockOptions) => Effect.Effect<Locker, StoreError>
+  readonly newLock: (key: string, options?: LockOptions | null) => Effect.Effect<Locker, StoreError>
   /**
    * Overwrites a key if it is still as `previous`, or fails with `KeyModified`. Without `previous` it creates the key, or
    * fails with `KeyExists`. Returns the new pair.
@@ -78,11 +81,11 @@ export class Store extends Context.Service<Store, {
   readonly atomicPut: (
     key: string,
     value: Client.Bytes,
-    previous?: Previous,
-    options?: WriteOptions
+    previous?: Previous | null,
+    options?: WriteOptions | null
   ) => Effect.Effect<Pair, StoreError>
   /** Deletes a key if it is still as `previous`. Fails with `KeyModified`, `KeyNotFound` or `PreviousNotSpecified`. */
-  readonly atomicDelete: (key: string, previous: Previous | undefined) => Effect.Effect<void, StoreError>
+  readonly atomicDelete: (key: string, previous: Previous | null | undefined) => Effect.Effect<void, StoreError>
   /** Ends all watches and releases all locks, as the end of the scope does. Later calls fail with `NotReachable`. */
   readonly close: Effect.Effect<void>
 }>()("@dkv/client/Store") {}
@@ -128,6 +131,7 @@ const makeIn = Effect.fnUntraced(function*(
     Deferred.await(ended),
     () => Effect.fail(new StoreError({ reason: "NotReachable", message: "the store is closed: make a new one" }))
   )
+  const owner = { client, scope: locks, closed }
 
   const call = <A>(effect: Effect.Effect<A, ClientError | StoreError>): Effect.Effect<A, StoreError> =>
     Effect.suspend(() => Deferred.isDoneUnsafe(ended) ? closed : Effect.mapError(effect, toStoreError))
@@ -137,18 +141,18 @@ const makeIn = Effect.fnUntraced(function*(
     )
 
   return Store.of({
-    put: (key, value, options) => call(StoreWrites.put(client, key, value, options)),
+    put: (key, value, options) => call(StoreWrites.put(client, key, value, options ?? undefined)),
     get: (key) => call(StoreReads.get(client, key)),
     delete: (key) => call(StoreWrites.remove(client, key)),
     exists: (key) => call(Effect.map(client.get(keyOf(key)), Option.isSome)),
-    list: (directory, options) => call(StoreReads.list(client, directory, options)),
+    list: (directory, options) => call(StoreReads.list(client, directory, options ?? undefined)),
     deleteTree: (directory) => call(StoreWrites.removeTree(client, directory)),
     watch: (key) => untilClosed(StoreReads.watch(client, key)),
-    watchTree: (directory, options) => untilClosed(StoreReads.watchTree(client, directory, options)),
-    newLock: (key, options) =>
-      call(Effect.sync(() => StoreLock.make({ client, scope: locks, closed }, keyOf(key), options))),
-    atomicPut: (key, value, previous, options) => call(StoreWrites.atomicPut(client, key, value, previous, options)),
-    atomicDelete: (key, previous) => call(StoreWrites.atomicDelete(client, key, previous)),
-    close: Scope.close(scope, Exit.void)
+    watchTree: (directory, options) => untilClosed(StoreReads.watchTree(client, directory, options ?? undefined)),
+    newLock: (key, options) => call(Effect.sync(() => StoreLock.make(owner, keyOf(key), options ?? undefined))),
+    atomicPut: (key, value, previous, options) =>
+      call(StoreWrites.atomicPut(client, key, value, previous ?? undefined, options ?? undefined)),
+    atomicDelete: (key, previous) => call(StoreWrites.atomicDelete(client, key, previous ?? undefined)),
+    close: StoreLock.closeStore(owner, scope)
   })
 })

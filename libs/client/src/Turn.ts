@@ -4,7 +4,7 @@
  * it take turns with ours.
  */
 import type { Operation } from "@dkv/protocol"
-import { Effect, Exit, Option, Schedule, Scope, Stream } from "effect"
+import { Deferred, Effect, Exit, Option, Schedule, Scope, Stream } from "effect"
 import type { Duration } from "effect"
 import { Client } from "./Client.ts"
 import { ClientError } from "./ClientError.ts"
@@ -22,7 +22,7 @@ export interface Options {
    * `ttl`. Default 0.
    */
   readonly grace?: Duration.Input | undefined
-  /** Renewal stops when this effect completes, and the turn is lost within `ttl`. */
+  /** Renewal stops when this effect completes, and the turn is lost within `ttl`. A waiter keeps its place. */
   readonly renewUntil?: Effect.Effect<unknown> | undefined
   /** A lease that is there already. Without it, there is a new one, which ends with the scope. */
   readonly lease?: Lease.Lease | undefined
@@ -110,9 +110,9 @@ interface Place {
   readonly key: string
 }
 
-/** Whether a key below the name is a place in the line. All others have no lease, or belong to another name. */
+/** Whether a key below the name is a place in the line: it is named after its own lease, as `takeKey` does it. */
 export const isPlace = (name: string, { key, lease }: Pick<Operation.KeyValue, "key" | "lease">): boolean =>
-  lease > 0 && /^[0-9a-f]+(?:-\d+)?$/.test(textOf(key).slice(prefixOf(name).length))
+  lease > 0 && textOf(key).slice(prefixOf(name).length).replace(/-\d+$/, "") === lease.toString(16)
 
 /** The place that is just before the own one, and the revision at which it is. Fails if the own one is gone. */
 const look = Effect.fnUntraced(function*(client: Client["Service"], { key, name }: Place, token: number) {
@@ -178,15 +178,24 @@ export const take = (
 ): Effect.Effect<Turn, ClientError | Lease.LeaseLost, Client | Scope.Scope> => {
   if (name === "") return Effect.fail(new ClientError({ reason: "Invalid", message: "the name is empty" }))
   if (options.lease !== undefined) return Effect.map(apart(join(name, value, options.lease, false)), ([turn]) => turn)
-  const once = Effect.map(
-    apart(Effect.flatMap(Lease.make(options), (lease) => join(name, value, lease, true))),
-    ([turn]) => turn
-  )
+  const once = Effect.map(apart(joinWithNewLease(name, value, options)), ([turn]) => turn)
   return Effect.catchTag(once, "LeaseLost", () =>
     Effect.retry(once, {
       while: (error) => error._tag === "LeaseLost" || isTemporary(error),
       schedule: Schedule.spaced(Limits.renewalRetryMillis)
     }))
+}
+
+/** `renewUntil` takes effect only once the turn has begun. Otherwise a waiter would lose its place. */
+const joinWithNewLease = (name: string, value: Bytes, { renewUntil, ...options }: Options) => {
+  const joinUntil = (renewUntil: Options["renewUntil"]) =>
+    Effect.flatMap(Lease.make({ ...options, renewUntil }), (lease) => join(name, value, lease, true))
+  if (renewUntil === undefined) return joinUntil(undefined)
+  return Effect.flatMap(Deferred.make<void>(), (begun) =>
+    Effect.tap(
+      joinUntil(Effect.flatMap(Effect.exit(renewUntil), (exit) => Effect.andThen(Deferred.await(begun), exit))),
+      Deferred.succeed(begun, undefined)
+    ))
 }
 
 /** The same, with the scope of the turn, which can be closed earlier. */

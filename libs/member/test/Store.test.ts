@@ -33,6 +33,16 @@ describe("the keys of a Store", () => {
       assert.isAbove((yield* remote.get("k")).lastIndex, second.lastIndex)
     }).pipe(virtual))
 
+  it.effect("take null for a previous pair and for options", () =>
+    Effect.gen(function*() {
+      const { remote } = yield* three()
+      yield* remote.atomicPut("d/k", "", null, null)
+      yield* remote.put("d/k", "", null)
+      assert.lengthOf(yield* remote.list("d", null), 1)
+      assert.strictEqual(yield* outcomeOf(remote.atomicDelete("d/k", null)), "PreviousNotSpecified")
+      yield* (yield* remote.newLock("lock", null)).lock()
+    }).pipe(virtual))
+
   it.effect("002.11, 002.24: are paths, which are listed in order and deleted by whole segments", () =>
     Effect.gen(function*() {
       const { remote: store } = yield* three()
@@ -89,11 +99,14 @@ describe("the keys of a Store", () => {
       const { members, remote } = yield* three(undefined, { heartbeatInterval: 1000, electionTimeout: 10_000 })
       for (const at of upTo(600)) {
         const { store } = members[at % 3]!
-        const puts = [store.put(`timed/${at % 3}`, "", { ttl: 1000 * (1 + at % 4) }), store.put("plain", `${at}`)]
+        // Each minute has a burst, whose keys expire during the following puts.
+        const timed = upTo(at % 60 === 0 ? 1000 : 1)
+          .map((each) => store.put(`timed/${at % 5}/${each}`, "", { ttl: 1000 * (1 + each % 6) }))
+        const puts = [...timed, store.put("plain", `${at}`)]
         assert.isBelow(yield* millisOf(Effect.all(puts, atOnce)), 500)
         yield* Effect.sleep(1010)
       }
-      yield* Effect.sleep("5 seconds")
+      yield* Effect.sleep("7 seconds")
       assert.deepStrictEqual((yield* remote.list("")).map(valueOf), ["599"])
     }).pipe(virtual))
 })
@@ -179,7 +192,7 @@ describe("the locks of a Store", () => {
         const work = Effect.acquireUseRelease(
           Effect.sync(() => isWorking = true),
           () => Effect.never,
-          () => Effect.sync(() => isWorking = false)
+          () => Effect.delay(Effect.sync(() => isWorking = false), event === "its member is cut off" ? 0 : 5000)
         )
         const holder = yield* Effect.forkChild((yield* one.newLock("lock", { ttl: "3 seconds" })).withLock(work))
         yield* Effect.sleep("1 second")
@@ -197,6 +210,44 @@ describe("the locks of a Store", () => {
         assert.strictEqual(yield* outcomeOf(Fiber.join(holder)), "CannotLock")
       }).pipe(virtual))
   }
+
+  it.effect("do not wait for other leased keys with names like hex numbers", () =>
+    Effect.gen(function*() {
+      const { remote } = yield* three()
+      yield* remote.put("jobs/db", "", { ttl: "1 hour" })
+      for (const key of ["jobs/42", "jobs"]) yield* (yield* remote.newLock(key)).lock(Effect.sleep(1000))
+    }).pipe(virtual))
+
+  it.effect("fence a holder whose key is deleted, and pass on after the time to live, which is 20 s for 0", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      const { isHeld, lost } = yield* (yield* remote.newLock("lock", { ttl: 0 })).lock()
+      const guarded = () => members[0]!.client.transact({ if: [isHeld], then: {} })
+      assert.isTrue((yield* guarded()).succeeded)
+      yield* remote.delete("lock")
+      yield* lost
+      assert.isFalse((yield* guarded()).succeeded)
+      assert.isAbove(yield* millisOf((yield* remote.newLock("lock")).lock(Effect.sleep(22_000))), 18_000)
+    }).pipe(virtual))
+
+  it.effect("are released when the holder itself closes the store", () =>
+    Effect.gen(function*() {
+      const { members, remote } = yield* three()
+      yield* outcomeOf((yield* remote.newLock("lock")).withLock(Effect.uninterruptible(remote.close)))
+      yield* (yield* members[0]!.store.newLock("lock")).lock(Effect.sleep(1000))
+    }).pipe(virtual))
+
+  it.effect("keep the place of a waiter whose renewUntil completes", () =>
+    Effect.gen(function*() {
+      const { remote } = yield* three()
+      const holder = yield* remote.newLock("lock")
+      yield* holder.lock()
+      const waiter = yield* remote.newLock("lock", { ttl: 2000, renewUntil: Effect.void })
+      yield* Effect.forkChild(Effect.delay((yield* remote.newLock("lock")).lock(), 500))
+      yield* Effect.forkChild(Effect.delay(holder.unlock, 5000))
+      const { lost } = yield* waiter.lock(Effect.sleep(6000))
+      assert.isAtMost(yield* millisOf(lost), 2000)
+    }).pipe(virtual))
 
   it.effect("refuse a second lock, an unlock without a lock, and a waiter whose store closes", () =>
     Effect.gen(function*() {
