@@ -51,7 +51,8 @@ export interface Cluster {
 
 /**
  * Starts a member, and returns once it belongs to a cluster. It shuts down with the scope at the latest. Fails with
- * `MembershipError` and the reason if it has not joined `peer` within `joinTimeout`.
+ * `MembershipError` and the reason if it has not joined `peer` within `joinTimeout`, if `home` belongs to another
+ * cluster than `peer`, or if the member was removed and is not added again within `joinTimeout`.
  */
 export const make = (options: Options): Effect.Effect<Cluster, StartError, Scope.Scope> =>
   options.logger === undefined

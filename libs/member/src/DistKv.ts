@@ -5,7 +5,6 @@
 import { Client } from "@dkv/client"
 import type { ClientError } from "@dkv/client"
 import type { Admin } from "@dkv/protocol"
-import { MembershipError } from "@dkv/raft"
 import type { SshKeys } from "@dkv/transport/ssh"
 import { Context, Deferred, Effect, Exit, Layer, Option, References, Schema, Scope, Semaphore } from "effect"
 import * as Dkv from "./Dkv.ts"
@@ -134,7 +133,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
         if (member === undefined) return yield* notReady()
         const peer = reachable(address, "localhost")
         if (services === undefined) services = yield* member.start(peer)
-        else yield* checkMember(Context.get(services, Dkv.Dkv), peer)
+        else yield* member.checkJoined(Context.get(services, Dkv.Dkv), peer)
       })),
     get: read("stale"),
     getConsistent: read("linearizable"),
@@ -158,16 +157,3 @@ const openMember = (options: Options): Effect.Effect<EmbeddedMember.EmbeddedMemb
     }
   )
 }
-
-/** A member that has just joined has no configuration yet, so it has nothing to compare. */
-const checkMember = Effect.fnUntraced(
-  function*(dkv: Dkv.Dkv["Service"], peer: string): Effect.fn.Return<void, MembershipError> {
-    const addresses = (yield* dkv.status).configuration.members.map(({ peerAddress }) => peerAddress)
-    if (addresses.length === 0 || addresses.includes(peer)) return
-    return yield* new MembershipError({
-      reason: "Conflict",
-      message: `this member belongs to the cluster of ${addresses.join(", ")}, which has no member at ${peer}: ` +
-        "to join another cluster, use an empty raftDir and open(false)"
-    })
-  }
-)

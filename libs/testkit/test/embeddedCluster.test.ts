@@ -149,6 +149,32 @@ describe("Cluster", { timeout: 90_000 }, () => {
       yield* (yield* Cluster.make(place)).store.put("/k", "v")
     }).pipe(quiet))
 
+  it.live("a home that once started alone does not report a join", () =>
+    Effect.gen(function*() {
+      const network = yield* pipes
+      const { address } = yield* Cluster.make(yield* placeIn(network))
+      const place = yield* placeIn(network)
+      yield* Effect.scoped(Cluster.make(place))
+      for (const peer of [address, "absent"]) {
+        assert.match((yield* Effect.flip(Cluster.make({ ...place, peer }))).message, /has no member there/)
+      }
+    }).pipe(quiet))
+
+  it.live("a member restarts although its peer is gone, but after its removal only if it is added again", () =>
+    Effect.gen(function*() {
+      const network = yield* pipes
+      const a = yield* Cluster.make(yield* placeIn(network))
+      const place = { ...yield* placeIn(network), peer: a.address }
+      yield* Effect.scoped(Cluster.make(place))
+      const b = yield* Cluster.make({ ...place, peer: "absent" })
+      yield* voters(a, 2)
+      yield* eventually(a.client.leaveMember(b.address))
+      yield* b.awaitShutdown
+      assert.match((yield* Effect.flip(Cluster.make({ ...place, joinTimeout: 100 }))).message, /was removed/)
+      yield* Effect.forkChild(eventually(a.client.joinMember({ name: b.address, peerAddress: b.address })))
+      yield* eventually((yield* Cluster.make(place)).store.put("k", "v"))
+    }).pipe(quiet))
+
   it.live("a client of the listener needs a login once authorization is on", () =>
     Effect.gen(function*() {
       const place = yield* placeIn(yield* pipes)
