@@ -15,6 +15,7 @@ import { Gateways } from "./Gateways.ts"
 import type { Connection } from "./Gateways.ts"
 import * as Handshake from "./Handshake.ts"
 import { hangUp } from "./HangUp.ts"
+import * as Http2Refusal from "./Http2Refusal.ts"
 import { Identity } from "./Identity.ts"
 import * as Limits from "./Limits.ts"
 import { ClientPortError } from "./Listener.ts"
@@ -249,6 +250,8 @@ const makeAcceptor = Effect.fnUntraced(function*(
     const connection = yield* connectionOf(socket, remote, user)
     const used = refusal === undefined
       ? use(connection, protocol)
+      : protocol === "http2" ?
+      Http2Refusal.serve(socket, refusal.message)
       : refuse(connection, protocol, refusal.message, refusal.status)
     yield* socket === raw ? used : Effect.ensuring(used, hangUp(socket))
   })

@@ -201,4 +201,10 @@ it.live("001.1, 001.2: grpc-js, curl and h2load work on one port, with TLS and w
       tls: { ca: Fs.readFileSync(tls.caFile) }
     })
     assert.strictEqual((yield* Effect.flip(stranger.unary(get, { key: "k" }))).code, "Unauthenticated")
+
+    yield* cluster.stop(seat, "SIGTERM")
+    yield* cluster.start(seat, [`--certs-dir=${certs}/${seat.name}`])
+    yield* until("plain calls are refused", call(seat, get, { key: "k" }), (answer) => answer === "PERMISSION_DENIED")
+    const withoutCertificate = () => run("curl", "-sS", "--cacert", tls.caFile, `https://${seat.clientAddress}/key/k`)
+    assert.include(yield* Effect.promise(withoutCertificate), "only clients with a certificate")
   }))

@@ -87,6 +87,7 @@ describe.each(["1.1", "2"] as const)("over HTTP/%s", (version) => {
       ["POST /v1/roles/r/revoke", { key: "x".repeat(70_000) }, 400, /at most 8192/],
       ["POST /v1/login", { user: "x".repeat(1e6) }, 401, /longer/],
       [`GET /v1/kv?${"&".repeat(100)}`, undefined, 400, /parameters/],
+      ["GET /v1/watch?afterRevision=99", undefined, 400, /not reached/],
       ["POST /v1/kv/a", undefined, 405, /GET, PUT, DELETE/],
       ["GET /v1/keys", undefined, 404, /docs/],
       ["PUT /v1/kv/a", { value: "x".repeat(5e6) }, 413, /bytes/]

@@ -61,6 +61,7 @@ const main = async (outside: string): Promise<boolean> => {
   const use = async (dkv: Members.Command, dkvctl: Members.Command, options: Shell.Options): Promise<void> =>
     Members.withCluster(dkv, options, async (endpoints) => {
       await Members.tryCalls(dkvctl, options, endpoints)
+      await Members.tryPages(endpoints)
       await Members.tryFiles(dkvctl, options, endpoints)
     })
 

@@ -8,6 +8,7 @@ import { Bytes } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import { HttpApiBuilder } from "effect/http-api"
+import { noData } from "../api/Failures.ts"
 import * as Limits from "../Limits.ts"
 import { Api } from "./Api.ts"
 import { type Asked, Asking, read, transact, watch } from "./Asking.ts"
@@ -34,7 +35,8 @@ const get = (key: Uint8Array, revision: number): Asked<Operation.KeyValue | unde
 const findPlace = Effect.fnUntraced(function*(token?: number) {
   const prefix = yield* keyOf()
   const isPlace = ({ createRevision, key, lease }: Operation.KeyValue): boolean =>
-    createRevision !== token && lease > 0 && /^[0-9a-f]+(?:-\d+)?$/.test(Bytes.text(key.subarray(prefix.length)))
+    createRevision !== token && lease > 0 &&
+    Bytes.text(key.subarray(prefix.length)).replace(/-\d+$/, "") === lease.toString(16)
   let bound = token ?? 0
   let revision = 0
   while (true) {
@@ -84,6 +86,8 @@ const holderOf = (place: Operation.KeyValue): typeof Holder.Type => ({
 export const layer = HttpApiBuilder.group(Api, "locks", (handlers) =>
   handlers.handleAll({
     take: Effect.fnUntraced(function*({ payload }) {
+      // A witness could put the key, but not wait for its turn.
+      if ((yield* Asking).kv.watches === undefined) return yield* Effect.fail(noData)
       const { lease, wait } = payload
       const key = yield* keyOf(lease)
       const value = (yield* Json.bytesOf(payload, "value")) ?? Bytes.empty

@@ -3,7 +3,7 @@
  * sent. So a client that connects again with `Last-Event-ID`, to any member, misses nothing.
  */
 import { Status } from "@dkv/http2"
-import { Limits as WireLimits } from "@dkv/protocol"
+import { Bytes, Limits as WireLimits } from "@dkv/protocol"
 import type { Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
@@ -11,7 +11,7 @@ import { HttpServerResponse } from "effect/http"
 import { invalid, statusOf } from "../api/Failures.ts"
 import * as Limits from "../Limits.ts"
 import type { Caller } from "../Logins.ts"
-import { Asking, pace, sizeOf, watch } from "./Asking.ts"
+import { Asking, pace, read, sizeOf, watch } from "./Asking.ts"
 import * as Json from "./Json.ts"
 import type { WatchEvent } from "./KeyApi.ts"
 
@@ -32,6 +32,7 @@ export const open = Effect.fnUntraced(function*(
   const lastId = call.exchange.headers.get("last-event-id") ?? ""
   if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
   const from = (lastId === "" ? afterRevision ?? -1 : Number(lastId)) + 1
+  if (from > 1) yield* checkReached(bounds.key, from - 1)
   const next = yield* watch({
     ...bounds,
     from,
@@ -81,6 +82,15 @@ export const open = Effect.fnUntraced(function*(
   })
   const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : deliver(first))
   return HttpServerResponse.stream(Stream.fromPull(Effect.succeed(pull)), { contentType: "text/event-stream" })
+})
+
+/** A revision that the cluster has not reached is from another one, and the watch would miss changes until then. */
+const checkReached = Effect.fnUntraced(function*(key: Uint8Array, revision: number) {
+  const range = Json.rangeOf({ key, end: Bytes.empty }, { keysOnly: true })
+  if ((yield* read(range, "stale")).revision >= revision || (yield* read(range)).revision >= revision) return
+  return yield* Effect.fail(
+    Status.make("OutOfRange", `this cluster has not reached revision ${revision}: read the keys again`)
+  )
 })
 
 /** A control character takes six bytes in JSON. */
