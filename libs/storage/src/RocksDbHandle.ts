@@ -37,6 +37,8 @@ export class RocksDbHandle {
   readonly db: RocksDB
   readonly disk: Disk["Service"]
   batches = new Batches.RocksDbBatches(0)
+  /** The names of the write-ahead logs at the last sync of the directory. */
+  durableLogs = ""
   users = 0
   retired = false
   /** Whether an error has turned out to be damage. Further ones are not examined again, because that takes long. */

@@ -19,6 +19,7 @@ import { compact } from "./RocksDbCompaction.ts"
 import { fromDisk } from "./RocksDbError.ts"
 import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
 import * as Handle from "./RocksDbHandle.ts"
+import { syncLogs } from "./RocksDbSync.ts"
 import { type Reader, type Replacement, type Row, Storage, StorageError } from "./Storage.ts"
 
 export interface Options {
@@ -241,6 +242,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
     ...reader(() => ({ handle: current, db: current.db })),
     write: (batch) => Effect.uninterruptible(writes.withPermit(whileOpen(() => Handle.write(current, batch)))),
     flush: whileOpen(() => Effect.uninterruptible(Handle.flush(current))),
+    sync: whileOpen(() => Effect.uninterruptible(Handle.during(current, syncLogs(current)))),
     snapshot,
     replace,
     reclaim: (from, to) => whileOpen(() => compact(current, from, to)),

@@ -85,6 +85,8 @@ export class Storage extends Context.Service<Storage, Reader & {
   readonly write: (batch: ReadonlyArray<Write>) => Effect.Effect<void, StorageError>
   /** Makes every batch written so far durable. */
   readonly flush: Effect.Effect<void, StorageError>
+  /** Optional: makes them durable too, and is cheap enough for each batch. Without it, use `flush`. */
+  readonly sync?: Effect.Effect<void, StorageError>
   /** Returns a consistent view that later writes do not change. It is valid until the scope closes. */
   readonly snapshot: Effect.Effect<Reader, StorageError, Scope.Scope>
   /** Starts a replacement. Closing the scope without `commit` discards it. */

@@ -3,6 +3,8 @@ import { Context, Effect, Layer, Option } from "effect"
 import { execFileSync } from "node:child_process"
 import { EventEmitter } from "node:events"
 import * as Fs from "node:fs"
+import { Disk } from "../src/Disk.ts"
+import * as NodeDisk from "../src/NodeDisk.ts"
 import * as Limits from "../src/Limits.ts"
 import * as Handle from "../src/RocksDbHandle.ts"
 import * as RocksDbStorage from "../src/RocksDbStorage.ts"
@@ -27,6 +29,30 @@ const refusal = (directory: string) =>
   )
 
 describe("RocksDbStorage", () => {
+  it.live("sync syncs a file that contains the last batch, and the directory when that file is new", () =>
+    Effect.gen(function*() {
+      const directory = `${yield* temporaryDirectory}/state`
+      const disk = yield* Disk
+      let synced: Array<string> = []
+      const note = (what: () => string) => Effect.sync(() => synced.push(what()))
+      const storage = yield* Effect.provideService(RocksDbStorage.make({ directory }), Disk, {
+        ...disk,
+        syncDirectory: (path) => Effect.andThen(note(() => path), disk.syncDirectory(path)),
+        open: (path, options) =>
+          Effect.map(disk.open(path, options), (file) => ({
+            ...file,
+            sync: Effect.andThen(note(() => Fs.readFileSync(path, "latin1")), file.sync)
+          }))
+      })
+      for (const [value, isNew] of [["first", true], ["second", false], ["third", true]] as const) {
+        if (isNew) yield* storage.flush
+        synced = []
+        yield* Effect.andThen(storage.write([put("a", value)]), storage.sync!)
+        assert.include(synced.join(), value)
+        if (isNew) assert.include(synced, `${directory}/000001`)
+      }
+    }).pipe(Effect.provide(NodeDisk.layer)))
+
   it.live("a directory that another storage uses is refused with Locked and the process id", () =>
     Effect.gen(function*() {
       const directory = `${yield* temporaryDirectory}/state`
