@@ -29,7 +29,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/http2": [],
   "libs/server": ["kv", "raft", "protocol", "tls", "http2"],
   "libs/client": ["protocol", "tls"],
-  "libs/gossip": ["storage", "transport", "protocol"],
+  "libs/gossip": ["storage", "transport", "tls", "http2"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
   "libs/testkit": ["*"],
   "apps/node": ["cli", "member"],

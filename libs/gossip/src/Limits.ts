@@ -1,0 +1,133 @@
+/** The limits of grants, the tree and its synchronization. `wire/` and `members/` have their own. */
+
+/** Above these sizes, input is refused as `Invalid`. */
+export const keyBytesMax = 512
+export const valueBytesMax = 1024 * 1024
+export const patternBytesMax = 256
+export const transactionGrantsMax = 16
+export const rsaBitsMin = 2048
+export const rsaBitsMax = 4096
+export const signatureBytesMax = rsaBitsMax / 8
+export const filtersMax = 16
+
+/** The latest time, in milliseconds since 1970: six bytes, in the year 10889. */
+export const timeMax = 2 ** 48 - 1
+
+/** A value, grant or cut-off that is further ahead of a member's clock is refused as `Ahead`. */
+export const aheadMillisMax = 10_000
+
+/** A longer chain authorizes nothing. */
+export const chainGrantsMax = 8
+
+/** The search for a chain follows so many ways to one holder. They differ only if a delegate has revoked a grant. */
+export const waysMax = 8
+
+/** The search for a chain ends without one after so many steps of pattern matching. A usual grant takes 100. */
+export const searchStepsMax = 1_000_000
+
+/** The grants that lead to a signer are cached. When the cache has so many, it is emptied. */
+export const cachedGrantsMax = 200_000
+
+/** Compiled patterns are cached in the same way. */
+export const cachedPatternsMax = 2048
+
+/** An expired grant and its values stay on disk so long, hidden, so that a late renewal brings the values back. */
+export const expiredKeepMillis = 30 * 24 * 60 * 60 * 1000
+
+/** How often a member looks for expired grants. Reads check the time themselves. */
+export const expiryCheckMillis = 500
+
+/** Keys with tombstones. More are refused as `Full`. */
+export const keysMax = 2_000_000
+
+/** Grants and revocations. More are refused as `Full`. The root has twice the room, so that it can still revoke. */
+export const rulesMax = 50_000
+
+/** Patterns with a cut-off. More are refused as `Full`. */
+export const cutOffsMax = 256
+
+/** Rules, or values, in one request or message. */
+export const batchItemsMax = 256
+
+/** A message takes no more values when it has this size. */
+export const batchBytes = 256 * 1024
+
+/** Bytes of values that wait to be verified and stored. More are refused as `Busy`. */
+export const pendingBytesMax = 64 * 1024 * 1024
+
+/** Signatures that wait, of one sender and of all. More are refused as `Busy`. */
+export const senderSignaturesMax = 4096
+export const signaturesMax = 16_384
+
+/** Signatures that go to the thread at once. Senders take turns within them. */
+export const turnSignaturesMax = 128
+
+/** Wrong signatures of one sender. Above this rate, all its input is refused as `Busy`. */
+export const wrongSignaturesPerSecond = 50
+
+/** Senders whose wrong signatures are counted. The oldest is forgotten. */
+export const sendersMax = 1024
+
+/** Results of verifications. A full cache is emptied. */
+export const cachedSignaturesMax = 4096
+
+/** Long work on the main thread pauses after this time, so that the process can send its heartbeats. */
+export const sliceMillis = 8
+
+/** Rows of one read from the storage. */
+export const pageRows = 512
+
+/** Watches of one member. More are refused as `Busy`. Each list watch costs a match for each change. */
+export const keyWatchesMax = 100_000
+export const listWatchesMax = 256
+
+/** A list watch with more changed keys that it has not read ends as `Busy`. */
+export const watchBacklogMax = 50_000
+
+/** A member sends its digests at most once in this time: to so many of the nearest members, and to as many others. */
+export const announceMillis = 1000
+export const announceMembers = 2
+
+/** The time for answers to arrive, before the nearest member that differs is chosen. */
+export const answersMillis = 100
+
+/** Without a change, a member sends its digests to one other at this interval. */
+export const sweepMillis = 3000
+
+/** Sessions that a member has started, and that it serves. Others wait, or are refused. */
+export const outgoingSessionsMax = 2
+export const incomingSessionsMax = 4
+
+/** Members that wait for a session. More are left to the sweep. */
+export const candidatesMax = 64
+
+/** The pause between two sessions with one member; and after a session that failed or moved nothing. */
+export const restMillis = 250
+export const idleRestMillis = 2000
+
+/** A session ends if the other side is silent so long. */
+export const silenceMillisMax = 5000
+
+/** A session ends after this time, so that others get their turn. The next one goes on from there. */
+export const sessionMillisMax = 30_000
+
+/** All sessions of a member together, both directions. Above it, they wait. */
+export const syncBytesPerSecond = 16 * 1024 * 1024
+
+/** Pushes of a member. Above it, new values are left to the sessions. */
+export const pushBytesPerSecond = 512 * 1024
+
+/** Pushed packets that wait to be verified. More are dropped. */
+export const pushesMax = 1024
+
+/** A client keeps the watch of a key so long after its last subscription has ended. */
+export const lingerMillis = 2000
+
+/** The default time for a call of a client to one member. */
+export const callMillis = 5000
+
+/** A client with subscriptions checks at this interval that its member still answers. */
+export const probeMillis = 5000
+
+/** The pause of a subscription after all members have failed. */
+export const reconnectMillis = 500

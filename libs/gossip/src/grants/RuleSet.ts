@@ -1,0 +1,117 @@
+/** The stored rules of a member, with their indexes. */
+import type { Hash } from "../Bytes.ts"
+import * as Limits from "../Limits.ts"
+import * as Chain from "./Chain.ts"
+import type { CutOff, Grant, Revocation, Rule } from "./Rule.ts"
+
+/** Sets by key. An empty set takes no memory. Mutable. */
+class Index<A> {
+  private readonly sets = new Map<Hash, Set<A>>()
+  private readonly none = new Set<A>()
+
+  get(key: Hash): ReadonlySet<A> {
+    return this.sets.get(key) ?? this.none
+  }
+
+  add(key: Hash, item: A): void {
+    this.sets.set(key, (this.sets.get(key) ?? new Set<A>()).add(item))
+  }
+
+  delete(key: Hash, item: A): void {
+    this.sets.get(key)?.delete(item)
+    if (this.get(key).size === 0) this.sets.delete(key)
+  }
+}
+
+/** Mutable. */
+export class RuleSet {
+  readonly byId: Map<Hash, Rule> = new Map()
+  readonly cutOffs: Set<CutOff> = new Set()
+  private readonly byIssuer = new Index<Grant>()
+  private readonly byHolder = new Index<Grant>()
+  private readonly byRevoker = new Index<Revocation>()
+  /** By the id of the grant; by that of its holder; and by the ids of grant and revoker together. */
+  private readonly revocations = new Index<Revocation>()
+  private readonly graphs = new Map<Hash, Chain.Graph>()
+  private cachedCount = 0
+
+  add(rule: Rule): void {
+    this.byId.set(rule.id, rule)
+    this.index("add", rule)
+  }
+
+  delete(rule: Rule): void {
+    this.byId.delete(rule.id)
+    this.index("delete", rule)
+  }
+
+  issuedBy(entity: Hash): ReadonlySet<Grant> {
+    return this.byIssuer.get(entity)
+  }
+
+  revokedBy(entity: Hash): ReadonlySet<Revocation> {
+    return this.byRevoker.get(entity)
+  }
+
+  /** The revocations of a grant, or of all grants of a holder. */
+  revocationsOf(grantOrHolder: Hash): ReadonlySet<Revocation> {
+    return this.revocations.get(grantOrHolder)
+  }
+
+  hasRevoked(entity: Hash): boolean {
+    return this.revokedBy(entity).size > 0
+  }
+
+  isRevokedBy(grant: Grant, entity: Hash): boolean {
+    return this.revocationsOf(grant.id).size > 0 && this.revocations.get(grant.id + entity).size > 0
+  }
+
+  /** The grants that can be on a chain to the signer, among the stored ones and `offered`. */
+  graphTo(signer: Hash, offered: ReadonlyArray<Grant> = []): Chain.Graph {
+    if (offered.length > 0) return Chain.graphOf(this.grantsTo(signer, offered))
+    const cached = this.graphs.get(signer)
+    if (cached !== undefined) return cached
+    if (this.cachedCount > Limits.cachedGrantsMax) this.forgetGraphs()
+    const grants = this.grantsTo(signer, [])
+    const graph = Chain.graphOf(grants)
+    if (grants.length > 0) this.graphs.set(signer, graph)
+    this.cachedCount += grants.length
+    return graph
+  }
+
+  /** Adds the entities that hold a grant from one of these, directly or not. */
+  addDelegates(entities: Set<Hash>): void {
+    for (const entity of entities) for (const { holder } of this.issuedBy(entity)) entities.add(holder.id)
+  }
+
+  private grantsTo(signer: Hash, offered: ReadonlyArray<Grant>): Array<Grant> {
+    const found = [...offered]
+    const entities = new Set([signer, ...offered.map(({ issuer }) => issuer.id)])
+    for (const entity of entities) {
+      for (const grant of this.byHolder.get(entity)) {
+        found.push(grant)
+        entities.add(grant.issuer.id)
+      }
+    }
+    return found
+  }
+
+  private index(change: "add" | "delete", rule: Rule): void {
+    switch (rule._tag) {
+      case "CutOff":
+        return void this.cutOffs[change](rule)
+      case "Revocation":
+        for (const key of [rule.grant, rule.holder, rule.grant + rule.issuer.id]) this.revocations[change](key, rule)
+        return this.byRevoker[change](rule.issuer.id, rule)
+      case "Grant":
+        this.byIssuer[change](rule.issuer.id, rule)
+        this.byHolder[change](rule.holder.id, rule)
+        return this.forgetGraphs()
+    }
+  }
+
+  private forgetGraphs(): void {
+    if (this.cachedCount > 0) this.graphs.clear()
+    this.cachedCount = 0
+  }
+}

@@ -1,0 +1,99 @@
+/** The queue in front of `Signatures`. Senders take turns, each has a budget, and results are cached. */
+import { Clock, Effect, Latch } from "effect"
+import type { Scope } from "effect"
+import { type Hash, sha256, Writer } from "../Bytes.ts"
+import { GossipError } from "../GossipError.ts"
+import * as Limits from "../Limits.ts"
+import { Rate } from "../Pace.ts"
+import type { Claim } from "./Entity.ts"
+import { Signatures } from "./Signatures.ts"
+
+/** One result for each claim. Fails as `Busy` if the sender is over its budget. */
+export type Verifier = (
+  sender: string,
+  claims: ReadonlyArray<Claim>
+) => Effect.Effect<ReadonlyArray<boolean>, GossipError>
+
+interface Request {
+  readonly sender: string
+  readonly count: number
+  readonly results: Array<boolean>
+  readonly resume: (result: Effect.Effect<ReadonlyArray<boolean>>) => void
+}
+
+interface Task {
+  readonly id: Hash
+  readonly claim: Claim
+  readonly request: Request
+}
+
+const busy = (why: string) => Effect.fail(new GossipError({ reason: "Busy", message: `${why}: try again later` }))
+
+const idOf = ({ message, signature, signer }: Claim): Hash =>
+  sha256(new Writer().hash(signer.id).blob(signature).raw(message).finish())
+
+export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Effect.gen(function*() {
+  const signatures = yield* Signatures
+  const clock = yield* Clock.Clock
+  const hasWork = yield* Latch.make()
+  const queues = new Map<string, Array<Task>>()
+  const wrong = new Map<string, Rate>()
+  const cache = new Map<Hash, boolean>()
+  const tooMany = busy("too many signatures wait to be verified")
+  const tooManyWrong = busy("this sender has sent too many wrong signatures")
+  let waitingCount = 0
+
+  const takeTurn = (): Array<Task> => {
+    const share = Math.ceil(Limits.turnSignaturesMax / queues.size)
+    const tasks = [...queues.entries().take(Limits.turnSignaturesMax)].flatMap(([sender, queue]) => {
+      queues.delete(sender)
+      if (queue.length > share) queues.set(sender, queue)
+      return queue.splice(0, share)
+    })
+    waitingCount -= tasks.length
+    if (waitingCount === 0) hasWork.closeUnsafe()
+    return tasks
+  }
+
+  const charge = (sender: string): void => {
+    const rate = wrong.get(sender) ?? new Rate(clock, Limits.wrongSignaturesPerSecond)
+    rate.spend(1)
+    if (wrong.set(sender, rate).size > Limits.sendersMax) wrong.delete(wrong.keys().next().value!)
+  }
+
+  const verifyAll = Effect.fnUntraced(function*(tasks: ReadonlyArray<Task>) {
+    if (cache.size > Limits.cachedSignaturesMax) cache.clear()
+    const unknown = new Map(tasks.filter(({ id }) => !cache.has(id)).map(({ claim, id }) => [id, claim]))
+    const results = unknown.size === 0 ? [] : yield* signatures.verify([...unknown.values()])
+    unknown.keys().forEach((id, at) => cache.set(id, results[at]!))
+    for (const { id, request } of tasks) {
+      const isRight = cache.get(id)!
+      if (!isRight) charge(request.sender)
+      if (request.results.push(isRight) === request.count) request.resume(Effect.succeed(request.results))
+    }
+  })
+
+  yield* Effect.forkScoped(Effect.forever(Effect.flatMap(hasWork.await, () => {
+    const tasks = takeTurn()
+    return Effect.catchDefect(
+      verifyAll(tasks),
+      (defect) => Effect.sync(() => tasks.forEach(({ request }) => request.resume(Effect.die(defect))))
+    )
+  })))
+
+  return (sender, claims) =>
+    Effect.callback<ReadonlyArray<boolean>, GossipError>((resume) => {
+      const count = claims.length
+      const queue = queues.get(sender) ?? []
+      if (count === 0) return resume(Effect.succeed([]))
+      if ((wrong.get(sender)?.waitMillis ?? 0) > 0) return resume(tooManyWrong)
+      if (queue.length + count > Limits.senderSignaturesMax || waitingCount + count > Limits.signaturesMax) {
+        return resume(tooMany)
+      }
+      const request: Request = { sender, count, results: [], resume }
+      for (const claim of claims) queue.push({ id: idOf(claim), claim, request })
+      queues.set(sender, queue)
+      waitingCount += count
+      hasWork.openUnsafe()
+    })
+})
