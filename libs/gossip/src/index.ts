@@ -1,2 +1,7 @@
 export * as Members from "./members/Members.ts"
+export * as Swim from "./members/Swim.ts"
+export * as Inbox from "./wire/Inbox.ts"
+export * as KeyRing from "./wire/KeyRing.ts"
+export * as Network from "./wire/Network.ts"
+export * as SealedWire from "./wire/SealedWire.ts"
 export * as Wire from "./wire/Wire.ts"

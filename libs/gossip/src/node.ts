@@ -1,1 +1,1 @@
-export {}
+export * as NodeNetwork from "./wire/NodeNetwork.ts"

@@ -1,0 +1,80 @@
+/** Datagrams over UDP. The last address of a host name is used while the name is looked up again. */
+import { Address } from "@dkv/transport"
+import { Clock, Effect, FiberSet } from "effect"
+import type { Scope } from "effect"
+import type * as Dgram from "node:dgram"
+import * as Net from "node:net"
+import { monotonicMillis } from "../Pace.ts"
+import * as Limits from "./Limits.ts"
+import * as Names from "./Names.ts"
+import type { Listener, Port } from "./Network.ts"
+import * as NodeHosts from "./NodeHosts.ts"
+import { remember } from "./Recent.ts"
+import type { Warn } from "./Warn.ts"
+
+interface Host {
+  ip: string | undefined
+  /** Infinite during a look-up. */
+  untilMillis: number
+  readonly waiting: Array<() => void>
+}
+
+/** Serves a bound socket, and returns the function that sends. */
+export const make: (
+  socket: Dgram.Socket,
+  listener: Listener,
+  warn: Warn
+) => Effect.Effect<Port["send"], never, Scope.Scope> = Effect.fnUntraced(function*(socket, listener, warn) {
+  const clock = yield* Clock.Clock
+  const run = yield* FiberSet.makeRuntime()
+  const own = socket.address().address
+  const hosts = new Map<string, Host>()
+  let waitingCount = 0
+  let isOpen = true
+  yield* Effect.addFinalizer(() => Effect.sync(() => isOpen = false))
+  socket.on(
+    "message",
+    (bytes, { address, port }) =>
+      listener.onDatagram(Address.format({ host: address.replace(/^::ffff:(?=\d+\.)/, ""), port }), bytes)
+  )
+
+  const lookUp = (name: string, host: Host) =>
+    NodeHosts.resolve(name, listener.isLoopbackOnly).pipe(
+      Effect.match({
+        onFailure: ({ message }) => warn(message),
+        onSuccess: (ips) => {
+          host.ip = ips.map((ip) => own === "::" && Net.isIPv4(ip) ? `::ffff:${ip}` : ip).find((ip) =>
+            Net.isIP(ip) === Net.isIP(own)
+          )
+          if (host.ip === undefined) warn(`Gossip on ${own} cannot reach ${name}: use one IP version for all members`)
+        }
+      }),
+      Effect.map(() => {
+        host.untilMillis = monotonicMillis(clock) + Limits.hostMillis
+        waitingCount -= host.waiting.length
+        for (const transmit of host.waiting.splice(0)) transmit()
+      })
+    )
+
+  return (address, bytes) => {
+    const target = Names.target(address)
+    if (target === undefined) return warn(Names.notAnAddress(address))
+    const host = hosts.get(target.host) ?? { ip: undefined, untilMillis: -Infinity, waiting: [] }
+    if (host.untilMillis < monotonicMillis(clock)) {
+      host.untilMillis = Infinity
+      remember(hosts, target.host, host, Limits.contactsMax)
+      run(lookUp(target.host, host))
+    }
+    const transmit = () => {
+      if (!isOpen || host.ip === undefined || socket.getSendQueueCount() >= Limits.waitingDatagramsMax) return
+      socket.send(bytes, target.port, host.ip, (error) => {
+        if (error !== null) warn(`A gossip packet to ${address} was not sent: ${error.message}`)
+      })
+    }
+    if (host.ip !== undefined) transmit()
+    else if (host.untilMillis === Infinity && waitingCount < Limits.waitingDatagramsMax) {
+      waitingCount++
+      host.waiting.push(transmit)
+    }
+  }
+})
