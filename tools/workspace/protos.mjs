@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { root } from "./install.mjs"
 
 const folders = {
+  "libs/gossip/proto": "libs/gossip/src/gen",
   "libs/http2/proto": "libs/http2/src/gen",
   "libs/http2/test/proto": "libs/http2/test/gen",
   "libs/protocol/proto": "libs/protocol/src/gen"

@@ -1,5 +1,6 @@
 /** Why a value or a rule is refused, or a call fails. */
-import { Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
+import { attempt } from "./Bytes.ts"
 
 /**
  * - `Invalid`: the input is malformed, too large, or has a wrong signature.
@@ -39,3 +40,10 @@ export interface Refusal {
 export const refusal = (reason: Reason, message: string): Refusal => ({ reason, message })
 
 export const invalid = (message: string): GossipError => new GossipError({ reason: "Invalid", message })
+
+export const orInvalid = <A>(result: Result.Result<A, string>): Effect.Effect<A, GossipError> =>
+  Result.isSuccess(result) ? Effect.succeed(result.success) : Effect.fail(invalid(result.failure))
+
+/** Runs a parser, and fails as `Invalid` if it throws `Malformed`. */
+export const parsed = <A>(parse: () => A): Effect.Effect<A, GossipError> =>
+  Effect.suspend(() => orInvalid(attempt(parse)))

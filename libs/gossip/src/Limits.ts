@@ -31,17 +31,26 @@ export const cachedGrantsMax = 200_000
 /** Compiled patterns are cached in the same way. */
 export const cachedPatternsMax = 2048
 
-/** An expired grant and its values stay on disk so long, hidden, so that a late renewal brings the values back. */
-export const expiredKeepMillis = 30 * 24 * 60 * 60 * 1000
+/** A grant that has ended stays on disk at least so long with its values, hidden. A new grant brings them back. */
+export const hiddenMillis = 30 * 24 * 60 * 60 * 1000
+
+/** How often older ones are removed. */
+export const purgeMillis = 60 * 60 * 1000
 
 /** How often a member looks for expired grants. Reads check the time themselves. */
 export const expiryCheckMillis = 500
 
-/** Keys with tombstones. More are refused as `Full`. */
+/** Keys, tombstones included. Hidden ones make room; then more are refused as `Full`. */
 export const keysMax = 2_000_000
 
 /** Grants and revocations. More are refused as `Full`. The root has twice the room, so that it can still revoke. */
 export const rulesMax = 50_000
+
+/** From this number on, hidden rules and their values are removed at once. */
+export const crowdedRules = 45_000
+
+/** Grants in one answer to `GetGrants`. */
+export const pageGrants = 2000
 
 /** Patterns with a cut-off. More are refused as `Full`. */
 export const cutOffsMax = 256
@@ -51,6 +60,12 @@ export const batchItemsMax = 256
 
 /** A message takes no more values when it has this size. */
 export const batchBytes = 256 * 1024
+
+/** Ranges of the digest tree in one request. */
+export const rangesMax = 128
+
+/** Values of one read from the storage. */
+export const readValuesMax = 32
 
 /** Bytes of values that wait to be verified and stored. More are refused as `Busy`. */
 export const pendingBytesMax = 64 * 1024 * 1024
@@ -77,7 +92,7 @@ export const sliceMillis = 8
 /** Rows of one read from the storage. */
 export const pageRows = 512
 
-/** Watches of one member. More are refused as `Busy`. Each list watch costs a match for each change. */
+/** Watches of one member. More are refused as `Busy`. */
 export const keyWatchesMax = 100_000
 export const listWatchesMax = 256
 
@@ -91,6 +106,9 @@ export const announceMembers = 2
 /** The time for answers to arrive, before the nearest member that differs is chosen. */
 export const answersMillis = 100
 
+/** The distance of a member without coordinates. */
+export const unknownDistanceMillis = 500
+
 /** Without a change, a member sends its digests to one other at this interval. */
 export const sweepMillis = 3000
 
@@ -101,7 +119,7 @@ export const incomingSessionsMax = 4
 /** Members that wait for a session. More are left to the sweep. */
 export const candidatesMax = 64
 
-/** The pause between two sessions with one member; and after a session that failed or moved nothing. */
+/** The pause between two sessions with one member; and after a session that brought only failures. */
 export const restMillis = 250
 export const idleRestMillis = 2000
 
@@ -114,11 +132,23 @@ export const sessionMillisMax = 30_000
 /** All sessions of a member together, both directions. Above it, they wait. */
 export const syncBytesPerSecond = 16 * 1024 * 1024
 
+/** A smaller message counts as this size, which limits the rate of requests too. */
+export const messageBytesMin = 4096
+
 /** Pushes of a member. Above it, new values are left to the sessions. */
 export const pushBytesPerSecond = 512 * 1024
 
 /** Pushed packets that wait to be verified. More are dropped. */
 export const pushesMax = 1024
+
+/** A client signs no time that is further from its own clock: a clock may be 10 s wrong, and a value 10 s ahead. */
+export const offeredTimeMillisMax = 2 * aheadMillisMax
+
+/** A client remembers the time of its last write for so many keys. */
+export const writtenKeysMax = 4096
+
+/** States that a subscriber has not read. Above it, they are replaced by the present state. */
+export const subscriberBacklogMax = 1024
 
 /** A client keeps the watch of a key so long after its last subscription has ended. */
 export const lingerMillis = 2000

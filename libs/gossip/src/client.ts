@@ -1,1 +1,11 @@
-export {}
+/** The entry point `@dkv/gossip/client`: keys, grants and the client, without a member. */
+export { type Hash, hex } from "./Bytes.ts"
+export * as GossipClient from "./client/GossipClient.ts"
+export * as RemoteCalls from "./client/RemoteCalls.ts"
+export * as Calls from "./control/Calls.ts"
+export { GossipError } from "./GossipError.ts"
+export * as Entity from "./grants/Entity.ts"
+export * as Proof from "./grants/Proof.ts"
+export * as Rule from "./grants/Rule.ts"
+export * as Value from "./grants/Value.ts"
+export * as Limits from "./Limits.ts"

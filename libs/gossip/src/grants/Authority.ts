@@ -3,8 +3,8 @@
  * verified.
  *
  * A rule or a value is *active* while a chain leads to it. Only then is it visible, part of a digest, and sent to other
- * members. What an expiry has ended is *hidden*: it stays on disk for a while, and a renewal makes it active again. All
- * else is *void*, and is removed.
+ * members. What an expiry or a revocation has ended is *hidden*: it stays on disk for a while, because the grant that
+ * replaces the old one may still be on its way. All else is *void*, and is removed.
  */
 import type { Hash } from "../Bytes.ts"
 import { type Refusal, refusal } from "../GossipError.ts"
@@ -54,7 +54,7 @@ export class Authority {
     this.root = root
     for (const rule of stored) this.insert(rule)
     this.active = new Reach(root.id, this.rules, now)
-    this.kept = new Reach(root.id, this.rules, this.horizon(now))
+    this.kept = this.keptAt(now)
     this.removeUnreached()
   }
 
@@ -73,9 +73,11 @@ export class Authority {
     return chain.at(-1)?.holder ?? this.root
   }
 
-  standingOf(value: Written, now: number): Standing {
-    if (this.proofOf(value, now) !== undefined) return "active"
-    return this.proofOf(value, this.kept.time) === undefined ? "void" : "hidden"
+  standingOf({ key, signer, time }: Written, now: number): Standing {
+    if (this.earliestTime(key, time) > time) return "void"
+    if (this.chainFor(signer, key, now) !== undefined) return "active"
+    const question = { root: this.root.id, signer, key, now: this.kept.time }
+    return Chain.find(this.rules.graphTo(signer), this.kept.rules, question) === undefined ? "void" : "hidden"
   }
 
   /** The first time from `time` on that no cut-off forbids for the key. */
@@ -101,6 +103,12 @@ export class Authority {
   isActive({ id }: Rule): boolean {
     const rule = this.rules.byId.get(id)
     return rule?._tag === "Grant" ? this.active.grants.has(rule) : rule !== undefined && this.mayIssue(rule.issuer.id)
+  }
+
+  /** Whether its issuer is on a chain to the grant. If not, a revocation has no effect. */
+  isOnChain({ granter, issuer }: Revocation): boolean {
+    if (issuer.id === this.root.id || issuer.id === granter) return true
+    return this.rules.graphTo(granter).has(issuer.id) && !this.kept.dominatorsOf(issuer.id).includes(granter)
   }
 
   mayIssue(entity: Hash): boolean {
@@ -157,9 +165,11 @@ export class Authority {
     return undefined
   }
 
-  /** Whether a grant has expired since the last `settle`, or the clock was set back. */
+  /** Whether a grant has expired since the last `settle`, the clock was set back, or hidden rules must go. */
   isDue(now: number): boolean {
-    return now >= this.active.until || now < this.active.time || this.horizon(now) >= this.kept.until
+    return now >= this.active.until || now < this.active.time ||
+      this.horizon(now) >= this.kept.time + Limits.purgeMillis ||
+      (this.isCrowded() && this.kept.grants.size > this.active.grants.size)
   }
 
   /** Applies new revocations and the time to the other rules. */
@@ -169,7 +179,7 @@ export class Authority {
     if (isStale) {
       const before = this.active
       this.active = new Reach(this.root.id, this.rules, now)
-      this.kept = new Reach(this.root.id, this.rules, this.horizon(now))
+      this.kept = this.keptAt(now)
       for (const grant of before.grants.difference(this.active.grants)) this.note(grant, changes.losers)
       for (const grant of this.active.grants.difference(before.grants)) this.note(grant, changes.gainers)
       this.removeUnreached()
@@ -183,16 +193,26 @@ export class Authority {
     return changes
   }
 
-  /** What expired before this time is void. A signed time must confirm the clock, so a wrong clock destroys nothing. */
+  /** What ended before this time is void. A signed time must confirm the clock, so a wrong clock destroys nothing. */
   private horizon(now: number): number {
-    return Math.min(now, this.latestIssue) - Limits.expiredKeepMillis
+    return Math.min(now, this.latestIssue) - Limits.hiddenMillis
+  }
+
+  private isCrowded(): boolean {
+    return this.rules.byId.size >= Limits.crowdedRules
+  }
+
+  private keptAt(now: number): Reach {
+    return this.isCrowded()
+      ? new Reach(this.root.id, this.rules, now)
+      : new Reach(this.root.id, this.rules.asOf(this.horizon(now)), this.horizon(now))
   }
 
   /** The revocations of a former issuer stay while there is room, because it may get a new grant. */
   private removeUnreached(): void {
     const stored = [...this.rules.byId.values()]
     for (const rule of stored) if (rule._tag === "Grant" && !this.kept.grants.has(rule)) this.remove(rule)
-    if (this.rules.byId.size < 0.9 * Limits.rulesMax) return
+    if (!this.isCrowded()) return
     for (const rule of stored) {
       if (rule._tag === "Revocation" && this.kept.depthOf(rule.issuer.id) === undefined) this.remove(rule)
     }

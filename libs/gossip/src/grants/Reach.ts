@@ -27,7 +27,7 @@ export class Reach {
   /** The first expiry among `grants`. */
   until = Infinity
   readonly time: number
-  private readonly rules: Rules
+  readonly rules: Rules
   private readonly issuers = new Map<Hash, Issuer>()
 
   constructor(root: Hash, rules: Rules, time: number) {
@@ -42,8 +42,12 @@ export class Reach {
     return this.issuers.get(entity)?.depth
   }
 
+  dominatorsOf(entity: Hash): ReadonlyArray<Hash> {
+    return this.issuers.get(entity)?.dominators ?? []
+  }
+
   isRevoked(grant: Grant): boolean {
-    return this.issuers.get(grant.issuer.id)?.dominators.some((id) => this.rules.isRevokedBy(grant, id)) ?? false
+    return this.dominatorsOf(grant.issuer.id).some((id) => this.rules.isRevokedBy(grant, id))
   }
 
   /** Returns the grants that were added: among these, and behind them. */

@@ -27,8 +27,9 @@ export interface Grant extends Common {
 /** The grant is void on each chain on which the issuer of the revocation has issued it, or a grant before it. */
 export interface Revocation extends Common {
   readonly _tag: "Revocation"
-  /** The ids of the grant and of its holder. */
+  /** The ids of the grant, of its issuer and of its holder. */
   readonly grant: Hash
+  readonly granter: Hash
   readonly holder: Hash
 }
 
@@ -127,7 +128,7 @@ const readers: Readonly<Record<number, (reader: Reader, common: Common) => Rule>
     if (body[0] !== Kind.Grant) throw new Malformed("only a grant can be revoked")
     const revoked = parseBody(body, common.signature) as Grant
     if (common.time <= revoked.time) throw new Malformed("the revocation is not later than its grant")
-    return { _tag: "Revocation", grant: revoked.id, holder: revoked.holder.id, ...common }
+    return { _tag: "Revocation", grant: revoked.id, granter: revoked.issuer.id, holder: revoked.holder.id, ...common }
   },
   [Kind.CutOff]: (reader, common) => ({ _tag: "CutOff", pattern: Pattern.check(reader.text()), ...common })
 }

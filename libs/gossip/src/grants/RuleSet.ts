@@ -2,6 +2,7 @@
 import type { Hash } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
 import * as Chain from "./Chain.ts"
+import type { Rules } from "./Reach.ts"
 import type { CutOff, Grant, Revocation, Rule } from "./Rule.ts"
 
 /** Sets by key. An empty set takes no memory. Mutable. */
@@ -64,6 +65,15 @@ export class RuleSet {
 
   isRevokedBy(grant: Grant, entity: Hash): boolean {
     return this.revocationsOf(grant.id).size > 0 && this.revocations.get(grant.id + entity).size > 0
+  }
+
+  /** These rules without the revocations after this time. */
+  asOf(time: number): Rules {
+    return {
+      issuedBy: (entity) => this.issuedBy(entity),
+      hasRevoked: (entity) => this.hasRevoked(entity),
+      isRevokedBy: (grant, entity) => this.revocations.get(grant.id + entity).values().some((rule) => rule.time <= time)
+    }
   }
 
   /** The grants that can be on a chain to the signer, among the stored ones and `offered`. */

@@ -57,6 +57,9 @@ export const encodeBody = ({ isDeleted, key, signer, time, valueHash }: Body): U
 
 export const hashOf = (body: Body): Hash => sha256(encodeBody(body))
 
+export const isSame = (one: Body | undefined, other: Body | undefined): boolean =>
+  (one && hashOf(one)) === (other && hashOf(other))
+
 /** The later time wins, then the greater hash. */
 export const isNewer = (one: Version, other: Version): boolean =>
   one.time === other.time ? one.hash > other.hash : one.time > other.time
@@ -84,12 +87,18 @@ export const read = (reader: Reader): Value =>
     reader.blob()
   )
 
-const check = ({ key, time, value }: Write, signer: Hash, signature: Uint8Array): Value => {
+/** Throws `Malformed`. */
+export const checkContent = ({ key, value }: Omit<Write, "time">): void => {
+  Key.check(key)
   if (value !== undefined && value.length > Limits.valueBytesMax) {
     throw new Malformed(`the value has ${value.length} bytes, and the limit is ${Limits.valueBytesMax}`)
   }
+}
+
+const check = ({ key, time, value }: Write, signer: Hash, signature: Uint8Array): Value => {
+  checkContent({ key, value })
   return {
-    key: Key.check(key),
+    key,
     time: checkTime(time),
     isDeleted: value === undefined,
     signer,

@@ -18,7 +18,7 @@ interface Request {
   readonly sender: string
   readonly count: number
   readonly results: Array<boolean>
-  readonly resume: (result: Effect.Effect<ReadonlyArray<boolean>>) => void
+  readonly resume: (result: Effect.Effect<ReadonlyArray<boolean>, GossipError>) => void
 }
 
 interface Task {
@@ -41,6 +41,8 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   const cache = new Map<Hash, boolean>()
   const tooMany = busy("too many signatures wait to be verified")
   const tooManyWrong = busy("this sender has sent too many wrong signatures")
+  const closed = Effect.fail(new GossipError({ reason: "Unavailable", message: "the gossip member has stopped" }))
+  let isClosed = false
   let waitingCount = 0
 
   const takeTurn = (): Array<Task> => {
@@ -73,8 +75,15 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
     }
   })
 
+  let tasks: ReadonlyArray<Task> = []
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      isClosed = true
+      for (const { request } of [tasks, ...queues.values()].flat()) request.resume(closed)
+    })
+  )
   yield* Effect.forkScoped(Effect.forever(Effect.flatMap(hasWork.await, () => {
-    const tasks = takeTurn()
+    tasks = takeTurn()
     return Effect.catchDefect(
       verifyAll(tasks),
       (defect) => Effect.sync(() => tasks.forEach(({ request }) => request.resume(Effect.die(defect))))
@@ -85,6 +94,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
     Effect.callback<ReadonlyArray<boolean>, GossipError>((resume) => {
       const count = claims.length
       const queue = queues.get(sender) ?? []
+      if (isClosed) return resume(closed)
       if (count === 0) return resume(Effect.succeed([]))
       if ((wrong.get(sender)?.waitMillis ?? 0) > 0) return resume(tooManyWrong)
       if (queue.length + count > Limits.senderSignaturesMax || waitingCount + count > Limits.signaturesMax) {

@@ -1,0 +1,70 @@
+/**
+ * Keeps the replicas equal (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987). A member
+ * announces its digests to a few others: at its start, after changes, and in a slow sweep. Those that differ answer.
+ */
+import { LogLimit } from "@dkv/transport"
+import { Effect, Layer, Random, Result } from "effect"
+import { decode } from "../Bytes.ts"
+import * as Limits from "../Limits.ts"
+import { Members } from "../members/Members.ts"
+import { areEqual, type Digests } from "../tree/Content.ts"
+import { Replica } from "../tree/Replica.ts"
+import { type Peer, Wire } from "../wire/Wire.ts"
+import * as Candidates from "./Candidates.ts"
+import * as Messages from "./Messages.ts"
+import * as Pushes from "./Pushes.ts"
+import type { Sessions } from "./Sessions.ts"
+
+const announcing = Effect.gen(function*() {
+  const members = yield* Members
+  const replica = yield* Replica
+  const wire = yield* Wire
+  const random = yield* Random.Random
+  let announced: Digests | undefined
+  let known = new Set<string>()
+  let quietMillis = 0
+  while (true) {
+    const digests = replica.digests()
+    const peers = members.peers()
+    const hasChanged = announced === undefined || !areEqual(announced, digests)
+    const targets = new Set([
+      ...hasChanged ? Candidates.nearestFirst(members, peers).slice(0, Limits.announceMembers) : [],
+      ...Pushes.sample(random, peers, hasChanged ? Limits.announceMembers : quietMillis >= Limits.sweepMillis ? 1 : 0),
+      ...Pushes.sample(random, peers.filter(({ name }) => !known.has(name)), 1)
+    ])
+    for (const { address } of targets) wire.send(address, "tree", Messages.encode(Messages.announce, digests))
+    known = new Set(peers.map(({ name }) => name))
+    if (targets.size > 0) [announced, quietMillis] = [digests, 0]
+    yield* Effect.sleep(announced === undefined ? Limits.answersMillis : Limits.announceMillis)
+    quietMillis += Limits.announceMillis
+  }
+})
+
+const receiving = Effect.gen(function*() {
+  const replica = yield* Replica
+  const wire = yield* Wire
+  const log = yield* LogLimit.make
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+
+  const on = <A>({ read, type }: Messages.Message<A>, handle: (from: Peer, value: A) => void) =>
+    [type, (from: Peer, payload: Uint8Array): void => {
+      const decoded = decode(payload.subarray(1), read)
+      if (Result.isSuccess(decoded)) handle(from, decoded.success)
+      else run(log(`gossip: a packet of ${from.name} is malformed: ${decoded.failure}`))
+    }] as const
+
+  const handlers = new Map([
+    on(Messages.push, yield* Pushes.make),
+    on(Messages.differs, yield* Candidates.make),
+    on(Messages.announce, ({ address }, digests) => {
+      const own = replica.digests()
+      if (!areEqual(own, digests)) wire.send(address, "tree", Messages.encode(Messages.differs, own))
+    })
+  ])
+  // Other types are those of later versions.
+  yield* wire.onPacket("tree", (from, payload) => handlers.get(payload[0] ?? 0)?.(from, payload))
+})
+
+export const layer: Layer.Layer<never, never, Members | Replica | Sessions | Wire> = Layer.effectDiscard(
+  Effect.andThen(receiving, Effect.forkScoped(announcing))
+)

@@ -1,0 +1,103 @@
+/**
+ * The actor that changes the tree. It takes all checked offers that wait, and stores them with one write and one sync.
+ * It decides on each again, because a revocation or a newer value may have come while the signature was verified.
+ */
+import { Storage } from "@dkv/storage"
+import { Array as Arrays, Cause, Clock, Deferred, Effect, Latch } from "effect"
+import type { Scope } from "effect"
+import { GossipError } from "../GossipError.ts"
+import type { Rule } from "../grants/Rule.ts"
+import type { Value } from "../grants/Value.ts"
+import * as Limits from "../Limits.ts"
+import * as Pace from "../Pace.ts"
+import { type Content, Draft } from "./Content.ts"
+import type { Checked, Outcome } from "./Offer.ts"
+
+export interface Committer {
+  /** Succeeds when the offer is on disk. */
+  readonly commit: (offer: Checked) => Effect.Effect<Outcome, GossipError>
+  /** Fails when the storage has failed, or the scope has closed. */
+  readonly stopped: Deferred.Deferred<never, GossipError>
+}
+
+interface Job {
+  readonly offer: Checked
+  readonly added: { readonly rules: Array<Rule>; readonly values: Array<Value> }
+  readonly resume: (outcome: Effect.Effect<Outcome, GossipError>) => void
+}
+
+export const make = Effect.fnUntraced(function*(
+  content: Content,
+  onCommit: (keys: ReadonlyArray<string>, outcomes: ReadonlyArray<Outcome>) => Effect.Effect<void>
+): Effect.fn.Return<Committer, never, Storage.Storage | Scope.Scope> {
+  const storage = yield* Storage.Storage
+  const clock = yield* Clock.Clock
+  const hasWork = yield* Latch.make()
+  const stopped = yield* Deferred.make<never, GossipError>()
+  const { authority } = content
+  /** Those of the running turn come first. */
+  const jobs: Array<Job> = []
+
+  const turn = Effect.gen(function*() {
+    yield* hasWork.await
+    hasWork.closeUnsafe()
+    const taken = [...jobs]
+    const now = clock.currentTimeMillisUnsafe()
+    const draft = new Draft()
+    if (authority.isDue(now)) yield* content.settle(now, draft)
+    yield* Pace.forEach(taken, (job) => addRules(content, job, now))
+    yield* content.settle(now, draft)
+    const values = taken.flatMap((job) => job.offer.values.map((checked) => [job, checked] as const))
+    yield* Pace.forEach(values, ([job, { hash, value }]) => {
+      if (content.has(value.key, hash)) return
+      const refused = content.put(value, hash, now, draft)
+      if (refused === undefined) job.added.values.push(value)
+      else job.offer.refused.set(value, refused)
+    })
+    if (draft.writes.length > 0) yield* Effect.andThen(storage.write(draft.writes), storage.sync ?? storage.flush)
+    const outcomes = taken.map(({ added, offer: { origin, refused } }): Outcome => ({ added, origin, refused }))
+    yield* onCommit(draft.keys, outcomes)
+    for (const [job, outcome] of Arrays.zip(jobs.splice(0, taken.length), outcomes)) job.resume(Effect.succeed(outcome))
+  })
+
+  const stop = (message: string) =>
+    Effect.map(Deferred.fail(stopped, new GossipError({ reason: "Unavailable", message })), () => {
+      for (const { resume } of jobs.splice(0)) resume(Effect.fail(new GossipError({ reason: "Unknown", message })))
+    })
+
+  yield* Effect.addFinalizer(() => stop("the gossip member has stopped"))
+  yield* Effect.forever(turn).pipe(
+    Effect.catchCause((cause) => {
+      const why = cause.reasons.find(Cause.isFailReason)?.error.message ?? Cause.pretty(cause)
+      return stop(`gossip has stopped, because it cannot store changes. Mend the cause, then restart it: ${why}`)
+    }),
+    Effect.forkScoped
+  )
+  yield* Effect.sleep(Limits.expiryCheckMillis).pipe(
+    Effect.map(() => authority.isDue(clock.currentTimeMillisUnsafe()) && hasWork.openUnsafe()),
+    Effect.forever,
+    Effect.forkScoped
+  )
+
+  const commit: Committer["commit"] = (offer) =>
+    Effect.callback((resume) => {
+      if (Deferred.isDoneUnsafe(stopped)) return resume(Deferred.await(stopped))
+      jobs.push({ offer, added: { rules: [], values: [] }, resume })
+      hasWork.openUnsafe()
+    })
+  return { commit, stopped }
+})
+
+/** Goes through the rules again while that helps, because a forged grant may have disturbed their order. */
+const addRules = (content: Content, job: Job, now: number, rules = job.offer.rules): void => {
+  const { authority } = content
+  const left = rules.filter((rule) => {
+    job.offer.refused.delete(rule)
+    if (authority.isActive(rule)) return false
+    const refused = authority.add(rule, now)
+    if (refused === undefined) job.added.rules.push(rule)
+    else job.offer.refused.set(rule, refused)
+    return refused !== undefined
+  })
+  if (left.length > 0 && left.length < rules.length) addRules(content, job, now, left)
+}

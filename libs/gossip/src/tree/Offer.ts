@@ -1,0 +1,88 @@
+/** Rules and values that a client or another member offers, and their checks. Signatures are checked last. */
+import { Clock, Effect } from "effect"
+import type { Hash } from "../Bytes.ts"
+import { type GossipError, type Refusal, refusal } from "../GossipError.ts"
+import type { Authority } from "../grants/Authority.ts"
+import { type Claim, shortId } from "../grants/Entity.ts"
+import * as Rule from "../grants/Rule.ts"
+import * as Value from "../grants/Value.ts"
+import type { Verifier } from "../grants/Verifier.ts"
+import * as Pace from "../Pace.ts"
+import { type Content, denied } from "./Content.ts"
+
+export interface Items {
+  readonly rules: ReadonlyArray<Rule.Rule>
+  readonly values: ReadonlyArray<Value.Value>
+}
+
+export interface Offer extends Items {
+  /** Whose budget of signatures it uses. */
+  readonly sender: string
+  readonly origin: "client" | "push" | "session"
+}
+
+export type Refusals = Map<Rule.Rule | Value.Value, Refusal>
+
+/** An item that is in neither list was stored already. */
+export interface Outcome {
+  readonly origin: Offer["origin"]
+  readonly added: Items
+  readonly refused: Refusals
+}
+
+/** The items with right signatures. Each rule comes after the grant of its issuer. */
+export interface Checked {
+  readonly origin: Offer["origin"]
+  readonly rules: ReadonlyArray<Rule.Rule>
+  readonly values: ReadonlyArray<{ readonly value: Value.Value; readonly hash: Hash }>
+  readonly refused: Refusals
+}
+
+export const countOf = ({ rules, values }: Items): number => rules.length + values.length
+
+export const check: (content: Content, verify: Verifier, offer: Offer) => Effect.Effect<Checked, GossipError> = Effect
+  .fnUntraced(function*(content, verify, offer) {
+    const { authority } = content
+    const { root } = authority
+    const now = yield* Clock.currentTimeMillis
+    const refused: Refusals = new Map()
+    const rules = linked(authority, offer.rules, now, refused)
+    const grants = rules.filter(Rule.isGrant)
+    const claims: Array<Claim> = rules.map((rule) => Rule.claimOf(root, rule))
+    const values: Array<Checked["values"][number]> = []
+    yield* Pace.forEach(offer.values, (value) => {
+      const hash = Value.hashOf(value)
+      if (offer.origin !== "client" && content.has(value.key, hash)) return
+      const objection = content.objection(value, hash, now)
+      const chain = objection === undefined ? authority.chainFor(value.signer, value.key, now, grants) : undefined
+      if (chain === undefined) return void refused.set(value, objection ?? denied(value))
+      values.push({ value, hash })
+      claims.push(Value.claimOf(root, authority.signerOf(chain), value))
+    })
+    const results = yield* verify(offer.sender, claims)
+    const isSigned = (item: Rule.Rule | Value.Value, at: number): boolean => {
+      if (results[at] === true) return true
+      refused.set(item, refusal("Invalid", `the signature is wrong, or is for another root than ${shortId(root.id)}`))
+      return false
+    }
+    return {
+      origin: offer.origin,
+      rules: rules.filter(isSigned),
+      values: values.filter(({ value }, at) => isSigned(value, rules.length + at)),
+      refused
+    }
+  })
+
+/** The new rules to which a chain leads, if their signatures are right. */
+const linked = (authority: Authority, offered: ReadonlyArray<Rule.Rule>, now: number, refused: Refusals) => {
+  const unknown = offered.filter((rule) => !authority.isActive(rule))
+  const found = new Set(unknown.filter((rule) => authority.objection(rule, now) === undefined))
+  for (const before of found) {
+    if (before._tag !== "Grant" || !before.mayPassOn) continue
+    for (const rule of unknown) {
+      if (rule.issuer.id === before.holder.id && authority.objection(rule, now, true) === undefined) found.add(rule)
+    }
+  }
+  for (const rule of unknown) if (!found.has(rule)) refused.set(rule, authority.objection(rule, now)!)
+  return [...found]
+}
