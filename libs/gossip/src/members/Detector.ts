@@ -23,8 +23,6 @@ export interface Host extends Roster.Host {
 export class Detector {
   readonly roster: Roster.Roster
   readonly prober: Prober
-  /** Probes that have failed since the last one that was answered. */
-  failures = 0
   private readonly host: Host
   private readonly claims: Claims
   private coordinate = Coordinate.origin
@@ -104,7 +102,7 @@ export class Detector {
     for (const message of messages) Message.write(packet, message)
     if (known !== undefined && Roster.isLive(known)) {
       roster.rumors.fill(packet, Limits.transmissions(roster.count))
-      host.notices.fill(packet, Limits.transmissions(roster.count))
+      host.notices.fill(packet, Limits.noticeTransmissions(roster.count))
     }
     if (packet.size > 0) host.transmit(to.address, packet.finish())
   }
@@ -117,12 +115,10 @@ export class Detector {
     if (target === undefined || !Roster.isLive(target)) return
     this.probeRound = this.round + Limits.probeIntervalRounds * prober.slowdown
     prober.probe(target, (ack, tripMillis) => {
-      this.failures = 0
       prober.adjust(-1)
       this.onAck(target, ack)
       this.measure(ack, tripMillis)
     }, () => {
-      this.failures++
       const known = roster.get(target.name)
       if (known === undefined || !Roster.isSameStart(known, target)) return
       roster.apply({ ...target, state: "suspect" }, roster.self.generation)

@@ -44,7 +44,7 @@ export const reconnectRounds = 5
 /** The least time between two exchanges of lists that a differing digest causes. */
 export const exchangeRounds = 15
 
-/** Outgoing channels for lists, and for large messages. More are skipped. */
+/** Outgoing channels for lists (more are skipped), for large payloads and for large responses (more wait). */
 export const callsMax = 8
 export const callMillisMax = 10_000
 
@@ -57,30 +57,42 @@ export const seedRefreshMillis = 300_000
 /** A leaving member waits one round for an acknowledgement, so many times. */
 export const leaveAttempts = 3
 
-/** If TCP works after so many failed probes in a row, a warning says that UDP is blocked. */
-export const failuresBeforeWarning = 3
+/** If TCP works so long while no packet arrives, a warning says that UDP is blocked. */
+export const tcpOnlyMillisMax = 5000
 
 /** Longer round trips and larger coordinates are ignored. */
 export const distanceMillisMax = 10_000
 
-/** Changes, or events, that a subscriber has not read. The oldest are dropped. */
-export const backlogMax = 4096
+/** Changes, and events, that a subscriber has not read. The oldest are dropped. */
+export const changesMax = 4096
+export const eventsMax = 256
 
 /** The payload of an event, a query or a response. Up to `inlineBytesMax`, it travels in packets. */
 export const payloadBytesMax = 256 * 1024
 export const inlineBytesMax = 512
 
 /** An event is passed on for at most this time, and a query lasts at most so long. */
-export const noticeRoundsMax = 300
+export const noticeMillisMax = 60_000
 
-/** Events and queries of the last `2 * noticeRoundsMax`, and their bytes. More are refused. */
-export const noticesMax = 4096
+/** Nothing repairs a missed event or query, so each is sent more often than a status. */
+export const noticeTransmissions = (count: number): number => 8 + transmissions(count)
+
+/** Events and queries that a member keeps for others, and their bytes. The oldest is dropped. */
+export const noticesMax = 1024
 export const noticesBytesMax = 32 * 1024 * 1024
 
-/** Own events and queries are refused while so many wait to be passed on. */
-export const waitingNoticesMax = 128
+/** The ids of so many are remembered, so that each is delivered once. */
+export const seenNoticesMax = 65_536
 
+/** Own events and queries are refused while so many wait to be passed on. */
+export const waitingNoticesMax = 64
+
+/** A large payload is requested from at most so many members. */
+export const sourcesMax = 8
+
+/** The default time of a query, and the bytes of all its responses. More are dropped. */
 export const queryMillis = 5000
+export const responsesBytesMax = 32 * 1024 * 1024
 
 /** Queries that a member answers at once. More get no response. */
 export const answersMax = 64

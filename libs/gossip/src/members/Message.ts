@@ -31,7 +31,7 @@ export interface Notice {
   readonly origin: Peer
   readonly name: string
   /** The time that it has left. */
-  readonly rounds: number
+  readonly millis: number
   /** Undefined if it must be fetched from the sender. */
   readonly payload: Uint8Array | undefined
 }
@@ -81,7 +81,7 @@ export const write = (writer: Bytes.Writer, message: Message): void => {
       return void writer.blob(message.payload, 4)
     case "event":
     case "query":
-      writePeer(writer, message.origin).text(message.name).uint(2, message.rounds).boolean(
+      writePeer(writer, message.origin).text(message.name).uint(2, message.millis).boolean(
         message.payload !== undefined
       )
       if (message.payload !== undefined) writer.blob(message.payload, 4)
@@ -109,7 +109,7 @@ const read = (reader: Bytes.Reader): Message => {
         id,
         origin: readPeer(reader),
         name: readName(reader),
-        rounds: reader.uint(2),
+        millis: Math.min(reader.uint(2), Limits.noticeMillisMax),
         payload: reader.boolean() ? readPayload(reader) : undefined
       }
     default:

@@ -5,7 +5,7 @@
  * would remove live members on the other side.
  */
 import { ofHash, sha256 } from "../Bytes.ts"
-import { remember } from "../wire/Recent.ts"
+import { remember } from "../wire/Maps.ts"
 import type { Peer } from "../wire/Wire.ts"
 import * as Chance from "./Chance.ts"
 import type { Coordinate } from "./Coordinate.ts"

@@ -18,13 +18,8 @@ export class Rumors<K> {
     this.waiting.delete(key)
   }
 
-  /** Replaces the bytes of each rumor, and removes those that have none. */
-  update(bytesOf: (key: K) => Uint8Array | undefined): void {
-    for (const rumor of this.waiting.values()) {
-      const bytes = bytesOf(rumor.key)
-      if (bytes === undefined) this.remove(rumor.key)
-      else rumor.bytes = bytes
-    }
+  update(bytesOf: (key: K) => Uint8Array): void {
+    for (const rumor of this.waiting.values()) rumor.bytes = bytesOf(rumor.key)
   }
 
   /** Fills a packet, beginning with the rumors that were sent least often. */

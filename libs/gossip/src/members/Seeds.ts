@@ -1,8 +1,18 @@
 /** Joins the cluster through a seed, and again whenever that seed is not a live member. */
 import { Effect, Random, Result } from "effect"
-import type { WireError } from "../wire/Wire.ts"
+import * as Names from "../wire/Names.ts"
+import { WireError } from "../wire/Wire.ts"
 import * as Limits from "./Limits.ts"
 import type { Roster } from "./Roster.ts"
+
+/** The seeds without blanks, repeats and the own address. */
+export const parse = (seeds: ReadonlyArray<string>, own: string): Effect.Effect<ReadonlySet<string>, WireError> => {
+  const others = new Set(seeds.map((seed) => seed.trim()).filter((seed) => seed !== "" && seed !== own))
+  const wrong = [own, ...others].find((address) => Names.target(address) === undefined)
+  return wrong === undefined
+    ? Effect.succeed(others)
+    : Effect.fail(new WireError({ message: Names.notAnAddress(wrong) }))
+}
 
 /** `join` exchanges lists with the seed, and returns its name. */
 export const follow: (seed: string, join: Effect.Effect<string, WireError>, roster: Roster) => Effect.Effect<never> =

@@ -1,15 +1,17 @@
 /** Members on a wire: gives the failure detector its rounds, packets and channels. docs/gossip-members.md has the protocol. */
 import { Clock, Effect, FiberSet, Layer, PubSub, Random, Result, Stream } from "effect"
 import { monotonicMillis } from "../Pace.ts"
-import * as Names from "../wire/Names.ts"
 import * as Warn from "../wire/Warn.ts"
-import { type Peer, Wire, WireError } from "../wire/Wire.ts"
+import { type Peer, Wire, type WireError } from "../wire/Wire.ts"
 import * as Calls from "./Calls.ts"
+import * as Chance from "./Chance.ts"
 import { Detector } from "./Detector.ts"
+import * as Exchanges from "./Exchanges.ts"
 import * as Limits from "./Limits.ts"
-import { type Member, Members } from "./Members.ts"
+import { type Event, type Member, Members } from "./Members.ts"
 import * as Message from "./Message.ts"
-import { Rumors } from "./Rumors.ts"
+import * as Notices from "./Notices.ts"
+import * as Queries from "./Queries.ts"
 import * as Seeds from "./Seeds.ts"
 
 export interface Options {
@@ -22,74 +24,35 @@ export const layer = (options: Options): Layer.Layer<Members, WireError, Wire> =
 
 const make = Effect.fnUntraced(function*(options: Options) {
   const wire = yield* Wire
-  const seeds = new Set(
-    options.seeds.map((seed) => seed.trim()).filter((seed) => seed !== "" && seed !== wire.self.address)
-  )
-  const wrong = [wire.self.address, ...seeds].find((address) => Names.target(address) === undefined)
-  if (wrong !== undefined) return yield* new WireError({ message: Names.notAnAddress(wrong) })
+  const seeds = yield* Seeds.parse(options.seeds, wire.self.address)
   const clock = yield* Clock.Clock
   const chance = yield* Random.Random
   const random = () => chance.nextDoubleUnsafe()
-  const warn = yield* Warn.make
   const run = yield* FiberSet.makeRuntime()
-  const changes = yield* Effect.acquireRelease(PubSub.sliding<Member>(Limits.backlogMax), PubSub.shutdown)
-  const exchanging = new Set<string>()
-
+  const changes = yield* Effect.acquireRelease(PubSub.sliding<Member>(Limits.changesMax), PubSub.shutdown)
+  const events = yield* Effect.acquireRelease(PubSub.sliding<Event>(Limits.eventsMax), PubSub.shutdown)
+  const queries = yield* Queries.make
+  const notices = yield* Notices.make((notice) => {
+    if (notice.kind === "query") queries.answer(notice)
+    else run(PubSub.publish(events, { name: notice.name, from: notice.origin.name, payload: notice.payload }))
+  })
   const detector: Detector = new Detector({
     self: wire.self,
     random,
-    warn,
-    notices: new Rumors(),
+    warn: yield* Warn.make,
+    notices: notices.rumors,
     nowMillis: () => monotonicMillis(clock),
     transmit: (address, packet) => wire.send(address, "members", packet),
-    onChange: (status) => run(PubSub.publish(changes, memberOf(status))),
-    exchange: (peer) => startExchange(peer)
+    onChange: (status) => run(PubSub.publish(changes, memberOf(detector, status))),
+    exchange: ({ address }) => exchanges.start(address)
   })
   const { roster } = detector
+  const exchanges = yield* Exchanges.make(detector)
 
-  const memberOf = ({ address, name, state }: Message.Status): Member => ({
-    name,
-    address,
-    state,
-    distanceMillis: detector.distanceMillis(name)
-  })
-  const list = () => roster.all().map((status) => Message.ofStatus(status))
-  const merge = (messages: Calls.Messages) => {
-    for (const message of messages) if (message.kind === "status") detector.learn(message.status)
-  }
-  const exchange = Effect.fnUntraced(function*(address: string) {
-    const { answer, peer } = yield* Calls.call(wire, address, list())
-    merge(answer)
-    return peer
-  })
-  const startExchange = ({ address }: Peer): void => {
-    if (exchanging.has(address) || exchanging.size === Limits.callsMax) return
-    exchanging.add(address)
-    run(
-      exchange(address).pipe(
-        Effect.map(() => {
-          if (detector.failures < Limits.failuresBeforeWarning) return
-          warn(`${address} answers over TCP, but not over UDP: open the gossip ports of both members for UDP`)
-        }),
-        Effect.catch(({ message }) => Effect.logDebug(message)),
-        Effect.ensuring(Effect.sync(() => exchanging.delete(address)))
-      )
-    )
-  }
-
-  yield* wire.onPacket("members", (from, packet) => {
-    const messages = Message.decode(packet)
-    if (Result.isFailure(messages)) return warn(`A gossip packet of ${from.name} is malformed: ${messages.failure}`)
-    for (const message of messages.success) {
-      detector.receive(from, message)
-    }
-  })
-  yield* Calls.serve(wire, (_peer, request) => {
-    merge(request)
-    return list()
-  })
+  yield* listen(detector, exchanges, notices, queries)
   yield* Effect.addFinalizer(() => leave(detector))
   const round = Effect.map(Effect.sleep(Limits.roundMillis), () => {
+    notices.tick()
     detector.tick()
   })
   yield* Effect.forever(round, { disableYield: true }).pipe(
@@ -97,15 +60,70 @@ const make = Effect.fnUntraced(function*(options: Options) {
     Effect.tapDefect((defect) => Effect.logError("The gossip failure detector has stopped", defect)),
     Effect.forkScoped
   )
-  for (const seed of seeds) yield* Effect.forkScoped(Seeds.follow(seed, Effect.suspend(() => exchange(seed)), roster))
+  for (const seed of seeds) yield* Effect.forkScoped(Seeds.follow(seed, exchanges.exchange(seed), roster))
 
   return Members.of({
-    list: Effect.sync(() => roster.all().map(memberOf).sort((a, b) => a.name < b.name ? -1 : 1)),
+    list: Effect.sync(() =>
+      roster.all().map((each) => memberOf(detector, each)).sort((a, b) => a.name < b.name ? -1 : 1)
+    ),
     peers: () => roster.peers(),
     distanceMillis: (name) => detector.distanceMillis(name),
-    changes: Stream.fromPubSub(changes)
+    changes: Stream.fromPubSub(changes),
+    emit: (name, payload) =>
+      Effect.suspend(() =>
+        notices.publish({ kind: "event", id: Chance.id(random), name, payload, millis: Limits.noticeMillisMax })
+      ),
+    events: Stream.fromPubSub(events),
+    query: (name, payload, { timeoutMillis: millis = Limits.queryMillis } = {}) =>
+      Stream.suspend(() => {
+        const id = Chance.id(random)
+        return queries.collect(id, millis, notices.publish({ kind: "query", id, name, payload, millis }))
+      }),
+    onQuery: queries.onQuery
   })
 })
+
+const memberOf = (detector: Detector, { address, name, state }: Message.Status): Member => ({
+  name,
+  address,
+  state,
+  distanceMillis: detector.distanceMillis(name)
+})
+
+/** Hands each message to the part that it is for. */
+const listen = Effect.fnUntraced(
+  function*(detector: Detector, exchanges: Exchanges.Exchanges, notices: Notices.Notices, queries: Queries.Queries) {
+    const wire = yield* Wire
+    const warn = yield* Warn.make
+    const receive = (from: Peer, message: Message.Message): void => {
+      switch (message.kind) {
+        case "event":
+        case "query":
+          return notices.receive((detector.roster.get(from.name) ?? from).address, message)
+        case "response":
+          wire.send(from.address, "members", Message.encode([{ kind: "receipt", id: message.id }]))
+          return queries.onResponse(message.id, { from: from.name, payload: message.payload })
+        case "receipt":
+          return queries.onReceipt(message.id)
+        default:
+          return detector.receive(from, message)
+      }
+    }
+    yield* wire.onPacket("members", (from, packet) => {
+      exchanges.onPacket()
+      const messages = Message.decode(packet)
+      if (Result.isFailure(messages)) return warn(`A gossip packet of ${from.name} is malformed: ${messages.failure}`)
+      for (const message of messages.success) receive(from, message)
+    })
+    yield* Calls.serve(wire, (from, request) => {
+      const [first] = request
+      if (first?.kind === "fetch") return notices.find(first.id)
+      if (first?.kind !== "response") return exchanges.answer(request)
+      queries.onResponse(first.id, { from, payload: first.payload })
+      return []
+    })
+  }
+)
 
 const leave = (detector: Detector) =>
   Effect.callback<void>((resume) => detector.leave(() => resume(Effect.yieldNow))).pipe(

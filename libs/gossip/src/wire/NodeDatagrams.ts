@@ -1,6 +1,6 @@
 /** Datagrams over UDP. The last address of a host name is used while the name is looked up again. */
 import { Address } from "@dkv/transport"
-import { Clock, Effect, FiberSet } from "effect"
+import { Cause, Clock, Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import type * as Dgram from "node:dgram"
 import * as Net from "node:net"
@@ -9,7 +9,7 @@ import * as Limits from "./Limits.ts"
 import * as Names from "./Names.ts"
 import type { Listener, Port } from "./Network.ts"
 import * as NodeHosts from "./NodeHosts.ts"
-import { remember } from "./Recent.ts"
+import { remember } from "./Maps.ts"
 import type { Warn } from "./Warn.ts"
 
 interface Host {
@@ -32,11 +32,14 @@ export const make: (
   let waitingCount = 0
   let isOpen = true
   yield* Effect.addFinalizer(() => Effect.sync(() => isOpen = false))
-  socket.on(
-    "message",
-    (bytes, { address, port }) =>
+  socket.on("message", (bytes, { address, port }) => {
+    try {
       listener.onDatagram(Address.format({ host: address.replace(/^::ffff:(?=\d+\.)/, ""), port }), bytes)
-  )
+    } catch (defect) {
+      // An exception would end the process, which may also be a Raft member.
+      warn(`A gossip packet from ${address} caused a defect: ${Cause.pretty(Cause.die(defect))}`)
+    }
+  })
 
   const lookUp = (name: string, host: Host) =>
     NodeHosts.resolve(name, listener.isLoopbackOnly).pipe(
@@ -68,7 +71,9 @@ export const make: (
     const transmit = () => {
       if (!isOpen || host.ip === undefined || socket.getSendQueueCount() >= Limits.waitingDatagramsMax) return
       socket.send(bytes, target.port, host.ip, (error) => {
-        if (error !== null) warn(`A gossip packet to ${address} was not sent: ${error.message}`)
+        if (error !== null) {
+          warn(`A gossip packet to ${address} was not sent (${error.message}): check the route from ${own}`)
+        }
       })
     }
     if (host.ip !== undefined) transmit()

@@ -38,6 +38,7 @@ const open = Effect.fnUntraced(function*({ advertise, listen }: Options, listene
     Effect.fromResult(NodeHosts.advertised(host, advertise?.trim() || undefined, ownAddresses)),
     (message) => new WireError({ message })
   )
+  if (listener.isLoopbackOnly) yield* NodeHosts.resolve(advertised.host, true)
   const warn = yield* Warn.make
   const { accept, dial } = yield* NodeStreams.make(listener)
   const { tcp, udp } = yield* Effect.acquireRelease(

@@ -11,7 +11,7 @@ import { decode, type Hash, Malformed, ofHash, Reader, Writer } from "../Bytes.t
 import * as Cipher from "./Cipher.ts"
 import * as Limits from "./Limits.ts"
 import { readName } from "./Names.ts"
-import { remember } from "./Recent.ts"
+import { remember } from "./Maps.ts"
 import { Window } from "./Window.ts"
 import type { Peer, Topic } from "./Wire.ts"
 

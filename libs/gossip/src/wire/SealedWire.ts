@@ -5,6 +5,7 @@ import * as Channels from "./Channels.ts"
 import * as Cipher from "./Cipher.ts"
 import { KeyRing } from "./KeyRing.ts"
 import * as Limits from "./Limits.ts"
+import { register } from "./Maps.ts"
 import * as Names from "./Names.ts"
 import { type Connection, Network, type Port } from "./Network.ts"
 import { Packets } from "./Packets.ts"
@@ -32,11 +33,12 @@ const make = Effect.fnUntraced(function*({ cluster, name }: Options) {
   const packetHandlers = new Map<Topic, (from: Peer, payload: Uint8Array) => void>()
   const channelHandlers = new Map<Topic | undefined, (channel: Channel) => Effect.Effect<void>>()
   const accept = acceptor(identity)
-  let transmit: Port["send"] | undefined
+  // A datagram may arrive before `open` has returned.
+  let transmit: Port["send"] = () => {}
   const packets = new Packets({
     ...identity,
     nowMillis: () => monotonicMillis(clock),
-    transmit: (address, bytes) => transmit?.(address, bytes),
+    transmit: (address, bytes) => transmit(address, bytes),
     deliver: (from, topic, payload) => packetHandlers.get(topic)?.(from, payload),
     warn: yield* Warn.make
   })
@@ -93,15 +95,6 @@ const server = Effect.fnUntraced(function*(handle: (channel: Channel) => Effect.
       )
     })
 })
-
-const register = <K, H>(handlers: Map<K, H>, topic: K, handle: H) =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      if (handlers.has(topic)) throw new Error(`The topic ${String(topic)} has a handler already`)
-      handlers.set(topic, handle)
-    }),
-    () => Effect.sync(() => handlers.delete(topic))
-  )
 
 const inTime = <A, R>(handshake: Effect.Effect<A, WireError, R>, address: string) =>
   Effect.timeoutOrElse(handshake, {

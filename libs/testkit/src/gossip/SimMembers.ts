@@ -11,6 +11,8 @@ export interface NodeOptions extends MachineOptions {
   readonly seeds?: ReadonlyArray<string>
   readonly keys?: () => KeyRing.Keys
   readonly cluster?: Uint8Array
+  /** Changes the wire that the node uses. */
+  readonly wrap?: (wire: Wire.Wire["Service"]) => Wire.Wire["Service"]
 }
 
 export interface Node extends Wire.Peer {
@@ -56,6 +58,7 @@ export class SimMembers {
     const machine = this.world.machine({ onLog: (line) => log.push(line), ...options })
     const scope = Scope.makeUnsafe()
     const layer = Swim.layer({ seeds: options.seeds ?? [addressOf(1)] }).pipe(
+      Layer.updateService(Wire.Wire, (wire) => options.wrap?.(wire) ?? wire),
       Layer.provideMerge(SealedWire.layer({ name, cluster })),
       Layer.provide([this.network.layer(address, machine), Layer.succeed(KeyRing.KeyRing, { keys })])
     )
