@@ -1,5 +1,5 @@
 /** Checks a value with nothing but the root's public key. It cannot show that no grant was revoked. */
-import type { Hash } from "../Bytes.ts"
+import { type Hash, sha256 } from "../Bytes.ts"
 import * as Chain from "./Chain.ts"
 import * as Entity from "./Entity.ts"
 import * as Rule from "./Rule.ts"
@@ -14,10 +14,11 @@ export type Proven<A extends Value.Head = Value.Value> = A & {
 /** Why the value is not to be trusted; undefined if it is. `verified` is a cache for the ids of verified grants. */
 export const fault = (
   root: Entity.PublicKey,
-  head: Proven<Value.Head>,
+  head: Proven<Value.Head> | Proven,
   now: number,
   verified: Set<Hash> = new Set()
 ): string | undefined => {
+  if ("value" in head && sha256(head.value) !== head.valueHash) return "it does not have the signed hash"
   const signed = head.grants.filter((grant) => verified.has(grant.id) || Entity.verify(Rule.claimOf(root, grant)))
   for (const { id } of signed) verified.add(id)
   const question = { root: root.id, signer: head.signer, key: head.key, now }

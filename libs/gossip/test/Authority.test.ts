@@ -1,0 +1,68 @@
+import { assert, it } from "@effect/vitest"
+import { sha256 } from "../src/Bytes.ts"
+import { Authority } from "../src/grants/Authority.ts"
+import type { Grant, Revocation, Rule } from "../src/grants/Rule.ts"
+import * as Limits from "../src/Limits.ts"
+import { alice, bob, carol, dice, entity, grant, passOn, revocation, root, start } from "./signing.ts"
+
+const entities = [1, 2, 3, 4, 5].map(entity)
+
+/** Tries every chain. */
+const mayWrite = (
+  grants: Array<Grant>,
+  revocations: Array<Revocation>,
+  way: Array<string>,
+  signer: string,
+  key: string
+): boolean =>
+  way.at(-1) === signer ||
+  grants.some(({ expiry, holder, id, issuer, mayPassOn, pattern }) =>
+    issuer.id === way.at(-1) && !way.includes(holder.id) && expiry > start && [key, "/*"].includes(pattern) &&
+    (mayPassOn || holder.id === signer) &&
+    !revocations.some((one) => one.grant === id && way.includes(one.issuer.id)) &&
+    mayWrite(grants, revocations, [...way, holder.id], signer, key)
+  )
+
+it("random rules in any order give the same active rules, and the rights that trying all chains gives", () => {
+  const roll = dice(5)
+  for (let round = 0; round < 200; round++) {
+    const grants = Array.from({ length: 12 }, (_, at) => {
+      const from = roll(5)
+      const more = { mayPassOn: roll(5) > 0, time: 1 + at, expiry: roll(10) === 0 ? start : Infinity }
+      return grant(entities[from]!, entities[(from + 1 + roll(4)) % 5]!, ["/*", "/*", "/a", "/b"][roll(4)]!, more)
+    })
+    const revocations = Array.from({ length: 8 }, () => revocation(entities[roll(5)]!, grants[roll(12)]!))
+    const all: Array<Rule> = [...grants, ...revocations]
+    const loaded = new Authority(root.publicKey, all, start)
+    const fed = new Authority(root.publicKey, [], start)
+    const digested = new Set<string>()
+    for (let step = 0; step < 300; step++) {
+      fed.add(all[step < 100 ? roll(20) : step % 20]!, start)
+      if (step % 3 === 2) {
+        for (const rule of fed.settle(start).rules) digested[fed.isActive(rule) ? "add" : "delete"](rule.id)
+      }
+    }
+    assert.deepStrictEqual(
+      all.map(({ id }) => digested.has(id)),
+      all.map((rule) => loaded.isActive(rule)),
+      `round ${round}`
+    )
+    for (const { publicKey: { id } } of entities) {
+      const expected = mayWrite(grants, revocations, [root.publicKey.id], id, "/a")
+      for (const one of [fed, loaded]) {
+        assert.strictEqual(one.chainFor(id, "/a", start) !== undefined, expected, `round ${round}`)
+      }
+    }
+  }
+})
+
+it("after a delegate has filled the table of rules, the root can revoke him, and that makes room", () => {
+  const first = grant(root, alice, "/a", passOn)
+  const junk = grant(alice, bob, "/a")
+  const flood = Array.from({ length: Limits.rulesMax }, (_, at) => ({ ...junk, id: sha256(String(at)) }))
+  const authority = new Authority(root.publicKey, [first, ...flood], start)
+  assert.strictEqual(authority.add(grant(root, carol, "/c"), start)?.reason, "Full")
+  assert.isUndefined(authority.add(revocation(root, first), start))
+  authority.settle(start)
+  assert.isUndefined(authority.add(grant(root, carol, "/c"), start))
+})

@@ -1,0 +1,188 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber, Result } from "effect"
+import { TestClock } from "effect/testing"
+import { decode, sha256 } from "../src/Bytes.ts"
+import * as Limits from "../src/Limits.ts"
+import { Tally } from "../src/sync/Initiator.ts"
+import * as Messages from "../src/sync/Messages.ts"
+import { node, type Options, outcome, pass, settle, trusting, Wires } from "./nodes.ts"
+import { alice, bob, entity, grant, passOn, revocation, root, signed, start } from "./signing.ts"
+
+const pair = Effect.fnUntraced(function*(options: Options & { gossips?: boolean } = {}) {
+  const wires = new Wires()
+  const a = yield* node({ ...options, wires, name: "a", ...options.gossips && { peers: { b: 1 } } })
+  const b = yield* node({ ...options, wires, name: "b", ...options.gossips && { peers: { a: 1 } } })
+  const once = Effect.suspend(() => {
+    const tally = new Tally()
+    return Effect.map(
+      outcome(a.sessions.once("b", tally)),
+      (end) => [end, tally.receivedCount, tally.sentCount] as const
+    )
+  })
+  return { a, b, wires, once, assertEqual: () => assert.deepStrictEqual(a.replica.digests(), b.replica.digests()) }
+})
+
+describe("a session", () => {
+  it.effect("004.30, 004.31: moves 1000 differences in each direction", () =>
+    Effect.gen(function*() {
+      const { a, assertEqual, b, once } = yield* pair({ signatures: trusting })
+      yield* Effect.all([a.fill("/a", 500), a.fill("/x", 500, 2), a.fill("/y", 500, 1)])
+      yield* Effect.all([b.fill("/b", 500), b.fill("/x", 500, 1), b.fill("/y", 500, 2)])
+      assert.deepStrictEqual(yield* once, ["ok", 1000, 1000])
+      assertEqual()
+    }))
+
+  it.effect("goes on where the last one broke off, and finds one difference with few bytes", () =>
+    Effect.gen(function*() {
+      const { assertEqual, b, once, wires } = yield* pair({ signatures: trusting })
+      yield* b.fill("/k", 5000)
+      wires.isCut = () => wires.channelBytes > 400_000
+      const [end, count] = yield* once
+      assert.deepStrictEqual([end, count > 1000], ["Unavailable", true])
+      wires.isCut = () => false
+      assert.deepStrictEqual(yield* once, ["ok", 5000 - count, 0])
+      wires.channelBytes = 0
+      assert.deepStrictEqual(yield* Effect.andThen(b.fill("/new", 1), once), ["ok", 1, 0])
+      assert.isBelow(wires.channelBytes, 2000)
+      assertEqual()
+    }).pipe(withTime))
+
+  it.effect("brings the rules first, in the order of their chains, and values of the largest size", () =>
+    Effect.gen(function*() {
+      for (const side of ["a", "b"] as const) {
+        const both = yield* pair({ signatures: trusting })
+        const { calls, client } = both[side]
+        for (let depth = 1; depth <= 8; depth++) {
+          yield* calls.putGrants([grant(entity(depth), entity(depth + 1), "/**", passOn)])
+        }
+        const issuer = entity(8)
+        for (let at = 0; at < 600; at++) yield* calls.putGrants([grant(issuer, bob, `/${at}`)])
+        for (const key of ["/x", "/y", "/z"]) yield* client.set(entity(9), key, new Uint8Array(Limits.valueBytesMax))
+        yield* both.once
+        both.assertEqual()
+      }
+    }))
+
+  it.effect("004.15: brings the tombstone to a lagging member, and never the old value back", () =>
+    Effect.gen(function*() {
+      const { a, b, once } = yield* pair()
+      const old = signed(root, "/k", "v")
+      yield* Effect.all([a.put(old), once, b.client.delete(root, "/k"), once])
+      assert.deepStrictEqual(
+        [yield* a.put(old), yield* a.read("/k"), yield* b.read("/k")],
+        ["Outdated", undefined, undefined]
+      )
+    }))
+
+  it.effect("offers a value that was ahead again later", () =>
+    Effect.gen(function*() {
+      const { a, b, once } = yield* pair()
+      yield* Effect.andThen(b.put(signed(root, "/k", "v", [], start + 10_000)), TestClock.setTime(start - 500))
+      assert.include((yield* a.sessions.sync("b")).refusal, "ahead")
+      assert.deepStrictEqual(yield* Effect.andThen(pass(500), once), ["ok", 1, 0])
+    }))
+
+  it.effect("keeps to its rate", () =>
+    Effect.gen(function*() {
+      const { b, once, wires } = yield* pair()
+      for (let at = 0; at < 24; at++) yield* b.client.set(root, `/${at}`, new Uint8Array(Limits.valueBytesMax))
+      const session = yield* Effect.forkChild(once)
+      yield* Effect.repeat(settle, { times: 5 })
+      assert.isAtMost(wires.channelBytes, Limits.syncBytesPerSecond)
+      assert.deepStrictEqual(yield* withTime(Fiber.join(session)), ["ok", 24, 0])
+    }))
+
+  it.effect("004.31: ends after 5 s of silence", () =>
+    Effect.gen(function*() {
+      const { sessions } = yield* node()
+      const session = yield* Effect.forkChild(Effect.flip(sessions.sync("silent")))
+      yield* pass(4900)
+      assert.isUndefined(session.pollUnsafe())
+      yield* pass(100)
+      assert.include((yield* Fiber.join(session)).message, "silent for 5 s")
+    }))
+
+  it.effect("004.28, 004.31: a member serves one for each peer and four in all, and drops silent ones", () =>
+    Effect.gen(function*() {
+      const { once, wires } = yield* pair()
+      const isBusy = Effect.fnUntraced(function*(name: string) {
+        const { receive, send } = yield* wires.of(name).dial("b", "tree")
+        yield* send(Messages.encode(Messages.hello, {}))
+        return Result.getOrThrow(decode(yield* receive, Messages.hello.answer.read)).isBusy
+      })
+      assert.deepStrictEqual(yield* Effect.forEach("ccdefg", isBusy), [false, true, false, false, false, true])
+      assert.strictEqual((yield* once)[0], "Busy")
+      assert.strictEqual((yield* Effect.andThen(pass(5000), once))[0], "ok")
+    }))
+
+  it.effect("004.28: of two members that dial each other at once, one goes on", () =>
+    Effect.gen(function*() {
+      const { a, b } = yield* pair()
+      const both = [a.sessions.once("b", new Tally()), b.sessions.once("a", new Tally())]
+      assert.deepStrictEqual(yield* Effect.forEach(both, outcome, { concurrency: 2 }), ["ok", "Busy"])
+    }))
+})
+
+describe("gossip", () => {
+  it.effect("004.18: pushes values and revocations at once, without a session", () =>
+    Effect.gen(function*() {
+      const { a, b, wires } = yield* pair({ gossips: true })
+      const given = grant(root, alice, "/k")
+      yield* Effect.andThen(a.put(signed(alice, "/k", "v", [given])), settle)
+      assert.strictEqual(yield* b.read("/k"), "v")
+      yield* Effect.andThen(a.client.revoke(root, given), settle)
+      assert.deepStrictEqual([yield* b.read("/k"), wires.dials], [undefined, []])
+    }))
+
+  it.effect("004.18: a member that offers a value under a revoked grant gets the revocation, and applies it", () =>
+    Effect.gen(function*() {
+      const { a, b, wires } = yield* pair({ gossips: true })
+      const chain = [grant(root, alice, "/k", passOn), grant(alice, bob, "/k")]
+      yield* Effect.andThen(a.calls.putGrants(chain), settle)
+      wires.isCut = () => true
+      yield* b.calls.putRevocation(revocation(root, chain[0]!))
+      wires.isCut = () => false
+      yield* Effect.andThen(a.client.set(bob, "/k", "v"), settle)
+      assert.deepStrictEqual([yield* a.read("/k"), wires.dials], [undefined, []])
+    }))
+
+  it.effect("004.30: two sides with 1000 writes each converge after healing, without a new write", () =>
+    Effect.gen(function*() {
+      const { a, assertEqual, b, wires } = yield* pair({ gossips: true, signatures: trusting })
+      wires.isCut = () => true
+      yield* Effect.all([a.fill("/a", 1000), b.fill("/b", 1000), pass(2000)])
+      wires.isCut = () => false
+      yield* pass(Limits.sweepMillis + 1000)
+      assertEqual()
+      assert.strictEqual((yield* a.calls.status).keyCount, 2000)
+    }))
+
+  it.effect("004.28: digests go out at the start and after changes, at most once a second", () =>
+    Effect.gen(function*() {
+      const { a, wires } = yield* pair({ gossips: true })
+      const count = (type: number) =>
+        wires.packets.filter((packet) => packet.from === "a" && packet.type === type).length
+      yield* pass(1500)
+      assert.deepStrictEqual([count(Messages.announce.type), count(Messages.differs.type)], [1, 0])
+      yield* Effect.repeat(Effect.andThen(a.client.set(root, "/k", "v"), pass(100)), { times: 19 })
+      assert.strictEqual(count(Messages.announce.type), 3)
+    }))
+
+  it.effect("004.28: of the members that differ, the nearest come first, two at a time", () =>
+    Effect.gen(function*() {
+      const wires = new Wires()
+      const peers = { far: 90, near: 1, middle: 20 }
+      yield* node({ wires, peers })
+      const differs = Messages.encode(Messages.differs, { rules: sha256("x"), values: sha256("y") })
+      for (const name of Object.keys(peers)) wires.of(name).send("a", "tree", differs)
+      yield* pass(1000)
+      assert.deepStrictEqual(wires.dials, ["near", "middle"])
+      yield* pass(5000)
+      assert.deepStrictEqual(wires.dials, ["near", "middle", "far"])
+    }))
+})
+
+/** Runs the test clock meanwhile. */
+function withTime<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+  return Effect.raceFirst(effect, Effect.forever(pass(100)))
+}
