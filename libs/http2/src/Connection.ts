@@ -3,6 +3,7 @@
  * budget against frames that carry no work (§10.5). It is synchronous, and its time advances only by `tick`.
  */
 import type { Duplex } from "node:stream"
+import { CallMap } from "./CallMap.ts"
 import { empty, ErrorCode, Flag, initialWindowBytes, int31Max, preface, Setting, Type, Violation } from "./Frame.ts"
 import { FrameReader, type Frames } from "./FrameReader.ts"
 import type { Decoded } from "./HeaderDecoder.ts"
@@ -27,7 +28,7 @@ export abstract class Connection implements Frames {
   initialWindow = initialWindowBytes
   /** Why the connection has ended. */
   endReason: string | undefined
-  protected readonly streams = new Map<number, Http2Stream>()
+  protected readonly streams = new CallMap<number, Http2Stream>()
   protected readonly reader: FrameReader
   /** The highest stream that the client has opened. */
   protected lastId = 0

@@ -1,6 +1,7 @@
 /** Ends calls at their deadlines, with one coarse timer for all. */
 import { Clock, Effect, Latch } from "effect"
 import type { Scope } from "effect"
+import { CallMap } from "./CallMap.ts"
 import * as Limits from "./Limits.ts"
 import * as Status from "./Status.ts"
 
@@ -16,7 +17,7 @@ export interface Deadlines {
 export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const now = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const calls = new Map<Timed, number>()
+  const calls = new CallMap<Timed, { readonly call: Timed; readonly deadline: number }>()
   const hasAny = Latch.makeUnsafe()
   /** No deadline is before this time. */
   let earliest = Infinity
@@ -25,7 +26,7 @@ export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(fun
     const time = now()
     if (time < earliest) return
     earliest = Infinity
-    for (const [call, deadline] of calls) {
+    for (const { call, deadline } of calls.values()) {
       if (deadline <= time) call.finish(Status.deadlineExceeded)
       else earliest = Math.min(earliest, deadline)
     }
@@ -39,10 +40,10 @@ export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(fun
   return {
     add: (call, timeoutMillis) => {
       const deadline = now() + timeoutMillis
-      calls.set(call, deadline)
+      calls.set(call, { call, deadline })
       earliest = Math.min(earliest, deadline)
       hasAny.openUnsafe()
     },
-    remove: (call) => void calls.delete(call)
+    remove: (call) => calls.delete(call)
   }
 })

@@ -95,3 +95,6 @@ export const deadlineCheckMillis = 20
 
 /** How often a client repeats a unary call that the server has refused before it began. Then it is `Unavailable`. */
 export const refusedRetriesMax = 3
+
+/** A map of calls is copied after about this many have ended. See `CallMap`. */
+export const mapRenewalCalls = 256

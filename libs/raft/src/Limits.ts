@@ -105,6 +105,9 @@ export const heldMessagesMax = 4096
  */
 export const pendingAppendsMax = 100_000
 
+/** The map of waiting groups is copied after this many new ones, unless it holds as many. */
+export const proposalsRenewal = 32
+
 /** Unacknowledged appends per peer, in messages and payload bytes. At the limit, the leader waits. */
 export const windowMessagesMax = 64
 export const windowBytesMax = 8 * 1024 * 1024

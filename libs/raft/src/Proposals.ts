@@ -27,7 +27,7 @@ export class Proposals {
   private bytes = 0
   /** The error of every caller after the member has stopped. */
   private stopped: RaftError | undefined
-  private readonly groups = new Map<number, Group>()
+  private groups = new Map<number, Group>()
   private readonly groupsMax: number
   private readonly queue: ProposalQueue
   private readonly logged = new LoggedProposals((group, exit) => this.finish(group, exit))
@@ -97,6 +97,10 @@ export class Proposals {
       done: false
     }
     this.bytes += bytes
+    // In V8, the former tables of a long-lived `Map` keep deleted groups until a full garbage collection.
+    if (group.id % Limits.proposalsRenewal === 0 && this.groups.size < Limits.proposalsRenewal) {
+      this.groups = new Map(this.groups)
+    }
     this.groups.set(group.id, group)
     this.queue.add(group)
     return undefined

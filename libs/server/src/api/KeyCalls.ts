@@ -76,7 +76,7 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
   const fork = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
   const now = (): number => Math.floor(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
-  const open = new Map<unknown, Group<Op, A>>()
+  let open = new Map<unknown, Group<Op, A>>()
   let heldBytes = 0
   let underWay = 0
   let timer: Fiber.Fiber<void> | undefined
@@ -118,7 +118,8 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
 
   const flush = (): void => {
     const groups = [...open.values()]
-    open.clear()
+    // After `clear`, V8 would keep the calls until a full garbage collection.
+    open = new Map()
     timer?.interruptUnsafe()
     timer = undefined
     for (const group of groups) {
