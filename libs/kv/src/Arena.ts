@@ -9,11 +9,14 @@ export class Arena {
   bytes: Uint8Array = new Uint8Array(0)
   /** The first free byte of the block. */
   offset = 0
+  /** The getter `bytes.buffer` is a call into the runtime. */
+  private buffer = this.bytes.buffer
 
   /** Makes sure that `size` bytes are free after `offset`. */
   reserve(size: number): void {
     if (this.offset + size <= this.bytes.length) return
     this.bytes = Buffer.allocUnsafeSlow(Math.max(size, Limits.arenaBlockBytes))
+    this.buffer = this.bytes.buffer
     this.offset = 0
   }
 
@@ -29,6 +32,6 @@ export class Arena {
 
   /** The bytes `[start, end)` of the present block. */
   view(start: number, end: number): Uint8Array {
-    return new Uint8Array(this.bytes.buffer, start, end - start)
+    return new Uint8Array(this.buffer, start, end - start)
   }
 }

@@ -26,7 +26,8 @@ export const fromText = (text: string): Uint8Array => {
 
 /** Writes the bytes of a string made by `toText` at `offset`. */
 export const putText = (target: Uint8Array, offset: number, text: string): void => {
-  if (text.length > 0) latin1Write.call(target, text, offset, text.length)
+  if (text.length > 32) latin1Write.call(target, text, offset, text.length)
+  else for (let i = 0; i < text.length; i++) target[offset + i] = text.charCodeAt(i)
 }
 
 /** Copies `source[start, end)` to `offset`. */

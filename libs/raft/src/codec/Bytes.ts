@@ -97,7 +97,8 @@ export class Writer {
     this.offset = offset + 4
   }
 
-  private reserve(count: number): void {
+  /** Makes room for `count` more bytes. */
+  reserve(count: number): void {
     const needed = this.offset + count
     if (needed <= this.bytes.length) return
     const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2))

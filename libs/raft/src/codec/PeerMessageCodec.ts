@@ -273,6 +273,7 @@ export const withConfiguration = (entry: Entry.Entry): Entry.Entry => ({
 })
 
 const writeBlobs = (writer: Writer, blobs: ReadonlyArray<Uint8Array>): Writer => {
+  writer.reserve(blobs.reduce((bytes, blob) => bytes + 4 + blob.length, 4))
   writer.uint32(blobs.length)
   for (const blob of blobs) writer.blob(blob)
   return writer
@@ -288,6 +289,7 @@ const readBlobs = (reader: Reader): ReadonlyArray<Uint8Array> => {
 const refused = 0xffff_ffff
 
 const writeAnswers = (writer: Writer, answers: ReadonlyArray<Answer>): Writer => {
+  writer.reserve(answers.reduce((bytes, answer) => bytes + answerBytes(answer), 4))
   writer.uint32(answers.length)
   for (const answer of answers) {
     if (answer instanceof RaftError) writer.uint32(refused).string(answer.reason).string(answer.message)
