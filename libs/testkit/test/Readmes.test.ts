@@ -22,6 +22,7 @@ const endpoints = /"127\.0\.0\.1:3000", "127\.0\.0\.1:3001"/
 
 const libraries = [
   ["raft", ["Raft.ts"]],
+  ["gossip", ["Gossip.ts"]],
   ["http2", ["Http2.ts"]],
   ["server", ["Server.ts"]],
   ["client", ["Client.ts"]],

@@ -2,13 +2,13 @@
  * Keeps the replicas equal (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987). A member
  * announces its digests to a few others: at its start, after changes, and in a slow sweep. Those that differ answer.
  */
-import { LogLimit } from "@dkv/transport"
 import { Effect, Layer, Random, Result } from "effect"
 import { decode } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
 import { Members } from "../members/Members.ts"
 import { areEqual, type Digests } from "../tree/Content.ts"
 import { Replica } from "../tree/Replica.ts"
+import * as Warn from "../wire/Warn.ts"
 import { type Peer, Wire } from "../wire/Wire.ts"
 import * as Candidates from "./Candidates.ts"
 import * as Messages from "./Messages.ts"
@@ -43,14 +43,13 @@ const announcing = Effect.gen(function*() {
 const receiving = Effect.gen(function*() {
   const replica = yield* Replica
   const wire = yield* Wire
-  const log = yield* LogLimit.make
-  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const warn = yield* Warn.make
 
   const on = <A>({ read, type }: Messages.Message<A>, handle: (from: Peer, value: A) => void) =>
     [type, (from: Peer, payload: Uint8Array): void => {
       const decoded = decode(payload.subarray(1), read)
       if (Result.isSuccess(decoded)) handle(from, decoded.success)
-      else run(log(`gossip: a packet of ${from.name} is malformed: ${decoded.failure}`))
+      else warn(`gossip: a packet of ${from.name} is malformed: ${decoded.failure}`)
     }] as const
 
   const handlers = new Map([

@@ -49,7 +49,3 @@ export const hostMillis = 5000
 
 /** Attempts to find a port that is free for both UDP and TCP. */
 export const portAttempts = 16
-
-/** Warnings that the network can cause: at most so many in this time, and each text once. */
-export const warningsMax = 10
-export const warningsMillis = 60_000
