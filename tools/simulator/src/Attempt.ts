@@ -2,6 +2,7 @@
  * One run in this process. An exception counts as a failure of the run, because planted bugs and custom parts of a
  * member may throw anywhere.
  */
+import { GossipRun } from "@dkv/testkit/gossip-run"
 import { Run } from "@dkv/testkit/simulator"
 import { Effect } from "effect"
 import * as Protocol from "./Protocol.ts"
@@ -11,9 +12,14 @@ export const make = (
   seed: number,
   options: Run.RunOptions,
   run: typeof Run.run = Run.run
-): Effect.Effect<Run.Report, string> =>
+): Effect.Effect<Run.Report, string> => caught(() => run(seed, options))
+
+export const gossip = (seed: number, trace?: (line: string) => void): Effect.Effect<GossipRun.Report, string> =>
+  caught(() => GossipRun.run(seed, trace))
+
+const caught = <A>(run: () => A): Effect.Effect<A, string> =>
   Effect.try({
-    try: () => run(seed, options),
+    try: run,
     catch: (error) => error instanceof Error ? error.stack ?? error.message : String(error)
   })
 

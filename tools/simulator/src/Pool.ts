@@ -26,14 +26,15 @@ type Outcomes = Stream.Stream<
 >
 
 /** Returns one outcome per seed, in the order in which they finish. Closing the scope stops the workers. */
-export const run = ({ count, from, without, worker = ownWorker, workers }: Request): Outcomes =>
+export const run = ({ count, from, gossip, without, worker = ownWorker, workers }: Request): Outcomes =>
   Stream.mergeAll(
     Array.from({ length: Math.min(workers, count) }, (_, number) =>
       work(worker, {
         from: from + number,
         step: workers,
         count: Math.ceil((count - number) / workers),
-        without
+        without,
+        gossip
       })),
     { concurrency: "unbounded" }
   )

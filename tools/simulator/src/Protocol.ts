@@ -7,7 +7,9 @@ export const Job = Schema.Struct({
   /** The seeds are `from`, `from + step`, and so on. */
   step: Schema.Int,
   count: Schema.Int,
-  without: Schema.Array(Schema.Literals(Options.parts))
+  without: Schema.Array(Schema.Literals(Options.parts)),
+  /** Runs gossip members instead of Raft members. */
+  gossip: Schema.optional(Schema.Boolean)
 })
 export type Job = typeof Job.Type
 

@@ -1,15 +1,26 @@
 /** The totals of many runs: failures, the number of each fault and of the checks of each rule, and the speed. */
+import { Findings } from "@dkv/testkit/gossip-run"
 import { Events, Options, Rules } from "@dkv/testkit/simulator"
 import type { Outcome } from "./Protocol.ts"
 
-/** All kinds of faults, and what can happen to frames between members. */
-const kinds: ReadonlyArray<string> = [
-  ...Options.faultKinds,
-  ...Options.memberFaultKinds,
-  "lost",
-  "doubled",
-  "overtaking"
-]
+/** All that a simulation can count. */
+export interface Names extends Record<"faults" | "events" | "rules", ReadonlyArray<string>> {
+  readonly hasHistories: boolean
+}
+
+export const raftNames: Names = {
+  faults: [...Options.faultKinds, ...Options.memberFaultKinds, "lost", "doubled", "overtaking"],
+  events: Events.names,
+  rules: Rules.names,
+  hasHistories: true
+}
+
+export const gossipNames: Names = {
+  faults: Findings.faults,
+  events: Findings.events,
+  rules: Object.values(Findings.rules),
+  hasHistories: false
+}
 
 const gaveUpShareMax = 0.01
 
@@ -22,6 +33,11 @@ export class Summary {
   private readonly calls = new Map<string, number>()
   private readonly events = new Map<string, number>()
   private readonly proven = new Map<string, number>()
+  private readonly names: Names
+
+  constructor(names: Names = raftNames) {
+    this.names = names
+  }
 
   add(outcome: Outcome): void {
     this.runs++
@@ -36,7 +52,7 @@ export class Summary {
 
   /** Kinds of faults that did not occur. */
   get missed(): ReadonlyArray<string> {
-    return kinds.filter((kind) => (this.faults.get(kind) ?? 0) === 0)
+    return this.names.faults.filter((kind) => (this.faults.get(kind) ?? 0) === 0)
   }
 
   /**
@@ -53,16 +69,19 @@ export class Summary {
   }
 
   render(): string {
-    const faults = kinds.map((kind) => [kind, this.faults.get(kind) ?? 0] as const)
-    const events = Events.names.map((name) => [name, this.events.get(name) ?? 0] as const)
-    const rules = [...Rules.names].sort().map((rule) => [rule, this.rules.get(rule) ?? 0] as const)
+    const faults = this.names.faults.map((kind) => [kind, this.faults.get(kind) ?? 0] as const)
+    const events = this.names.events.map((name) => [name, this.events.get(name) ?? 0] as const)
+    const rules = [...this.names.rules].sort().map((rule) => [rule, this.rules.get(rule) ?? 0] as const)
+    const histories = [
+      section("histories", [...this.proven].sort()),
+      `the checker gave up on ${(100 * this.gaveUpShare).toFixed(2)} % of the histories`
+    ]
     return [
       section("faults", faults, never),
       section("other events", events, never),
       section("checks of rules", rules, never),
       section("calls", [...this.calls].sort()),
-      section("histories", [...this.proven].sort()),
-      `the checker gave up on ${(100 * this.gaveUpShare).toFixed(2)} % of the histories`
+      ...this.names.hasHistories ? histories : []
     ].join("\n")
   }
 }

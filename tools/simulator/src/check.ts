@@ -2,6 +2,7 @@
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Effect } from "effect"
 import * as Apply from "./Apply.ts"
+import * as GossipPlanted from "./GossipPlanted.ts"
 import { planted } from "./Planted.ts"
 
-Apply.apply(planted).pipe(Effect.provide(NodeServices.layer), NodeRuntime.runMain)
+Apply.apply([...planted, ...GossipPlanted.planted]).pipe(Effect.provide(NodeServices.layer), NodeRuntime.runMain)

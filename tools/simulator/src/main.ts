@@ -1,22 +1,27 @@
 /** `npm run sim` runs many seeds on all cores, or one seed with its trace, or finds what a failure needs. */
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
-import { Options } from "@dkv/testkit/simulator"
+import { Options, type Run } from "@dkv/testkit/simulator"
 import { Clock, Console, Effect, Option, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Os from "node:os"
 import * as Attempt from "./Attempt.ts"
 import * as Copy from "./Copy.ts"
-import { planted } from "./Planted.ts"
+import * as GossipPlanted from "./GossipPlanted.ts"
+import * as Planted from "./Planted.ts"
 import * as Pool from "./Pool.ts"
 import * as Protocol from "./Protocol.ts"
 import * as Search from "./Search.ts"
 import * as Shrink from "./Shrink.ts"
-import { Summary } from "./Summary.ts"
+import { gossipNames, raftNames, Summary } from "./Summary.ts"
+
+type Ending = Pick<Run.Report, "failure" | "hash" | "picture" | "steps" | "virtualMillis">
 
 const isPart = (text: string): text is Options.Part => Options.parts.some((part) => part === text)
 
-const replayOf = (seed: number, without: ReadonlyArray<Options.Part>): string =>
-  `npm run sim -- --seed ${seed}${without.length === 0 ? "" : ` --without ${without.join(",")}`}`
+const replayOf = (seed: number, without: ReadonlyArray<Options.Part>, gossip = false): string =>
+  `npm run sim -- ${gossip ? "--gossip " : ""}--seed ${seed}${
+    without.length === 0 ? "" : ` --without ${without.join(",")}`
+  }`
 
 const seedsDefault = 200
 
@@ -28,9 +33,12 @@ const fail = Effect.sync(() => {
 })
 
 /** Writes each line at once, so that the trace is there even if the run never ends, or ends the process. */
-const one = Effect.fnUntraced(function*(seed: number, without: ReadonlyArray<Options.Part>) {
+const one = Effect.fnUntraced(function*(seed: number, without: ReadonlyArray<Options.Part>, gossip: boolean) {
   const trace = (line: string) => void process.stdout.write(`${line}\n`)
-  const said = yield* Effect.match(Attempt.make(seed, { without, trace }), {
+  const attempt: Effect.Effect<Ending, string> = gossip
+    ? Effect.map(Attempt.gossip(seed, trace), (report) => ({ ...report, picture: undefined }))
+    : Attempt.make(seed, { without, trace })
+  const said = yield* Effect.match(attempt, {
     onFailure: (how) => ({ failed: true, text: Protocol.crash(how), picture: undefined }),
     onSuccess: ({ failure, hash, picture, steps, virtualMillis }) => ({
       failed: failure !== undefined,
@@ -57,7 +65,7 @@ const shrink = Effect.fnUntraced(function*(seed: number, given: ReadonlyArray<Op
 })
 
 const many = Effect.fnUntraced(function*(request: Pool.Request) {
-  const summary = new Summary()
+  const summary = new Summary(request.gossip === true ? gossipNames : raftNames)
   const startedAt = yield* Clock.currentTimeMillis
   let saidAt = startedAt
   yield* Pool.run(request).pipe(
@@ -65,7 +73,9 @@ const many = Effect.fnUntraced(function*(request: Pool.Request) {
       summary.add(outcome)
       if (outcome.failure !== null) {
         yield* Console.log(
-          `seed ${outcome.seed}: ${outcome.failure.slice(0, 600)}\n  ${replayOf(outcome.seed, request.without)}`
+          `seed ${outcome.seed}: ${outcome.failure.slice(0, 600)}\n  ${
+            replayOf(outcome.seed, request.without, request.gossip)
+          }`
         )
       }
       const now = yield* Clock.currentTimeMillis
@@ -95,6 +105,7 @@ const many = Effect.fnUntraced(function*(request: Pool.Request) {
  * at a time, so that the seeds of a bug run in order.
  */
 const plantedBugs = Effect.fnUntraced(function*(request: Pool.Request, only: string) {
+  const { planted } = request.gossip === true ? GossipPlanted : Planted
   const bugs = planted.filter(({ name }) => name.includes(only))
   if (bugs.length === 0) {
     yield* Console.error(`no planted bug has "${only}" in its name:\n  ${planted.map(({ name }) => name).join("\n  ")}`)
@@ -129,6 +140,10 @@ const sim = Command.make(
     ).pipe(Flag.optional),
     from: Flag.Int("from").pipe(Flag.withDescription("First seed"), Flag.withDefault(1)),
     seed: Flag.Int("seed").pipe(Flag.withDescription("Run one seed, with a line per event"), Flag.optional),
+    gossip: Flag.Boolean("gossip").pipe(
+      Flag.withDescription("Simulate gossip and grants instead of Raft"),
+      Flag.withDefault(false)
+    ),
     shrink: Flag.Boolean("shrink").pipe(
       Flag.withDescription("With --seed: find the faults that the failure needs"),
       Flag.withDefault(false)
@@ -161,7 +176,11 @@ const sim = Command.make(
     )
   },
   Effect.fnUntraced(function*(options) {
-    const { from, seed, seeds, without, workers } = options
+    const { from, gossip, seed, seeds, without, workers } = options
+    if (gossip && (options.shrink || without.length > 0)) {
+      yield* Console.error("--shrink and --without are only for Raft: use --gossip --seed N for a trace")
+      return yield* fail
+    }
     if (options.shrink && Option.isNone(seed)) {
       yield* Console.error("--shrink needs a seed that fails: use --seed N --shrink")
       return yield* fail
@@ -177,17 +196,18 @@ const sim = Command.make(
         )
         return yield* fail
       }
-      return yield* plantedBugs({ from, count: plantedSeedsMax, without, workers }, options.only)
+      return yield* plantedBugs({ from, count: plantedSeedsMax, without, workers, gossip }, options.only)
     }
     if (Option.isNone(seed)) {
       return yield* many({
         from,
         count: Option.getOrElse(seeds, () => seedsDefault),
         without,
-        workers
+        workers,
+        gossip
       })
     }
-    return yield* options.shrink ? shrink(seed.value, without) : one(seed.value, without)
+    return yield* options.shrink ? shrink(seed.value, without) : one(seed.value, without, gossip)
   })
 ).pipe(
   Command.withDescription("Runs whole clusters in virtual time, with faults, each from one seed"),
@@ -195,6 +215,7 @@ const sim = Command.make(
     { command: "sim --seeds 2000 --from 1", description: "Many seeds, over all cores" },
     { command: "sim --seed 42", description: "One seed again, with its trace" },
     { command: "sim --planted", description: "Test the simulator with bugs that it has to find" },
+    { command: "sim --gossip --seeds 50", description: "Gossip, with dishonest members" },
     { command: "sim --seed 42 --shrink", description: "The faults that its failure needs" }
   ])
 )

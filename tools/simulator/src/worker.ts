@@ -18,13 +18,17 @@ const outcomeOf = (report: Run.Report): Protocol.Outcome => ({
 })
 
 const program = Effect.gen(function*() {
-  const { count, from, step, without } = yield* Schema.decodeEffect(Protocol.JobLine)(process.argv[2] ?? "")
+  const { count, from, gossip, step, without } = yield* Schema.decodeEffect(Protocol.JobLine)(process.argv[2] ?? "")
   for (let done = 0; done < count; done++) {
     const seed = from + done * step
-    const outcome = yield* Effect.match(Attempt.make(seed, { without }), {
-      onFailure: (how) => Protocol.crashed(seed, how),
-      onSuccess: outcomeOf
-    })
+    const attempt: Effect.Effect<Protocol.Outcome, string> = gossip === true
+      ? Effect.map(Attempt.gossip(seed), (report) => ({
+        ...report,
+        failure: report.failure ?? null,
+        proven: "nothing"
+      }))
+      : Effect.map(Attempt.make(seed, { without }), outcomeOf)
+    const outcome = yield* Effect.catch(attempt, (how) => Effect.succeed(Protocol.crashed(seed, how)))
     yield* Console.log(yield* Schema.encodeEffect(Protocol.OutcomeLine)(outcome))
   }
 })
