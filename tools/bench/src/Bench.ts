@@ -14,6 +14,7 @@ import * as CoreRow from "./rows/CoreRow.ts"
 import * as DiskRow from "./rows/DiskRow.ts"
 import * as FailoverRow from "./rows/FailoverRow.ts"
 import * as GeneratorRow from "./rows/GeneratorRow.ts"
+import * as GossipRow from "./rows/GossipRow.ts"
 import * as GrowthRow from "./rows/GrowthRow.ts"
 import * as GrpcRow from "./rows/GrpcRow.ts"
 import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
@@ -60,6 +61,8 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return IdleWatchesRow.run(options)
     case "disk":
       return DiskRow.run(options)
+    case "gossip":
+      return GossipRow.run(options)
   }
 }
 

@@ -103,3 +103,14 @@ export const lockDeaths = 10
 /** Watches of the row `idle-watches`, and how long they are idle while the memory is measured. */
 export const idleWatches = 1000
 export const idleWatchMillis = 20_000
+
+/** The gossip row: keys of a full member, callers, writes of a warm and of a cold round, and the length of a round. */
+export const gossipKeys = 100_000
+export const gossipCallers = 256
+export const gossipWarmWrites = 10_000
+export const gossipColdWrites = 3000
+export const gossipRoundMillis = 200
+
+/** Senders of wrong signatures, and how many each sends at once. */
+export const floodSenders = 64
+export const floodSignatures = 256

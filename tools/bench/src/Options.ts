@@ -40,6 +40,7 @@ export interface Options {
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
  * - `disk`: disk space after a million overwrites and a compaction.
+ * - `gossip`: simulated gossip clusters, and the writes, memory and pauses of one real member.
  */
 export const rowNames = [
   "core",
@@ -56,7 +57,8 @@ export const rowNames = [
   "security",
   "grpc",
   "idle-watches",
-  "disk"
+  "disk",
+  "gossip"
 ] as const
 export type RowName = (typeof rowNames)[number]
 
