@@ -14,7 +14,7 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "do not match a grant in the middle of a chain",
-    breaks: [rules.unauthorized],
+    breaks: [rules.unauthorized, rules.revoked, rules.expired],
     file: "libs/gossip/src/grants/Chain.ts",
     find: "if (!Pattern.matches(grant.pattern, key, meter)) continue",
     replace:
@@ -140,10 +140,10 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "Math.ceil(18_000 * "
   },
   {
-    name: "never try a dead member again",
+    name: "do not refute a suspicion",
     breaks: [rules.alive],
-    file: "libs/gossip/src/members/Limits.ts",
-    find: "reconnectRounds = 5",
-    replace: "reconnectRounds = 5_000_000"
+    file: "libs/gossip/src/members/Roster.ts",
+    find: "return this.refute(claim)",
+    replace: "return"
   }
 ]

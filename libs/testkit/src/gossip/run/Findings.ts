@@ -43,13 +43,14 @@ export type Lie = (typeof lies)[number]
 export const manners = ["false", "silent", "slow", "endless", "malformed", "busy"] as const
 export type Manner = (typeof manners)[number]
 
-export type Fault = Accident | Lie | `${Manner} answers` | "delay" | "late join" | "lasting failure"
+export type Fault = Accident | Lie | `${Manner} answers` | "delay" | "late join" | "lasting failure" | "false name"
 export const faults: ReadonlyArray<Fault> = [
   "delay",
   "late join",
   "lasting failure",
   ...accidents,
   ...lies,
+  "false name",
   ...manners.map((manner) => `${manner} answers` as const)
 ]
 
@@ -57,6 +58,7 @@ export const events = [
   "runs with more than 12 members",
   "runs with 100 members",
   "runs with items left from a clock far ahead",
+  "runs in which all dishonest members stall",
   "lies in pushes",
   "lies in offers",
   "lies in answers",

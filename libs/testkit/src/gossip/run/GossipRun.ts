@@ -6,8 +6,8 @@ import { Effect, Stream } from "effect"
 import { Prng } from "../../simulator/Prng.ts"
 import * as Accidents from "./Accidents.ts"
 import { Auditor } from "./Auditor.ts"
-import { accidents, type Findings, lies } from "./Findings.ts"
-import { Liar } from "./Liar.ts"
+import { accidents, type Findings, lies, manners } from "./Findings.ts"
+import { type Conduct, Liar } from "./Liar.ts"
 import { Node } from "./Node.ts"
 import * as Recovery from "./Recovery.ts"
 import { Scene, seeds } from "./Scene.ts"
@@ -32,9 +32,16 @@ const draw = (seed: number) => {
   const prng = new Prng(~seed)
   const size = sizeOf(seed, prng)
   const liarCount = Math.min(size - 2, prng.pick([0, 1, 1, 2]) * Math.ceil(size / 25))
+  const isSiege = seed % 10 === 7
+  const conduct = (): Conduct => ({
+    kinds: prng.shuffled(lies).slice(prng.below(lies.length)),
+    manners: isSiege ? ["slow"] : ["false", prng.pick(manners), prng.pick(manners)],
+    alias: prng.chance(0.25) ? `n${1 + prng.below(2)}` : undefined
+  })
   return {
+    isSiege,
     honestCount: size - liarCount,
-    liars: Array.from({ length: liarCount }, () => prng.shuffled(lies).slice(prng.below(lies.length))),
+    liars: Array.from({ length: isSiege ? 1 + prng.below(4) : liarCount }, conduct),
     kinds: prng.shuffled(accidents).slice(prng.below(accidents.length)),
     millis: 15_000 + prng.below(20_000),
     accidentMillis: prng.pick([1000, 2000, 5000]) / Math.ceil(size / 25),
@@ -49,7 +56,7 @@ export const run = (seed: number, trace?: (line: string) => void): Report => {
   const scene = new Scene(seed, options.network, trace)
   const { findings, prng, world } = scene
   const nodes = Array.from({ length: options.honestCount }, (_, at) => new Node(scene, at + 1))
-  const liars = options.liars.map((kinds, at) => new Liar(scene, nodes.length + at + 1, kinds))
+  const liars = options.liars.map((conduct, at) => new Liar(scene, nodes.length + at + 1, conduct))
   const addresses = [...nodes, ...liars].map(({ address }) => address)
   const contents = new Map<string, string>()
   const auditors = nodes.map((node) => new Auditor(scene, node, contents))
@@ -61,6 +68,7 @@ export const run = (seed: number, trace?: (line: string) => void): Report => {
   findings.say(`options ${JSON.stringify(options)}`)
   if (addresses.length > 12) findings.event("runs with more than 12 members")
   if (addresses.length === 100) findings.event("runs with 100 members")
+  if (options.isSiege) findings.event("runs in which all dishonest members stall")
   if (options.network.jitterMillis > 1) findings.fault("delay", `up to ${options.network.jitterMillis} ms`)
   start(scene, nodes, options.millis)
   scene.advance(1000)

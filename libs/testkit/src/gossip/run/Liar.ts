@@ -3,8 +3,8 @@
  * pushes, offers and answers, and goes on after the healing.
  */
 import { Bytes, DigestTree, Members, Messages, SealedWire, Swim, Wire } from "@dkv/gossip"
-import { Effect, Layer, Result } from "effect"
-import { type Lie, type Manner, manners } from "./Findings.ts"
+import { Context, Effect, Layer, Result } from "effect"
+import type { Lie, Manner } from "./Findings.ts"
 import * as Lies from "./Lies.ts"
 import { addressOf, epochMillis, type Scene, seeds } from "./Scene.ts"
 
@@ -15,32 +15,41 @@ const lieMillis = 400
 /** Just below the time after which a silent session ends. */
 const slowMillis = 4000
 
+export interface Conduct {
+  readonly kinds: ReadonlyArray<Lie>
+  readonly manners: ReadonlyArray<Manner>
+  /** The name of an honest member, which it uses for its offers. */
+  readonly alias: string | undefined
+}
+
 /** Mutable. */
 export class Liar {
   readonly address: string
   private readonly name: string
   private readonly scene: Scene
-  private readonly kinds: ReadonlyArray<Lie>
-  private readonly manners: ReadonlyArray<Manner>
+  private readonly conduct: Conduct
 
-  constructor(scene: Scene, number: number, kinds: ReadonlyArray<Lie>) {
+  constructor(scene: Scene, number: number, conduct: Conduct) {
     this.scene = scene
     this.name = `liar${number}`
     this.address = addressOf(number)
-    this.kinds = kinds
-    this.manners = ["false", scene.prng.pick(manners), scene.prng.pick(manners)]
+    this.conduct = conduct
   }
 
   start(): void {
-    const { address, name, scene } = this
+    const { address, conduct: { alias }, name, scene } = this
     const machine = scene.world.machine({ wallMillis: epochMillis })
-    const layer = Swim.layer({ seeds }).pipe(
-      Layer.provideMerge(SealedWire.layer({ name, cluster: Bytes.ofHash(scene.ledger.root.publicKey.id) })),
-      Layer.provide(scene.parts(address, machine))
-    )
+    const cluster = Bytes.ofHash(scene.ledger.root.publicKey.id)
+    const wireOf = (as: string, at: string) =>
+      Layer.provide(SealedWire.layer({ name: as, cluster }), scene.parts(at, machine))
+    const layer = Layer.provideMerge(Swim.layer({ seeds }), wireOf(name, address))
+    if (alias !== undefined) scene.findings.fault("false name", `${name} as ${alias}`)
     const run = Effect.gen({ self: this }, function*() {
       const wire = yield* Wire.Wire
       const members = yield* Members.Members
+      const offering = alias === undefined
+        ? wire
+        : Context.get(yield* Layer.build(wireOf(alias, address.replace(/\d+$/, "1"))), Wire.Wire)
       yield* wire.onChannel("tree", (channel) => this.serve(channel))
       yield* wire.onPacket("tree", (from, [type]) => type === Messages.announce.type && this.invite(wire, from))
       while (true) {
@@ -48,7 +57,7 @@ export class Liar {
         const [peer] = scene.prng.shuffled(members.peers().filter((each) => !each.name.startsWith("liar")))
         if (peer === undefined) continue
         if (scene.prng.chance(0.6)) this.push(wire, peer)
-        else scene.fork(machine, this.offer(wire, peer))
+        else scene.fork(machine, this.offer(offering, peer))
       }
     })
     scene.fork(machine, Effect.provide(Effect.scoped(run), layer))
@@ -56,7 +65,7 @@ export class Liar {
 
   private lie(way: "pushes" | "offers" | "answers", to: string): Lies.Items {
     const { findings, isHealed, prng } = this.scene
-    const drawn = prng.pick(this.kinds)
+    const drawn = prng.pick(this.conduct.kinds)
     // The other kinds can be valid. They would be new writes, or do the work of the synchronization.
     const kind = (drawn === "flood" ? prng.chance(0.25) : !isHealed) ? drawn : "forge"
     findings.fault(kind, `${this.name} to ${to}, in ${way}`)
@@ -80,7 +89,7 @@ export class Liar {
   private offer(wire: Wire.Wire["Service"], peer: Wire.Peer): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { receive, send } = yield* wire.dial(peer.address, "tree")
-      const isSlow = this.scene.prng.pick(this.manners) === "slow"
+      const isSlow = this.scene.prng.pick(this.conduct.manners) === "slow"
       yield* Effect.andThen(send(Messages.encode(Messages.hello, {})), receive)
       while (true) {
         yield* Effect.andThen(send(Messages.encode(Messages.offer, this.lie("offers", peer.name))), receive)
@@ -95,7 +104,7 @@ export class Liar {
   }
 
   private serve({ peer, receive, send }: Wire.Channel): Effect.Effect<void, Wire.WireError> {
-    const manner = this.scene.prng.pick(this.manners)
+    const manner = this.scene.prng.pick(this.conduct.manners)
     this.scene.findings.fault(`${manner} answers`, `${this.name} to ${peer}`)
     const pause = Effect.sleep(manner === "slow" ? slowMillis : manner === "endless" ? 500 : 1)
     return Effect.forever(
