@@ -146,6 +146,16 @@ export const make: (
   }
 })
 
+/** For a client that calls `Tls.connect` itself. It checks the server as `connect` does, but only at the handshake. */
+export const dialOptions = (material: Material): Tls.ConnectionOptions => ({
+  secureContext: dialingContext(material),
+  rejectUnauthorized: true,
+  checkServerIdentity: (host, certificate) => {
+    const fault = Fault.ofPeer(material, new Crypto.X509Certificate(certificate.raw), material)
+    return fault === undefined ? Tls.checkServerIdentity(host, certificate) : new TlsError({ message: fault })
+  }
+})
+
 /** The certificate of the other side, and what OpenSSL has verified it with. */
 interface Verified {
   readonly certificate: Crypto.X509Certificate
