@@ -267,3 +267,6 @@ export const timeCharactersMax = 64
 
 /** Results with more bytes of keys and values become JSON one at a time, each in its own turn of the event loop. */
 export const restLargeBytes: number = 32 * 1024
+
+/** A stream that `UserGate` has admitted ends at most so long after its login. */
+export const loginCheckMillis = 1000

@@ -20,14 +20,14 @@ interface Checked {
 
 /** Mutable. It keeps checked logins, so that a password is hashed once for a connection. */
 export class HttpPeer {
-  readonly connection: Connection
+  readonly connection: Omit<Connection, "socket">
   /** The connection has TLS. */
   readonly isSecure: boolean
   private readonly logins: () => Logins | undefined
   private readonly checked = new Map<string, Checked>()
   private readonly turn = Semaphore.makeUnsafe(1)
 
-  constructor(connection: Connection, logins: () => Logins | undefined) {
+  constructor(connection: Omit<Connection, "socket">, logins: () => Logins | undefined) {
     this.connection = connection
     this.isSecure = Option.exists(connection.raw, (raw) => "encrypted" in raw)
     this.logins = logins

@@ -1,0 +1,61 @@
+/** Admits the users of the cluster to another HTTP port of a member. It needs no quorum: it reads the member's own state. */
+import { type Exchange, Status } from "@dkv/http2"
+import { Access } from "@dkv/kv"
+import { Effect, Option } from "effect"
+import type { Socket } from "node:net"
+import { HttpPeer } from "./api/HttpPeer.ts"
+import { Identity } from "./Identity.ts"
+import * as Limits from "./Limits.ts"
+import type { Logins } from "./Logins.ts"
+
+export interface Client {
+  readonly socket: Socket
+  readonly remote: string
+  /** The common name of its trusted certificate, or empty. */
+  readonly user: string
+  /** It needs a login even while authorization is off, or the member does not have the users. */
+  readonly isOpen: boolean
+}
+
+type Needs = "login" | "administrator"
+
+/** `caller` is the user, or else the connection. `ended` fails when the call would no longer be admitted. */
+export type Gate = (headers: Exchange.Headers, needs: Needs) => Effect.Effect<
+  { readonly caller: string; readonly ended: Effect.Effect<never, Status.Status> },
+  Status.Status
+>
+
+/** The gate of one connection. */
+export const make = (logins: () => Logins | undefined, { isOpen, remote, socket, user }: Client): Gate => {
+  const identity = new Identity(user, logins, remote, () => socket.destroy())
+  const peer = new HttpPeer({ remote, identity, raw: Option.some(socket), closing: Effect.never }, logins)
+  return Effect.fnUntraced(function*(headers, needs) {
+    const { caller } = yield* peer.identify(headers)
+    const check = Effect.suspend(() => {
+      const access = logins()?.accounts.present()
+      return isOpen || access?.isEnabled === true ? checkUser(access, caller() ?? "", needs) : Effect.void
+    })
+    yield* check
+    return { caller: caller() || remote, ended: Effect.forever(Effect.delay(check, Limits.loginCheckMillis)) }
+  })
+}
+
+const checkUser = (
+  access: Access.Access | undefined,
+  user: string,
+  needs: Needs
+): Effect.Effect<void, Status.Status> => {
+  const refuse = (code: Status.Code, message: string) => Effect.fail(Status.make(code, message))
+  if (access === undefined) {
+    return refuse("Unavailable", "this member does not have the users, so it cannot check a login: use another one")
+  }
+  if (user === "") {
+    return refuse("Unauthenticated", "the login is missing, is wrong or has ended: log in as a user of the cluster")
+  }
+  if (!access.users.has(user)) {
+    return refuse("Unauthenticated", `the cluster has no user ${JSON.stringify(user)}: add it with dkvctl user add`)
+  }
+  return needs === "login" || Access.rightsOf(access, user).isRoot
+    ? Effect.void
+    : refuse("PermissionDenied", "this call needs the role root: log in as a user who has it")
+}
