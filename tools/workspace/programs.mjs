@@ -85,15 +85,15 @@ const bundle = async (name) => {
     const { output } = await build.generate({
       format: "cjs",
       codeSplitting: true,
+      minifyInternalExports: false,
+      entryFileNames: `${name}.cjs`,
       chunkFileNames: `${name}-[name].cjs`,
       // Names are kept for stack traces.
       minify: { compress: true, mangle: false, codegen: { removeWhitespace: true } }
     })
-    // The page /docs has 2 MB of scripts, which are loaded when it is first opened.
-    for (const { code, fileName, imports } of output.slice(1)) {
-      if (imports.length > 0) throw new Error(`${fileName} would load ${name} a second time: import it statically`)
-      replace(join(folder, fileName), code)
-    }
+    // Gossip and the 2 MB of scripts of the page /docs are loaded at their first use. They find the main file in the
+    // cache of `require`.
+    for (const { code, fileName } of output.slice(1)) replace(join(folder, fileName), code)
     replace(join(folder, `${name}.cjs`), name === "dkvctl" ? startingFast(output[0].code) : output[0].code)
     replace(inputsOf(name), JSON.stringify([...before]))
   } finally {
@@ -112,7 +112,7 @@ const bundle = async (name) => {
 const startingFast = (code) => {
   const lazy = code
     .replaceAll(/\b(node_\w+)=require\(([`"]node:[\w/]+[`"])\)/g, "$1=loadAtFirstUse($2)")
-    .replaceAll(/\b(node_\w+)=__toESM\(\1(?:,1)?\)/g, "$1")
+    .replaceAll(/\b(node_\w+)=(?:\w+\.)?__toESM\(\1(?:,1)?\)/g, "$1")
   if (/require\([`"]node:|__toESM\(node_/.test(lazy)) {
     throw new Error("the bundler writes imports of Node's modules in a new way: adapt startingFast in programs.mjs")
   }

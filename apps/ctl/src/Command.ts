@@ -28,45 +28,49 @@ const description = `Reads and writes the keys of a dkv cluster, and manages its
   taken effect: read before you repeat it,
   5 the lock is taken.`
 
-export const command = root.pipe(
-  Command.withDescription(description),
-  Command.withShortDescription("Read and write keys, manage members"),
-  Command.withSubcommands([
-    KeyCommands.get,
-    KeyCommands.set,
-    KeyCommands.delete,
-    range,
-    transaction,
-    watch,
-    TurnCommands.lock,
-    TurnCommands.elect,
-    LeaseCommands.grant,
-    LeaseCommands.keepAlive,
-    LeaseCommands.show,
-    LeaseCommands.list,
-    LeaseCommands.revoke,
-    compact,
-    backupSave,
-    backupVerify,
-    exportKeys,
-    importKeys,
-    MemberCommands.list,
-    MemberCommands.join,
-    MemberCommands.leave,
-    MemberCommands.promote,
-    MemberCommands.update,
-    MemberCommands.transfer,
-    SettingsCommand.settings,
-    MemberCommands.status,
-    CertCommands.create,
-    CertCommands.user,
-    CertCommands.revoke,
-    ...AccountCommands.commands
-  ]),
-  Command.withExamples([
-    { command: "dkvctl --endpoint=localhost:3000 set greeting hello", description: "Write through one member" },
-    { command: "dkvctl --endpoint=localhost:3001 get greeting", description: "Read through another" },
-    { command: "dkvctl range --prefix=user/", description: "All keys below user/" },
-    { command: "dkvctl member-list -w table", description: "All members" }
-  ])
-)
+export const gossipSummary = "Use the signed tree: key pairs, grants and values"
+
+export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip", Input, Shared, E, R>) =>
+  root.pipe(
+    Command.withDescription(description),
+    Command.withShortDescription("Read and write keys, manage members"),
+    Command.withSubcommands([
+      KeyCommands.get,
+      KeyCommands.set,
+      KeyCommands.delete,
+      range,
+      transaction,
+      watch,
+      TurnCommands.lock,
+      TurnCommands.elect,
+      LeaseCommands.grant,
+      LeaseCommands.keepAlive,
+      LeaseCommands.show,
+      LeaseCommands.list,
+      LeaseCommands.revoke,
+      compact,
+      backupSave,
+      backupVerify,
+      exportKeys,
+      importKeys,
+      MemberCommands.list,
+      MemberCommands.join,
+      MemberCommands.leave,
+      MemberCommands.promote,
+      MemberCommands.update,
+      MemberCommands.transfer,
+      SettingsCommand.settings,
+      MemberCommands.status,
+      CertCommands.create,
+      CertCommands.user,
+      CertCommands.revoke,
+      ...AccountCommands.commands,
+      gossip
+    ]),
+    Command.withExamples([
+      { command: "dkvctl --endpoint=localhost:3000 set greeting hello", description: "Write through one member" },
+      { command: "dkvctl --endpoint=localhost:3001 get greeting", description: "Read through another" },
+      { command: "dkvctl range --prefix=user/", description: "All keys below user/" },
+      { command: "dkvctl member-list -w table", description: "All members" }
+    ])
+  )

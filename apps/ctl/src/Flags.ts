@@ -24,6 +24,12 @@ const variableOf = (name: Name): string => `DKVCTL_${name.toUpperCase().replaceA
 
 export const variables: ReadonlyArray<string> = names.map(variableOf)
 
+export const gossipVariables = {
+  endpoint: "DKVCTL_GOSSIP_ENDPOINT",
+  rootKey: "DKVCTL_GOSSIP_ROOT_KEY",
+  as: "DKVCTL_GOSSIP_AS"
+} as const
+
 const described = (name: Name, metavar: string, description: string): Flag.Flag<string> =>
   Flag.String(name).pipe(
     Flag.withMetavar(metavar),
@@ -49,7 +55,8 @@ export const shared = {
     described(
       "endpoint",
       "HOST:PORT",
-      `Client address of any member; repeat it, or separate by commas, to try several (default: ${defaultEndpoint})`
+      `Client address of any member; repeat it, or separate by commas, to try several (default: ${defaultEndpoint}; ` +
+        `for gossip a control address, default: $${gossipVariables.endpoint} or 127.0.0.1:9022)`
     ).pipe(Flag.withAlias("endpoints"), Flag.atLeast(1), Flag.map((texts) => texts.join(",")))
   ),
   certsDir: typed(
@@ -57,7 +64,7 @@ export const shared = {
     described(
       "certs-dir",
       "DIRECTORY",
-      "Certificates of this user from `dkvctl cert create`, in place of the three files that follow"
+      "Certificates of this user from `dkvctl cert create`, in place of the single files"
     )
   ),
   cert: file("cert", "Client certificate"),

@@ -67,7 +67,7 @@ export const get = Command.make(
 )
 
 /** The exact bytes of the input, or, with `--text`, its text in UTF-8. */
-const valueFromInput = Effect.fnUntraced(function*(isText: boolean) {
+export const valueFromInput = Effect.fnUntraced(function*(isText: boolean) {
   const { readAll } = yield* Screen
   const bytes = yield* readAll
   const isMarked = TextFile.isMarked(bytes)

@@ -73,3 +73,6 @@ export const noticeMillis = 2000
 
 /** The shortest time that a command tries to get a lock. */
 export const takeMillisMin = 1000
+
+/** With `--timeout`, a gossip command tries its control addresses again after this pause. */
+export const gossipRetryMillis = 200

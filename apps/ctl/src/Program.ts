@@ -8,7 +8,7 @@ import { Cause, Console, Effect, Exit, Layer, Result } from "effect"
 import { CliConfig, CliError, CliOutput, Command, GlobalFlag } from "effect/cli"
 import type { HelpDoc } from "effect/cli"
 import { ClusterError } from "./Cluster.ts"
-import { command } from "./Command.ts"
+import { gossipSummary, withGossip } from "./Command.ts"
 import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import { ScreenError } from "./Screen.ts"
@@ -68,16 +68,26 @@ const builtIns = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
 const layer = Layer.mergeAll(CliConfig.layer({ builtIns }), NodeServices.layer)
 
+/** Only a command line that may need the code of gossip loads it, so that the others start fast. */
+const commandFor = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
+  return args.some((arg) => arg === "gossip" || arg.startsWith("--completions"))
+    ? (yield* Effect.promise(() => import("./gossip/Commands.ts"))).command
+    : withGossip(Command.withShortDescription(Command.make("gossip"), gossipSummary))
+})
+
 /** Variables come from the present `ConfigProvider`. */
 export const run = (args: ReadonlyArray<string>): Effect.Effect<number, never, Reach | Screen> =>
-  Result.match(Arguments.sort(command, args, builtIns, synonyms, elsewhere), {
-    onFailure: (message) => Effect.fail(new UsageError({ message })),
-    onSuccess: ({ args, group, literals }) =>
-      Command.runWith(command, { version })(args).pipe(
-        Effect.provideService(Arguments.Literals, literals),
-        Effect.provide(CliOutput.layerPresenter(presenter(group)))
-      )
-  }).pipe(
+  Effect.flatMap(
+    commandFor(args),
+    (command) => Result.match(Arguments.sort(command, args, builtIns, synonyms, elsewhere), {
+      onFailure: (message) => Effect.fail(new UsageError({ message })),
+      onSuccess: ({ args, group, literals }) =>
+        Command.runWith(command, { version })(args).pipe(
+          Effect.provideService(Arguments.Literals, literals),
+          Effect.provide(CliOutput.layerPresenter(presenter(group)))
+        )
+    })
+  ).pipe(
     Effect.provide(layer),
     Effect.exit,
     Effect.flatMap((exit) => Exit.isSuccess(exit) ? Effect.succeed(ExitCode.done) : explain(exit.cause))

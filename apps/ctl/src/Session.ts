@@ -5,7 +5,7 @@ import type { Layer } from "effect"
 import { Command } from "effect/cli"
 import * as ChildCommand from "./ChildCommand.ts"
 import { Cluster } from "./Cluster.ts"
-import { shared, variables } from "./Flags.ts"
+import { gossipVariables, shared, variables } from "./Flags.ts"
 import * as Password from "./Password.ts"
 import { fromGiven, time } from "./Settings.ts"
 import type { Settings, Typed, UsageError } from "./Settings.ts"
@@ -31,10 +31,11 @@ export const millisOf = Effect.fnUntraced(function*(
 })
 
 /** `DKV_ENDPOINT` is a likely mistake for `DKVCTL_ENDPOINT`. The other `DKV_*` variables are those of members. */
-const warnOfVariables = Effect.gen(function*() {
+export const warnOfVariables = Effect.gen(function*() {
   const found = new Map(yield* Environment.Variables)
   for (const name of ChildCommand.variables) found.delete(name)
-  yield* Effect.forEach(Environment.unknown(found, "DKVCTL_", variables), warn, { discard: true })
+  const known = [...variables, ...Object.values(gossipVariables)]
+  yield* Effect.forEach(Environment.unknown(found, "DKVCTL_", known), warn, { discard: true })
   for (const variable of variables) {
     const short = variable.replace("DKVCTL_", "DKV_")
     if (found.has(short) && !found.has(variable)) {
@@ -52,7 +53,7 @@ export const settings = Effect.gen(function*() {
 })
 
 /** Asks for the password if it is missing. */
-const loggingIn = Effect.fnUntraced(function*(settings: Settings) {
+export const loggingIn = Effect.fnUntraced(function*(settings: Settings) {
   const { user } = settings
   return user === undefined ? settings : { ...settings, login: { user, password: yield* Password.ask(user) } }
 })

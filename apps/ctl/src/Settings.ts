@@ -66,12 +66,13 @@ const timeMillisMax = 3_600_000
 /** A time without a unit that is shorter than this was probably not meant in milliseconds. */
 const doubtfulMillis = 100
 
-export const fromGiven = (given: Given): Result.Result<Settings, UsageError> =>
+/** `usual` is the default endpoint, and has the default port. */
+export const fromGiven = (given: Given, usual: string = defaultEndpoint): Result.Result<Settings, UsageError> =>
   Result.gen(function*() {
     const timeout = given.timeout._tag === "Some" ? yield* time(given.timeout.value) : undefined
     const { files, tls } = yield* tlsOf(given)
     return {
-      endpoints: yield* endpoints(given.endpoint, tls !== undefined),
+      endpoints: yield* endpoints(given.endpoint, tls !== undefined, usual),
       format: yield* format(given.writeOut),
       timeoutMillis: timeout?.millis ?? 5000,
       isPatient: timeout !== undefined,
@@ -89,9 +90,10 @@ const isSecure = ({ endpoint }: Given): boolean =>
 
 const endpoints = (
   given: Option.Option<Typed>,
-  usesTls: boolean
+  usesTls: boolean,
+  usual: string
 ): Result.Result<ReadonlyArray<string>, UsageError> => {
-  if (given._tag === "None") return Result.succeed([defaultEndpoint])
+  if (given._tag === "None") return Result.succeed([usual])
   const { from, text } = given.value
   const all: Array<string> = []
   for (const each of text.split(/[\s,]+/).filter((part) => part !== "")) {
@@ -100,19 +102,19 @@ const endpoints = (
         `${from} "${each}" is without TLS, but the rest is with TLS: write ${each.replace(/^http/i, "https")}`
       )
     }
-    const address = Address.fromText(each.replace(/^https:\/\//i, ""), defaultPort)
+    const address = Address.fromText(each.replace(/^https:\/\//i, ""), Address.parse(usual)!.port)
     if (address === undefined || address.port === 0) {
-      return wrong(`${from} "${each}" is no address: write HOST:PORT, for example ${defaultEndpoint}`)
+      return wrong(`${from} "${each}" is no address: write HOST:PORT, for example ${usual}`)
     }
     const endpoint = Address.format(address.host === "" ? { ...address, host: "localhost" } : address)
     if (!all.includes(endpoint)) all.push(endpoint)
   }
   return all.length === 0
-    ? wrong(`${from} is empty: write HOST:PORT, for example ${defaultEndpoint}`)
+    ? wrong(`${from} is empty: write HOST:PORT, for example ${usual}`)
     : Result.succeed(all)
 }
 
-const format = (given: Option.Option<Typed>): Result.Result<Format, UsageError> => {
+export const format = (given: Option.Option<Typed>): Result.Result<Format, UsageError> => {
   if (given._tag === "None") return Result.succeed("simple")
   const { from, text } = given.value
   const found = formats.find((each) => each === text.trim().toLowerCase())

@@ -1,6 +1,6 @@
 /** The command `dkv`: its flags, help and examples. */
-import { Arguments, Environment } from "@dkv/cli"
-import { MemberSettings, V0Variables } from "@dkv/member"
+import { Arguments, Environment, NamedFiles } from "@dkv/cli"
+import { type GossipSettings, MemberSettings, V0Variables } from "@dkv/member"
 import { Effect, Option, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
@@ -48,6 +48,20 @@ const warnOfUnknownVariables = Effect.fnUntraced(function*(isV0: boolean) {
   }
 })
 
+const checkGossipFiles = Effect.fnUntraced(function*({ keyRingFile, root }: GossipSettings.Gossip) {
+  for (
+    const [flag, path, maker] of [
+      ["--gossip-root-key", root, "keygen"],
+      ["--gossip-keyring-file", keyRingFile, "keyring create"]
+    ] as const
+  ) {
+    const fault = path === undefined ? undefined : yield* NamedFiles.fault([{ flag, path }])
+    if (fault !== undefined) {
+      return yield* new UsageError({ message: `${fault}. dkvctl gossip ${maker} makes a new one` })
+    }
+  }
+})
+
 /** Reads the settings of a running member again, and changes those that can change while it runs: the log level. */
 const reloading = Command.make(
   "dkv",
@@ -64,12 +78,21 @@ const reloading = Command.make(
   })
 )
 
+export const gossipSummary = "Run and use a member of the signed tree without Raft"
+
+/** For the help. `Program` loads the real command if `gossip` is the first word. */
+const gossip = Command.make("gossip", {}, () => new UsageError({ message: "write gossip as the first word" })).pipe(
+  Command.withShortDescription(gossipSummary),
+  Command.withDescription(`${gossipSummary}. dkv gossip --help lists its commands.`)
+)
+
 export const command = Command.make(
   "dkv",
   flags,
   Effect.fnUntraced(function*(given) {
     const settings = yield* settingsOf(given)
     yield* Tls.check(settings.tls)
+    if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     const isV0 = yield* usesV0(given)
     if (!isV0 && Option.isNone(given.initialCluster) && settings.join === undefined) yield* Alone.check(settings)
     return yield* Effect.andThen(warnOfUnknownVariables(isV0), Launch.run(settings)).pipe(
@@ -78,7 +101,7 @@ export const command = Command.make(
   })
 ).pipe(
   Command.withDescription(description),
-  Command.withSubcommands([Recover.command, Restore.command]),
+  Command.withSubcommands([Recover.command, Restore.command, gossip]),
   Command.withShortDescription("One member of dkv, a distributed key-value store"),
   Command.withExamples([
     { command: "dkv", description: "A cluster of one, for this machine only, with its data in ./data" },

@@ -7,7 +7,7 @@ import { typedOf } from "./Flags.ts"
 import { fromTyped, UsageError } from "./Settings.ts"
 import type { Settings } from "./Settings.ts"
 
-const withHome = (typed: MemberConfig.TypedSettings): MemberConfig.TypedSettings =>
+export const withHome = (typed: MemberConfig.TypedSettings): MemberConfig.TypedSettings =>
   Object.fromEntries(
     MemberSettings.keys.map((key) => {
       const { type } = MemberSettings.settings[key]

@@ -9,31 +9,37 @@ import { UsageError } from "./Settings.ts"
 
 export const ExitCode = { done: 0, failed: 1, wrongUse: 2, removed: 3 } as const
 
-const presenter: CliOutput.Presenter = {
+const hint = (args: ReadonlyArray<string>): string => `(dkv ${args[0] === "gossip" ? "gossip " : ""}--help explains)`
+
+const presenter = (args: ReadonlyArray<string>): CliOutput.Presenter => ({
   present: (event) =>
     event._tag === "InvalidInvocation"
-      ? Console.error(`dkv: ${Arguments.lineOf(event.errors)} (dkv --help explains)`)
+      ? Console.error(`dkv: ${Arguments.lineOf(event.errors)} ${hint(args)}`)
       : CliOutput.defaultPresenter.present(event)
-}
+})
 
 const oneLine = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, " ")
 
 const builtIns = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
-const layer = Layer.mergeAll(
-  Environment.layer,
-  CliOutput.layerPresenter(presenter),
-  CliConfig.layer({ builtIns })
-).pipe(Layer.provideMerge(NodeServices.layer))
+const layer = (args: ReadonlyArray<string>) =>
+  Layer.mergeAll(
+    Environment.layer,
+    CliOutput.layerPresenter(presenter(args)),
+    CliConfig.layer({ builtIns })
+  ).pipe(Layer.provideMerge(NodeServices.layer))
 
 /**
  * Runs until the member stops or help was printed. An interruption is how users stop a member, so it counts as success.
  */
 export const run = (args: ReadonlyArray<string>): Effect.Effect<number> =>
-  runTyped(args, builtIns).pipe(
-    Effect.provide(layer),
+  Effect.gen(function*() {
+    if (args[0] !== "gossip") return yield* Effect.as(runTyped(args, builtIns), ExitCode.done)
+    return yield* (yield* Effect.promise(() => import("./gossip/Commands.ts"))).run(args, builtIns)
+  }).pipe(
+    Effect.provide(layer(args)),
     Effect.exit,
-    Effect.flatMap((exit) => Exit.isSuccess(exit) ? Effect.succeed(ExitCode.done) : explain(exit.cause))
+    Effect.flatMap((exit) => Exit.isSuccess(exit) ? Effect.succeed(exit.value) : explain(exit.cause, args))
   )
 
 /**
@@ -42,7 +48,7 @@ export const run = (args: ReadonlyArray<string>): Effect.Effect<number> =>
  */
 export const reload = (args: ReadonlyArray<string>): Effect.Effect<void> =>
   reloadTyped(args, builtIns).pipe(
-    Effect.provide(layer),
+    Effect.provide(layer(args)),
     Effect.catchCause((cause) => Console.error(`dkv: SIGHUP changes nothing: ${messageOf(cause)}`))
   )
 
@@ -51,13 +57,15 @@ const messageOf = (cause: Cause.Cause<unknown>): string => {
   return Cause.hasFails(cause) && error instanceof Error ? oneLine(error.message) : Cause.pretty(cause)
 }
 
-const explain = Effect.fnUntraced(function*(cause: Cause.Cause<unknown>): Effect.fn.Return<number> {
-  const error = Cause.squash(cause)
-  if (CliError.isCliError(error)) return ExitCode.wrongUse
-  if (error instanceof UsageError) {
-    yield* Console.error(`dkv: ${error.message} (dkv --help explains)`)
-    return ExitCode.wrongUse
+const explain = Effect.fnUntraced(
+  function*(cause: Cause.Cause<unknown>, args: ReadonlyArray<string>): Effect.fn.Return<number> {
+    const error = Cause.squash(cause)
+    if (CliError.isCliError(error)) return ExitCode.wrongUse
+    if (error instanceof UsageError) {
+      yield* Console.error(`dkv: ${error.message} ${hint(args)}`)
+      return ExitCode.wrongUse
+    }
+    yield* Console.error(`dkv: ${messageOf(cause)}`)
+    return error instanceof LaunchError && error.isRemoved ? ExitCode.removed : ExitCode.failed
   }
-  yield* Console.error(`dkv: ${messageOf(cause)}`)
-  return error instanceof LaunchError && error.isRemoved ? ExitCode.removed : ExitCode.failed
-})
+)

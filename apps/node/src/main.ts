@@ -1,14 +1,16 @@
 /** `dkv`. */
 import { Main } from "@dkv/cli"
 import { Effect, Scheduler } from "effect"
+import { isAgent } from "./gossip/Words.ts"
 import { stopMillisMax } from "./Limits.ts"
 import { reload, run } from "./Program.ts"
 import * as TurnScheduler from "./TurnScheduler.ts"
 
 const args = process.argv.slice(2)
-const isMember = args[0] !== "recover" && args[0] !== "restore"
+const isGossip = args[0] === "gossip"
+const isMember = isGossip ? isAgent(args) : args[0] !== "recover" && args[0] !== "restore"
 Main.run(Effect.provideService(run(args), Scheduler.Scheduler, TurnScheduler.make()), {
   name: "dkv",
   stopMillisMax,
-  ...(isMember && { service: { reload: reload(args) } })
+  ...(isMember && { service: { reload: isGossip ? Effect.void : reload(args) } })
 })

@@ -19,7 +19,12 @@ export interface Running {
   readonly ended: Effect.Effect<number>
 }
 
-interface Options {
+export interface Options {
+  readonly input?: string
+  /** Of the output. */
+  readonly encoding?: BufferEncoding
+  /** For `ulimit -f`: a write fails if the file would be larger. */
+  readonly fileBlocksMax?: number
   readonly cwd?: string
   readonly env?: Record<string, string>
 }
@@ -31,7 +36,9 @@ export const start = (args: ReadonlyArray<string>, options?: Options) => startPr
 export const startProgram = (file: string, args: ReadonlyArray<string>, options: Options = {}) =>
   Effect.acquireRelease(
     Effect.sync((): Running => {
-      const child = spawn(process.execPath, [file, ...args], {
+      const limit = options.fileBlocksMax ? ["sh", "-c", `ulimit -f ${options.fileBlocksMax}; exec "$@"`, "sh"] : []
+      const [program, ...rest] = [...limit, process.execPath, file, ...args]
+      const child = spawn(program!, rest, {
         cwd: options.cwd ?? Os.tmpdir(),
         env: {
           PATH: process.env.PATH ?? "",
@@ -39,12 +46,13 @@ export const startProgram = (file: string, args: ReadonlyArray<string>, options:
           UV_THREADPOOL_SIZE: "8",
           ...options.env
         },
-        stdio: ["ignore", "pipe", "pipe"]
+        stdio: "pipe"
       })
+      child.stdin.end(options.input)
       let log = ""
       let output = ""
       child.stderr.on("data", (chunk) => log += String(chunk))
-      child.stdout.on("data", (chunk) => output += String(chunk))
+      child.stdout.on("data", (chunk) => output += chunk.toString(options.encoding))
       let code: number | undefined
       const waiting: Array<(code: number) => void> = []
       child.on("close", (status, signal) => {

@@ -60,11 +60,13 @@ export const sort = (
       const pair = synonyms[typedPair] ?? typedPair
       const isPair = values.length === 0 && subcommandOf(spec, arg) === undefined &&
         subcommandOf(spec, pair) !== undefined
-      const sub = values.length > 0 ? undefined : subcommandOf(spec, isPair ? pair : synonyms[arg] ?? arg)
+      const sub = values.length > 0
+        ? undefined
+        : subcommandOf(spec, arg) ?? subcommandOf(spec, isPair ? pair : synonyms[arg] ?? arg)
       if (sub !== undefined) {
         spec = specOf([...spec.path, sub.name])
         if (isPair) at++
-      } else if (values.length === 0 && spec.path.length === 1 && spec.subcommands.length > 0 && isWord(arg)) {
+      } else if (values.length === 0 && spec.subcommands.length > 0 && isWord(arg)) {
         const found = match(spec, arg)
         if (found !== undefined) flags.push({ flag: found.flag, typed: arg, value: "true", doubtful: undefined })
       } else values.push(arg)
@@ -185,7 +187,7 @@ const lookUp = (
   const own = match(spec, name)
   if (own !== undefined) return own
   for (const sub of spec.subcommands) {
-    const found = match(specOf([...spec.path, sub.name]), name)
+    const found = lookUp(specOf([...spec.path, sub.name]), name, specOf)
     if (found !== undefined) return found
   }
   return undefined
@@ -250,7 +252,10 @@ const miscount = (spec: CommandSpec.Spec, values: ReadonlyArray<string>): string
   }
   const most = mostArguments(spec)
   if (values.length <= most) return undefined
-  if (most === 0) return `${command} takes no argument, but got ${quote(values[0]!)}`
+  if (most === 0) {
+    const advice = values[0]!.startsWith("/") ? "; if the shell has expanded a pattern, put it in quotes" : ""
+    return `${command} takes no argument, but got ${quote(values[0]!)}${advice}`
+  }
   const joined = [...values.slice(0, most - 1), values.slice(most - 1).join(" ")]
   return `${command} takes ${
     most === 1 ? "one argument" : `${most} arguments`

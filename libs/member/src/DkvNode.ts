@@ -26,7 +26,9 @@ import * as MemberId from "./MemberId.ts"
 import { isAlone } from "./MemberOptions.ts"
 import type { MemberOptions } from "./MemberOptions.ts"
 import * as NodeBackups from "./NodeBackups.ts"
+import type * as NodeGossip from "./NodeGossip.ts"
 import * as NodeParts from "./NodeParts.ts"
+import type { Parts } from "./Parts.ts"
 
 export interface Options extends MemberOptions, NodeBackups.Options {
   /** Created if missing, with mode 0700, and locked: one process at a time. */
@@ -51,15 +53,33 @@ export interface Options extends MemberOptions, NodeBackups.Options {
   readonly peerSsh?: PeerSsh.Options | undefined
   /** TLS for clients. Default: none. */
   readonly clientTls?: PortSecurity.Options | undefined
+  /** Also runs a gossip member, with its data in `gossip/` of the data directory. Default: none. */
+  readonly gossip?: NodeGossip.Options | undefined
 }
 
 /** A durable member over TCP; see `Dkv.layer`. Its ids come from the random numbers of the operating system. */
 export const layer = (options: Options): Layer.Layer<Dkv.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
+  if (options.gossip !== undefined) return layerWithGossip({ ...options, gossip: options.gossip })
   const full = withAddresses(options)
-  return NodeBackups.around(Dkv.layer(full, NodeParts.make(full)), full).pipe(
-    Layer.provide(MemberId.layerSecure)
-  )
+  return onParts(full)(NodeParts.make(full))
 }
+
+/**
+ * The same with `GossipClient` and `Members` among its services. The gossip ports serve before the layer is ready. The
+ * code of gossip is loaded only here.
+ */
+export const layerWithGossip = (
+  options: Options & { readonly gossip: NodeGossip.Options }
+): Layer.Layer<Dkv.Services | NodeGossip.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
+  const full = { ...withAddresses(options), gossip: options.gossip }
+  return Layer.unwrap(Effect.map(
+    Effect.promise(() => import("./NodeGossip.ts")),
+    ({ around }) => around(onParts(full), NodeParts.make(full), full)
+  ))
+}
+
+const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
+  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), MemberId.layerSecure)
 
 /** Converts the settings of the program `dkv` to options. */
 export const fromConfig = (config: MemberConfig.MemberConfig): Options => {

@@ -169,3 +169,6 @@ export const embeddedJoinMillis = 30_000
 
 /** The default interval between the backups of `Cluster` and `DistKv`. */
 export const embeddedBackupMillis = 60 * 60_000
+
+/** The share of the open files for the storage of gossip, and again for its clients. */
+export const gossipFilesShare = 1 / 16

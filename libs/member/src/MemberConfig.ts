@@ -7,6 +7,7 @@ import { Address, TimeText } from "@dkv/protocol"
 import { Config, Effect, Result, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import { choice, Given, isSet, MemberConfigError, wrong } from "./GivenSettings.ts"
 import type { Typed, TypedSettings } from "./GivenSettings.ts"
+import * as GossipSettings from "./GossipSettings.ts"
 import * as Limits from "./Limits.ts"
 import * as ListenSettings from "./ListenSettings.ts"
 import { defaultClientPort, defaultPeerPort } from "./ListenSettings.ts"
@@ -62,7 +63,8 @@ const MemberConfigFields = Schema.Struct({
   peerTls: Schema.optionalKey(TlsSettings.PeerTls),
   clientTls: Schema.optionalKey(TlsSettings.ClientTls),
   /** SSH between members. */
-  peerSsh: Schema.optionalKey(TlsSettings.PeerSsh)
+  peerSsh: Schema.optionalKey(TlsSettings.PeerSsh),
+  gossip: Schema.optionalKey(GossipSettings.Gossip)
 })
 export type MemberConfig = typeof MemberConfigFields.Type
 export type LogLevelName = MemberConfig["logLevel"]
@@ -146,7 +148,8 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       logMaxBytes: yield* count(given, "logMaxBytes", logMaxBytesMin),
       logRetainEntries: yield* count(given, "logRetainEntries", 0),
       logLevel: yield* logLevel(given),
-      ...yield* TlsSettings.read(given)
+      ...yield* TlsSettings.read(given),
+      ...yield* GossipSettings.read(given)
     }
   })
 
@@ -217,7 +220,8 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_FORCE_NEW_CLUSTER: String(config.forceNewCluster),
     DKV_KEEP_LEVEL: String(config.keepLevel ?? false),
     DKV_DISABLE_AUTH: String(config.disableAuth ?? false),
-    ...TlsSettings.toVariables(config)
+    ...TlsSettings.toVariables(config),
+    ...config.gossip !== undefined && GossipSettings.toVariables(config.gossip)
   }
 }
 

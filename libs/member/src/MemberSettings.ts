@@ -140,7 +140,7 @@ export const settings = {
     variable: "DKV_CERTS_DIR",
     type: "directory",
     metavar: "DIRECTORY",
-    description: "Certificates of this member from `dkvctl cert create`, in place of the six files that follow"
+    description: "Certificates of this member from `dkvctl cert create`, in place of the single files"
   },
   peerCertFile: file("peer-cert-file", "DKV_PEER_CERT_FILE", "Certificate for the other members"),
   peerKeyFile: file("peer-key-file", "DKV_PEER_KEY_FILE", "Key of that certificate"),
@@ -300,6 +300,59 @@ export const settings = {
     default: "false",
     description:
       "Turn authorization off for the whole cluster, if nobody can log in as root any more. Start one member once with this"
+  },
+  gossip: {
+    flag: "gossip",
+    variable: "DKV_GOSSIP",
+    type: "switch",
+    metavar: "true|false",
+    default: "false",
+    description: "Also keep the signed tree of `dkvctl gossip`, in gossip/ of the data directory"
+  },
+  gossipRootKey: {
+    flag: "gossip-root-key",
+    variable: "DKV_GOSSIP_ROOT_KEY",
+    type: "file",
+    metavar: "FILE",
+    default: "root_key.pem",
+    description: "The root's public key, from `dkvctl gossip keygen`"
+  },
+  gossipListenAddress: {
+    flag: "gossip-listen-address",
+    variable: "DKV_GOSSIP_LISTEN_ADDRESS",
+    type: "address",
+    metavar: "HOST:PORT",
+    default: "127.0.0.1:9021",
+    description: "Address to listen on for gossip members, UDP and TCP; off loopback it needs a key ring"
+  },
+  gossipAdvertiseAddress: {
+    flag: "gossip-advertise-address",
+    variable: "DKV_GOSSIP_ADVERTISE_ADDRESS",
+    type: "address",
+    metavar: "HOST[:PORT]",
+    description: "Address at which gossip members reach this one, if it differs"
+  },
+  gossipControlAddress: {
+    flag: "gossip-control-address",
+    variable: "DKV_GOSSIP_CONTROL_ADDRESS",
+    type: "address",
+    metavar: "HOST:PORT",
+    default: "127.0.0.1:9022",
+    description: "Address to listen on for gossip clients; off loopback it needs TLS, and admits only users"
+  },
+  gossipJoin: {
+    flag: "gossip-join",
+    variable: "DKV_GOSSIP_JOIN",
+    type: "list",
+    metavar: "HOST:PORT",
+    description: "Gossip addresses of members; all members can have the same list"
+  },
+  gossipKeyringFile: {
+    flag: "gossip-keyring-file",
+    variable: "DKV_GOSSIP_KEYRING_FILE",
+    type: "file",
+    metavar: "FILE",
+    description: "Secret keys of the gossip members, from `dkvctl gossip keyring create`"
   }
 } as const satisfies Record<string, Setting>
 

@@ -20,13 +20,14 @@ const lockName = "LOCK"
 const formatName = "FORMAT"
 /**
  * Files that a new data directory may already contain: the first ones of an interrupted start, those of a new file
- * system, and the backups of a member whose data is lost.
+ * system, and the backups and the gossip data of a member whose Raft data is lost.
  */
 const harmless: ReadonlySet<string> = new Set([
   lockName,
   formatName + AtomicFile.temporarySuffix,
   "lost+found",
-  "backups"
+  "backups",
+  "gossip"
 ])
 
 const formatText = `dkv data directory\nversion ${formatVersion}\n`

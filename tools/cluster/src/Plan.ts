@@ -17,6 +17,8 @@ export interface Options {
   readonly peerPort: number
   /** Members and clients use certificates, which are made at the start. */
   readonly tls?: boolean
+  /** `rootKey` is an absolute path. From `port` on, each member gets a gossip port and a control port. */
+  readonly gossip?: { readonly rootKey: string; readonly port: number } | undefined
 }
 
 export interface PlannedMember {
@@ -25,6 +27,7 @@ export interface PlannedMember {
   readonly peerPort: number
   readonly dataDir: string
   readonly logFile: string
+  readonly gossip?: { readonly rootKey: string; readonly port: number; readonly controlPort: number }
   /** The certificates of the member, and those with which it is asked for its status. */
   readonly certs?: { readonly own: string; readonly client: Client.TlsFiles }
 }
@@ -36,7 +39,7 @@ export interface Plan {
 
 /** Returns the plan for these options, or an error that names the option to change. */
 export const make = (options: Options): Plan | ClusterError => {
-  const { clientPort, nodes, peerPort } = options
+  const { clientPort, gossip, nodes, peerPort } = options
   const refuse = (message: string) => new ClusterError({ message })
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > Limits.nodesMax) {
     return refuse(`--nodes must be 1 to ${Limits.nodesMax}, not ${nodes}`)
@@ -53,6 +56,15 @@ export const make = (options: Options): Plan | ClusterError => {
       } overlap: change --client-port or --peer-port`
     )
   }
+  if (gossip !== undefined) {
+    const { port } = gossip
+    if (port < 1 || port + 2 * nodes > 65_536) {
+      return refuse(`--gossip-port must be 1 to ${65_536 - 2 * nodes} for ${nodes} members, not ${port}`)
+    }
+    if ([clientPort, peerPort].some((first) => first < port + 2 * nodes && port < first + nodes)) {
+      return refuse(`gossip ports ${range(port, 2 * nodes)} overlap the client or peer ports: change --gossip-port`)
+    }
+  }
   return {
     options,
     members: Array.from({ length: nodes }, (_, index) => ({
@@ -61,6 +73,7 @@ export const make = (options: Options): Plan | ClusterError => {
       peerPort: peerPort + index,
       dataDir: `${options.dataDir}/dkv-${index}`,
       logFile: `${options.dataDir}/logs/dkv-${index}.log`,
+      ...gossip && { gossip: { ...gossip, port: gossip.port + 2 * index, controlPort: gossip.port + 2 * index + 1 } },
       ...options.tls === true && { certs: certsOf(options, `dkv-${index}`) }
     }))
   }
@@ -97,5 +110,12 @@ export const argumentsFor = (plan: Plan, member: PlannedMember): ReadonlyArray<s
   `--data-dir=${member.dataDir}`,
   `--listen-peer-address=localhost:${member.peerPort}`,
   `--listen-client-address=localhost:${member.clientPort}`,
-  ...member.certs === undefined ? [] : [`--certs-dir=${member.certs.own}`]
+  ...member.certs === undefined ? [] : [`--certs-dir=${member.certs.own}`],
+  ...member.gossip === undefined ? [] : [
+    "--gossip",
+    `--gossip-root-key=${member.gossip.rootKey}`,
+    `--gossip-listen-address=127.0.0.1:${member.gossip.port}`,
+    `--gossip-control-address=127.0.0.1:${member.gossip.controlPort}`,
+    `--gossip-join=${plan.members.map((other) => `127.0.0.1:${other.gossip!.port}`).join(",")}`
+  ]
 ]

@@ -38,7 +38,9 @@ const tryListen = (host: string, port: number): Effect.Effect<string | undefined
 export const check = Effect.fnUntraced(function*(plan: Plan, isFounded: boolean) {
   const ports = yield* Ports
   for (const member of plan.members) {
-    for (const [flag, port] of [["--client-port", member.clientPort], ["--peer-port", member.peerPort]] as const) {
+    const wanted: Array<[string, number]> = [["--client-port", member.clientPort], ["--peer-port", member.peerPort]]
+    if (member.gossip) wanted.push(["--gossip-port", member.gossip.port], ["--gossip-port", member.gossip.controlPort])
+    for (const [flag, port] of wanted) {
       const problem = yield* ports.problem(port)
       if (problem === undefined) continue
       const why = problem === "EADDRINUSE"

@@ -136,6 +136,7 @@ const footer = (plan: Plan.Plan, rows: ReadonlyArray<Row>): ReadonlyArray<string
     "Ready. Try, in another terminal:",
     `  npx dkvctl${certs} --endpoint=${Plan.clientAddress(first)} set greeting hello`,
     `  npx dkvctl${certs} --endpoint=${Plan.clientAddress(last)} get greeting`,
+    ...last.gossip ? [`  npx dkvctl${certs} --endpoint=127.0.0.1:${last.gossip.controlPort} gossip members`] : [],
     "Ctrl-C stops all members and keeps their data."
   ]
 }

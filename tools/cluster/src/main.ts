@@ -1,4 +1,5 @@
 /** `npm start`: a real cluster of local processes, supervised and restarted until Ctrl-C. */
+import { KeyFile } from "@dkv/gossip/keys"
 import { NodeDisk } from "@dkv/storage/node"
 import { NodeServices } from "@effect/platform-node"
 import { Clock, Console, Effect, Layer, Queue, Runtime } from "effect"
@@ -35,6 +36,14 @@ const flags = {
   tls: Flag.Boolean("tls").pipe(
     Flag.withDescription("Use TLS on all ports, with certificates in the data directory"),
     Flag.withDefault(false)
+  ),
+  gossip: Flag.Boolean("gossip").pipe(
+    Flag.withDescription("Also run gossip, with the root's public key in ./root_key.pem"),
+    Flag.withDefault(false)
+  ),
+  gossipPort: Flag.Int("gossip-port").pipe(
+    Flag.withDescription("Gossip port of the first member; its control port and the others follow (default: 9021)"),
+    Flag.withDefault(9021)
   )
 }
 
@@ -42,7 +51,12 @@ const command = Command.make(
   "npm start --",
   flags,
   Effect.fnUntraced(function*(options) {
-    const plan = Plan.make({ ...options, dataDir: resolve(process.env.INIT_CWD ?? process.cwd(), options.dataDir) })
+    const here = process.env.INIT_CWD ?? process.cwd()
+    const gossip = options.gossip ? { rootKey: resolve(here, "root_key.pem"), port: options.gossipPort } : undefined
+    if (gossip !== undefined) {
+      yield* Effect.mapError(KeyFile.readRoot(gossip.rootKey), ({ message }) => new Plan.ClusterError({ message }))
+    }
+    const plan = Plan.make({ ...options, gossip, dataDir: resolve(here, options.dataDir) })
     if (plan instanceof Plan.ClusterError) return yield* plan
     yield* Effect.scoped(Cluster.run(plan, {
       command: process.execPath,

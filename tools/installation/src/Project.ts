@@ -6,17 +6,27 @@ import * as Shell from "./Shell.ts"
 
 const member = (peer: number, client: number): string => `
   import { Client } from "dkv/client"
+  import { Members } from "dkv/gossip"
+  import { Entity, GossipClient } from "dkv/gossip/client"
+  import { GossipNode } from "dkv/gossip/node"
   import { DkvNode } from "dkv/member/node"
   import { Effect } from "effect"
 
+  const root = Entity.generate()
+
   const program = Effect.gen(function*() {
+    yield* (yield* GossipClient.GossipClient).set(root, "/greeting", "hello")
+    const [self] = yield* (yield* Members.Members).list
+    const { receivedCount } = yield* GossipNode.sync({ directory: "copy", root: root.publicKey }, self!.address)
+    if (receivedCount !== 1) return "no signed value"
     const client = yield* Client.Client
     yield* client.put("greeting", "hello")
     const found = yield* client.get("greeting")
     return found._tag === "Some" ? new TextDecoder().decode(found.value.value) : "nothing"
   })
 
-  const member = DkvNode.layer({
+  const member = DkvNode.layerWithGossip({
+    gossip: { root: root.publicKey, listenAddress: "127.0.0.1:0", controlAddress: "127.0.0.1:0" },
     name: "one",
     version: "1.0.0",
     peerAddress: "127.0.0.1:${peer}",

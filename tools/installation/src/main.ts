@@ -63,6 +63,8 @@ const main = async (outside: string): Promise<boolean> => {
       await Members.tryCalls(dkvctl, options, endpoints)
       await Members.tryPages(endpoints)
       await Members.tryFiles(dkvctl, options, endpoints)
+      // Both programs load gossip from files of its own.
+      for (const [name, ...args] of [dkv, dkvctl]) await Shell.run(name, [...args, "gossip", "--help"], options)
     })
 
   const inProject = (name: string, source: string) => async () => {

@@ -32,8 +32,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/gossip": ["storage", "transport", "tls", "http2"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
   "libs/testkit": ["*"],
-  "apps/node": ["cli", "member"],
-  "apps/ctl": ["cli", "client", "protocol", "tls"]
+  // `dkv gossip control` runs commands of dkvctl. Only tests use http2.
+  "apps/node": ["cli", "member", "gossip", "ctl", "http2"],
+  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip"]
 }
 
 /** Libraries that may import only `effect`, and not even Node's modules. */
@@ -76,7 +77,7 @@ export const check = (projects: ReadonlyArray<Project>): ReadonlyArray<Problem> 
 
 const mayImport = (from: Project, to: Project): boolean => {
   if (from.kind === "tools") return true
-  if (to.kind !== "libs") return from.root === "libs/testkit" && to.kind === "apps"
+  if (to.kind === "tools") return false
   const list = allowed[from.root] ?? []
   return list.includes(to.id) || (list.includes("*") && to.id !== from.id)
 }

@@ -32,8 +32,11 @@ export interface File {
   readonly content: string
 }
 
+/** Dot-files, and the files of the gossip commands, which git ignores. */
+const unchecked = /^\.|\.pem$|\.keyring$|^kvgossip\.db$/
+
 export const checkTopLevel = (names: ReadonlyArray<string>): ReadonlyArray<Problem> =>
-  names.filter((name) => !name.startsWith(".") && !topLevel.includes(name)).map((name) => ({
+  names.filter((name) => !unchecked.test(name) && !topLevel.includes(name)).map((name) => ({
     at: name,
     message: "this may not be at the top level: move it to apps, libs or tools"
   }))

@@ -1,0 +1,11 @@
+/** The entry point `@dkv/ctl/gossip`: what `dkv gossip` shares with `dkvctl gossip`. */
+export { Failure } from "./Failure.ts"
+export { shared as flags } from "./Flags.ts"
+export * as Connection from "./gossip/Connection.ts"
+export * as Grants from "./gossip/Grants.ts"
+export * as KeyPairs from "./gossip/KeyPairs.ts"
+export * as Members from "./gossip/Members.ts"
+export * as Params from "./gossip/Params.ts"
+export * as Values from "./gossip/Values.ts"
+export { Screen, ScreenError } from "./Screen.ts"
+export { type Typed, UsageError } from "./Settings.ts"

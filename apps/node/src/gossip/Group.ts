@@ -1,0 +1,12 @@
+/** The flags that all commands below `dkv gossip` share. */
+import { HomePath } from "@dkv/cli"
+import { Params } from "@dkv/ctl/gossip"
+import { Command, Flag } from "effect/cli"
+
+export const path = (name: string, description: string, byDefault: string): Flag.Flag<string> =>
+  Flag.map(Params.textOr(name, "PATH", description, byDefault), HomePath.expand)
+
+export const group = Command.make("gossip").pipe(Command.withSharedFlags({
+  directory: Flag.withAlias(path("dbpath", "Directory of the database", "./kvgossip.db"), "d"),
+  root: Flag.withAlias(path("rootkey", "The root's public key", "./root_key.pem"), "r")
+}))

@@ -1,0 +1,58 @@
+/** Gossip beside Raft in one process. It starts first, and neither waits for Raft nor stops it later. */
+import { type Gossip, type Members, Replica } from "@dkv/gossip"
+import { GossipNode } from "@dkv/gossip/node"
+import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
+import { Context, Effect, Layer } from "effect"
+import * as Limits from "./Limits.ts"
+import { MemberRecordError } from "./MemberRecord.ts"
+import type { Parts } from "./Parts.ts"
+
+export interface Options
+  extends Pick<GossipNode.Options, "root" | "listenAddress" | "advertiseAddress" | "join" | "keyRingFile">
+{
+  /** Default `127.0.0.1:9022`. It uses `clientTls`. Off loopback it needs that, and admits only users of the cluster. */
+  readonly controlAddress?: string | undefined
+  /** Applies that rule on loopback too, for example behind a proxy. */
+  readonly isControlOpen?: boolean | undefined
+}
+
+export type Services = Gossip.Services | Members.Members
+
+interface Member {
+  readonly name: string
+  readonly dataDirectory: string
+  readonly clientTls?: PortSecurity.Options | undefined
+  readonly gossip: Options
+}
+
+export const around = <A, E>(
+  member: (parts: Parts<E, never>) => Layer.Layer<A, E>,
+  parts: Parts<E, never>,
+  { clientTls, dataDirectory, gossip, name }: Member
+): Layer.Layer<A | Services, E | MemberRecordError> =>
+  Layer.unwrap(Effect.gen(function*() {
+    // This checks and locks the data directory.
+    const record = Layer.succeedContext(yield* Layer.build(parts.record))
+    const filesMax = Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.gossipFilesShare)
+    let gateways: Gateways.Gateways["Service"] | undefined
+    const services = yield* Layer.build(GossipNode.layer({
+      ...gossip,
+      directory: `${dataDirectory}/gossip`,
+      namePrefix: name,
+      openFilesMax: filesMax,
+      control: {
+        address: gossip.controlAddress,
+        isOpen: gossip.isControlOpen,
+        tls: clientTls,
+        connectionsMax: filesMax,
+        logins: (client) => UserGate.make(() => gateways?.logins?.(), client)
+      }
+    })).pipe(Effect.mapError((cause) => new MemberRecordError({ message: cause.message, cause })))
+    yield* Context.get(services, Replica.Replica).stopped.pipe(
+      Effect.catch(({ message }) => Effect.logError(`Raft goes on without gossip: ${message}`)),
+      Effect.forkScoped
+    )
+    const logins = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
+    const clientPort = Layer.provide(parts.clientPort, logins)
+    return Layer.merge(member({ ...parts, record, clientPort }), Layer.succeedContext(services))
+  }))
