@@ -19,11 +19,11 @@ export const aheadMillisMax = 10_000
 /** A longer chain authorizes nothing. */
 export const chainGrantsMax = 8
 
-/** The search for a chain follows so many ways to one holder. They differ only if a delegate has revoked a grant. */
-export const waysMax = 8
+/** The steps of one search for a chain. A usual grant takes 300. A chain that needs more authorizes nothing. */
+export const searchStepsMax = 500_000
 
-/** The search for a chain ends without one after so many steps of pattern matching. A usual grant takes 100. */
-export const searchStepsMax = 1_000_000
+/** To explain a refusal, a member looks at so many grants on the way to the signer. */
+export const explainedGrantsMax = 256
 
 /** The grants that lead to a signer are cached. When the cache has so many, it is emptied. */
 export const cachedGrantsMax = 200_000
@@ -31,11 +31,11 @@ export const cachedGrantsMax = 200_000
 /** Compiled patterns are cached in the same way. */
 export const cachedPatternsMax = 2048
 
-/** A grant that has ended stays on disk at least so long with its values, hidden. A new grant brings them back. */
-export const hiddenMillis = 30 * 24 * 60 * 60 * 1000
+/** Versions of a key that are kept beside the present one. The oldest is removed. */
+export const sparesMax = 4
 
-/** How often older ones are removed. */
-export const purgeMillis = 60 * 60 * 1000
+/** A start waits so long for the check of the stored values. The rest is checked while the member serves. */
+export const startReviewMillis = 10_000
 
 /** How often a member looks for expired grants. Reads check the time themselves. */
 export const expiryCheckMillis = 500
@@ -43,10 +43,10 @@ export const expiryCheckMillis = 500
 /** Keys, tombstones included. Hidden ones make room; then more are refused as `Full`. */
 export const keysMax = 2_000_000
 
-/** Grants and revocations. More are refused as `Full`. The root has twice the room, so that it can still revoke. */
+/** Grants and revocations. More are refused as `Full`. The root has twice the room, and a revocation that frees room always has it. */
 export const rulesMax = 50_000
 
-/** From this number on, hidden rules and their values are removed at once. */
+/** From this number on, hidden rules are removed. */
 export const crowdedRules = 45_000
 
 /** Grants in one answer to `GetGrants`. */
@@ -59,7 +59,7 @@ export const cutOffsMax = 256
 export const batchItemsMax = 256
 
 /** A message takes no more values when it has this size. */
-export const batchBytes = 256 * 1024
+export const batchBytes = 64 * 1024
 
 /** Ranges of the digest tree in one request. */
 export const rangesMax = 128
@@ -88,6 +88,7 @@ export const cachedSignaturesMax = 4096
 
 /** Long work on the main thread pauses after this time, so that the process can send its heartbeats. */
 export const sliceMillis = 8
+export const pauseMillis = 2
 
 /** Rows of one read from the storage. */
 export const pageRows = 512
@@ -123,7 +124,7 @@ export const candidatesMax = 64
 export const restMillis = 250
 export const idleRestMillis = 2000
 
-/** A session ends if the other side is silent so long. */
+/** A session ends if a message does not arrive within this time. So a value of 1 MiB needs a link of 2 Mbit/s. */
 export const silenceMillisMax = 5000
 
 /** A session ends after this time, so that others get their turn. The next one goes on from there. */
@@ -137,6 +138,9 @@ export const messageBytesMin = 4096
 
 /** Pushes of a member. Above it, new values are left to the sessions. */
 export const pushBytesPerSecond = 512 * 1024
+
+/** The newest revocations are pushed again to each member that announces other rules. */
+export const repeatedRevocationsMax = 8
 
 /** Pushed packets that wait to be verified. More are dropped. */
 export const pushesMax = 1024
@@ -156,7 +160,7 @@ export const lingerMillis = 2000
 /** The default time for a call of a client to one member. */
 export const callMillis = 5000
 
-/** A client with subscriptions checks at this interval that its member still answers. */
+/** A client with subscriptions checks at this interval that its member still answers, and that no chain has expired. */
 export const probeMillis = 5000
 
 /** The pause of a subscription after all members have failed. */

@@ -5,19 +5,43 @@ import * as Limits from "./Limits.ts"
 
 export const monotonicMillis = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
-/** Visits all items, and sleeps briefly after each slice of time. */
+/** The paced work of all fibers on one clock, and so in one process. Mutable. */
+interface Slice {
+  spentMillis: number
+  pausedUntil: number
+}
+
+const slices = new WeakMap<Clock.Clock, Slice>()
+
+/** Visits all items. All such work pauses together after each slice of time, however many fibers do it. */
 export const forEach = <A>(items: Iterable<A>, visit: (item: A) => void): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
+    if (!slices.has(clock)) slices.set(clock, { spentMillis: 0, pausedUntil: -Infinity })
+    const slice = slices.get(clock)!
     const iterator = items[Symbol.iterator]()
-    const slice = (): Effect.Effect<void> => {
-      const end = monotonicMillis(clock) + Limits.sliceMillis
-      for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
+    const go = (): Effect.Effect<void> => {
+      let now = monotonicMillis(clock)
+      while (now >= slice.pausedUntil) {
+        const next = iterator.next()
+        if (next.done === true) return Effect.void
         visit(next.value)
-        if (monotonicMillis(clock) > end) return Effect.flatMap(Effect.sleep(1), slice)
+        const before = now
+        now = monotonicMillis(clock)
+        slice.spentMillis += now - before
+        if (slice.spentMillis < Limits.sliceMillis) continue
+        slice.spentMillis = 0
+        slice.pausedUntil = now + Limits.pauseMillis
       }
-      return Effect.void
+      return Effect.flatMap(Effect.sleep(Limits.pauseMillis), go)
     }
-    return slice()
+    return go()
+  })
+
+/** One step of paced work. */
+export const run = <A>(work: () => A): Effect.Effect<A> =>
+  Effect.suspend(() => {
+    let result: A
+    return Effect.map(forEach([work], () => result = work()), () => result)
   })
 
 /** A token bucket that holds the tokens of one second, and can go into debt. Mutable. */

@@ -1,9 +1,10 @@
 import { assert, it } from "@effect/vitest"
+import { Result } from "effect"
 import { sha256 } from "../src/Bytes.ts"
 import { Authority } from "../src/grants/Authority.ts"
-import type { Grant, Revocation, Rule } from "../src/grants/Rule.ts"
+import { cutOff, type Grant, type Revocation, type Rule } from "../src/grants/Rule.ts"
 import * as Limits from "../src/Limits.ts"
-import { alice, bob, carol, dice, entity, grant, passOn, revocation, root, start } from "./signing.ts"
+import { alice, bob, by, carol, dice, entity, grant, passOn, revocation, root, start } from "./signing.ts"
 
 const entities = [1, 2, 3, 4, 5].map(entity)
 
@@ -56,13 +57,40 @@ it("random rules in any order give the same active rules, and the rights that tr
   }
 })
 
-it("after a delegate has filled the table of rules, the root can revoke him, and that makes room", () => {
-  const first = grant(root, alice, "/a", passOn)
-  const junk = grant(alice, bob, "/a")
+it("a delegate who has filled the table of rules can be revoked by his issuer, and that makes room", () => {
+  const chain = [grant(root, alice, "/a", passOn), grant(alice, bob, "/a", passOn)]
+  const junk = grant(bob, carol, "/a")
   const flood = Array.from({ length: Limits.rulesMax }, (_, at) => ({ ...junk, id: sha256(String(at)) }))
-  const authority = new Authority(root.publicKey, [first, ...flood], start)
-  assert.strictEqual(authority.add(grant(root, carol, "/c"), start)?.reason, "Full")
-  assert.isUndefined(authority.add(revocation(root, first), start))
-  authority.settle(start)
+  const authority = new Authority(root.publicKey, [...chain, ...flood], start)
+  assert.strictEqual(authority.add(grant(alice, carol, "/a"), start)?.reason, "Full")
+  assert.strictEqual(authority.add(revocation(bob, chain[0]!), start)?.reason, "Full")
   assert.isUndefined(authority.add(grant(root, carol, "/c"), start))
+  assert.isUndefined(authority.add(revocation(alice, chain[1]!), start))
+  authority.settle(start)
+  assert.isUndefined(authority.add(grant(alice, carol, "/a"), start))
+})
+
+it("a grant or a cut-off that is ahead is refused, and so is one cut-off too many", () => {
+  const authority = new Authority(root.publicKey, [], start)
+  const cut = (pattern: string, time = start) =>
+    authority.add(Result.getOrThrow(cutOff(by(root, time), pattern)), start)?.reason
+  assert.strictEqual(authority.add(grant(root, alice, "/a", { time: Limits.timeMax }), start)?.reason, "Ahead")
+  assert.strictEqual(cut("/a", start + 10_001), "Ahead")
+  for (let at = 0; at < Limits.cutOffsMax; at++) assert.isUndefined(cut(`/${at}`))
+  assert.deepStrictEqual([cut("/a"), cut("/0", start + 1)], ["Full", undefined])
+})
+
+it("ten delegates who have all granted each other leave room for a long chain", () => {
+  const mesh = Array.from({ length: 10 }, (_, at) => entity(10 + at))
+  const line = [mesh[9]!, ...[2, 3, 4, 5, 6, 7, 8].map(entity)]
+  const grants = [
+    ...mesh.flatMap((to) =>
+      [root, ...mesh].filter((from) => from !== to).map((from) => grant(from, to, "/**", passOn))
+    ),
+    ...line.slice(1).map((to, at) => grant(line[at]!, to, "/**", passOn))
+  ]
+  assert.strictEqual(
+    new Authority(root.publicKey, grants, start).chainFor(entity(8).publicKey.id, "/a".repeat(50), start)?.length,
+    8
+  )
 })

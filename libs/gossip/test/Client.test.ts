@@ -172,6 +172,27 @@ describe("a dishonest member", () => {
       }
     }))
 
+  it.effect("cannot list a forged grant", () =>
+    Effect.gen(function*() {
+      const client = yield* clientOf({
+        ...(yield* node()).calls,
+        getGrants: () => Effect.succeed([forged(grant(root, alice, "/k"))])
+      })
+      assert.strictEqual(yield* outcome(client.grants()), "Untrusted")
+    }))
+
+  it.effect("cannot keep an expired value in a subscription, while a renewed one stays clean", () =>
+    Effect.gen(function*() {
+      const { calls, client, put } = yield* node()
+      const value = signed(alice, "/k", "v", [grant(root, alice, "/k", { expiry: start + 1000 })])
+      yield* put(value)
+      const lied = yield* states((yield* clientOf({ ...calls, getKey: () => Effect.succeed(value) })).subscribe("/k"))
+      const honest = yield* states(client.subscribe("/k"))
+      yield* Effect.andThen(calls.putGrants([grant(root, alice, "/k")]), pass(16_000))
+      assert.strictEqual(yield* outcome(Fiber.join(lied.fiber)), "Untrusted")
+      assert.deepStrictEqual(yield* honest.next, ["unknown, dirty", "v"])
+    }))
+
   it.effect("gets no signature for another key, value or time", () =>
     Effect.gen(function*() {
       const { calls } = yield* node()
@@ -203,4 +224,12 @@ it.effect("a write whose answer was lost goes to the next member unchanged, or i
     assert.deepStrictEqual(a.replica.digests(), b.replica.digests())
     yield* b.stop
     assert.strictEqual(yield* outcome((yield* clientOf(lossy, b.calls)).set(root, "/k", "w")), "Unknown")
+  }))
+
+it.effect("the next write of a client is later than its last, also at a member that lacks the last", () =>
+  Effect.gen(function*() {
+    const [a, b] = [yield* node(), yield* node()]
+    const client = yield* clientOf(a.calls, b.calls)
+    const [first, , second] = yield* Effect.all([client.set(root, "/k", "1"), a.stop, client.set(root, "/k", "2")])
+    assert.isAbove(second.time, first.time)
   }))

@@ -47,7 +47,8 @@ it("a write hashes one leaf again, not the tree", () => {
   })
   for (let at = 0; at < 5000; at++) tree.set(entry(`/${at}`))
   tree.digest()
+  reads = 0
   tree.set(entry("/7"))
   tree.digest()
-  assert.isAtMost(reads, 5000 + 16)
+  assert.isAtMost(reads, 16)
 })

@@ -61,8 +61,8 @@ it("random patterns agree with regular expressions, and their keys have the pref
 
 it("the steps of matching are linear in the key", () => {
   for (const pattern of [`/${"a*".repeat(127)}b`, `/${"{a,a,}".repeat(42)}b`, `${"/**".repeat(84)}/b`]) {
-    const meter = { steps: 0 }
-    assert.isFalse(Pattern.matches(pattern, `/${"a".repeat(511)}`, meter))
-    assert.isBelow(meter.steps, 2 * 256 * 512)
+    const allowance = { steps: 2 * 256 * 512 }
+    assert.isFalse(Pattern.matches(pattern, `/${"a".repeat(511)}`, allowance))
+    assert.isAbove(allowance.steps, 0)
   }
 })

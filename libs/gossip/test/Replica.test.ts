@@ -195,15 +195,52 @@ describe("the end of a grant", () => {
       assert.strictEqual(yield* read(good.key), "v")
     }))
 
-  it.effect("hidden values are removed after 30 days, but not on the word of the clock alone", () =>
+  it.effect("an older value of another signer does not destroy a hidden one", () =>
     Effect.gen(function*() {
-      const { client, put, stop, storage } = yield* node()
-      yield* Effect.all([put(good), client.revoke(root, toAlice), stop, TestClock.adjust("31 days")])
-      const later = yield* node({ storage })
-      assert.deepStrictEqual(yield* storedKeys(storage), [good.key])
-      yield* later.client.grant(root, { holder: carol.publicKey, pattern: "/c" })
-      assert.deepStrictEqual([yield* storedKeys(storage), yield* later.client.grants("ended")], [[], []])
-      assert.strictEqual(yield* later.put(good), "Denied")
+      const first = yield* node()
+      yield* Effect.all([
+        first.put(good),
+        first.client.revoke(root, toAlice),
+        first.put(signed(root, good.key, "old", [], 1)),
+        first.stop
+      ])
+      const { calls, read, storage } = yield* node({ storage: first.storage })
+      assert.strictEqual(yield* read(good.key), "old")
+      yield* calls.putGrants([grant(root, bob, good.key)])
+      assert.strictEqual(yield* read(good.key), "v")
+      assert.deepStrictEqual(yield* Stream.runCollect(Rows.spares(storage)), [])
+    }))
+
+  it.effect("004.15: a deleted value does not come back when a later writer of its key is revoked", () =>
+    Effect.gen(function*() {
+      const first = yield* node()
+      const old = signed(root, good.key, "old", [], 1)
+      yield* Effect.all([
+        first.put(old),
+        first.put(signed(root, good.key, undefined, [], 2)),
+        first.put(good),
+        first.stop
+      ])
+      const { client, put, read, storage } = yield* node({ storage: first.storage })
+      yield* client.revoke(root, toAlice)
+      assert.deepStrictEqual([yield* put(old), yield* read(good.key)], ["Outdated", undefined])
+      yield* client.cutOff(root, { pattern: "/**", time: start + 1 })
+      assert.deepStrictEqual([yield* storedKeys(storage), yield* Stream.runCollect(Rows.spares(storage))], [[], []])
+    }))
+
+  it.effect("costly grants end only the chains through their issuer, and the digest shows that", () =>
+    Effect.gen(function*() {
+      const { calls, put, read, replica } = yield* node()
+      const key = `/a/${"a".repeat(500)}`
+      const costly = (issuer: typeof bob) =>
+        Array.from({ length: 8 }, (_, at) => grant(issuer, carol, `/a/${"a*".repeat(120)}${at}`))
+      yield* put(signed(carol, key, "v", [toAlice, toBob, grant(bob, carol, "/a/*", { expiry: 2 * start })]))
+      yield* calls.putGrants([grant(root, stranger, "/**", passOn), ...costly(stranger)])
+      assert.strictEqual(yield* read(key), "v")
+      yield* calls.putGrants(costly(bob))
+      assert.deepStrictEqual([yield* read(key), replica.content.values.entries.size], [undefined, 0])
+      yield* calls.putGrants([grant(root, carol, "/a/*")])
+      assert.strictEqual(yield* read(key), "v")
     }))
 
   it.effect("a cut-off of the root drops what is older, and refuses it from then on", () =>
@@ -230,6 +267,31 @@ describe("signatures", () => {
       assert.strictEqual(seen.length, 0)
       yield* Effect.forEach([good, good, signed(bob, "/a/y", "v", good.grants)], put, { concurrency: 3 })
       assert.strictEqual(seen.length, 4)
+    }))
+
+  it.effect("the cache does not mistake a forged copy for the real value", () =>
+    Effect.gen(function*() {
+      const { put } = yield* node()
+      assert.deepStrictEqual(yield* Effect.forEach([forged(good), good, forged(good)], put), [
+        "Invalid",
+        "ok",
+        "Invalid"
+      ])
+    }))
+
+  it.effect("the values that wait for them are limited in size, also if their callers have gone", () =>
+    Effect.gen(function*() {
+      const { open, signatures } = watched()
+      const { put, replica } = yield* node({ signatures })
+      const large = signed(root, "/a", "v".repeat(Limits.valueBytesMax))
+      yield* open.close
+      const waiting = yield* Effect.forkChild(
+        replica.offer({ sender: "b", origin: "session", rules: [], values: Array(63).fill(large) })
+      )
+      yield* Effect.all([settle, Effect.forkChild(Fiber.interrupt(waiting)), settle])
+      const next = yield* Effect.forkChild(put(large))
+      yield* Effect.all([settle, open.open, Fiber.await(waiting)])
+      assert.deepStrictEqual([yield* Fiber.join(next), yield* put(large)], ["Busy", "ok"])
     }))
 
   it.effect("a flood does not hold up another sender, and wrong ones use up the sender's budget", () =>

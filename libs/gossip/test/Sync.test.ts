@@ -115,6 +115,15 @@ describe("a session", () => {
       assert.strictEqual((yield* Effect.andThen(pass(5000), once))[0], "ok")
     }))
 
+  it.effect("a peer that keeps talking loses its place after 30 s", () =>
+    Effect.gen(function*() {
+      const { once, wires } = yield* pair()
+      const { send } = yield* wires.of("a").dial("b", "tree")
+      const talk = Effect.all([send(Messages.encode(Messages.hello, {})), settle, TestClock.adjust(4000), settle, once])
+      const ends = (yield* Effect.replicateEffect(talk, 8)).map((results) => results[4][0])
+      assert.deepStrictEqual(ends.slice(6), ["Busy", "ok"])
+    }))
+
   it.effect("004.28: of two members that dial each other at once, one goes on", () =>
     Effect.gen(function*() {
       const { a, b } = yield* pair()
@@ -144,6 +153,17 @@ describe("gossip", () => {
       wires.isCut = () => false
       yield* Effect.andThen(a.client.set(bob, "/k", "v"), settle)
       assert.deepStrictEqual([yield* a.read("/k"), wires.dials], [undefined, []])
+    }))
+
+  it.effect("a revocation whose push was lost arrives while all sessions are blocked", () =>
+    Effect.gen(function*() {
+      const { a, assertEqual, wires } = yield* pair({ gossips: true })
+      wires.servers.clear()
+      wires.isCut = () => true
+      yield* a.calls.putRevocation(revocation(root, grant(root, alice, "/k")))
+      wires.isCut = () => false
+      yield* pass(Limits.sweepMillis + 1000)
+      assertEqual()
     }))
 
   it.effect("004.30: two sides with 1000 writes each converge after healing, without a new write", () =>

@@ -31,7 +31,7 @@ interface Connection {
 }
 
 /** Another member may do better. If all fail, the first of these reasons is reported. */
-const ofMember: ReadonlyArray<Reason> = ["Unknown", "Busy", "Untrusted", "Unauthenticated", "Unavailable"]
+const ofMember: ReadonlyArray<Reason> = ["Unknown", "Busy", "Unavailable", "Untrusted", "Unauthenticated"]
 
 const unavailable = (message: string): GossipError => new GossipError({ reason: "Unavailable", message })
 

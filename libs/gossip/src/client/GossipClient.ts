@@ -24,9 +24,11 @@ export interface Terms extends Omit<Rule.Terms, "expiry"> {
   readonly lifetime?: Duration.Input | undefined
 }
 
-export interface DryRun {
+export interface EndOptions {
   /** Only find the keys. The member gets no signature. */
   readonly dryRun?: boolean | undefined
+  /** Do not look for the keys first, which takes a pass over the tree. The result is then empty. */
+  readonly skipList?: boolean | undefined
 }
 
 /** A change is on the disk of one member when it succeeds. The others get it soon after. */
@@ -46,11 +48,11 @@ export class GossipClient extends Context.Service<GossipClient, {
   /** Their signatures are verified. Default: the valid ones. */
   readonly grants: (which?: "valid" | "ended") => Answer<ReadonlyArray<Rule.Grant>>
   /** Returns the values and tombstones that it unsets. */
-  readonly revoke: (issuer: Entity, grant: Rule.Grant, options?: DryRun) => Answer<ReadonlyArray<Affected>>
+  readonly revoke: (issuer: Entity, grant: Rule.Grant, options?: EndOptions) => Answer<ReadonlyArray<Affected>>
   /** Removes for good all tombstones **and values** that match and are older than `time`, and returns them. */
   readonly cutOff: (
     root: Entity,
-    options: { readonly pattern: string; readonly time: number } & DryRun
+    options: { readonly pattern: string; readonly time: number } & EndOptions
   ) => Answer<ReadonlyArray<Affected>>
   readonly status: Answer<Status>
   /** Synchronizes the member in use with the one at this gossip address. */
@@ -74,8 +76,10 @@ export const make = Effect.fnUntraced(function*(
   const reached = <A>(use: (calls: Calls["Service"]) => Answer<A>) =>
     follow((calls) => Effect.andThen(statusOf(calls), use(calls)))
 
-  const end = Effect.fnUntraced(function*(rule: Rule.Revocation | Rule.CutOff, options?: DryRun) {
-    const affected = yield* reached((calls) => Stream.runCollect(calls.preview(rule.body)))
+  const end = Effect.fnUntraced(function*(rule: Rule.Revocation | Rule.CutOff, options?: EndOptions) {
+    const affected = yield* reached((calls) =>
+      Stream.runCollect(options?.skipList === true ? Stream.empty : calls.preview(rule.body))
+    )
     if (options?.dryRun === true) return affected
     yield* call((calls) => rule._tag === "CutOff" ? calls.putCutOff(rule) : calls.putRevocation(rule))
     return affected

@@ -27,7 +27,10 @@ export const make = Effect.fnUntraced(
         method.getGrants,
         { after, ended },
         ({ grants, next }) =>
-          [grants.map(Protobuf.readRule("Grant")), next.length === 0 ? Option.none() : Option.some(next)] as const
+          [
+            grants.map(Protobuf.readRule("Grant")),
+            next.length === 0 || grants.length === 0 ? Option.none() : Option.some(next)
+          ] as const
       )
     return {
       getKey: (key) =>
@@ -79,7 +82,10 @@ export const make = Effect.fnUntraced(
       putCutOff: (rule) => change(method.putCutOff, { cutOff: Protobuf.writeRule(rule) }, () => {}),
 
       getGrants: (which) =>
-        Stream.paginate(empty, grantsAfter(which === "ended")).pipe(Stream.take(Limits.rulesMax), Stream.runCollect),
+        Stream.paginate(empty, grantsAfter(which === "ended")).pipe(
+          Stream.take(2 * Limits.rulesMax),
+          Stream.runCollect
+        ),
 
       preview: (body) => streaming(method.preview, { body }, ({ isDeleted, key }) => ({ key, isDeleted })),
 

@@ -1,5 +1,5 @@
 /** The state of a key, and the list of keys, kept up to date across connections. */
-import { Effect, Schedule, Stream } from "effect"
+import { Clock, Effect, Schedule, Stream } from "effect"
 import type { Calls, Listed } from "../control/Calls.ts"
 import { GossipError } from "../GossipError.ts"
 import type { Proven } from "../grants/Proof.ts"
@@ -44,10 +44,21 @@ export const ofKey =
       head === undefined || isSame(head, state.transaction)
         ? Effect.sync(() => settle(head && state.transaction))
         : Effect.map(Effect.andThen(soil, getKey(calls, key)), settle)
+    // A dishonest member would not announce an expiry. An honest one has a renewed chain by now.
+    const renew = Effect.fnUntraced(function*(calls: Calls["Service"]) {
+      yield* Effect.sleep(Limits.probeMillis)
+      const now = (yield* Clock.currentTimeMillis) - Limits.aheadMillisMax
+      const before = state
+      if (before.dirty || before.transaction?.grants.some(({ expiry }) => expiry <= now) !== true) return
+      const transaction = yield* getKey(calls, key)
+      if (state !== before) return
+      if (isSame(transaction, before.transaction)) state = { ...state, transaction }
+      else settle(transaction)
+    })
     const watch = (calls: Calls["Service"]) =>
-      Effect.ensuring(
-        Stream.runForEach(calls.subscribeKeyVer(key), announced(calls)),
-        dirtyOnDisconnect ? soil : Effect.void
+      Stream.runForEach(calls.subscribeKeyVer(key), announced(calls)).pipe(
+        Effect.raceFirst(Effect.forever(renew(calls))),
+        Effect.ensuring(dirtyOnDisconnect ? soil : Effect.void)
       )
     return { present: () => [state], run: keep(connections, watch) }
   }

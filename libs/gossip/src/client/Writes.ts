@@ -40,7 +40,7 @@ export const make = (root: Entity.PublicKey, connections: Connections): Write =>
         Effect.as({ time, isReplaced: false }),
         Effect.catchIf(({ reason }) => reason === "Outdated", () => Effect.succeed({ time, isReplaced: true }))
       )
-    )
+    ).pipe(Effect.tapError(({ reason }) => Effect.sync(() => reason === "Ahead" && lastTimes.delete(write.key))))
   })
 }
 

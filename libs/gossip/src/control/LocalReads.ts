@@ -5,7 +5,7 @@ import { type GossipError, invalid, parsed } from "../GossipError.ts"
 import * as Key from "../grants/Key.ts"
 import * as Pattern from "../grants/Pattern.ts"
 import * as Rule from "../grants/Rule.ts"
-import * as Value from "../grants/Value.ts"
+import type * as Value from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
 import * as Pace from "../Pace.ts"
 import type { Replica } from "../tree/Replica.ts"
@@ -21,6 +21,18 @@ const checked = (key: string): Effect.Effect<string, GossipError> => parsed(() =
 export const make = (replica: Replica["Service"]): Reads => {
   const { content } = replica
   const { authority } = content
+  /** Each page of `GetGrants` needs the sorted list. */
+  let sorted: { readonly digest: string; readonly grants: ReadonlyArray<Rule.Grant> } | undefined
+  const sortedGrants = (): ReadonlyArray<Rule.Grant> => {
+    const digest = content.rules.digest() + authority.rules.byId.size
+    if (sorted?.digest !== digest) {
+      sorted = {
+        digest,
+        grants: [...authority.rules.byId.values()].filter(Rule.isGrant).sort((a, b) => a.id < b.id ? -1 : 1)
+      }
+    }
+    return sorted.grants
+  }
   return {
     getKey: (key) => Effect.map(Effect.andThen(checked(key), replica.values([key])), ([found]) => found),
 
@@ -29,19 +41,19 @@ export const make = (replica: Replica["Service"]): Reads => {
     subscribeKeyVer: (key) =>
       Effect.andThen(checked(key), replica.watches.key(key)).pipe(
         Effect.map((take) => Stream.fromIterableEffectRepeat(Effect.flatMap(take, replica.heads))),
-        Stream.unwrap,
-        Stream.changesWith((one, other) => Value.isSame(one, other))
+        Stream.unwrap
       ),
 
     buildTransaction: Effect.fnUntraced(function*(signer, { key, value }) {
       yield* Effect.andThen(checked(key), replica.running)
       const now = yield* Clock.currentTimeMillis
-      const chain = authority.chainFor(signer.id, key, now)
+      const chain = yield* Pace.run(() => authority.chainFor(signer.id, key, now))
       const revocationsOf = ({ id }: Rule.Grant) => authority.rules.revocationsOf(id)
-      const ended = authority.rules.graphTo(signer.id).values().flatMap((grants) => grants)
-        .filter((grant) => grant.expiry <= now || !authority.isActive(grant))
-      const invalid = [...ended.take(Limits.transactionGrantsMax)].filter(({ pattern }) =>
-        Pattern.matches(pattern, key)
+      const ended = authority.endedGrants(signer.id, now).filter(({ prefix }) => key.startsWith(prefix))
+      const invalid: Array<Rule.Grant> = []
+      yield* Pace.forEach(
+        ended.take(Limits.transactionGrantsMax),
+        (grant) => Pattern.matches(grant.pattern, key) && invalid.push(grant)
       )
       return {
         key,
@@ -56,9 +68,10 @@ export const make = (replica: Replica["Service"]): Reads => {
     }),
 
     getGrants: (which) =>
-      Effect.map(replica.running, () =>
-        [...authority.rules.byId.values()].filter(Rule.isGrant)
-          .filter((grant) => authority.isActive(grant) === (which === "valid")).sort((a, b) => a.id < b.id ? -1 : 1)),
+      Effect.andThen(
+        replica.running,
+        Pace.run(() => sortedGrants().filter((grant) => authority.isActive(grant) === (which === "valid")))
+      ),
 
     preview: (body) =>
       Stream.unwrap(Effect.gen(function*() {

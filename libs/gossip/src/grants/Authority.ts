@@ -3,8 +3,8 @@
  * verified.
  *
  * A rule or a value is *active* while a chain leads to it. Only then is it visible, part of a digest, and sent to other
- * members. What an expiry or a revocation has ended is *hidden*: it stays on disk for a while, because the grant that
- * replaces the old one may still be on its way. All else is *void*, and is removed.
+ * members. What an expiry or a revocation has ended is *hidden*: it stays on disk while there is room, because the grant
+ * that replaces the old one may still be on its way.
  */
 import type { Hash } from "../Bytes.ts"
 import { type Refusal, refusal } from "../GossipError.ts"
@@ -17,8 +17,6 @@ import type { CutOff, Grant, Revocation, Rule } from "./Rule.ts"
 import { RuleSet } from "./RuleSet.ts"
 import type { Body } from "./Value.ts"
 
-export type Standing = "active" | "hidden" | "void"
-
 export type Written = Pick<Body, "key" | "signer" | "time">
 
 /** What has changed since the last `settle`. Mutable. */
@@ -27,9 +25,8 @@ export class Changes {
   readonly removed: Array<Rule> = []
   /** Rules that may have become active, or ceased to be. */
   readonly rules: Set<Rule> = new Set()
-  /** Signers whose values may have lost a chain, and whose hidden values may have got one. */
-  readonly losers: Set<Hash> = new Set()
-  readonly gainers: Set<Hash> = new Set()
+  /** Signers whose chains may have changed. */
+  readonly signers: Set<Hash> = new Set()
 }
 
 export const ahead = (time: number, now: number): Refusal | undefined =>
@@ -44,9 +41,8 @@ export class Authority {
   readonly root: PublicKey
   readonly rules: RuleSet = new RuleSet()
   private active: Reach
-  /** Reaches the hidden grants too. */
-  private kept: Reach
-  private latestIssue = 0
+  private readonly graphs = new Map<Hash, Chain.Graph>()
+  private cachedCount = 0
   private hasNewRevocation = false
   private changes = new Changes()
 
@@ -54,14 +50,12 @@ export class Authority {
     this.root = root
     for (const rule of stored) this.insert(rule)
     this.active = new Reach(root.id, this.rules, now)
-    this.kept = this.keptAt(now)
-    this.removeUnreached()
   }
 
   /** `offered` are grants that are not stored. */
   chainFor(signer: Hash, key: string, now: number, offered?: ReadonlyArray<Grant>): Chain.Chain | undefined {
     if (signer === this.root.id) return []
-    return Chain.find(this.rules.graphTo(signer, offered), this.rules, { root: this.root.id, signer, key, now })
+    return Chain.find(this.graphTo(signer, offered), this.rules, { root: this.root.id, signer, key, now })
   }
 
   /** The chain of an active value. */
@@ -71,13 +65,6 @@ export class Authority {
 
   signerOf(chain: Chain.Chain): PublicKey {
     return chain.at(-1)?.holder ?? this.root
-  }
-
-  standingOf({ key, signer, time }: Written, now: number): Standing {
-    if (this.earliestTime(key, time) > time) return "void"
-    if (this.chainFor(signer, key, now) !== undefined) return "active"
-    const question = { root: this.root.id, signer, key, now: this.kept.time }
-    return Chain.find(this.rules.graphTo(signer), this.kept.rules, question) === undefined ? "void" : "hidden"
   }
 
   /** The first time from `time` on that no cut-off forbids for the key. */
@@ -97,7 +84,7 @@ export class Authority {
       isRevokedBy: (grant, id) =>
         (grant.id === rule.grant && id === rule.issuer.id) || this.rules.isRevokedBy(grant, id)
     }
-    return Chain.find(this.rules.graphTo(signer), revoked, { root: this.root.id, signer, key, now }) === undefined
+    return Chain.find(this.graphTo(signer), revoked, { root: this.root.id, signer, key, now }) === undefined
   }
 
   isActive({ id }: Rule): boolean {
@@ -106,9 +93,17 @@ export class Authority {
   }
 
   /** Whether its issuer is on a chain to the grant. If not, a revocation has no effect. */
-  isOnChain({ granter, issuer }: Revocation): boolean {
-    if (issuer.id === this.root.id || issuer.id === granter) return true
-    return this.rules.graphTo(granter).has(issuer.id) && !this.kept.dominatorsOf(issuer.id).includes(granter)
+  isOnChain({ granter, issuer: { id } }: Revocation): boolean {
+    if (id === this.root.id || id === granter) return true
+    return this.rules.grantsTo([granter]).some(({ issuer }) => issuer.id === id) &&
+      !this.active.dominatorsOf(id).includes(granter)
+  }
+
+  /** Some of the grants on the way to the signer that have ended. */
+  endedGrants(signer: Hash, now: number): IteratorObject<Grant> {
+    return this.rules.grantsTo([signer]).take(Limits.explainedGrantsMax).filter((grant) =>
+      grant.expiry <= now || !this.isActive(grant)
+    )
   }
 
   mayIssue(entity: Hash): boolean {
@@ -133,11 +128,10 @@ export class Authority {
           `of ${Limits.chainGrantsMax}: sign with another key`
       )
     }
-    const isRescue = isOfRoot && rule._tag === "Revocation"
-    if (this.rules.byId.size >= Limits.rulesMax * (isRescue ? 2 : 1)) {
+    if (this.rules.byId.size >= Limits.rulesMax * (isOfRoot ? 2 : 1) && !this.freesRoom(rule)) {
       return refusal(
         "Full",
-        `the limit of ${Limits.rulesMax} grants and revocations is reached: let the root revoke an issuer of many`
+        `the limit of ${Limits.rulesMax} grants and revocations is reached: revoke an issuer of many`
       )
     }
     if (rule._tag === "Revocation") return undefined
@@ -156,20 +150,17 @@ export class Authority {
     this.insert(rule)
     this.changes.added.push(rule)
     if (rule._tag === "Grant") {
-      this.kept.extend([rule])
-      for (const grant of this.active.extend([rule])) this.note(grant, this.changes.gainers)
+      for (const grant of this.active.extend([rule])) this.note(grant)
     } else if (rule._tag === "Revocation" && this.rules.byId.has(rule.grant)) {
       this.hasNewRevocation = true
-      this.changes.losers.add(rule.holder)
+      this.changes.signers.add(rule.holder)
     }
     return undefined
   }
 
-  /** Whether a grant has expired since the last `settle`, the clock was set back, or hidden rules must go. */
+  /** Whether a grant has expired since the last `settle`, or the clock was set back. */
   isDue(now: number): boolean {
-    return now >= this.active.until || now < this.active.time ||
-      this.horizon(now) >= this.kept.time + Limits.purgeMillis ||
-      (this.isCrowded() && this.kept.grants.size > this.active.grants.size)
+    return now >= this.active.until || now < this.active.time
   }
 
   /** Applies new revocations and the time to the other rules. */
@@ -179,43 +170,51 @@ export class Authority {
     if (isStale) {
       const before = this.active
       this.active = new Reach(this.root.id, this.rules, now)
-      this.kept = this.keptAt(now)
-      for (const grant of before.grants.difference(this.active.grants)) this.note(grant, changes.losers)
-      for (const grant of this.active.grants.difference(before.grants)) this.note(grant, changes.gainers)
-      this.removeUnreached()
+      for (const grant of before.grants.symmetricDifference(this.active.grants)) this.note(grant)
     }
-    for (const entities of [changes.losers, changes.gainers]) {
-      this.rules.addDelegates(entities)
-      for (const entity of entities) for (const rule of this.rules.revokedBy(entity)) changes.rules.add(rule)
-    }
+    this.rules.addDelegates(changes.signers)
+    for (const entity of changes.signers) for (const rule of this.rules.revokedBy(entity)) changes.rules.add(rule)
+    if (changes.rules.size > 0 && this.isCrowded()) this.makeRoom()
     this.hasNewRevocation = false
     this.changes = new Changes()
     return changes
   }
 
-  /** What ended before this time is void. A signed time must confirm the clock, so a wrong clock destroys nothing. */
-  private horizon(now: number): number {
-    return Math.min(now, this.latestIssue) - Limits.hiddenMillis
+  /** The active grants that can be on a chain to the signer, and `offered`. */
+  private graphTo(signer: Hash, offered: ReadonlyArray<Grant> = []): Chain.Graph {
+    const cached = offered.length === 0 ? this.graphs.get(signer) : undefined
+    if (cached !== undefined) return cached
+    const holders = [signer, ...offered.map(({ issuer }) => issuer.id)]
+    const grants = [...offered, ...this.rules.grantsTo(holders, this.active.grants)]
+    const graph = Chain.graphOf(grants)
+    if (offered.length > 0 || grants.length === 0) return graph
+    if (this.cachedCount > Limits.cachedGrantsMax) this.forgetGraphs()
+    this.graphs.set(signer, graph)
+    this.cachedCount += grants.length
+    return graph
+  }
+
+  private forgetGraphs(): void {
+    if (this.cachedCount > 0) this.graphs.clear()
+    this.cachedCount = 0
   }
 
   private isCrowded(): boolean {
     return this.rules.byId.size >= Limits.crowdedRules
   }
 
-  private keptAt(now: number): Reach {
-    return this.isCrowded()
-      ? new Reach(this.root.id, this.rules, now)
-      : new Reach(this.root.id, this.rules.asOf(this.horizon(now)), this.horizon(now))
+  /** Hidden revocations go last, because their issuer may get a new grant. */
+  private makeRoom(): void {
+    const hidden = [...this.rules.byId.values().filter((rule) => !this.isActive(rule))]
+    for (const rule of hidden) if (rule._tag === "Grant") this.remove(rule)
+    if (this.isCrowded()) { for (const rule of hidden) if (rule._tag !== "Grant") this.remove(rule) }
   }
 
-  /** The revocations of a former issuer stay while there is room, because it may get a new grant. */
-  private removeUnreached(): void {
-    const stored = [...this.rules.byId.values()]
-    for (const rule of stored) if (rule._tag === "Grant" && !this.kept.grants.has(rule)) this.remove(rule)
-    if (!this.isCrowded()) return
-    for (const rule of stored) {
-      if (rule._tag === "Revocation" && this.kept.depthOf(rule.issuer.id) === undefined) this.remove(rule)
-    }
+  /** Whether it is a revocation that ends an active grant. */
+  private freesRoom(rule: Rule): boolean {
+    const grant = rule._tag === "Revocation" ? this.rules.byId.get(rule.grant) : undefined
+    return grant?._tag === "Grant" && this.isActive(grant) && !this.active.isRevoked(grant) &&
+      this.active.dominatorsOf(grant.issuer.id).includes(rule.issuer.id)
   }
 
   private cutOffObjection(rule: CutOff, now: number): Refusal | undefined {
@@ -230,21 +229,20 @@ export class Authority {
     return this.rules.cutOffs.values().find((cut) => cut.pattern === pattern)
   }
 
-  private note(grant: Grant, entities: Set<Hash>): void {
+  private note(grant: Grant): void {
     this.changes.rules.add(grant)
-    entities.add(grant.holder.id)
+    this.changes.signers.add(grant.holder.id)
+    this.forgetGraphs()
   }
 
   private insert(rule: Rule): void {
     this.rules.add(rule)
     this.changes.rules.add(rule)
-    if (rule._tag === "Grant") this.latestIssue = Math.max(this.latestIssue, rule.time)
   }
 
   private remove(rule: Rule): void {
     this.rules.delete(rule)
     this.changes.removed.push(rule)
     this.changes.rules.add(rule)
-    if (rule._tag === "Grant") this.changes.losers.add(rule.holder.id)
   }
 }

@@ -7,8 +7,8 @@
  * 4. no grant was revoked by its own issuer or by an issuer before it;
  * 5. it has at most 8 grants. The root needs none.
  *
- * The search starts at the root and follows only grants that match the key. So only those who may write the key can
- * make it reach a limit. Signatures are not checked here.
+ * The search starts at the root with an allowance of steps. Each issuer passes what is left to its delegates, in equal
+ * shares. So costly grants can only end the chains through their own issuer. Signatures are not checked here.
  */
 import type { Hash } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
@@ -47,32 +47,42 @@ interface Way {
   readonly chain: Chain
   /** The entities on it whose revocations count from here on. */
   readonly revokers: ReadonlyArray<Hash>
+  readonly steps: number
 }
 
 /** Returns a shortest valid chain. */
 export const find = (graph: Graph, revoked: Revoked, { key, now, root, signer }: Question): Chain | undefined => {
   if (signer === root) return []
-  const ways: Array<Way> = [{ to: root, chain: [], revokers: [root] }]
-  const waysTo = new Map<Hash, ReadonlyArray<Way>>()
-  const meter: Pattern.Meter = { steps: 0 }
+  const ways: Array<Way> = [{ to: root, chain: [], revokers: [root], steps: Limits.searchStepsMax }]
+  const firstWays = new Map([[root, ways[0]!]])
   for (const way of ways) {
+    const allowance: Pattern.Allowance = { steps: way.steps }
+    const delegates = new Map<Hash, Grant>()
     for (const grant of graph.get(way.to) ?? []) {
-      if (grant.expiry <= now) continue
-      if (way.revokers.some((entity) => revoked.isRevokedBy(grant, entity))) continue
-      if (meter.steps > Limits.searchStepsMax) return undefined
-      if (!Pattern.matches(grant.pattern, key, meter)) continue
+      if (--allowance.steps < 0) break
       const to = grant.holder.id
-      const chain = [...way.chain, grant]
-      if (to === signer) return chain
-      if (!grant.mayPassOn || to === root || chain.length === Limits.chainGrantsMax) continue
-      const next: Way = { to, chain, revokers: revoked.hasRevoked(to) ? [...way.revokers, to] : way.revokers }
-      const known = waysTo.get(to) ?? []
-      if (known.length >= Limits.waysMax || known.some((other) => isAsGood(other, next))) continue
-      waysTo.set(to, [...known, next])
+      if (grant.expiry <= now || delegates.has(to)) continue
+      if (way.revokers.some((entity) => revoked.isRevokedBy(grant, entity))) continue
+      if (!covers(grant, key, allowance)) continue
+      if (to === signer) return [...way.chain, grant]
+      if (grant.mayPassOn && !isDetour(way, to, firstWays.get(to))) delegates.set(to, grant)
+    }
+    if (way.chain.length + 1 === Limits.chainGrantsMax) continue
+    for (const [to, grant] of delegates) {
+      const revokers = revoked.hasRevoked(to) ? [...way.revokers, to] : way.revokers
+      const next = { to, chain: [...way.chain, grant], revokers, steps: Math.floor(allowance.steps / delegates.size) }
       ways.push(next)
+      if (!firstWays.has(to)) firstWays.set(to, next)
     }
   }
   return undefined
 }
 
-const isAsGood = (earlier: Way, later: Way): boolean => earlier.revokers.every((id) => later.revokers.includes(id))
+const covers = ({ pattern, prefix }: Grant, key: string, allowance: Pattern.Allowance): boolean =>
+  key.startsWith(prefix) && Pattern.matches(pattern, key, allowance)
+
+/** The step to `to` would close a circle, or an earlier way there is at least as good. */
+const isDetour = (way: Way, to: Hash, earlier: Way | undefined): boolean =>
+  way.chain.some(({ issuer }) => issuer.id === to) ||
+  (earlier !== undefined && earlier.steps >= way.steps &&
+    earlier.revokers.every((id) => id === to || way.revokers.includes(id)))

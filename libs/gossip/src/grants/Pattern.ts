@@ -9,8 +9,8 @@ import { Malformed } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
 import { checkPath } from "./Key.ts"
 
-/** Counts the work of matching. Mutable. */
-export interface Meter {
+/** The work that matching may still do. When it is used up, nothing matches. Mutable. */
+export interface Allowance {
   steps: number
 }
 
@@ -21,19 +21,22 @@ export const check = (pattern: string): string => {
 }
 
 /** The pattern must have passed `check`. */
-export const matches = (pattern: string, key: string, meter: Meter = { steps: 0 }): boolean => {
+export const matches = (pattern: string, key: string, allowance: Allowance = { steps: Infinity }): boolean => {
   let current: Array<State> = []
   const enter = (state: State): void => {
     if (state.round === round) return
     state.round = round
-    meter.steps++
+    allowance.steps--
     if (state.accepts === undefined) state.next.forEach(enter)
     else current.push(state)
   }
-  meter.steps += pattern.length
+  // This pays for building the automaton. It is the same with a cached one, so that all members agree.
+  allowance.steps -= 64 + 8 * pattern.length
+  if (allowance.steps < 0) return false
   round++
   enter(automatonOf(pattern))
   for (let at = 0; at < key.length && current.length > 0; at++) {
+    if (allowance.steps < 0) return false
     const point = key.codePointAt(at)!
     if (point > 0xffff) at++
     const before = current

@@ -27,7 +27,7 @@ export class Reach {
   /** The first expiry among `grants`. */
   until = Infinity
   readonly time: number
-  readonly rules: Rules
+  private readonly rules: Rules
   private readonly issuers = new Map<Hash, Issuer>()
 
   constructor(root: Hash, rules: Rules, time: number) {

@@ -19,6 +19,8 @@ export interface Grant extends Common {
   readonly _tag: "Grant"
   readonly holder: Entity.PublicKey
   readonly pattern: string
+  /** All keys that match begin with it. */
+  readonly prefix: string
   readonly mayPassOn: boolean
   /** `Infinity` if it does not expire. */
   readonly expiry: number
@@ -121,7 +123,7 @@ const readers: Readonly<Record<number, (reader: Reader, common: Common) => Rule>
     const expiry = reader.uint(6) || Infinity
     if (holder.id === common.issuer.id) throw new Malformed("the issuer of a grant cannot be its holder")
     if (expiry <= common.time) throw new Malformed("the grant expires before it is issued: choose a later expiry")
-    return { _tag: "Grant", holder, pattern, mayPassOn, expiry, ...common }
+    return { _tag: "Grant", holder, pattern, prefix: Pattern.prefixOf(pattern), mayPassOn, expiry, ...common }
   },
   [Kind.Revocation]: (reader, common) => {
     const body = reader.blob()

@@ -1,8 +1,5 @@
 /** The stored rules of a member, with their indexes. */
 import type { Hash } from "../Bytes.ts"
-import * as Limits from "../Limits.ts"
-import * as Chain from "./Chain.ts"
-import type { Rules } from "./Reach.ts"
 import type { CutOff, Grant, Revocation, Rule } from "./Rule.ts"
 
 /** Sets by key. An empty set takes no memory. Mutable. */
@@ -33,8 +30,6 @@ export class RuleSet {
   private readonly byRevoker = new Index<Revocation>()
   /** By the id of the grant; by that of its holder; and by the ids of grant and revoker together. */
   private readonly revocations = new Index<Revocation>()
-  private readonly graphs = new Map<Hash, Chain.Graph>()
-  private cachedCount = 0
 
   add(rule: Rule): void {
     this.byId.set(rule.id, rule)
@@ -67,43 +62,21 @@ export class RuleSet {
     return this.revocationsOf(grant.id).size > 0 && this.revocations.get(grant.id + entity).size > 0
   }
 
-  /** These rules without the revocations after this time. */
-  asOf(time: number): Rules {
-    return {
-      issuedBy: (entity) => this.issuedBy(entity),
-      hasRevoked: (entity) => this.hasRevoked(entity),
-      isRevokedBy: (grant, entity) => this.revocations.get(grant.id + entity).values().some((rule) => rule.time <= time)
-    }
-  }
-
-  /** The grants that can be on a chain to the signer, among the stored ones and `offered`. */
-  graphTo(signer: Hash, offered: ReadonlyArray<Grant> = []): Chain.Graph {
-    if (offered.length > 0) return Chain.graphOf(this.grantsTo(signer, offered))
-    const cached = this.graphs.get(signer)
-    if (cached !== undefined) return cached
-    if (this.cachedCount > Limits.cachedGrantsMax) this.forgetGraphs()
-    const grants = this.grantsTo(signer, [])
-    const graph = Chain.graphOf(grants)
-    if (grants.length > 0) this.graphs.set(signer, graph)
-    this.cachedCount += grants.length
-    return graph
-  }
-
   /** Adds the entities that hold a grant from one of these, directly or not. */
   addDelegates(entities: Set<Hash>): void {
     for (const entity of entities) for (const { holder } of this.issuedBy(entity)) entities.add(holder.id)
   }
 
-  private grantsTo(signer: Hash, offered: ReadonlyArray<Grant>): Array<Grant> {
-    const found = [...offered]
-    const entities = new Set([signer, ...offered.map(({ issuer }) => issuer.id)])
+  /** The grants that lead to these entities, the nearest first. */
+  *grantsTo(holders: Iterable<Hash>, among?: ReadonlySet<Grant>): Generator<Grant, undefined> {
+    const entities = new Set(holders)
     for (const entity of entities) {
       for (const grant of this.byHolder.get(entity)) {
-        found.push(grant)
+        if (among?.has(grant) === false) continue
         entities.add(grant.issuer.id)
+        yield grant
       }
     }
-    return found
   }
 
   private index(change: "add" | "delete", rule: Rule): void {
@@ -116,12 +89,6 @@ export class RuleSet {
       case "Grant":
         this.byIssuer[change](rule.issuer.id, rule)
         this.byHolder[change](rule.holder.id, rule)
-        return this.forgetGraphs()
     }
-  }
-
-  private forgetGraphs(): void {
-    if (this.cachedCount > 0) this.graphs.clear()
-    this.cachedCount = 0
   }
 }

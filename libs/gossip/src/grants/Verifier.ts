@@ -86,7 +86,10 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
     tasks = takeTurn()
     return Effect.catchDefect(
       verifyAll(tasks),
-      (defect) => Effect.sync(() => tasks.forEach(({ request }) => request.resume(Effect.die(defect))))
+      (defect) =>
+        Effect.map(Effect.logError("gossip: signatures could not be verified", defect), () => {
+          for (const { request } of tasks) request.resume(busy("the thread for signatures has failed"))
+        })
     )
   })))
 

@@ -43,6 +43,7 @@ const announcing = Effect.gen(function*() {
 const receiving = Effect.gen(function*() {
   const replica = yield* Replica
   const wire = yield* Wire
+  const pushes = yield* Pushes.make
   const warn = yield* Warn.make
 
   const on = <A>({ read, type }: Messages.Message<A>, handle: (from: Peer, value: A) => void) =>
@@ -53,11 +54,12 @@ const receiving = Effect.gen(function*() {
     }] as const
 
   const handlers = new Map([
-    on(Messages.push, yield* Pushes.make),
+    on(Messages.push, pushes.receive),
     on(Messages.differs, yield* Candidates.make),
-    on(Messages.announce, ({ address }, digests) => {
+    on(Messages.announce, (from, digests) => {
       const own = replica.digests()
-      if (!areEqual(own, digests)) wire.send(address, "tree", Messages.encode(Messages.differs, own))
+      if (own.rules !== digests.rules) pushes.remind(from)
+      if (!areEqual(own, digests)) wire.send(from.address, "tree", Messages.encode(Messages.differs, own))
     })
   ])
   // Other types are those of later versions.

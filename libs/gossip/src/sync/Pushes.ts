@@ -18,7 +18,11 @@ import { type Peer, Wire } from "../wire/Wire.ts"
 import * as Messages from "./Messages.ts"
 import * as Side from "./Side.ts"
 
-export type Receive = (from: Peer, items: Items) => void
+export interface Pushes {
+  readonly receive: (from: Peer, items: Items) => void
+  /** Sends the newest revocations again. So they arrive even while a dishonest member blocks the sessions. */
+  readonly remind: (peer: Peer) => void
+}
 
 /** A packet begins with its type and has two counts. */
 const itemBytesMax = payloadBytesMax - 5
@@ -33,7 +37,7 @@ export const sample = <A>(random: Random.Random, items: ReadonlyArray<A>, count:
   return Array.from(chosen, (at) => items[at]!)
 }
 
-export const make: Effect.Effect<Receive, never, Members | Replica | Wire | Scope.Scope> = Effect.gen(function*() {
+export const make: Effect.Effect<Pushes, never, Members | Replica | Wire | Scope.Scope> = Effect.gen(function*() {
   const members = yield* Members
   const replica = yield* Replica
   const wire = yield* Wire
@@ -41,6 +45,7 @@ export const make: Effect.Effect<Receive, never, Members | Replica | Wire | Scop
   const log = yield* LogLimit.make
   const rate = new Rate(yield* Clock.Clock, Limits.pushBytesPerSecond)
   const received = yield* Queue.dropping<readonly [Peer, Items]>(Limits.pushesMax)
+  let revocations: ReadonlyArray<Rule> = []
 
   const send = (targets: ReadonlyArray<Peer>, packets: Iterable<Uint8Array>): void => {
     if (targets.length === 0) return
@@ -52,6 +57,8 @@ export const make: Effect.Effect<Receive, never, Members | Replica | Wire | Scop
   }
 
   yield* replica.onCommit((outcomes) => {
+    const revoked = outcomes.flatMap(({ added }) => added.rules.filter(({ _tag }) => _tag === "Revocation"))
+    revocations = [...revocations, ...revoked].slice(-Limits.repeatedRevocationsMax)
     // What a session brings is mostly old. But items that are too large for a packet can only come that way.
     const items = outcomes.flatMap(({ added, origin }) =>
       [...added.rules, ...added.values].filter((item) => origin !== "session" || isLarge(item))
@@ -64,7 +71,7 @@ export const make: Effect.Effect<Receive, never, Members | Replica | Wire | Scop
   })
 
   const take = ([from, items]: readonly [Peer, Items]) =>
-    replica.offer({ ...items, sender: `member ${from.name}`, origin: "push" }).pipe(
+    replica.offer({ ...items, sender: `packets ${from.address}`, origin: "push" }).pipe(
       Effect.map((outcome) => send([from], packetsOf(Side.revocationsFor(replica.content, outcome)))),
       Effect.catch(({ message }) => log(`gossip: a push of ${from.name} was dropped: ${message}`))
     )
@@ -74,7 +81,10 @@ export const make: Effect.Effect<Receive, never, Members | Replica | Wire | Scop
     Effect.forever,
     Effect.forkScoped
   )
-  return (from, items) => void Queue.offerUnsafe(received, [from, items])
+  return {
+    receive: (from, items) => void Queue.offerUnsafe(received, [from, items]),
+    remind: (peer) => send([peer], packetsOf(revocations))
+  }
 })
 
 const isLarge = (item: Rule | Value): boolean => Messages.sizeOf(item) > itemBytesMax

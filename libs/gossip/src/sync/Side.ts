@@ -59,9 +59,9 @@ export const read = Effect.fnUntraced(function*(
 export const revocationsFor = ({ authority }: Content, { refused }: Outcome): ReadonlyArray<Rule> => {
   const ids = refused.entries().filter(([, { reason }]) => reason === "Denied")
     .map(([item]) => "body" in item ? item.id : item.signer)
-  const withIssuers = new Set(ids).values().take(Limits.transactionGrantsMax)
-    .flatMap((id) => [id, ...authority.rules.graphTo(id).keys()])
-  const revocations = new Set(withIssuers).values().flatMap((id) => authority.rules.revocationsOf(id))
+  const withGrants = new Set(ids).values().take(Limits.transactionGrantsMax)
+    .flatMap((id) => [id, ...authority.endedGrants(id, 0).map((grant) => grant.id)])
+  const revocations = new Set(withGrants).values().flatMap((id) => authority.rules.revocationsOf(id))
   return [...revocations.take(Limits.transactionGrantsMax)]
 }
 

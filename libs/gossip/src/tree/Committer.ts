@@ -10,7 +10,8 @@ import type { Rule } from "../grants/Rule.ts"
 import type { Value } from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
 import * as Pace from "../Pace.ts"
-import { type Content, Draft } from "./Content.ts"
+import type { Content } from "./Content.ts"
+import { Draft, store } from "./Draft.ts"
 import type { Checked, Outcome } from "./Offer.ts"
 
 export interface Committer {
@@ -39,7 +40,7 @@ export const make = Effect.fnUntraced(function*(
   const jobs: Array<Job> = []
 
   const turn = Effect.gen(function*() {
-    yield* hasWork.await
+    if (!content.needsReview) yield* hasWork.await
     hasWork.closeUnsafe()
     const taken = [...jobs]
     const now = clock.currentTimeMillisUnsafe()
@@ -47,6 +48,7 @@ export const make = Effect.fnUntraced(function*(
     if (authority.isDue(now)) yield* content.settle(now, draft)
     yield* Pace.forEach(taken, (job) => addRules(content, job, now))
     yield* content.settle(now, draft)
+    yield* content.review(now, draft)
     const values = taken.flatMap((job) => job.offer.values.map((checked) => [job, checked] as const))
     yield* Pace.forEach(values, ([job, { hash, value }]) => {
       if (content.has(value.key, hash)) return
@@ -54,7 +56,7 @@ export const make = Effect.fnUntraced(function*(
       if (refused === undefined) job.added.values.push(value)
       else job.offer.refused.set(value, refused)
     })
-    if (draft.writes.length > 0) yield* Effect.andThen(storage.write(draft.writes), storage.sync ?? storage.flush)
+    yield* store(storage, draft)
     const outcomes = taken.map(({ added, offer: { origin, refused } }): Outcome => ({ added, origin, refused }))
     yield* onCommit(draft.keys, outcomes)
     for (const [job, outcome] of Arrays.zip(jobs.splice(0, taken.length), outcomes)) job.resume(Effect.succeed(outcome))

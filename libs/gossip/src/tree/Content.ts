@@ -1,5 +1,4 @@
 /** What a member keeps in memory: its rules, the version of each key, and the digests of both. Values stay on disk. */
-import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
 import { type Hash, hex } from "../Bytes.ts"
 import { type Refusal, refusal } from "../GossipError.ts"
@@ -10,7 +9,9 @@ import * as Value from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
 import * as Pace from "../Pace.ts"
 import { DigestTree, type Entry } from "./DigestTree.ts"
+import type { Draft } from "./Draft.ts"
 import * as Rows from "./Rows.ts"
+import { entryOf, type ValueEntry, Versions } from "./Versions.ts"
 
 export interface Digests {
   readonly rules: Hash
@@ -20,33 +21,26 @@ export interface Digests {
 export const areEqual = (one: Digests, other: Digests): boolean =>
   one.rules === other.rules && one.values === other.values
 
-export interface ValueEntry extends Entry, Value.Version {
-  readonly signer: Hash
-}
-
 export interface RuleEntry extends Entry {
   readonly rule: Rule
 }
 
-/** What is changed in memory, and not yet in the storage. Mutable. */
-export class Draft {
-  readonly writes: Array<Storage.Write> = []
-  /** The keys that readers see changed. */
-  readonly keys: Array<string> = []
-}
-
 export const denied = ({ key, signer }: Pick<Value.Body, "key" | "signer">): Refusal =>
   refusal("Denied", `${shortId(signer)} may not write ${key}: no valid chain of grants leads to it. Ask for a grant`)
+
+const outdated = (key: string): Refusal => refusal("Outdated", `${key} has a newer value: sign again with a later time`)
 
 /** Mutable. Only the `Committer` changes it. */
 export class Content {
   readonly authority: Authority
   /** The active rules, by their id in hexadecimal. */
   readonly rules: DigestTree<RuleEntry> = new DigestTree()
+  readonly versions: Versions = new Versions()
   /** The active values and tombstones. */
-  readonly values: DigestTree<ValueEntry> = new DigestTree()
-  private readonly hidden = new Map<string, ValueEntry>()
-  private changeCount = 0
+  readonly values: DigestTree<ValueEntry> = this.versions.active
+  /** The running review of values, and what the next one has to look at. */
+  private pass: Iterator<string | undefined> | undefined
+  private due = { signers: new Set<Hash>(), before: 0 }
 
   constructor(authority: Authority) {
     this.authority = authority
@@ -58,8 +52,7 @@ export class Content {
 
   /** The time for a new value of the key. */
   nextTime(key: string, now: number): number {
-    const stored = this.values.entries.get(key) ?? this.hidden.get(key)
-    return this.authority.earliestTime(key, Math.max(now, (stored?.time ?? 0) + 1))
+    return this.authority.earliestTime(key, Math.max(now, ...this.versions.of(key).map(({ time }) => time + 1)))
   }
 
   has(key: string, hash: Hash): boolean {
@@ -70,7 +63,7 @@ export class Content {
   objection({ key, time }: Value.Body, hash: Hash, now: number): Refusal | undefined {
     const stored = this.values.entries.get(key)
     if (stored !== undefined && Value.isNewer(stored, { time, hash })) {
-      return refusal("Outdated", `${key} has a newer value: sign again with a later time`)
+      return outdated(key)
     }
     if (this.authority.earliestTime(key, time) > time) {
       return refusal("Outdated", `the value is older than a cut-off for ${key}: sign again with a later time`)
@@ -88,68 +81,76 @@ export class Content {
     const chain = this.authority.chainFor(value.signer, value.key, now)
     if (chain === undefined) return denied(value)
     // All entries of a signer share the string of its id.
-    this.show({ name: value.key, hash, time: value.time, signer: this.authority.signerOf(chain).id })
-    draft.writes.push(...Rows.putValue(value))
-    draft.keys.push(value.key)
-    if (this.values.entries.size + this.hidden.size > Limits.keysMax) {
-      this.remove(this.hidden.keys().next().value!, draft)
-    }
-    return undefined
+    const entry = entryOf(value, hash, this.authority.signerOf(chain).id)
+    draft.values.set(hash, value)
+    this.arrange(value.key, now, draft, entry)
+    const surplus = this.versions.surplus()
+    if (surplus !== undefined) this.change(surplus, [], false, draft)
+    return this.has(value.key, hash) ? undefined : outdated(value.key)
   }
 
-  /** Takes a value from the storage. */
-  load(head: Value.Head, now: number, draft: Draft): void {
-    this.review({ name: head.key, hash: Value.hashOf(head), time: head.time, signer: head.signer }, now, draft)
+  /** Takes a version from the storage: of each key, the main one first. It is hidden until it is reviewed. */
+  load(head: Value.Head): void {
+    this.versions.set(head.key, [...this.versions.of(head.key), entryOf(head, Value.hashOf(head), head.signer)], false)
+    this.due.before = Infinity
   }
 
-  /** Applies new rules, and the time, to the digest of the rules and to all values. */
+  /** Applies new rules and the time to the digest of the rules, and notes which values need a review. */
   settle(now: number, draft: Draft): Effect.Effect<void> {
-    const { added, gainers, losers, removed, rules } = this.authority.settle(now)
-    for (const rule of added) draft.writes.push(Rows.putRule(rule))
-    for (const rule of removed) draft.writes.push(Rows.deleteRule(rule))
-    const cutTime = added.reduce((time, rule) => rule._tag === "CutOff" ? Math.max(time, rule.time) : time, 0)
-    const hasLoss = losers.size > 0 || cutTime > 0
-    const mayLose = (entry: ValueEntry): boolean => entry.time < cutTime || losers.has(entry.signer)
-    return Effect.all([
-      Pace.forEach(rules, (rule) => {
+    return Effect.flatMap(Pace.run(() => this.authority.settle(now)), ({ added, removed, rules, signers }) => {
+      for (const rule of added) draft.writes.push(Rows.putRule(rule))
+      for (const rule of removed) draft.writes.push(Rows.deleteRule(rule))
+      for (const rule of added) if (rule._tag === "CutOff") this.due.before = Math.max(this.due.before, rule.time)
+      for (const signer of signers) if (this.versions.hasSigner(signer)) this.due.signers.add(signer)
+      return Pace.forEach(rules, (rule) => {
         if (this.authority.isActive(rule)) this.rules.set({ name: hex(rule.id), hash: rule.id, rule })
         else this.rules.delete(hex(rule.id))
-        this.countChange()
-      }),
-      Pace.forEach(hasLoss || gainers.size > 0 ? this.hidden.values() : [], (entry) => {
-        if (mayLose(entry) || gainers.has(entry.signer)) this.review(entry, now, draft)
-      }),
-      Pace.forEach(hasLoss ? this.values.entries.values() : [], (entry) => {
-        if (mayLose(entry)) this.review(entry, now, draft)
       })
-    ], { discard: true })
+    })
   }
 
-  private review(entry: ValueEntry, now: number, draft: Draft): void {
-    const { name: key, signer, time } = entry
-    const standing = this.authority.standingOf({ key, signer, time }, now)
-    const wasActive = this.values.entries.has(key)
-    if (wasActive !== (standing === "active")) draft.keys.push(key)
-    if (standing === "active") return wasActive ? undefined : this.show(entry)
-    this.values.delete(key)
-    this.countChange()
-    if (standing === "hidden") this.hidden.set(key, entry)
-    else this.remove(key, draft)
+  get needsReview(): boolean {
+    return this.pass !== undefined || this.due.signers.size > 0 || this.due.before > 0
   }
 
-  private remove(key: string, draft: Draft): void {
-    this.hidden.delete(key)
-    draft.writes.push(...Rows.deleteValue(key))
+  /**
+   * Hides, shows and removes values by the present rules, for one slice of time. So a long review holds up neither
+   * writes nor the next revocation. Reads do not depend on it.
+   */
+  review(now: number, draft: Draft): Effect.Effect<void> {
+    return Effect.clockWith((clock) =>
+      Pace.run(() => {
+        const end = Pace.monotonicMillis(clock) + Limits.sliceMillis
+        while (this.needsReview && Pace.monotonicMillis(clock) < end) {
+          const next = (this.pass ??= this.startPass()).next()
+          if (next.done === true) this.pass = undefined
+          else if (next.value !== undefined) this.arrange(next.value, now, draft)
+        }
+      })
+    )
   }
 
-  private show(entry: ValueEntry): void {
-    this.hidden.delete(entry.name)
-    this.values.set(entry)
-    this.countChange()
+  private startPass(): Iterator<string | undefined> {
+    const { before, signers } = this.due
+    this.due = { signers: new Set(), before: 0 }
+    return this.versions.all().map(({ name, signer, time }) => time < before || signers.has(signer) ? name : undefined)
   }
 
-  /** Hashes now and then. After very many changes, hashing them all at once would block the process. */
-  private countChange(): void {
-    if (++this.changeCount % Limits.pageRows === 0) this.digests()
+  /** Makes the newest authorized version the active one. `added` is known to be authorized. */
+  private arrange(key: string, now: number, draft: Draft, added?: ValueEntry): void {
+    const { authority } = this
+    const stored = this.versions.of(key).filter(({ time }) => authority.earliestTime(key, time) === time)
+    const newest = (added === undefined ? stored : [added, ...stored]).toSorted((a, b) => Value.isNewer(a, b) ? -1 : 1)
+      .filter(({ signer }, at, all) => all.findIndex((other) => other.signer === signer) === at)
+    const active = newest.find((entry) => entry === added || authority.chainFor(entry.signer, key, now) !== undefined)
+    if (active === undefined) return this.change(key, stored, false, draft)
+    const spares = newest.filter((entry) => entry !== active && (entry.isDeleted || Value.isNewer(entry, active)))
+    this.change(key, [active, ...spares.slice(0, Limits.sparesMax)], true, draft)
+  }
+
+  private change(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean, draft: Draft): void {
+    if (this.values.entries.get(key) !== (isActive ? entries[0] : undefined)) draft.keys.push(key)
+    draft.move(key, this.versions.of(key), entries)
+    this.versions.set(key, entries, isActive)
   }
 }

@@ -3,6 +3,7 @@
  * the names are. A range with few entries is a leaf. So shape and digest depend on the content alone.
  */
 import { type Hash, hashBytes, sha256, Writer } from "../Bytes.ts"
+import * as Limits from "../Limits.ts"
 
 export const branches = 16
 export const leafEntriesMax = 16
@@ -49,6 +50,7 @@ const digitOf = (range: Range, depth: number): number =>
 export class DigestTree<A extends Entry> {
   private readonly byName = new Map<string, A>()
   private root: Node<A> | undefined
+  private changeCount = 0
 
   get entries(): ReadonlyMap<string, A> {
     return this.byName
@@ -61,12 +63,12 @@ export class DigestTree<A extends Entry> {
   set(entry: A): void {
     const former = this.byName.get(entry.name)
     this.byName.set(entry.name, entry)
-    this.root = replace(this.root, 0, sha256(entry.name), former, entry)
+    this.change(entry.name, former, entry)
   }
 
   delete(name: string): void {
     const former = this.byName.get(name)
-    if (this.byName.delete(name)) this.root = replace(this.root, 0, sha256(name), former, undefined)
+    if (this.byName.delete(name)) this.change(name, former, undefined)
   }
 
   isLeaf(range: Range): boolean {
@@ -79,6 +81,12 @@ export class DigestTree<A extends Entry> {
 
   entriesAt(range: Range): IteratorObject<A> {
     return entriesOf(this.nodeAt(range))
+  }
+
+  private change(name: string, former: A | undefined, next: A | undefined): void {
+    this.root = replace(this.root, 0, sha256(name), former, next)
+    // After very many changes, hashing them all at once would block the process.
+    if (++this.changeCount % Limits.pageRows === 0) this.digest()
   }
 
   private nodeAt(range: Range): Node<A> | undefined {

@@ -12,7 +12,8 @@ import * as Verifier from "../grants/Verifier.ts"
 import * as Limits from "../Limits.ts"
 import * as Pace from "../Pace.ts"
 import * as Committer from "./Committer.ts"
-import { Content, type Digests, Draft } from "./Content.ts"
+import { Content, type Digests } from "./Content.ts"
+import { Draft, store } from "./Draft.ts"
 import * as Offer from "./Offer.ts"
 import * as Rows from "./Rows.ts"
 import { Watches } from "./Watches.ts"
@@ -42,17 +43,23 @@ export class Replica extends Context.Service<Replica, {
 
 const load = Effect.fnUntraced(function*(root: PublicKey) {
   const storage = yield* Storage.Storage
-  const now = yield* Clock.currentTimeMillis
+  const clock = yield* Clock.Clock
+  const now = clock.currentTimeMillisUnsafe()
   yield* Rows.claim(storage, root)
   const content = new Content(new Authority(root, yield* Stream.runCollect(Rows.rules(storage)), now))
   const draft = new Draft()
   yield* content.settle(now, draft)
-  yield* Stream.runForEachArray(
-    Rows.heads(storage),
-    (page) => Pace.forEach(page, (head) => content.load(head, now, draft))
-  )
+  yield* store(storage, draft)
+  const heads = Stream.concat(Rows.heads(storage), Rows.spares(storage))
+  yield* Stream.runForEachArray(heads, (page) => Pace.forEach(page, (head) => content.load(head)))
+  const end = Pace.monotonicMillis(clock) + Limits.startReviewMillis
+  while (content.needsReview && Pace.monotonicMillis(clock) < end) {
+    const slice = new Draft()
+    yield* content.review(now, slice)
+    yield* store(storage, slice)
+  }
   // A killed process may have left rows that are not synced.
-  yield* Effect.andThen(storage.write(draft.writes), storage.sync ?? storage.flush)
+  yield* storage.sync ?? storage.flush
   return content
 })
 
@@ -91,6 +98,8 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
       pendingBytes += bytes
       return Offer.check(content, verify, offer).pipe(
         Effect.flatMap(commit),
+        // The bytes are held until the end, also if the caller has gone.
+        Effect.uninterruptible,
         Effect.ensuring(Effect.sync(() => pendingBytes -= bytes))
       )
     })

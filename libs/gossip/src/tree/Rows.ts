@@ -5,13 +5,14 @@
  * - `r` and an id: a rule.
  * - `h` and a key: time, delete mark, signer, the hash of the value unless it is deleted, signature.
  * - `v` and a key: the value. A tombstone has none.
+ * - `s`, the id of a signer and a key: a spare version, as it is sent to other members.
  */
 import { Storage } from "@dkv/storage"
 import { Effect, Option, Result, Stream } from "effect"
-import { bufferOf, decode, empty, type Reader, sha256, Writer } from "../Bytes.ts"
+import { bufferOf, decode, empty, type Hash, type Reader, sha256, Writer } from "../Bytes.ts"
 import { type PublicKey, shortId } from "../grants/Entity.ts"
 import * as Rule from "../grants/Rule.ts"
-import type { Head, Value } from "../grants/Value.ts"
+import { type Head, read as readValue, type Value, write as writeValue } from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
 
 type Read<A> = Effect.Effect<A, Storage.StorageError>
@@ -21,6 +22,8 @@ const formatKey = Buffer.from("f")
 const ruleKey = ({ id }: Rule.Rule): Buffer => Buffer.from(`r${id}`, "latin1")
 const headKey = (key: string): Buffer => Buffer.from(`h${key}`)
 const valueKey = (key: string): Buffer => Buffer.from(`v${key}`)
+const spareKey = (key: string, signer: Hash): Buffer =>
+  Buffer.concat([Buffer.from(`s${signer}`, "latin1"), Buffer.from(key)])
 const emptyValueHash = sha256(empty)
 
 /** Marks an empty storage as that of this tree, and refuses any other. */
@@ -63,6 +66,26 @@ export const deleteValue = (key: string): ReadonlyArray<Storage.Write> => [
   { _tag: "Delete", key: headKey(key) },
   { _tag: "Delete", key: valueKey(key) }
 ]
+
+export const putSpare = (value: Value): Storage.Write => ({
+  _tag: "Put",
+  key: spareKey(value.key, value.signer),
+  value: writeValue(new Writer(), value).finish()
+})
+
+export const deleteSpare = (key: string, signer: Hash): Storage.Write => ({
+  _tag: "Delete",
+  key: spareKey(key, signer)
+})
+
+export const getSpares = (storage: Storage.Reader, key: string, signers: ReadonlyArray<Hash>): Read<Array<Value>> =>
+  Effect.flatMap(
+    storage.getMany(signers.map((signer) => spareKey(key, signer))),
+    (rows) => all(rows.map((row) => decode(row ?? empty, readValue)))
+  )
+
+export const spares = (storage: Storage.Reader): Stream.Stream<Head, Storage.StorageError> =>
+  scan(storage, Buffer.from("s"), Buffer.from("t"), ({ value }) => decode(value, readValue), Limits.readValuesMax)
 
 export const rules = (storage: Storage.Reader): Stream.Stream<Rule.Rule, Storage.StorageError> =>
   scan(storage, Buffer.from("r"), Buffer.from("s"), ({ value }) => decode(value, Rule.read))
@@ -109,12 +132,13 @@ const scan = <A>(
   storage: Storage.Reader,
   first: Uint8Array,
   to: Uint8Array,
-  read: (row: Storage.Row) => Result.Result<A, string>
+  read: (row: Storage.Row) => Result.Result<A, string>,
+  limit: number = Limits.pageRows
 ): Stream.Stream<A, Storage.StorageError> =>
   Stream.paginate(
     first,
     Effect.fnUntraced(function*(from) {
-      const rows = yield* storage.scan({ from, to, limit: Limits.pageRows, rowBytesMax: 4096 })
+      const rows = yield* storage.scan({ from, to, limit, rowBytesMax: 4096 })
       const next = Option.map(Option.fromUndefinedOr(rows.at(-1)), ({ key }) => Buffer.concat([key, Buffer.of(0)]))
       return [yield* all(rows.map(read)), next] as const
     })
