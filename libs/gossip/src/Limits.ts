@@ -117,6 +117,15 @@ export const sweepMillis = 3000
 export const outgoingSessionsMax = 2
 export const incomingSessionsMax = 4
 
+/**
+ * A session has its place only so long, so that slow members cannot block the others. Then an outgoing one that brings
+ * nothing no longer counts, and an incoming one is ended if a new one needs its place.
+ */
+export const placeMillis = 3000
+
+/** A busy member is tried again for so long. Then it is left to the sweep. */
+export const busyMillisMax = 15_000
+
 /** Members that wait for a session. More are left to the sweep. */
 export const candidatesMax = 64
 

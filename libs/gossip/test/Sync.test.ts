@@ -1,11 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Result } from "effect"
+import { Effect, Fiber, Result, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { decode, sha256 } from "../src/Bytes.ts"
 import * as Limits from "../src/Limits.ts"
 import { Tally } from "../src/sync/Initiator.ts"
 import * as Messages from "../src/sync/Messages.ts"
-import { node, type Options, outcome, pass, settle, trusting, Wires } from "./nodes.ts"
+import { node, type Options, outcome, pass, record, settle, trusting, Wires } from "./nodes.ts"
 import { alice, bob, entity, grant, passOn, revocation, root, signed, start } from "./signing.ts"
 
 const pair = Effect.fnUntraced(function*(options: Options & { gossips?: boolean } = {}) {
@@ -102,7 +102,7 @@ describe("a session", () => {
       assert.include((yield* Fiber.join(session)).message, "silent for 5 s")
     }))
 
-  it.effect("004.28, 004.31: a member serves one for each peer and four in all, and drops silent ones", () =>
+  it.effect("004.28: a member serves one for each peer, and four in all", () =>
     Effect.gen(function*() {
       const { once, wires } = yield* pair()
       const isBusy = Effect.fnUntraced(function*(name: string) {
@@ -115,13 +115,28 @@ describe("a session", () => {
       assert.strictEqual((yield* Effect.andThen(pass(5000), once))[0], "ok")
     }))
 
-  it.effect("a peer that keeps talking loses its place after 30 s", () =>
+  it.effect("a member that stalls under the names of a pair does not keep it apart", () =>
     Effect.gen(function*() {
       const { once, wires } = yield* pair()
-      const { send } = yield* wires.of("a").dial("b", "tree")
-      const talk = Effect.all([send(Messages.encode(Messages.hello, {})), settle, TestClock.adjust(4000), settle, once])
-      const ends = (yield* Effect.replicateEffect(talk, 8)).map((results) => results[4][0])
-      assert.deepStrictEqual(ends.slice(6), ["Busy", "ok"])
+      for (const [name, to] of ["ab", "ba"]) {
+        yield* (yield* wires.of(name!).dial(to!, "tree")).send(Messages.encode(Messages.hello, {}))
+      }
+      assert.strictEqual((yield* Effect.andThen(settle, once))[0], "Busy")
+      assert.strictEqual((yield* Effect.andThen(pass(Limits.placeMillis), once))[0], "ok")
+    }))
+
+  it.effect("004.31: the answering side ends it after 5 s of silence, and after 30 s in all", () =>
+    Effect.gen(function*() {
+      const { wires } = yield* pair()
+      for (const [gapMillis, answerCount] of [[5100, 1], [4000, 8]] as const) {
+        const { receive, send } = yield* wires.of("a").dial("b", "tree")
+        const { next } = yield* record(Stream.fromEffectRepeat(receive))
+        yield* Effect.replicateEffect(
+          Effect.all([send(Messages.encode(Messages.hello, {})), settle, TestClock.adjust(gapMillis), settle]),
+          10
+        )
+        assert.strictEqual((yield* next).length, answerCount)
+      }
     }))
 
   it.effect("004.28: of two members that dial each other at once, one goes on", () =>

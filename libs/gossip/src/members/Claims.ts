@@ -42,12 +42,12 @@ export class Claims {
     const known = this.roster.get(status.name)
     if (known === undefined || isSameStart(known, status)) return this.roster.apply(status, 0)
     if (known === this.roster.self) return this.reportDuplicate(known, status)
-    if (!isLive(known) || known.address === target.address) return this.roster.set(status)
+    if (known.state === "dead" || known.address === target.address) return this.roster.set(status)
     const replace = () => {
       const present = this.roster.get(status.name)
       if (present !== undefined && isSameStart(present, known)) this.roster.set(status)
     }
-    // A member that still answers keeps its name.
+    // A member that still answers keeps its name. The report that it has left may be false.
     this.check(known, (old) => isSameStart(old, status) ? replace() : this.reportDuplicate(known, status), replace)
   }
 

@@ -113,7 +113,9 @@ const listen = Effect.fnUntraced(
       exchanges.onPacket()
       const messages = Message.decode(packet)
       if (Result.isFailure(messages)) return warn(`A gossip packet of ${from.name} is malformed: ${messages.failure}`)
-      for (const message of messages.success) receive(from, message)
+      // Each ping gets a full packet as its answer, and an honest packet has one.
+      const ping = messages.success.find(({ kind }) => kind === "ping")
+      for (const message of messages.success) if (message.kind !== "ping" || message === ping) receive(from, message)
     })
     yield* Calls.serve(wire, (from, request) => {
       const [first] = request

@@ -3,7 +3,7 @@
  * comes first. Earlier answers come before later ones, so near members cannot keep far ones waiting.
  */
 import { LogLimit } from "@dkv/transport"
-import { Clock, Effect, Latch, Result } from "effect"
+import { Clock, Effect, Fiber, Latch, Result } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { Members } from "../members/Members.ts"
@@ -52,9 +52,21 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
     waiting.delete(peer.address)
     resting.add(peer.address)
     const tally = new Tally()
+    const running = yield* Effect.forkScoped(session(peer, tally))
+    for (let received = -1; received < tally.receivedCount;) {
+      received = tally.receivedCount
+      yield* Effect.timeoutOption(Fiber.await(running), Limits.placeMillis)
+    }
+  })
+
+  const session = Effect.fnUntraced(function*(peer: Candidate, tally: Tally) {
     const result = yield* Effect.result(sessions.once(peer.address, tally))
     const hasMoved = tally.receivedCount + tally.sentCount > 0
     const isBusy = Result.isFailure(result) && result.failure.reason === "Busy"
+    if (isBusy && monotonicMillis(clock) < peer.since + Limits.busyMillisMax && !waiting.has(peer.address)) {
+      waiting.set(peer.address, peer)
+      hasWork.openUnsafe()
+    }
     if (tally.refusal !== undefined) yield* log(`gossip: refused from ${peer.name}: ${tally.refusal}`)
     if (Result.isFailure(result) && !isBusy && !hasMoved) yield* log(`gossip: ${result.failure.message}`)
     const isFutile = !hasMoved && !isBusy && (Result.isFailure(result) || tally.refusedCount > 0)

@@ -1,4 +1,4 @@
-/** Starts and serves sessions: one for each pair of members, few at a time, and within a rate. */
+/** Starts and serves sessions, within limits of time and rate. */
 import { LogLimit } from "@dkv/transport"
 import { Clock, Context, Effect, Layer, Schedule } from "effect"
 import { GossipError } from "../GossipError.ts"
@@ -7,6 +7,7 @@ import { Rate } from "../Pace.ts"
 import { Replica } from "../tree/Replica.ts"
 import { type Channel, Wire, WireError } from "../wire/Wire.ts"
 import * as Initiator from "./Initiator.ts"
+import { Places } from "./Places.ts"
 import * as Responder from "./Responder.ts"
 
 export type Report = Readonly<Initiator.Tally>
@@ -27,16 +28,13 @@ const within = (millis: number, what: string) =>
 const unlessSilent = within(Limits.silenceMillisMax, "it was silent for")
 const unlessLong = within(Limits.sessionMillisMax, "the session has reached its limit of")
 
-const holding = (names: Set<string>, name: string) =>
-  Effect.acquireRelease(Effect.sync(() => names.add(name)), () => Effect.sync(() => names.delete(name)))
-
 const make = Effect.gen(function*() {
   const replica = yield* Replica
   const wire = yield* Wire
   const log = yield* LogLimit.make
-  const rate = new Rate(yield* Clock.Clock, Limits.syncBytesPerSecond)
-  const outgoing = new Set<string>()
-  const incoming = new Set<string>()
+  const clock = yield* Clock.Clock
+  const rate = new Rate(clock, Limits.syncBytesPerSecond)
+  const places = new Places(wire.self.name, clock)
 
   const pay = (message: Uint8Array) =>
     Effect.suspend(() => {
@@ -51,17 +49,14 @@ const make = Effect.gen(function*() {
   })
 
   const serve = Effect.fnUntraced(function*({ peer, receive, send }: Channel) {
-    let request = yield* receive
-    // If two members dial each other at once, the session of the smaller name goes on.
-    const hasOne = incoming.has(peer) || (outgoing.has(peer) && wire.self.name < peer)
-    if (hasOne || incoming.size >= Limits.incomingSessionsMax) {
-      return yield* send(yield* Responder.greet(replica, request, true))
-    }
-    yield* holding(incoming, peer)
-    while (true) {
-      yield* send(yield* Responder.answer(replica, `member ${peer}`, request))
-      request = yield* receive
-    }
+    const request = yield* receive
+    const place = yield* places.takeIncoming(peer)
+    if (place === undefined) return yield* send(yield* Responder.greet(replica, request, true))
+    const answer = (bytes: Uint8Array) => Effect.flatMap(Responder.answer(replica, `member ${peer}`, bytes), send)
+    yield* Effect.raceFirst(
+      Effect.andThen(answer(request), Effect.forever(Effect.flatMap(receive, answer))),
+      place.lost.await
+    )
   }, Effect.scoped)
 
   yield* wire.onChannel("tree", (channel) =>
@@ -77,10 +72,9 @@ const make = Effect.gen(function*() {
       if (channel.peer === wire.self.name) {
         return yield* new GossipError({ reason: "Invalid", message: "it has this member's own name: choose another" })
       }
-      if (outgoing.has(channel.peer) || incoming.has(channel.peer)) {
+      if (!(yield* places.takeOutgoing(channel.peer))) {
         return yield* new GossipError({ reason: "Busy", message: "a session with it is running: try again later" })
       }
-      yield* holding(outgoing, channel.peer)
       // Any member can claim a name. So this budget belongs to the address, and others cannot use it up.
       yield* Initiator.run({ replica, channel, tally, sender: `address ${address}` })
     }).pipe(
