@@ -2,13 +2,19 @@
 import { Entity, GossipClient, RemoteCalls } from "@dkv/gossip/client"
 import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
+import { execFileSync } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Path from "node:path"
 import { freePorts, logged, type Options, type Running, startProgram, temporaryDirectory } from "./Process.ts"
 
 export const keys = { root: Entity.generate(), friend: Entity.generate(), stranger: Entity.generate() }
 
-const programs: Record<string, string> = { dkv: "../bin/dkv.mjs", dkvctl: "../../ctl/bin/dkvctl.mjs" }
+const clone = Path.join(import.meta.dirname, "../../..")
+
+// The launchers bring the bundles up to date. After that, the bundles start faster without them.
+for (const launcher of ["apps/node/bin/dkv.mjs", "apps/ctl/bin/dkvctl.mjs"]) {
+  execFileSync(process.execPath, [Path.join(clone, launcher), "--version"])
+}
 
 export const place = Effect.gen(function*() {
   const cwd = yield* temporaryDirectory
@@ -19,13 +25,13 @@ export const place = Effect.gen(function*() {
     Fs.writeFileSync(path(`${name}_key.pem`), Entity.publicToPem(entity.publicKey))
   }
   const env = {
-    NODE_COMPILE_CACHE: Path.join(import.meta.dirname, "../../../.nx/compiled"),
+    NODE_COMPILE_CACHE: Path.join(clone, ".nx/compiled"),
     DKVCTL_GOSSIP_ENDPOINT: `127.0.0.1:${control}`,
     DKVCTL_ENDPOINT: `127.0.0.1:${ports[1]}`
   }
   const start = (line: string, options?: Options) => {
     const [name, ...args] = line.trim().split(/\s+/).map((word) => word === "''" ? "" : word)
-    return startProgram(Path.join(import.meta.dirname, programs[name!]!), args, { cwd, env, ...options })
+    return startProgram(Path.join(clone, `dist/bin/programs/${name}.cjs`), args, { cwd, env, ...options })
   }
   /** Checks the exit code and the error output, and returns the output. */
   const run = Effect.fnUntraced(function*(line: string, code = 0, message = /^$/, options?: Options) {

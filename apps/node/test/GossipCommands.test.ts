@@ -7,7 +7,7 @@ import { clientOf, eventually, keys, place, printed, stop, textAt } from "./Goss
 
 const { friend, root, stranger } = keys
 
-describe("dkv gossip", () => {
+describe.concurrent("dkv gossip", () => {
   it.live("004.1: keygen writes an RSA pair as PEM, the private file with mode 0600, and never overwrites", () =>
     Effect.gen(function*() {
       const { path, run } = yield* place
@@ -76,7 +76,7 @@ describe("dkv gossip", () => {
     }))
 })
 
-describe("dkvctl gossip", () => {
+describe.concurrent("dkvctl gossip", () => {
   it.live("004.33: revoke refuses an ambiguous prefix, and a dry run only lists what would be unset", () =>
     Effect.gen(function*() {
       const { agent, client, run, serve } = yield* place

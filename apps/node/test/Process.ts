@@ -92,6 +92,9 @@ export const temporaryDirectory = Effect.acquireRelease(
   (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
 )
 
+/** Tests that run at the same time must not get the same port. */
+const handedOut = new Set<number>()
+
 /**
  * Returns free ports below the range that systems use for outgoing connections. Otherwise the connection of another
  * program could take the port before the member opens it, or while the member restarts.
@@ -101,6 +104,8 @@ export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =
     const ports = new Set<number>()
     while (ports.size < count) {
       const port = yield* Random.nextIntBetween(10_000, 32_000)
+      if (handedOut.has(port)) continue
+      handedOut.add(port)
       if (yield* isFree(port)) ports.add(port)
     }
     return [...ports]
