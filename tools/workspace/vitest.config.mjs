@@ -8,6 +8,8 @@ import FailedTests, { failedTestsPath } from "./FailedTests.mjs"
 export default {
   test: {
     include: ["test/**/*.test.ts"],
+    // The files of a project share their modules. Loading them again costs a second for each file.
+    isolate: false,
     testTimeout: 120_000,
     hookTimeout: 120_000,
     teardownTimeout: 30_000,
