@@ -98,6 +98,7 @@ describe.concurrent("dkvctl gossip", () => {
         /still has the grant \w+ for \/1\//
       )
       assert.match(listed, /^value\t\/0\/a\ntombstone\t\/0\/b\nwould revoke/)
+      assert.match(yield* run(`dkvctl gossip revoke ${ids[1]} --as root --skip-list`, 0, /still has/), /^revoked/)
       assert.lengthOf(JSON.parse(yield* run("dkvctl gossip grants -w json")).grants, 17)
     }))
 

@@ -83,7 +83,12 @@ const grants = Command.make(
 
 const revoke = Command.make(
   "revoke",
-  { id: argument("grant", "The id of the grant, or enough of its first digits"), as, dryRun },
+  {
+    id: argument("grant", "The id of the grant, or enough of its first digits"),
+    as,
+    dryRun,
+    skipList: toggle("skip-list", "Do not look for the keys that will be unset")
+  },
   connected(Grants.revoke)
 ).pipe(help(
   "Revoke a grant",

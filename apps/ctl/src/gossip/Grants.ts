@@ -70,17 +70,17 @@ export const list = Effect.fnUntraced(function*({ client, format, root }: Connec
 
 export const revoke = Effect.fnUntraced(function*(
   { client, format }: Connection,
-  { as, dryRun, id }: Signing & { readonly id: string; readonly dryRun: boolean }
+  { as, dryRun, id, skipList }: Signing & { readonly id: string; readonly dryRun: boolean; readonly skipList?: boolean }
 ) {
   const valid = yield* client.grants()
   // A grant that ended with its issuer's grant can come back, so it can be revoked too.
   const grant = yield* byPrefix([...valid, ...yield* client.grants("ended")], id)
   const issuer = yield* KeyPairs.signer(as)
   const others = valid.filter((other) => other.holder.id === grant.holder.id && other.id !== grant.id)
-  const listed = yield* client.revoke(issuer, grant, { dryRun: true })
-  yield* preview(format, listed)
+  const affected = skipList === true ? undefined : yield* client.revoke(issuer, grant, { dryRun: true })
+  if (affected !== undefined) yield* preview(format, affected)
   for (const other of others) yield* Effect.logWarning(`the holder still has the grant ${named(other)}`)
-  const affected = dryRun ? listed : yield* client.revoke(issuer, grant)
+  if (!dryRun) yield* client.revoke(issuer, grant, { skipList: true })
   yield* conclude(format, `${dryRun ? "would revoke" : "revoked"} ${named(grant)}`, {
     grant: jsonOf(grant),
     otherGrants: others.map(jsonOf),

@@ -16,8 +16,6 @@ import { group } from "./Group.ts"
 const { help, optional, text, textOr } = Params
 const { certFile, certsDir, crlFile, keyFile, logLevel, trustedCaFile } = flags
 
-const defaultSeed = "127.0.0.1:7373"
-
 const wrongUse = ({ message }: { readonly message: string }) => new UsageError({ message })
 
 const addressOf = (from: string, text: string, port = GossipSettings.defaultPort, host?: string) =>
@@ -48,7 +46,7 @@ const seedsOf = Effect.fnUntraced(function*(serfrpc: string | undefined, join: R
     if (join.length === 0) return undefined
     return yield* wrongUse({ message: "an empty --serfrpc turns gossip off, and --join needs it: drop one of them" })
   }
-  const first = yield* addressesOf("--serfrpc", serfrpc ?? (join.length === 0 ? defaultSeed : ""))
+  const first = yield* addressesOf("--serfrpc", serfrpc ?? "")
   return [...first, ...yield* addressesOf("--join", join.join())]
 })
 
@@ -61,7 +59,7 @@ export const agent = Command.make(
     serfrpc: optional(
       "serfrpc",
       "HOST:PORT",
-      `Also -r, after agent. Like --join; empty turns gossip off (default without --join: ${defaultSeed})`
+      "Also -r, after agent. Like --join; empty turns gossip off"
     ),
     join: Flag.atLeast(text("join", "HOST:PORT", "Gossip addresses of members (repeat or separate by commas)"), 0),
     name: optional("name", "NAME", "Unique name (default: a random one that stays in the database)"),
