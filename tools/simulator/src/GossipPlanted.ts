@@ -16,9 +16,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "do not match a grant in the middle of a chain",
     breaks: [rules.unauthorized, rules.revoked, rules.expired],
     file: "libs/gossip/src/grants/Chain.ts",
-    find: "if (!Pattern.matches(grant.pattern, key, meter)) continue",
-    replace:
-      "if ((way.to === root || grant.holder.id === signer) && !Pattern.matches(grant.pattern, key, meter)) continue"
+    find: "if (!covers(",
+    replace: "if ((way.to === root || to === signer) && !covers("
   },
   {
     name: "leave the names of keys out of the digest",
@@ -84,23 +83,23 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "this.authority.earliestTime(key, time) < time"
   },
   {
-    name: "let an old value replace a tombstone",
-    breaks: [rules.deleted],
+    name: "drop a tombstone that another signer overwrites",
+    breaks: [rules.deleted, rules.kept],
     file: "libs/gossip/src/tree/Content.ts",
-    find: "hash, time: value.time,",
-    replace: "hash, time: value.isDeleted ? 1 : value.time,"
+    find: "entry.isDeleted || ",
+    replace: ""
   },
   {
-    name: "remove the values of an ended grant at once",
+    name: "let an older value destroy an unset one",
     breaks: [rules.kept],
     file: "libs/gossip/src/tree/Content.ts",
-    find: "if (standing === \"hidden\")",
-    replace: "if (standing === \"hidden\" && !wasActive)"
+    find: " || Value.isNewer(entry, active)",
+    replace: ""
   },
   {
     name: "acknowledge a value without a sync",
-    breaks: [rules.kept, rules.deleted, rules.access],
-    file: "libs/gossip/src/tree/Committer.ts",
+    breaks: [rules.kept, rules.deleted, rules.access, rules.revoked, rules.cutOff],
+    file: "libs/gossip/src/tree/Draft.ts",
     find: "storage.sync ?? storage.flush",
     replace: "Effect.void"
   },
@@ -112,11 +111,11 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "refused.has(item) && \"body\" in item ?"
   },
   {
-    name: "keep the grants of a signer cached after a new one",
-    breaks: [rules.access, rules.kept],
-    file: "libs/gossip/src/grants/RuleSet.ts",
-    find: "return this.forgetGraphs()",
-    replace: "return"
+    name: "let an old value replace a tombstone",
+    breaks: [rules.deleted],
+    file: "libs/gossip/src/tree/Versions.ts",
+    find: "  time,\n",
+    replace: "  time: isDeleted ? time - 5000 : time,\n"
   },
   {
     name: "synchronize only the rules",
@@ -129,8 +128,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "do not tell subscribers of an unset value",
     breaks: [rules.subscribers],
     file: "libs/gossip/src/tree/Content.ts",
-    find: "if (wasActive !== (standing === \"active\"))",
-    replace: "if (!wasActive && standing === \"active\")"
+    find: " draft.keys.push(key)",
+    replace: " draft.keys.push(isActive ? key : \"\")"
   },
   {
     name: "never end a suspicion",

@@ -3,7 +3,7 @@ import { Schema } from "effect"
 
 /** These depend only on their seed, so they run once. */
 export const simulated = ["spread", "detection", "false deaths", "reunion", "idle"] as const
-export const real = ["warm", "cold", "keys", "digest", "flood"] as const
+export const real = ["signature", "warm", "cold", "keys", "digest", "flood"] as const
 
 export const Measure = Schema.Literals([...simulated, ...real])
 export type Measure = typeof Measure.Type

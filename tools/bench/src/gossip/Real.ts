@@ -4,7 +4,7 @@ import type { Proof } from "@dkv/gossip"
 import { NodeNetwork } from "@dkv/gossip/node"
 import { RocksDbStorage } from "@dkv/storage/rocksdb"
 import { Effect, Fiber, Layer, Result } from "effect"
-import { randomBytes } from "node:crypto"
+import { createPublicKey, randomBytes, verify } from "node:crypto"
 import { monitorEventLoopDelay, performance } from "node:perf_hooks"
 import { BenchError } from "../BenchError.ts"
 import * as Limits from "../Limits.ts"
@@ -82,6 +82,16 @@ export const writes = Effect.fnUntraced(function*(cache: "warm" | "cold") {
   return [{ name: `verified writes, cache ${cache}`, unit: "per CPU second", value }] satisfies Figures
 })
 
+/** Shows how much of a write is the cost of Node's Ed25519 on this machine. */
+export const signature = (): Figures => {
+  const message = randomBytes(Limits.valueBytes)
+  const [key, bytes] = [createPublicKey(owner.privateKey), Entity.sign(owner, message)]
+  const before = cpuSeconds()
+  for (let count = 0; count < Limits.gossipColdWrites; count++) verify(null, message, key, bytes)
+  const value = Limits.gossipColdWrites / (cpuSeconds() - before)
+  return [{ name: "verifications of node:crypto alone", unit: "per CPU second", value }]
+}
+
 /** Fills the member, and then revokes the grant of all its keys. */
 export const keys = Effect.gen(function*() {
   const calls = yield* Calls.Calls
@@ -92,7 +102,9 @@ export const keys = Effect.gen(function*() {
   const addedBytes = process.memoryUsage.rss() - before
   yield* expectKeys(Limits.gossipKeys + 1)
   const revocation = Result.getOrThrow(Rule.revocation({ root, issuer: owner, time }, writer.grants[0]))
-  const delay = yield* longestDelayMillis(calls.putRevocation(revocation))
+  const { content } = yield* Replica.Replica
+  const reviewed = Effect.repeat(Effect.sleep(10), { while: () => content.needsReview })
+  const delay = yield* longestDelayMillis(Effect.andThen(calls.putRevocation(revocation), reviewed))
   yield* expectKeys(0)
   return [
     { name: "100 000 keys: added resident memory", unit: "MB", value: addedBytes / 1e6 },

@@ -16,6 +16,7 @@ const measures: Record<Figures.Measure, Effect.Effect<Figures.Figures, Error>> =
   "false deaths": Effect.map(simulated, ({ falseDeaths }) => falseDeaths()),
   reunion: Effect.map(simulated, ({ reunion }) => reunion()),
   idle: Effect.map(simulated, ({ idle }) => idle()),
+  signature: Effect.sync(Real.signature),
   warm: onMember(Real.writes("warm")),
   cold: onMember(Real.writes("cold")),
   keys: onMember(Real.keys),

@@ -1,9 +1,10 @@
 /** Checks the safety rules on one member: at each write, after each sync and start, and when asked. */
-import type { Hash, Replica, Rule } from "@dkv/gossip"
+import { type DigestTree, type Hash, Limits, type Replica, type Rule } from "@dkv/gossip"
 import { Effect } from "effect"
 import { isOlder, type Signed } from "./Ledger.ts"
 import type { Node } from "./Node.ts"
 import { aheadMillisMax, keys, type Oracle, type Verdict } from "./Oracle.ts"
+import { Retention } from "./Retention.ts"
 import type { Scene } from "./Scene.ts"
 
 type Tree = Replica.Replica["Service"]
@@ -20,6 +21,10 @@ export class Auditor {
   /** What its drive may hold for a key: the synced value, and those written since. */
   private readonly held = new Map<string, ReadonlyArray<Signed | undefined>>()
   private readonly verdicts = new Map<Signed, Verdict>()
+  private readonly written = new Set<Signed>()
+  private readonly retention: Retention
+  /** The time by which the member has last decided. Its write and its sync come later. */
+  private turnTime = 0
   private readonly scene: Scene
   private readonly contents: Map<string, string>
 
@@ -27,6 +32,7 @@ export class Auditor {
   constructor(scene: Scene, node: Node, contents: Map<string, string>) {
     this.scene = scene
     this.node = node
+    this.retention = new Retention(scene.ledger)
     this.contents = contents
     node.tasks.push(({ replica }) => Effect.suspend(() => this.follow(replica)))
   }
@@ -44,8 +50,8 @@ export class Auditor {
     return node.inspect(({ replica }) => replica.values(wanted)).map((found, at) => {
       const shown = found && ledger.original(found)
       if (found !== undefined) findings.check("forged", shown !== undefined, () => `${node.name} shows ${found.key}`)
-      if (shown !== undefined) this.checkCounts(shown, oracle)
-      this.checkKept(wanted[at]!, shown, oracle)
+      if (shown !== undefined) this.checkCounts(shown, oracle, node.time)
+      this.checkKept(this.held.get(wanted[at]!) ?? [], shown, oracle, node.time)
       return shown
     })
   }
@@ -54,6 +60,11 @@ export class Auditor {
     const { node, scene: { findings, ledger } } = this
     let digests = replica.digests()
     node.drive.onWrite = () => this.onWrite(replica)
+    const review = replica.content.review.bind(replica.content)
+    replica.content.review = (now, draft) => review(this.turnTime = now, draft)
+    this.turnTime = node.startTime
+    for (const [id, rule] of replica.content.authority.rules.byId) this.rules.set(id, rule)
+    this.onWrite(replica)
     this.onSync(replica)
     this.look()
     return replica.onCommit((outcomes) => {
@@ -80,17 +91,22 @@ export class Auditor {
       findings.check("forged", ledger.isGenuine(rule), () => text)
       findings.check("linked", oracle.isLinked(rule), () => text)
     }
-    for (const value of this.activeValues(replica)) {
+    for (const value of this.signed(replica.content.versions.all())) {
+      if (!this.written.has(value)) this.checkTime(value.time, `${node.name} writes ${value.label}`)
+      this.written.add(value)
+    }
+    for (const value of this.signed(replica.content.values.entries.values())) {
       const held = this.held.get(value.key) ?? [undefined]
       const former = held.at(-1)
       if (former === value) continue
-      const text = `${node.name} writes ${value.label}`
-      findings.say(text)
-      if (!held.includes(value)) this.checkTime(value.time, text)
-      this.checkCounts(value, oracle)
-      this.checkKept(value.key, value, oracle)
+      findings.say(`${node.name} writes ${value.label}`)
+      const stored = this.signed(replica.content.versions.of(value.key))
+      if (stored.length > Limits.sparesMax) this.retention.onFull(value.key, stored)
+      this.retention.onWrite(value)
+      this.checkCounts(value, oracle, this.turnTime)
+      this.checkKept(held, value, oracle, this.turnTime)
       if (former?.time === value.time) findings.event("ties between equal times")
-      if (former !== undefined && isOlder(value, former)) findings.event("unset values replaced by older ones")
+      if (former !== undefined && isOlder(value, former)) findings.event("older values in the place of unset ones")
       this.held.set(value.key, [...held, value])
       this.history.set(value.key, [...this.history.get(value.key) ?? [], value])
     }
@@ -98,18 +114,23 @@ export class Auditor {
 
   private onSync(replica: Tree): void {
     for (const [id, rule] of replica.content.authority.rules.byId) this.rules.set(id, rule)
-    const values = this.activeValues(replica)
+    const values = this.signed(replica.content.values.entries.values())
+    const oracle = this.oracle(replica)
     for (const value of values) {
-      // After a crash, another value is one that was replaced. `look` then reports the loss.
-      if (this.held.get(value.key)?.includes(value) !== false) this.held.set(value.key, [value])
+      this.held.set(value.key, [value])
+      this.retention.versions.add(value)
+    }
+    for (const kept of replica.content.needsReview ? [] : this.retention.versions) {
+      const present = values.find(({ key }) => key === kept.key)
+      if (present !== kept) this.checkKept([kept], present, oracle, this.turnTime)
     }
     this.checkDigest(replica.digests().values, values.map(({ label }) => label))
     this.checkDigest(replica.digests().rules, [...replica.content.rules.entries.keys()])
   }
 
-  private activeValues({ content }: Tree): ReadonlyArray<Signed> {
+  private signed(entries: Iterable<DigestTree.Entry>): ReadonlyArray<Signed> {
     const { findings, ledger } = this.scene
-    return [...content.values.entries.values()].flatMap(({ hash, name }) => {
+    return [...entries].flatMap(({ hash, name }) => {
       const signed = ledger.find(name, hash)
       findings.check("forged", signed !== undefined, () => `${this.node.name} takes ${name}`)
       return signed ?? []
@@ -118,7 +139,7 @@ export class Auditor {
 
   private checkTime(time: number, text: string): void {
     this.latestTime = Math.max(this.latestTime, time)
-    this.scene.findings.check("ahead", time <= this.node.time + aheadMillisMax, () => `${text} at ${this.node.time}`)
+    this.scene.findings.check("ahead", time <= this.turnTime + aheadMillisMax, () => `${text} at ${this.turnTime}`)
   }
 
   private checkDigest(digest: Hash, items: ReadonlyArray<string>): void {
@@ -129,21 +150,25 @@ export class Auditor {
     else this.scene.findings.check("digests", other === content, () => `one digest for ${content} and for ${other}`)
   }
 
-  private checkCounts(value: Signed, oracle: Oracle): void {
-    const verdict = this.judge(value, oracle)
+  private checkCounts(value: Signed, oracle: Oracle, now: number): void {
+    const verdict = this.judge(value, oracle, now)
     for (const rule of ["unauthorized", "expired", "revoked", "cutOff"] as const) {
       this.scene.findings.check(rule, verdict !== rule, () => `${this.node.name} has ${value.label}`)
     }
   }
 
   /** Only a newer value may take the place of one that counts. */
-  private checkKept(key: string, present: Signed | undefined, oracle: Oracle): void {
-    const held = this.held.get(key) ?? []
+  private checkKept(
+    held: ReadonlyArray<Signed | undefined>,
+    present: Signed | undefined,
+    oracle: Oracle,
+    now: number
+  ): void {
     const [synced] = held
     if (synced === undefined) return
     const isExplained = held.some((value) =>
       value === undefined || (present !== undefined && !isOlder(present, value)) ||
-      this.judge(value, oracle) !== "counts"
+      this.judge(value, oracle, now) !== "counts"
     )
     this.scene.findings.check(
       synced.isDeleted && present !== undefined ? "deleted" : "kept",
@@ -152,10 +177,10 @@ export class Auditor {
     )
   }
 
-  private judge(value: Signed, oracle: Oracle): Verdict {
+  private judge(value: Signed, oracle: Oracle, now: number): Verdict {
     const { findings } = this.scene
     const before = this.verdicts.get(value)
-    const verdict = oracle.judge(value, this.node.time)
+    const verdict = oracle.judge(value, now)
     this.verdicts.set(value, verdict)
     if (before === "revoked" && verdict === "counts") findings.event("values back after a new grant")
     if (before === "counts" && verdict !== "counts" && verdict !== "unauthorized") {

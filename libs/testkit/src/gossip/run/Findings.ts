@@ -70,7 +70,7 @@ export const events = [
   "values unset: revoked",
   "values unset: cutOff",
   "values back after a new grant",
-  "unset values replaced by older ones"
+  "older values in the place of unset ones"
 ] as const
 export type Event = (typeof events)[number]
 

@@ -23,6 +23,8 @@ export class Node {
   readonly tasks: Array<(running: Running) => Effect.Effect<unknown, unknown, Scope.Scope>> = []
   running: Running | undefined
   wrongMillis = 0
+  /** What its clock showed at its last start. */
+  startTime = 0
   private machine: Machine | undefined
   private readonly scene: Scene
 
@@ -49,6 +51,7 @@ export class Node {
     const onLog = (line: string) => scene.findings.say(`${name} logs: ${line}`)
     const machine = this.machine = scene.world.machine({ wallMillis: epochMillis + this.wrongMillis, onLog })
     const scope = Scope.makeUnsafe()
+    this.startTime = this.time
     const layer = Gossip.layer({ name, root: scene.ledger.root.publicKey, seeds }).pipe(
       Layer.provide([this.drive.layer, scene.parts(this.address, machine)])
     )

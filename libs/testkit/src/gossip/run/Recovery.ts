@@ -89,9 +89,7 @@ function* lost(scene: Scene, auditors: ReadonlyArray<Auditor>, acknowledged: Sur
   for (const { auditor, value } of acknowledged) {
     if (!auditors.includes(auditor) || oracle.judge(value, auditor.node.time) !== "counts") continue
     const history = auditor.history.get(value.key) ?? []
-    const isOverwritten = history.includes(value)
-      ? history.at(-1) !== value
-      : history.some((other) => isOlder(value, other))
+    const isOverwritten = history.some((other) => isOlder(value, other))
     if (!isOverwritten && auditors.some((each) => each.look([value.key])[0] !== value)) {
       yield `${value.label} is missing`
     }
