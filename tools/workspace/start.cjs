@@ -153,7 +153,7 @@ const requireNode = (name) => {
   process.exit(1)
 }
 
-module.exports = { advice, become, client, inClone, isSupported, oldestNode, requireNode, server }
+module.exports = { advice, become, client, inClone, isSupported, oldestNode, requireNode, server, serverFlags, serverVariables }
 
 if (require.main === module) {
   // The arguments are at the same positions as if Node had started the program directly.

@@ -79,6 +79,12 @@ describe("the test vectors", () => {
           ? { ...claim, signer: Entity.publicFromDer(der) }
           : { ...claim, signature: Buffer.alloc([64, 256, 512][roll(3)]!, roll(256)) }
       })
+      // By the bare equation, the neutral point has signed every message.
+      const neutral = bytes("01".padEnd(128, "0"))
+      const der = Buffer.concat([root.publicKey.der.subarray(0, 12), neutral.subarray(0, 32)])
+      const [first] = right
+      wrong.push({ ...first!, signer: Entity.publicFromDer(der), signature: neutral })
+      wrong.push({ ...first!, signature: Buffer.concat([first!.signature, neutral]) })
       const expected = [...right.map(() => true), ...wrong.map(() => false)]
       assert.deepStrictEqual([...right, ...wrong].map(Entity.verify), expected)
       assert.deepStrictEqual(yield* (yield* Signatures.Signatures).verify([...right, ...wrong]), expected)

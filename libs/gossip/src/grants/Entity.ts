@@ -95,7 +95,17 @@ export const verify = ({ message, signature, signer }: Claim): boolean => {
   const x = isEd25519(der) ? der.toString("base64url", ed25519Head.length) : undefined
   return x === undefined
     ? Crypto.verify("sha256", message, { key: der, format: "der", type: "spki" }, signature)
-    : Crypto.verify(null, message, { key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" }, signature)
+    : signature.length === 64 && !isWeak(der.subarray(ed25519Head.length)) && !isWeak(signature.subarray(0, 32)) &&
+      Crypto.verify(null, message, { key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" }, signature)
+}
+
+const prime = 2n ** 255n - 19n
+const yOfOrder8 = 0x5fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28f95e826n
+
+/** A point of small order, or one that is not canonical. OpenSSL accepts these, and libsodium does not. */
+const isWeak = (point: Uint8Array): boolean => {
+  const y = BigInt.asUintN(255, BigInt(`0x${Buffer.from(point).reverse().toString("hex")}`))
+  return y <= 1n || y >= prime - 1n || y === yOfOrder8 || y === prime - yOfOrder8
 }
 
 const isEd25519 = (der: Buffer): boolean => der.length === 44 && ed25519Head.compare(der, 0, ed25519Head.length) === 0

@@ -33,8 +33,10 @@ export const matches = (pattern: string, key: string, allowance: Allowance = { s
   // This pays for building the automaton. It is the same with a cached one, so that all members agree.
   allowance.steps -= 64 + 8 * pattern.length
   if (allowance.steps < 0) return false
+  const { start, subtree } = automatonOf(pattern)
+  if (subtree !== undefined) return key.startsWith(subtree) && (key[subtree.length] ?? "/") === "/"
   round++
-  enter(automatonOf(pattern))
+  enter(start)
   for (let at = 0; at < key.length && current.length > 0; at++) {
     if (allowance.steps < 0) return false
     const point = key.codePointAt(at)!
@@ -58,13 +60,19 @@ interface State {
   round: number
 }
 
+interface Automaton {
+  readonly start: State
+  /** Most patterns are a plain path and all below it. They need only a comparison with this path. */
+  readonly subtree: string | undefined
+}
+
 /** A part of a pattern. It builds its states in front of those that follow. */
 type Part = (next: State) => State
 
 let round = 0
 const slash = 0x2f
 const end: State = { accepts: () => false, next: [], round }
-const automata = new Map<string, State>()
+const automata = new Map<string, Automaton>()
 
 const one = (accepts: (point: number) => boolean): Part => (next) => ({ accepts, next: [next], round: 0 })
 const literal = (wanted: number): Part => one((point) => point === wanted)
@@ -78,14 +86,16 @@ const repeated = (part: Part): Part => (next) => {
 const anyCharacter = one((point) => point !== slash)
 const anySegments = repeated(sequence([literal(slash), repeated(anyCharacter)]))
 
-const automatonOf = (pattern: string): State => {
+const automatonOf = (pattern: string): Automaton => {
   const known = automata.get(pattern)
   if (known !== undefined) return known
   const segments = checkPath("pattern", pattern, Limits.patternBytesMax).split("/").slice(1)
   const start = sequence(segments.map((segment) => segment === "**" ? anySegments : segmentOf(segment, pattern)))(end)
   if (automata.size >= Limits.cachedPatternsMax) automata.clear()
-  automata.set(pattern, start)
-  return start
+  const prefix = prefixOf(pattern)
+  const automaton = { start, subtree: pattern === `${prefix}/**` ? prefix : undefined }
+  automata.set(pattern, automaton)
+  return automaton
 }
 
 const segmentOf = (segment: string, pattern: string): Part => {

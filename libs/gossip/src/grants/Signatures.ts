@@ -1,5 +1,6 @@
 /** Where signatures are verified. */
 import { Context, Effect, Layer, Semaphore } from "effect"
+import { createRequire } from "node:module"
 import { Worker } from "node:worker_threads"
 import { Writer } from "../Bytes.ts"
 import * as Entity from "./Entity.ts"
@@ -14,28 +15,23 @@ export const layerInline: Layer.Layer<Signatures> = Layer.succeed(Signatures, {
   verify: (claims) => Effect.sync(() => claims.map(Entity.verify))
 })
 
-/** Does what `Entity.verify` does. It is text, because programs are bundled into one file. */
+/**
+ * Does what `Entity.verify` does, but Ed25519 with libsodium, which takes half the time of OpenSSL. It is text, because
+ * programs are bundled into one file.
+ */
 const program = `
-const { parentPort } = process.getBuiltinModule("node:worker_threads")
-const { createPublicKey, verify } = process.getBuiltinModule("node:crypto")
-const keys = new Map()
-const keyOf = (der) => {
-  const name = der.toString("latin1")
-  if (keys.size > 1024) keys.clear()
-  if (!keys.has(name)) keys.set(name, createPublicKey(der.length === 44
-    ? { key: { kty: "OKP", crv: "Ed25519", x: der.toString("base64url", 12) }, format: "jwk" }
-    : { key: der, format: "der", type: "spki" }))
-  return keys.get(name)
-}
+const { parentPort, workerData } = process.getBuiltinModule("node:worker_threads")
+const { verify } = process.getBuiltinModule("node:crypto")
+const sodium = process.getBuiltinModule("node:module").createRequire(workerData)(workerData)
+const isRight = (key, message, signature) => key.length === 44
+  ? signature.length === 64 && sodium.crypto_sign_verify_detached(signature, message, key.subarray(12))
+  : verify("sha256", message, { key, format: "der", type: "spki" }, signature)
 parentPort.on("message", (memory) => {
   const bytes = Buffer.from(memory)
   const results = []
   let at = 0
   const field = () => bytes.subarray(at + 2, at += 2 + bytes.readUInt16BE(at))
-  while (at < bytes.length) {
-    const der = field()
-    results.push(verify(der.length === 44 ? null : "sha256", field(), keyOf(der), field()))
-  }
+  while (at < bytes.length) results.push(isRight(field(), field(), field()))
   parentPort.postMessage(results)
 })`
 
@@ -43,6 +39,7 @@ parentPort.on("message", (memory) => {
 export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
   Signatures,
   Effect.gen(function*() {
+    const sodiumPath = createRequire(import.meta.url).resolve("sodium-native")
     const turn = yield* Semaphore.make(1)
     let worker: Worker | undefined
     yield* Effect.addFinalizer(() => turn.withPermit(Effect.promise(() => worker?.terminate() ?? Promise.resolve(0))))
@@ -51,7 +48,11 @@ export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
         const writer = new Writer(256 * claims.length)
         for (const { message, signature, signer } of claims) writer.blob(signer.der).blob(message).blob(signature)
         const { buffer } = new Uint8Array(writer.finish())
-        const thread = worker ??= new Worker(program, { eval: true, resourceLimits: { maxYoungGenerationSizeMb: 2 } })
+        const thread = worker ??= new Worker(program, {
+          eval: true,
+          workerData: sodiumPath,
+          resourceLimits: { maxYoungGenerationSizeMb: 2 }
+        })
         const onError = (error: unknown): void => {
           worker = undefined
           resume(Effect.die(error))

@@ -139,9 +139,11 @@ export class Content {
   /** Makes the newest authorized version the active one. `added` is known to be authorized. */
   private arrange(key: string, now: number, draft: Draft, added?: ValueEntry): void {
     const { authority } = this
-    const stored = this.versions.of(key).filter(({ time }) => authority.earliestTime(key, time) === time)
+    const all = this.versions.of(key)
+    if (added !== undefined && all.length === 0) return this.change(key, [added], true, draft)
+    const stored = all.filter(({ time }) => authority.earliestTime(key, time) === time)
     const newest = (added === undefined ? stored : [added, ...stored]).toSorted((a, b) => Value.isNewer(a, b) ? -1 : 1)
-      .filter(({ signer }, at, all) => all.findIndex((other) => other.signer === signer) === at)
+      .filter(({ signer }, at, sorted) => sorted.findIndex((other) => other.signer === signer) === at)
     const active = newest.find((entry) => entry === added || authority.chainFor(entry.signer, key, now) !== undefined)
     if (active === undefined) return this.change(key, stored, false, draft)
     const spares = newest.filter((entry) => entry !== active && (entry.isDeleted || Value.isNewer(entry, active)))

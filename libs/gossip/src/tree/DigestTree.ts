@@ -2,7 +2,7 @@
  * A Merkle trie with 16 branches. The SHA-256 of its name gives an entry its place, so the depth is logarithmic whatever
  * the names are. A range with few entries is a leaf. So shape and digest depend on the content alone.
  */
-import { type Hash, hashBytes, sha256, Writer } from "../Bytes.ts"
+import { type Hash, hashBytes, sha256 } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
 
 export const branches = 16
@@ -137,10 +137,15 @@ function* entriesOf<A>(node: Node<A> | undefined): Generator<A, undefined> {
   for (const child of node?.children ?? []) yield* entriesOf(child)
 }
 
+const scratch = Buffer.alloc(1 + branches * hashBytes)
+
 const hashOf = (node: Node<Entry> | undefined): Hash => {
   if (node === undefined) return emptyHash
   if (node.hash !== undefined) return node.hash
   const hashes = node.children?.map(hashOf) ?? node.entries.map(({ hash }) => hash).sort()
-  const writer = new Writer(1 + hashes.length * hashBytes).boolean(node.children !== undefined).hash(hashes.join(""))
-  return node.hash = sha256(writer.finish())
+  const size = 1 + hashes.length * hashBytes
+  const input = size <= scratch.length ? scratch.subarray(0, size) : Buffer.alloc(size)
+  input[0] = node.children === undefined ? 0 : 1
+  input.write(hashes.join(""), 1, "latin1")
+  return node.hash = sha256(input)
 }

@@ -82,7 +82,7 @@ export const writes = Effect.fnUntraced(function*(cache: "warm" | "cold") {
   return [{ name: `verified writes, cache ${cache}`, unit: "per CPU second", value }] satisfies Figures
 })
 
-/** Shows how much of a write is the cost of Node's Ed25519 on this machine. */
+/** Shows the speed of this machine, for a comparison with the writes. */
 export const signature = (): Figures => {
   const message = randomBytes(Limits.valueBytes)
   const [key, bytes] = [createPublicKey(owner.privateKey), Entity.sign(owner, message)]

@@ -1,6 +1,7 @@
 /** Measures gossip. Each measure has a new process, so that memory and CPU time are its own. */
 import { Effect, Schema } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
+import { createRequire } from "node:module"
 import { fileURLToPath } from "node:url"
 import { BenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
@@ -13,6 +14,12 @@ import * as Table from "../Table.ts"
 
 const program = fileURLToPath(new URL("../gossip/measure.ts", import.meta.url))
 
+/** Node runs with the settings of `dkv`. */
+const { serverFlags, serverVariables } = createRequire(import.meta.url)("../../../workspace/start.cjs") as {
+  readonly serverFlags: ReadonlyArray<string>
+  readonly serverVariables: Record<string, string>
+}
+
 const take = Effect.fnUntraced(function*(measure: Figures.Measure, options: Options) {
   const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
   const progress = yield* Progress
@@ -20,7 +27,12 @@ const take = Effect.fnUntraced(function*(measure: Figures.Measure, options: Opti
   const failed = (why: string) => new BenchError({ message: `the measure "${measure}" has failed: ${why}` })
   const output = yield* spawner.string(
     // A simulation does not react to other signals.
-    ChildProcess.make(process.execPath, [program, measure, directory], { stderr: "inherit", killSignal: "SIGKILL" })
+    ChildProcess.make(process.execPath, [...serverFlags, program, measure, directory], {
+      env: serverVariables,
+      extendEnv: true,
+      stderr: "inherit",
+      killSignal: "SIGKILL"
+    })
   ).pipe(Effect.mapError(({ message }) => failed(message)))
   const figures = yield* Effect.mapError(Schema.decodeEffect(Figures.Json)(output), () => failed(output))
   for (const { name, unit, value } of figures) yield* progress.say(`${name}: ${Table.figure(value)} ${unit}`)
