@@ -76,3 +76,6 @@ export const takeMillisMin = 1000
 
 /** With `--timeout`, a gossip command tries its control addresses again after this pause. */
 export const gossipRetryMillis = 200
+
+/** A shorter beginning of an id revokes nothing, because it may be a slip. */
+export const grantDigitsMin = 4

@@ -92,6 +92,7 @@ describe.concurrent("dkvctl gossip", () => {
       ])
       const twice = ids.map((id) => id[0]).find((digit, at, all) => all.indexOf(digit) !== at)
       yield* run(`dkvctl gossip revoke ${twice} --as root`, 2, /several grants begin with/)
+      yield* run("dkvctl gossip revoke friend --as root", 2, /is a holder.* for \/0\//)
       const listed = yield* run(
         `dkvctl gossip revoke ${ids[0]} --as root --dry-run`,
         0,
@@ -99,7 +100,7 @@ describe.concurrent("dkvctl gossip", () => {
       )
       assert.match(listed, /^value\t\/0\/a\ntombstone\t\/0\/b\nwould revoke/)
       assert.match(yield* run(`dkvctl gossip revoke ${ids[1]} --as root --skip-list`, 0, /still has/), /^revoked/)
-      assert.lengthOf(JSON.parse(yield* run("dkvctl gossip grants -w json")).grants, 17)
+      assert.lengthOf(JSON.parse(yield* run("dkvctl gossip grants -w json")).grants, 16)
     }))
 
   it.live("a cut-off destroys values only with --force", () =>

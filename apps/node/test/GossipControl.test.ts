@@ -11,7 +11,7 @@ import { Clock, Effect, Fiber, Layer, Logger, Result, Schedule, Stream } from "e
 import { once } from "node:events"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
-import { clientOf, keys, place, printed } from "./Gossip.ts"
+import { clientOf, keys, place, printed, stop } from "./Gossip.ts"
 import { logged } from "./Process.ts"
 
 const { friend, root } = keys
@@ -134,8 +134,12 @@ describe.concurrent("the control port", () => {
       yield* Layer.build(DkvNode.layer({ ...options, dataDirectory: path("data") }))
       assert.include((yield* Effect.flip(plain.status)).message, "only TLS")
       assert.strictEqual((yield* refusal()).reason, "Unauthenticated")
-      yield* run("dkvctl gossip status --certs-dir certs/root", 1, /has no user "root"/)
+      yield* run("dkvctl gossip status --certs-dir certs/root", 1, /run dkvctl auth enable/)
       yield* run("dkvctl user add ann --timeout 30s", 0, /^/, { input: "a-long-secret" })
+      yield* run("dkvctl user add root", 0, /^/, { input: "a-long-secret" })
+      yield* run("dkvctl user grant-role root root")
+      yield* run("dkvctl auth enable --certs-dir certs/root")
+      assert.strictEqual((yield* refusal()).reason, "Unauthenticated")
       yield* run("dkvctl cert user ann")
       assert.strictEqual((yield* refusal(`Basic ${btoa("ann:wrong")}`)).reason, "Unauthenticated")
       const token = yield* run("dkvctl login --user ann:a-long-secret")
@@ -151,22 +155,28 @@ describe.concurrent("the control port", () => {
         authorization: `Bearer ${token.trim()}`
       })
       const ended = yield* Effect.flip(
-        Stream.runForEach(calls.subscribeKeyVer("/a"), () => run("dkvctl user delete ann"))
+        Stream.runForEach(calls.subscribeKeyVer("/a"), () => run("dkvctl user delete ann --certs-dir certs/root"))
       )
       assert.strictEqual(ended.reason, "Unauthenticated")
       yield* logged(watch, /has ended/)
     }).pipe(Effect.scoped, quiet))
 
-  it.live("004.36: on loopback, a member asks for a login once authorization is on", () =>
+  it.live("004.36: on loopback, a member asks for a login once authorization is on, also while it restarts", () =>
     Effect.gen(function*() {
-      const { client, member, run, serve } = yield* place
-      yield* logged(yield* serve(member), /serving clients/)
+      const { client, member, run, serve, start } = yield* place
+      const first = yield* serve(member)
+      yield* logged(first, /serving clients/)
       yield* run("dkvctl user add root --timeout 30s", 0, /^/, { input: "a-long-secret" })
       yield* run("dkvctl user grant-role root root")
       yield* client.status
       yield* run("dkvctl auth enable --user root:a-long-secret")
       assert.strictEqual((yield* Effect.flip(client.status)).reason, "Unauthenticated")
       yield* run("dkvctl gossip status --user root:a-long-secret")
+      const restart = Effect.gen(function*() {
+        yield* stop(first, "SIGTERM")
+        yield* logged(yield* start(member), /serving clients/)
+      })
+      yield* Effect.raceFirst(restart, Effect.repeat(Effect.flip(client.status), Schedule.spaced(5)))
     }))
 
   it.live("a silent connection makes room for a client, and a client keeps its place", () =>

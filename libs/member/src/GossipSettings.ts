@@ -26,7 +26,8 @@ export const read = (given: Given): Result.Result<{ readonly gossip?: Gossip }, 
     }
     const typed = (key: typeof keys[number], text = given.text(key)) => ({ text, from: given.from(key) })
     const hasRing = given.has("gossipKeyringFile")
-    const listenAddress = yield* addressOf(typed("gossipListenAddress"), defaultPort, hasRing ? "" : undefined)
+    const listen = typed("gossipListenAddress")
+    const listenAddress = yield* addressOf(listen, defaultPort, hasRing ? "" : undefined)
     const controlAddress = yield* addressOf(typed("gossipControlAddress"), defaultControlPort)
     const join = yield* Result.all(
       given.items("gossipJoin").map((text) => addressOf(typed("gossipJoin", text), defaultPort))

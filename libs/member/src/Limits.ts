@@ -172,3 +172,6 @@ export const embeddedBackupMillis = 60 * 60_000
 
 /** The share of the open files for the storage of gossip, and again for its clients. */
 export const gossipFilesShare = 1 / 16
+
+/** How often a member with gossip looks whether authorization has been turned on or off. */
+export const authorizationMarkMillis = 200

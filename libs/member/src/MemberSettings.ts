@@ -322,8 +322,9 @@ export const settings = {
     variable: "DKV_GOSSIP_LISTEN_ADDRESS",
     type: "address",
     metavar: "HOST:PORT",
-    default: "127.0.0.1:9021",
-    description: "Address to listen on for gossip members, UDP and TCP; off loopback it needs a key ring"
+    default: ":9021",
+    description:
+      "Address to listen on for gossip members, UDP and TCP; a port alone is loopback, or with a key ring all interfaces"
   },
   gossipAdvertiseAddress: {
     flag: "gossip-advertise-address",
@@ -338,7 +339,8 @@ export const settings = {
     type: "address",
     metavar: "HOST:PORT",
     default: "127.0.0.1:9022",
-    description: "Address to listen on for gossip clients; off loopback it needs TLS, and admits only users"
+    description:
+      "Address to listen on for gossip clients; a port alone is loopback. Elsewhere it needs TLS, and admits only users"
   },
   gossipJoin: {
     flag: "gossip-join",

@@ -2,7 +2,9 @@
 import { type Gossip, type Members, Replica } from "@dkv/gossip"
 import { GossipNode } from "@dkv/gossip/node"
 import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
+import { NodeDisk } from "@dkv/storage/node"
 import { Context, Effect, Layer } from "effect"
+import * as AuthorizationMark from "./AuthorizationMark.ts"
 import * as Limits from "./Limits.ts"
 import { MemberRecordError } from "./MemberRecord.ts"
 import type { Parts } from "./Parts.ts"
@@ -25,6 +27,8 @@ interface Member {
   readonly gossip: Options
 }
 
+const unstarted = (cause: Error): MemberRecordError => new MemberRecordError({ message: cause.message, cause })
+
 export const around = <A, E>(
   member: (parts: Parts<E, never>) => Layer.Layer<A, E>,
   parts: Parts<E, never>,
@@ -35,6 +39,12 @@ export const around = <A, E>(
     const record = Layer.succeedContext(yield* Layer.build(parts.record))
     const filesMax = Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.gossipFilesShare)
     let gateways: Gateways.Gateways["Service"] | undefined
+    const logins = () => gateways?.logins?.()
+    const isAuthorizationOn = yield* AuthorizationMark.make(
+      `${dataDirectory}/gossip/users-only`,
+      UserGate.isAuthorizationOn(logins)
+    )
+      .pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))
     const services = yield* Layer.build(GossipNode.layer({
       ...gossip,
       directory: `${dataDirectory}/gossip`,
@@ -45,14 +55,14 @@ export const around = <A, E>(
         isOpen: gossip.isControlOpen,
         tls: clientTls,
         connectionsMax: filesMax,
-        logins: (client) => UserGate.make(() => gateways?.logins?.(), client)
+        logins: (client) => UserGate.make(logins, isAuthorizationOn, client)
       }
-    })).pipe(Effect.mapError((cause) => new MemberRecordError({ message: cause.message, cause })))
+    })).pipe(Effect.mapError(unstarted))
     yield* Context.get(services, Replica.Replica).stopped.pipe(
       Effect.catch(({ message }) => Effect.logError(`Raft goes on without gossip: ${message}`)),
       Effect.forkScoped
     )
-    const logins = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
-    const clientPort = Layer.provide(parts.clientPort, logins)
+    const noted = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
+    const clientPort = Layer.provide(parts.clientPort, noted)
     return Layer.merge(member({ ...parts, record, clientPort }), Layer.succeedContext(services))
   }))

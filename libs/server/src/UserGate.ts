@@ -13,7 +13,7 @@ export interface Client {
   readonly remote: string
   /** The common name of its trusted certificate, or empty. */
   readonly user: string
-  /** It needs a login even while authorization is off, or the member does not have the users. */
+  /** Other machines can reach the port. It refuses all calls while authorization is off. */
   readonly isOpen: boolean
 }
 
@@ -25,16 +25,26 @@ export type Gate = (headers: Exchange.Headers, needs: Needs) => Effect.Effect<
   Status.Status
 >
 
-/** The gate of one connection. */
-export const make = (logins: () => Logins | undefined, { isOpen, remote, socket, user }: Client): Gate => {
+/** Undefined while Raft does not run. A witness knows it too. */
+export const isAuthorizationOn = (logins: () => Logins | undefined): Effect.Effect<boolean | undefined> =>
+  Effect.suspend(() =>
+    logins()?.accounts.denialOf("", "login").pipe(Effect.map((denial) => denial !== undefined)) ?? Effect.undefined
+  )
+
+/** The gate of one connection. `isOn` says whether authorization is on. */
+export const make = (
+  logins: () => Logins | undefined,
+  isOn: Effect.Effect<boolean>,
+  { isOpen, remote, socket, user }: Client
+): Gate => {
   const identity = new Identity(user, logins, remote, () => socket.destroy())
   const peer = new HttpPeer({ remote, identity, raw: Option.some(socket), closing: Effect.never }, logins)
   return Effect.fnUntraced(function*(headers, needs) {
     const { caller } = yield* peer.identify(headers)
-    const check = Effect.suspend(() => {
-      const access = logins()?.accounts.present()
-      return isOpen || access?.isEnabled === true ? checkUser(access, caller() ?? "", needs) : Effect.void
-    })
+    const check = Effect.flatMap(
+      isOn,
+      (on) => on || isOpen ? checkUser(logins()?.accounts.present(), caller() ?? "", needs) : Effect.void
+    )
     yield* check
     return { caller: caller() || remote, ended: Effect.forever(Effect.delay(check, Limits.loginCheckMillis)) }
   })
@@ -48,6 +58,10 @@ const checkUser = (
   const refuse = (code: Status.Code, message: string) => Effect.fail(Status.make(code, message))
   if (access === undefined) {
     return refuse("Unavailable", "this member does not have the users, so it cannot check a login: use another one")
+  }
+  if (!access.isEnabled) {
+    // Until then, any client of the Raft port can add a user.
+    return refuse("Unauthenticated", "this address admits only users, and authorization is off: run dkvctl auth enable")
   }
   if (user === "") {
     return refuse("Unauthenticated", "the login is missing, is wrong or has ended: log in as a user of the cluster")

@@ -168,7 +168,7 @@ const list = Command.make("list", {
 const members = Command.make("members", {}, connected(Members.list)).pipe(help("List the gossip members"))
 
 const status = Command.make("status", {}, connected(Members.status)).pipe(
-  help("Show the counts and digests of a member", "Members with equal digests have equal data.")
+  help("Show the counts and digests of each endpoint", "Members with equal digests have equal data.")
 )
 
 const sync = Command.make(

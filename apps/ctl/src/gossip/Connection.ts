@@ -1,5 +1,4 @@
 /** Connects a gossip command to the first control address that answers. */
-import { HomePath } from "@dkv/cli"
 import { Login } from "@dkv/client"
 import { type Calls, type Entity, GossipClient, GossipError, RemoteCalls } from "@dkv/gossip/client"
 import { KeyFile } from "@dkv/gossip/keys"
@@ -10,6 +9,7 @@ import { gossipRetryMillis } from "../Limits.ts"
 import { loggingIn } from "../Session.ts"
 import { type Format, fromGiven, type Given, type Settings } from "../Settings.ts"
 import * as Tls from "../Tls.ts"
+import * as KeyPairs from "./KeyPairs.ts"
 import { failed, failureOf, printable, wrong } from "./Output.ts"
 
 export const defaultEndpoint = "127.0.0.1:9022"
@@ -18,6 +18,8 @@ export interface Connection {
   readonly client: GossipClient.GossipClient["Service"]
   readonly root: Entity.PublicKey
   readonly format: Format
+  /** One for each endpoint. */
+  readonly members: ReadonlyArray<Calls.Calls["Service"]>
   /** From the time of connecting. */
   readonly status: Calls.Status
 }
@@ -31,7 +33,7 @@ export const run = <A, E, R>(given: Given, rootKey: string, use: (connection: Co
 const open = Effect.fnUntraced(function*(given: Given, rootKey: string) {
   const typed = yield* Effect.fromResult(fromGiven(given, defaultEndpoint))
   for (const warning of typed.warnings ?? []) yield* Effect.logWarning(warning)
-  const root = yield* KeyFile.readRoot(HomePath.expand(rootKey))
+  const root = yield* KeyFile.readRoot(yield* KeyPairs.find(rootKey, "public"))
   yield* Tls.check(typed)
   const settings = yield* loggingIn(typed)
   const { endpoints, format, isPatient, timeoutMillis: timeout, tls: files } = settings
@@ -47,12 +49,17 @@ const open = Effect.fnUntraced(function*(given: Given, rootKey: string) {
       while: ({ reason }) => isPatient === true && reason === "Unavailable",
       schedule: Schedule.upTo(Schedule.spaced(gossipRetryMillis), { duration: timeout })
     }),
-    Effect.catchIf(({ reason }) => reason === "Unavailable", ({ message }) =>
-      failed(
-        `${printable(message)}. Check that a member with gossip has this control address${tls ? ", and uses TLS" : ""}`
-      ))
+    Effect.catchIf(
+      ({ message, reason }) => reason === "Unavailable" && !/certificate|users/.test(message),
+      ({ message }) =>
+        failed(
+          `${printable(message)}. Check that a member with gossip has this control address${
+            tls ? ", and uses TLS" : ""
+          }`
+        )
+    )
   )
-  return { client, root, format, status } satisfies Connection
+  return { client, root, format, members, status } satisfies Connection
 })
 
 const authorizationOf = Effect.fnUntraced(function*({ endpoints, login, plainLogin, tls }: Settings) {

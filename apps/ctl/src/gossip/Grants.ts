@@ -6,6 +6,7 @@ import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import type { Format } from "../Settings.ts"
+import { grantDigitsMin } from "../Limits.ts"
 import type { Connection } from "./Connection.ts"
 import * as KeyPairs from "./KeyPairs.ts"
 import { failed, iso, table, wrong } from "./Output.ts"
@@ -73,9 +74,11 @@ export const revoke = Effect.fnUntraced(function*(
   { as, dryRun, id, skipList }: Signing & { readonly id: string; readonly dryRun: boolean; readonly skipList?: boolean }
 ) {
   const valid = yield* client.grants()
+  yield* refuseHolder(valid, id)
   // A grant that ended with its issuer's grant can come back, so it can be revoked too.
   const grant = yield* byPrefix([...valid, ...yield* client.grants("ended")], id)
   const issuer = yield* KeyPairs.signer(as)
+  if (!valid.includes(grant)) yield* Effect.logWarning("this grant has already ended")
   const others = valid.filter((other) => other.holder.id === grant.holder.id && other.id !== grant.id)
   const affected = skipList === true ? undefined : yield* client.revoke(issuer, grant, { dryRun: true })
   if (affected !== undefined) yield* preview(format, affected)
@@ -113,6 +116,16 @@ export const cutOff = Effect.fnUntraced(function*({ client, format }: Connection
   })
 })
 
+/** `grant` takes the name of a holder. Here a name such as `db` must not pass as the beginning of an id. */
+const refuseHolder = Effect.fnUntraced(function*(grants: ReadonlyArray<Rule.Grant>, typed: string) {
+  const pair = (yield* KeyPairs.exists(KeyPairs.pathsOf(typed).public)) ? yield* KeyPairs.publicKey(typed) : undefined
+  const held = grants.filter(({ holder }) => holder.id === pair?.id || shortId(holder.id) === typed)
+  if (pair === undefined && held.length === 0) return
+  return yield* wrong(
+    `${typed} is a holder: give the id of a grant. Its grants: ${held.map(named).join(", ") || "none"}`
+  )
+})
+
 const byPrefix = (grants: ReadonlyArray<Rule.Grant>, typed: string): Effect.Effect<Rule.Grant, Failure> => {
   const prefix = typed.trim().toLowerCase()
   if (!/^[0-9a-f]+$/.test(prefix)) {
@@ -121,6 +134,11 @@ const byPrefix = (grants: ReadonlyArray<Rule.Grant>, typed: string): Effect.Effe
   const [first, second] = grants.filter(({ id }) => hex(id).startsWith(prefix))
   if (first === undefined) {
     return Failure.of(ExitCode.notFound, `the member has no grant whose id begins with ${prefix}`)
+  }
+  if (second === undefined && prefix.length < grantDigitsMin) {
+    return wrong(
+      `give at least ${grantDigitsMin} digits, because a revocation is final. ${prefix} begins ${named(first)}`
+    )
   }
   return second === undefined
     ? Effect.succeed(first)
@@ -137,13 +155,17 @@ const preview = (format: Format, affected: ReadonlyArray<Calls.Affected>) =>
     ({ message }) => failed(`nothing was changed, because ${message}`)
   )
 
-const conclude = <A extends { readonly affected: ReadonlyArray<Calls.Affected>; readonly dryRun: boolean }>(
+const conclude = <A extends { readonly affected: ReadonlyArray<Calls.Affected> | undefined; readonly dryRun: boolean }>(
   format: Format,
   summary: string,
   json: A
 ) =>
   Effect.gen(function*() {
-    const answer = table(["result"], [[`${summary}; keys unset: ${json.affected.length}`]], json)
+    const answer = table(
+      ["result"],
+      [[json.affected === undefined ? summary : `${summary}; keys unset: ${json.affected.length}`]],
+      json
+    )
     yield* (json.dryRun ? Answer.print : Answer.printChange)(format, answer)
   })
 

@@ -46,7 +46,7 @@ export const exists = (path: string): Effect.Effect<boolean, never, FileSystem.F
   FileSystem.FileSystem.use((files) => Effect.isSuccess(files.access(path)))
 
 /** `text` is the name of a pair, or a file. */
-const find = Effect.fnUntraced(function*(text: string, kind: keyof Paths) {
+export const find = Effect.fnUntraced(function*(text: string, kind: keyof Paths) {
   const [file, ofPair] = [HomePath.expand(text), pathsOf(text)[kind]]
   return /^$|\.pem$/.test(text) || (!(yield* exists(ofPair)) && (yield* exists(file))) ? file : ofPair
 })

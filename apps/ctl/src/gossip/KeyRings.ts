@@ -2,7 +2,7 @@
 import { TextFile } from "@dkv/cli"
 import { KeyRing } from "@dkv/gossip/keys"
 import { Effect, FileSystem, Option, Result } from "effect"
-import { createHash, randomUUID } from "node:crypto"
+import { randomUUID } from "node:crypto"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
@@ -56,7 +56,7 @@ const without = (lines: Lines, id: string): Effect.Effect<Lines, Failure> =>
 /** Undefined for a comment. */
 const idOf = (line: string): string | undefined =>
   Result.getOrUndefined(
-    Result.map(KeyRing.parse(line), ([key]) => createHash("sha256").update(key!).digest("hex").slice(0, 8))
+    Result.map(KeyRing.parse(line), ([key]) => KeyRing.idOf(key!))
   )
 
 const idsOf = (lines: Lines): Lines => lines.flatMap((line) => idOf(line) ?? [])

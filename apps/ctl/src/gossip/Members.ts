@@ -1,15 +1,15 @@
 /** The state of a gossip member, and its synchronization with another one. */
 import type { Sessions } from "@dkv/gossip"
-import { hex } from "@dkv/gossip/client"
+import { type Calls, hex } from "@dkv/gossip/client"
 import { Address } from "@dkv/protocol"
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import type { Screen } from "../Screen.ts"
 import type { Format } from "../Settings.ts"
 import type { Connection } from "./Connection.ts"
-import { printable, table, wrong } from "./Output.ts"
+import { failed, printable, table, wrong } from "./Output.ts"
 
 export const list = Effect.fnUntraced(function*({ format, status: { members } }: Connection) {
   if (members.length === 0) yield* Effect.logWarning("this member has gossip turned off, so it has no list of members")
@@ -19,18 +19,30 @@ export const list = Effect.fnUntraced(function*({ format, status: { members } }:
   yield* Answer.print(format, table(["name", "address", "state", "round trip"], rows, { members }))
 })
 
-export const status = ({ format, status: { digests, keyCount, members, name, root, ruleCount } }: Connection) => {
-  const json = {
-    name,
-    root: hex(root),
-    keyCount,
-    ruleCount,
-    aliveCount: members.filter(({ state }) => state === "alive").length,
-    valuesDigest: hex(digests.values),
-    rulesDigest: hex(digests.rules)
+/** Of each endpoint, so that their digests can be compared. JSON has one object for each. */
+export const status = Effect.fnUntraced(function*({ format, members }: Connection) {
+  const results = yield* Effect.forEach(members, (calls) => Effect.result(calls.status), { concurrency: "unbounded" })
+  const all = results.filter(Result.isSuccess).map(({ success }) => fieldsOf(success))
+  for (const [at, json] of all.entries()) {
+    const answer = table(["field", "value"], Object.entries(json).map((row) => row.map(String)), json)
+    yield* Answer.print(format, { ...answer, simple: `${at === 0 ? "" : "\n"}${answer.simple}` })
   }
-  return Answer.print(format, table(["field", "value"], Object.entries(json).map((row) => row.map(String)), json))
-}
+  if (new Set(all.map((one) => one.valuesDigest + one.rulesDigest)).size > 1) {
+    yield* Effect.logWarning("the digests differ")
+  }
+  const faults = results.filter(Result.isFailure).map(({ failure }) => printable(failure.message))
+  if (faults.length > 0) return yield* failed(faults.join("; "))
+})
+
+const fieldsOf = ({ digests, keyCount, members, name, root, ruleCount }: Calls.Status) => ({
+  name,
+  root: hex(root),
+  keyCount,
+  ruleCount,
+  aliveCount: members.filter(({ state }) => state === "alive").length,
+  valuesDigest: hex(digests.values),
+  rulesDigest: hex(digests.rules)
+})
 
 export const sync = Effect.fnUntraced(function*({ client, format }: Connection, peer: string) {
   const address = Address.fromText(peer, 9021)

@@ -61,6 +61,7 @@ export const write = Effect.fnUntraced(function*(
 /** With `showsDirty`, it also prints that a new version is announced. */
 export const watch = Effect.fnUntraced(function*({ client, format }: Connection, key: string, showsDirty = false) {
   yield* warnIfPattern(key)
+  yield* Effect.forkChild(reportOutages(client))
   yield* Stream.runForEach(client.subscribe(key), ({ dirty, transaction, value }) => {
     if (dirty && !showsDirty) return Effect.void
     const type = dirty ? "DIRTY" : value !== undefined ? "PUT" : transaction === undefined ? "UNSET" : "DELETE"
@@ -83,10 +84,24 @@ export const list = Effect.fnUntraced(function*(
   if (watch && keysMax > 0) return yield* wrong("a limit and --watch exclude each other: give one")
   yield* Patterns.warnIfExpanded(filters)
   if (watch) {
+    yield* Effect.forkChild(reportOutages(client))
     return yield* Stream.runForEach(client.subscribeList(filters), (event) => Answer.print(format, changesOf(event)))
   }
   const keys = (yield* client.list({ filters, keysMax })).map(({ hash, key }) => ({ key, hash }))
+  const plain = keys.length === 0 ? filters.find((filter) => !/[!*?[{]/.test(filter)) : undefined
+  if (plain !== undefined) yield* Effect.logWarning(`${plain} is one key: for the keys below it, write '${plain}/**'`)
   yield* Answer.print(format, table(["key", "sha-256"], keys.map(({ hash, key }) => [key, hash]), { keys }))
+})
+
+/** A watch waits for its members. Without this, an old value would look current. */
+const reportOutages = Effect.fnUntraced(function*(client: Connection["client"]) {
+  const answers = Effect.delay(Effect.isSuccess(client.status), Limits.probeMillis)
+  while (true) {
+    yield* Effect.repeat(answers, { while: (isUp) => isUp })
+    yield* Effect.logWarning("no member answers, so the last output may be old: the watch goes on trying")
+    yield* Effect.repeat(answers, { until: (isUp) => isUp })
+    yield* Effect.logWarning("a member answers again")
+  }
 })
 
 const changesOf = (event: GossipClient.ListEvent): Answer.Answer => {

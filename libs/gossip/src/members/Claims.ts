@@ -32,6 +32,10 @@ export class Claims {
       return
     }
     if (known === self) this.hasRestarted = true
+    else if (isLive(known) && !isLive(claim)) {
+      // This member may have missed a restart. Then no rumor about the start that it lists will come.
+      this.check(known, (status) => this.onAnswer(known, status), () => this.onRumor({ ...known, state: "dead" }, 0))
+    }
     if (isLive(claim) && !(known === self && claim.address === self.address)) {
       this.check(claim, (status) => this.onAnswer(claim, status))
     }

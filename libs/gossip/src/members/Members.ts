@@ -33,13 +33,13 @@ export class Members extends Context.Service<Members, {
    * Sends an event of at most 256 KiB to all members, this one included. Events have no order, and a member that is cut
    * off misses them. Fails as `Invalid`, or as `Busy` if too many wait.
    */
-  readonly emit: (name: string, payload: Uint8Array) => Effect.Effect<void, GossipError>
+  readonly emit: (name: string, payload: Uint8Array | string) => Effect.Effect<void, GossipError>
   /** The events from now on, each at most once. */
   readonly events: Stream.Stream<Event>
   /** Spreads like an event. The stream has at most one response of each member, and ends after 5 s by default. */
   readonly query: (
     name: string,
-    payload: Uint8Array,
+    payload: Uint8Array | string,
     options?: { readonly timeoutMillis?: number }
   ) => Stream.Stream<Response, GossipError>
   /** Answers the queries with this name until the scope closes. Undefined sends no response. One handler for a name. */

@@ -71,13 +71,23 @@ const make = Effect.fnUntraced(function*(options: Options) {
     changes: Stream.fromPubSub(changes),
     emit: (name, payload) =>
       Effect.suspend(() =>
-        notices.publish({ kind: "event", id: Chance.id(random), name, payload, millis: Limits.noticeMillisMax })
+        notices.publish({
+          kind: "event",
+          id: Chance.id(random),
+          name,
+          payload: Buffer.from(payload),
+          millis: Limits.noticeMillisMax
+        })
       ),
     events: Stream.fromPubSub(events),
     query: (name, payload, { timeoutMillis: millis = Limits.queryMillis } = {}) =>
       Stream.suspend(() => {
         const id = Chance.id(random)
-        return queries.collect(id, millis, notices.publish({ kind: "query", id, name, payload, millis }))
+        return queries.collect(
+          id,
+          millis,
+          notices.publish({ kind: "query", id, name, payload: Buffer.from(payload), millis })
+        )
       }),
     onQuery: queries.onQuery
   })

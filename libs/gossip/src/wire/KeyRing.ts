@@ -29,6 +29,9 @@ export const parse = (text: string): Result.Result<Keys, string> => {
     : Result.succeed(keys)
 }
 
+/** Names a key without revealing it. */
+export const idOf = (key: Uint8Array): string => Crypto.hash("sha256", key).slice(0, 8)
+
 const remedy = "Make a key with: openssl rand -base64 32"
 
 const fixed = (keys: Keys): KeyRing["Service"] => ({ keys: () => keys })
@@ -73,7 +76,7 @@ export const layerFile = (path: string): Layer.Layer<KeyRing, WireError, FileSys
         used = content
         if (Result.isFailure(result)) return yield* Effect.logWarning(`${result.failure}. The old keys stay in use`)
         keys = result.success
-        yield* Effect.logInfo(`The key ring ${path} was read again. Number of keys: ${keys.length}`)
+        yield* Effect.logInfo(`The key ring ${path} was read again. Its keys: ${keys.map(idOf).join(", ")}`)
       })))
       return { keys: () => keys }
     })
