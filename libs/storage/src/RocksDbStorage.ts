@@ -19,7 +19,7 @@ import { compact } from "./RocksDbCompaction.ts"
 import { fromDisk } from "./RocksDbError.ts"
 import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
 import * as Handle from "./RocksDbHandle.ts"
-import { syncLogs } from "./RocksDbSync.ts"
+import { checkSynced, syncLogs } from "./RocksDbSync.ts"
 import { type Reader, type Replacement, type Row, Storage, StorageError } from "./Storage.ts"
 
 export interface Options {
@@ -110,7 +110,7 @@ const openCurrent = Effect.fnUntraced(function*(directory: string, openFilesMax:
       (name) => Effect.mapError(disk.remove(`${directory}/${name}`), fromDisk),
       { discard: true }
     )
-  yield* Effect.onError(settle, () => Effect.orDie(Handle.close(handle)))
+  yield* Effect.onError(Effect.andThen(checkSynced(handle), settle), () => Effect.orDie(Handle.close(handle)))
   return { handle, number }
 })
 

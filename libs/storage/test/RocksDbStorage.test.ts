@@ -53,6 +53,20 @@ describe("RocksDbStorage", () => {
       }
     }).pipe(Effect.provide(NodeDisk.layer)))
 
+  it.live("a log that has lost a synced batch is damage, at each start", () =>
+    Effect.gen(function*() {
+      const home = yield* temporaryDirectory
+      const storage = yield* open(`${home}/state`)
+      for (const key of "abc") yield* Effect.andThen(storage.write([put(key, `value ${key}`)]), storage.sync!)
+      for (const copy of ["sound", "damaged"]) Fs.cpSync(`${home}/state`, `${home}/${copy}`, { recursive: true })
+      const [log] = Fs.globSync(`${home}/damaged/*/*.log`)
+      Fs.writeFileSync(log!, Fs.readFileSync(log!, "latin1").replace("value b", "VALUE b"), "latin1")
+      assert.strictEqual(yield* get(yield* open(`${home}/sound`), "c"), "value c")
+      for (let start = 0; start < 2; start++) {
+        assert.include((yield* refusal(`${home}/damaged`)).message, "last 2 synced")
+      }
+    }))
+
   it.live("a directory that another storage uses is refused with Locked and the process id", () =>
     Effect.gen(function*() {
       const directory = `${yield* temporaryDirectory}/state`
