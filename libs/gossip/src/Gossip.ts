@@ -1,13 +1,13 @@
 /** A gossip member, composed of its parts. The caller chooses storage, network, key ring and where to verify. */
 import type { Storage } from "@dkv/storage"
-import { Layer } from "effect"
+import { Context, Effect, Exit, Layer, Scope, Stream } from "effect"
 import { ofHash } from "./Bytes.ts"
 import * as GossipClient from "./client/GossipClient.ts"
 import type { Calls } from "./control/Calls.ts"
 import * as LocalCalls from "./control/LocalCalls.ts"
 import type { PublicKey } from "./grants/Entity.ts"
 import type { Signatures } from "./grants/Signatures.ts"
-import type { Members } from "./members/Members.ts"
+import { Members } from "./members/Members.ts"
 import * as Swim from "./members/Swim.ts"
 import * as AntiEntropy from "./sync/AntiEntropy.ts"
 import * as Sessions from "./sync/Sessions.ts"
@@ -37,9 +37,24 @@ const base = ({ name, root }: Options) =>
 
 const client = ({ root }: Options) => Layer.provideMerge(GossipClient.layerLocal(root), LocalCalls.layer)
 
+/** A member whose replica has stopped leaves the cluster, so that the others do not list it as alive. */
+const gossiping = Effect.fnUntraced(function*({ seeds = [] }: Options) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const services = yield* Layer.buildWithScope(Layer.provideMerge(AntiEntropy.layer, Swim.layer({ seeds })), scope)
+  const { stopped } = yield* Replica.Replica
+  yield* Effect.forkScoped(
+    Effect.catch(stopped, (error) => Effect.uninterruptible(Scope.close(scope, Exit.fail(error))))
+  )
+  yield* Effect.forkScoped(Stream.runForEach(
+    Context.get(services, Members).changes,
+    ({ address, name, state }) => Effect.logInfo(`gossip member ${name} at ${address}: ${state}`)
+  ))
+  return services
+})
+
 export const layer = (options: Options): Layer.Layer<Services | Members, StartError, Parts> =>
-  Layer.merge(client(options), AntiEntropy.layer).pipe(
-    Layer.provideMerge(Swim.layer({ seeds: options.seeds ?? [] })),
+  client(options).pipe(
+    Layer.provideMerge(Layer.effectContext(gossiping(options))),
     Layer.provideMerge(base(options)),
     Layer.fresh
   )

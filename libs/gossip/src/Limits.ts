@@ -90,6 +90,12 @@ export const cachedSignaturesMax = 4096
 export const sliceMillis = 8
 export const pauseMillis = 2
 
+/** Values that the control port reads at once. Other calls wait. */
+export const controlReadsMax = 32
+
+/** Larger values leave the control port one by one, each after a millisecond for so many bytes. */
+export const largeValueBytes = 256 * 1024
+
 /** Rows of one read from the storage. */
 export const pageRows = 512
 
@@ -113,6 +119,9 @@ export const unknownDistanceMillis = 500
 /** Without a change, a member sends its digests to one other at this interval. */
 export const sweepMillis = 3000
 
+/** It also starts a session with one other at this interval, which works where UDP is blocked. */
+export const blindSweepMillis = 15_000
+
 /** Sessions that a member has started, and that it serves. Others wait, or are refused. */
 export const outgoingSessionsMax = 2
 export const incomingSessionsMax = 4
@@ -133,11 +142,17 @@ export const candidatesMax = 64
 export const restMillis = 250
 export const idleRestMillis = 2000
 
-/** A session ends if a message does not arrive within this time. So a value of 1 MiB needs a link of 2 Mbit/s. */
+/** Larger messages of a session are sent in pieces. This size is part of the protocol. */
+export const pieceBytes = 32 * 1024
+
+/** A session ends if no piece arrives within this time. */
 export const silenceMillisMax = 5000
 
 /** A session ends after this time, so that others get their turn. The next one goes on from there. */
 export const sessionMillisMax = 30_000
+
+/** A message that is on its way by then may take until this time. */
+export const slowSessionMillisMax = 120_000
 
 /** All sessions of a member together, both directions. Above it, they wait. */
 export const syncBytesPerSecond = 16 * 1024 * 1024

@@ -356,6 +356,14 @@ describe("the storage", () => {
       assert.include((yield* Effect.flip(replica.stopped)).message, "no space")
     }))
 
+  it.effect("damage that a read finds stops the replica", () =>
+    Effect.gen(function*() {
+      const { read, replica, storage } = yield* node()
+      yield* storage.write([{ _tag: "Put", key: Buffer.from("h/k"), value: Buffer.of(1) }])
+      assert.strictEqual(yield* outcome(read("/k")), "Unavailable")
+      assert.include((yield* Effect.flip(replica.running)).message, "Move its gossip directory away")
+    }))
+
   it.effect("that of another root is refused", () =>
     Effect.gen(function*() {
       const storage = yield* Effect.tap(memory, (storage) => Rows.claim(storage, alice.publicKey))

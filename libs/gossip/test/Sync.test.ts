@@ -82,6 +82,17 @@ describe("a session", () => {
       assert.deepStrictEqual(yield* Effect.andThen(pass(500), once), ["ok", 1, 0])
     }))
 
+  it.effect("moves the largest value in each direction over a link that takes 40 s for it", () =>
+    Effect.gen(function*() {
+      for (const side of ["a", "b"] as const) {
+        const both = yield* pair()
+        both.wires.bytesPerMilli = 26
+        yield* both[side].client.set(root, "/k", new Uint8Array(Limits.valueBytesMax))
+        yield* withTime(both.once)
+        both.assertEqual()
+      }
+    }))
+
   it.effect("keeps to its rate", () =>
     Effect.gen(function*() {
       const { b, once, wires } = yield* pair()
@@ -178,6 +189,14 @@ describe("gossip", () => {
       yield* a.calls.putRevocation(revocation(root, grant(root, alice, "/k")))
       wires.isCut = () => false
       yield* pass(Limits.sweepMillis + 1000)
+      assertEqual()
+    }))
+
+  it.effect("converges without any packet", () =>
+    Effect.gen(function*() {
+      const { a, assertEqual, wires } = yield* pair({ gossips: true })
+      wires.receivers.clear()
+      yield* Effect.andThen(a.client.set(root, "/k", "v"), pass(Limits.blindSweepMillis + 1000))
       assertEqual()
     }))
 

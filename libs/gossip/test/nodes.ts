@@ -22,6 +22,8 @@ export class Wires {
   readonly servers = new Map<string, (channel: Channel) => Effect.Effect<unknown>>()
   readonly receivers = new Map<string, (from: Peer, payload: Uint8Array) => void>()
   channelBytes = 0
+  /** The speed of each channel. */
+  bytesPerMilli = Infinity
   isCut = (): boolean => false
 
   of(name: string): Wire["Service"] {
@@ -48,7 +50,11 @@ export class Wires {
   private channel(peer: string, out: Queue.Queue<Uint8Array>, into: Queue.Queue<Uint8Array>): Channel {
     return {
       peer,
-      receive: Queue.take(into),
+      receive: Effect.tap(
+        Queue.take(into),
+        ({ length }) =>
+          this.bytesPerMilli === Infinity ? Effect.void : Effect.sleep(Math.ceil(length / this.bytesPerMilli))
+      ),
       send: (message) =>
         Effect.suspend(() => {
           this.channelBytes += message.length

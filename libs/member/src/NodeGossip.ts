@@ -27,7 +27,13 @@ interface Member {
   readonly gossip: Options
 }
 
-const unstarted = (cause: Error): MemberRecordError => new MemberRecordError({ message: cause.message, cause })
+const unstarted = (cause: GossipNode.StartError): MemberRecordError =>
+  new MemberRecordError({
+    message: cause._tag === "StorageError" || cause._tag === "DiskError"
+      ? `${cause.message}. Without --gossip, Raft can start meanwhile`
+      : cause.message,
+    cause
+  })
 
 export const around = <A, E>(
   member: (parts: Parts<E, never>) => Layer.Layer<A, E>,

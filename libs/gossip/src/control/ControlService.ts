@@ -1,7 +1,7 @@
 /** `Calls` as the gRPC service `ctl.ControlService`. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
 import { GrpcServer, type Message, Status } from "@dkv/http2"
-import { Effect, Stream } from "effect"
+import { Effect, Semaphore, Stream } from "effect"
 import { empty, ofHash } from "../Bytes.ts"
 import * as Pb from "../gen/ctl/control_pb.ts"
 import { type GossipError, parsed } from "../GossipError.ts"
@@ -57,12 +57,20 @@ export const methods = <Peer>(calls: Calls["Service"], admit: Admit<Peer>): Read
         }))
     )
 
+  // All subscribers of a key fetch it at once. Encoding a large value for each would block the process.
+  const [reads, largeAnswers] = [Semaphore.makeUnsafe(Limits.controlReadsMax), Semaphore.makeUnsafe(1)]
+  const getKey = (key: string) =>
+    reads.withPermit(Effect.tap(calls.getKey(key), (found) => {
+      const millis = Math.floor((found?.value.length ?? 0) / Limits.largeValueBytes)
+      return millis === 0 ? Effect.void : largeAnswers.withPermit(Effect.sleep(millis))
+    }))
+
   return [
     unary(
       method.getKey,
       ({ key }) =>
         Effect.map(
-          calls.getKey(key),
+          getKey(key),
           (found) => found === undefined ? {} : { transaction: Protobuf.writeTransaction(found) }
         )
     ),

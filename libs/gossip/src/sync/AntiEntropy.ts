@@ -40,7 +40,12 @@ const announcing = Effect.gen(function*() {
   }
 })
 
-const receiving = Effect.gen(function*() {
+const sweepingBlind = Effect.fnUntraced(function*(add: Candidates.Add) {
+  yield* Effect.sleep(Limits.blindSweepMillis)
+  for (const peer of Pushes.sample(yield* Random.Random, (yield* Members).peers(), 1)) add(peer)
+})
+
+const receiving = Effect.fnUntraced(function*(add: Candidates.Add) {
   const replica = yield* Replica
   const wire = yield* Wire
   const pushes = yield* Pushes.make
@@ -55,7 +60,7 @@ const receiving = Effect.gen(function*() {
 
   const handlers = new Map([
     on(Messages.push, pushes.receive),
-    on(Messages.differs, yield* Candidates.make),
+    on(Messages.differs, add),
     on(Messages.announce, (from, digests) => {
       const own = replica.digests()
       if (own.rules !== digests.rules) pushes.remind(from)
@@ -67,5 +72,10 @@ const receiving = Effect.gen(function*() {
 })
 
 export const layer: Layer.Layer<never, never, Members | Replica | Sessions | Wire> = Layer.effectDiscard(
-  Effect.andThen(receiving, Effect.forkScoped(announcing))
+  Effect.gen(function*() {
+    const add = yield* Candidates.make
+    yield* receiving(add)
+    yield* Effect.forkScoped(announcing)
+    yield* Effect.forkScoped(Effect.forever(sweepingBlind(add)))
+  })
 )

@@ -14,10 +14,11 @@ import type { Peer } from "../wire/Wire.ts"
 import { Tally } from "./Initiator.ts"
 import { Sessions } from "./Sessions.ts"
 
-export type Add = (peer: Peer, digests: Digests) => void
+export type Add = (peer: Peer, digests?: Digests) => void
 
 interface Candidate extends Peer {
-  readonly digests: Digests
+  /** Undefined if they are not known. */
+  readonly digests: Digests | undefined
   readonly since: number
 }
 
@@ -38,7 +39,7 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
 
   const next = (): Candidate | undefined => {
     for (const { address, digests } of waiting.values()) {
-      if (areEqual(digests, replica.digests())) waiting.delete(address)
+      if (digests !== undefined && areEqual(digests, replica.digests())) waiting.delete(address)
     }
     if (waiting.size === 0) hasWork.closeUnsafe()
     const ready = [...waiting.values()].filter(({ address }) => !resting.has(address))
@@ -68,7 +69,7 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
       hasWork.openUnsafe()
     }
     if (tally.refusal !== undefined) yield* log(`gossip: refused from ${peer.name}: ${tally.refusal}`)
-    if (Result.isFailure(result) && !isBusy && !hasMoved) yield* log(`gossip: ${result.failure.message}`)
+    if (Result.isFailure(result) && !isBusy && !hasMoved) yield* log(`gossip: ${result.failure.message}`, "Info")
     const isFutile = !hasMoved && !isBusy && (Result.isFailure(result) || tally.refusedCount > 0)
     const rest = Effect.sleep(isFutile ? Limits.idleRestMillis : Limits.restMillis)
     yield* Effect.forkScoped(Effect.map(rest, () => resting.delete(peer.address)))

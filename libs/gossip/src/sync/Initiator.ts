@@ -73,12 +73,16 @@ const reconcile = Effect.fnUntraced(function*(session: Session, part: Messages.P
     // A rule needs those of lower rank, so all differences of rules are found before one is sent.
     const countMax = part === "rules" ? 4 * Limits.rulesMax : Limits.batchItemsMax
     if (found.ranges.length > 0 && found.wanted.length + found.offered.length < countMax) continue
-    const namesOf = (entries: Array<Messages.Listed>) =>
-      (part === "rules" ? entries.sort((a, b) => a.order - b.order) : entries).splice(0).map(({ name }) => name)
-    yield* fetchAll(session, part, namesOf(found.wanted))
-    yield* offerAll(session, part, namesOf(found.offered))
+    yield* fetchAll(session, part, yield* namesOf(part, found.wanted.splice(0)))
+    yield* offerAll(session, part, yield* namesOf(part, found.offered.splice(0)))
   }
 })
+
+/** Values come in random order, so that sessions that share a slow link move different ones. */
+const namesOf = (part: Messages.Part, entries: Array<Messages.Listed>): Effect.Effect<Array<string>> =>
+  part === "rules"
+    ? Effect.succeed(entries.sort((a, b) => a.order - b.order).map(({ name }) => name))
+    : Random.shuffle(entries.map(({ name }) => name))
 
 const compare = Effect.fnUntraced(function*(
   { replica: { content } }: Session,

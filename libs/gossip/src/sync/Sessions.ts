@@ -3,10 +3,11 @@ import { LogLimit } from "@dkv/transport"
 import { Clock, Context, Effect, Layer, Schedule } from "effect"
 import { GossipError } from "../GossipError.ts"
 import * as Limits from "../Limits.ts"
-import { Rate } from "../Pace.ts"
+import { monotonicMillis, Rate } from "../Pace.ts"
 import { Replica } from "../tree/Replica.ts"
 import { type Channel, Wire, WireError } from "../wire/Wire.ts"
 import * as Initiator from "./Initiator.ts"
+import * as Pieces from "./Pieces.ts"
 import { Places } from "./Places.ts"
 import * as Responder from "./Responder.ts"
 
@@ -26,7 +27,7 @@ const within = (millis: number, what: string) =>
   })
 
 const unlessSilent = within(Limits.silenceMillisMax, "it was silent for")
-const unlessLong = within(Limits.sessionMillisMax, "the session has reached its limit of")
+const unlessLong = within(Limits.slowSessionMillisMax, "the session has reached its limit of")
 
 const make = Effect.gen(function*() {
   const replica = yield* Replica
@@ -42,11 +43,21 @@ const make = Effect.gen(function*() {
       return rate.waitMillis > 0 ? Effect.sleep(rate.waitMillis) : Effect.void
     })
 
-  const limited = ({ peer, receive, send }: Channel): Channel => ({
-    peer,
-    send: (message) => Effect.andThen(pay(message), unlessSilent(send(message))),
-    receive: Effect.tap(unlessSilent(receive), pay)
-  })
+  const limited = (raw: Channel): Channel => {
+    const end = monotonicMillis(clock) + Limits.sessionMillisMax
+    const { peer, receive, send } = Pieces.over({
+      peer: raw.peer,
+      send: (piece) => Effect.andThen(pay(piece), raw.send(piece)),
+      receive: Effect.tap(unlessSilent(raw.receive), pay)
+    })
+    const isOver = (): boolean => monotonicMillis(clock) > end
+    return {
+      peer,
+      receive,
+      send: (message) =>
+        Effect.suspend(() => isOver() ? new WireError({ message: "the session has used up its time" }) : send(message))
+    }
+  }
 
   const serve = Effect.fnUntraced(function*({ peer, receive, send }: Channel) {
     const request = yield* receive

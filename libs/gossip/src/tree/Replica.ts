@@ -37,7 +37,7 @@ export class Replica extends Context.Service<Replica, {
   readonly onCommit: (listener: Listener) => Effect.Effect<void, never, Scope.Scope>
   /** Fails if the replica has stopped. It then receives no revocations, so it must not answer. */
   readonly running: Effect.Effect<void, GossipError>
-  /** Fails when the replica has stopped. A failed write stops it, and is never repeated. */
+  /** Fails when the replica has stopped. Damage stops it, and so does a failed write, which is never repeated. */
   readonly stopped: Effect.Effect<never, GossipError>
 }>()("@dkv/gossip/Replica") {}
 
@@ -63,9 +63,6 @@ const load = Effect.fnUntraced(function*(root: PublicKey) {
   return content
 })
 
-const unreadable = ({ message }: Storage.StorageError): GossipError =>
-  new GossipError({ reason: "Unavailable", message: `the member cannot read its gossip data: ${message}` })
-
 const make = Effect.fnUntraced(function*(root: PublicKey) {
   const storage = yield* Storage.Storage
   const content = yield* load(root)
@@ -82,6 +79,19 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
       for (const listener of listeners) listener(outcomes)
       return Pace.forEach(keys, (key) => watches.changed(key))
     }))
+
+  // The digests do not show damage, so no other member would repair it.
+  const unreadable = ({ message, reason }: Storage.StorageError): GossipError => {
+    const remedy = reason === "Corrupt"
+      ? ". Move its gossip directory away and restart it: the others send the data again"
+      : ""
+    const error = new GossipError({
+      reason: "Unavailable",
+      message: `the member cannot read its gossip data: ${message}${remedy}`
+    })
+    if (reason === "Corrupt") Deferred.doneUnsafe(stopped, Effect.fail(error))
+    return error
+  }
 
   const running = Effect.suspend(() => Deferred.isDoneUnsafe(stopped) ? Deferred.await(stopped) : Effect.void)
   yield* Effect.forkScoped(

@@ -2,7 +2,7 @@
  * A dishonest member. It has the key of the ring and runs the real failure detector, but keeps no tree. It sends lies in
  * pushes, offers and answers, and goes on after the healing.
  */
-import { Bytes, DigestTree, Members, Messages, SealedWire, Swim, Wire } from "@dkv/gossip"
+import { Bytes, DigestTree, Members, Messages, Pieces, SealedWire, Swim, Wire } from "@dkv/gossip"
 import { Context, Effect, Layer, Result } from "effect"
 import type { Lie, Manner } from "./Findings.ts"
 import * as Lies from "./Lies.ts"
@@ -50,7 +50,7 @@ export class Liar {
       const offering = alias === undefined
         ? wire
         : Context.get(yield* Layer.build(wireOf(alias, address.replace(/\d+$/, "1"))), Wire.Wire)
-      yield* wire.onChannel("tree", (channel) => this.serve(channel))
+      yield* wire.onChannel("tree", (channel) => this.serve(Pieces.over(channel)))
       yield* wire.onPacket("tree", (from, [type]) => type === Messages.announce.type && this.invite(wire, from))
       while (true) {
         yield* Effect.sleep(scene.prng.exponential(lieMillis))
@@ -88,7 +88,7 @@ export class Liar {
 
   private offer(wire: Wire.Wire["Service"], peer: Wire.Peer): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      const { receive, send } = yield* wire.dial(peer.address, "tree")
+      const { receive, send } = Pieces.over(yield* wire.dial(peer.address, "tree"))
       const isSlow = this.scene.prng.pick(this.conduct.manners) === "slow"
       yield* Effect.andThen(send(Messages.encode(Messages.hello, {})), receive)
       while (true) {
