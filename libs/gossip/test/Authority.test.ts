@@ -80,6 +80,14 @@ it("a grant or a cut-off that is ahead is refused, and so is one cut-off too man
   assert.deepStrictEqual([cut("/a"), cut("/0", start + 1)], ["Full", undefined])
 })
 
+it("an expired grant counts again as soon as the clock is set back (seed 122)", () => {
+  const authority = new Authority(root.publicKey, [grant(root, alice, "/a", { expiry: start + 5 })], start + 5)
+  assert.deepStrictEqual([5, 4].map((at) => authority.chainFor(alice.publicKey.id, "/a", start + at)?.length), [
+    undefined,
+    1
+  ])
+})
+
 it("ten delegates who have all granted each other leave room for a long chain", () => {
   const mesh = Array.from({ length: 10 }, (_, at) => entity(10 + at))
   const line = [mesh[9]!, ...[2, 3, 4, 5, 6, 7, 8].map(entity)]

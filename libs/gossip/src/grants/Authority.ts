@@ -55,7 +55,11 @@ export class Authority {
   /** `offered` are grants that are not stored. */
   chainFor(signer: Hash, key: string, now: number, offered?: ReadonlyArray<Grant>): Chain.Chain | undefined {
     if (signer === this.root.id) return []
-    return Chain.find(this.graphTo(signer, offered), this.rules, { root: this.root.id, signer, key, now })
+    // After the clock was set back, expired grants count again, before the next `settle` has noted that.
+    const graph = now < this.active.time
+      ? Chain.graphOf([...offered ?? [], ...this.rules.grantsTo([signer])])
+      : this.graphTo(signer, offered)
+    return Chain.find(graph, this.rules, { root: this.root.id, signer, key, now })
   }
 
   /** The chain of an active value. */
