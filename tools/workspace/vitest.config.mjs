@@ -2,14 +2,23 @@
  * The vitest configuration for `nx test`. The timeouts are much longer than expected, so that tests do not fail on a
  * slow machine.
  */
+import { availableParallelism } from "node:os"
+import { basename } from "node:path"
 import { fileURLToPath } from "node:url"
 import FailedTests, { failedTestsPath } from "./FailedTests.mjs"
+
+// nx sets FORCE_COLOR. With both, each process that a test starts would print a warning.
+if (process.env.NO_COLOR !== undefined) delete process.env.FORCE_COLOR
+
+/** The tests of the test kit take as long as all others together, and often wait. On two cores the default is one. */
+const isLongest = basename(process.cwd()) === "testkit"
 
 export default {
   test: {
     include: ["test/**/*.test.ts"],
     // The files of a project share their modules. Loading them again costs a second for each file.
     isolate: false,
+    ...isLongest && { maxWorkers: Math.max(2, availableParallelism() - 1) },
     testTimeout: 120_000,
     hookTimeout: 120_000,
     teardownTimeout: 30_000,

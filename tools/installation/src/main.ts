@@ -95,7 +95,14 @@ const main = async (outside: string): Promise<boolean> => {
         await use(npx("dkv"), npx("dkvctl"), options)
       })
     ]
-    for (const name of Examples.names(clone)) {
+    return results.every((works) => works)
+  }
+
+  /** The two lanes share the examples. */
+  const examples = Examples.names(clone).values()
+  const thenExamples = async (lane: Promise<boolean>): Promise<boolean> => {
+    const results = [await lane]
+    for (const name of examples) {
       const options = { cwd: folder(`example-${name}`), env }
       results.push(await attempt(`docs/examples/${name}`, () => Examples.follow(clone, name, file, options)))
     }
@@ -126,7 +133,7 @@ const main = async (outside: string): Promise<boolean> => {
       await Upgrade.run(old, today, { cwd: folder("upgrade"), env })
     })
 
-  const results = await Promise.all([fromTarball(), fromGit()])
+  const results = await Promise.all([fromTarball(), fromGit()].map(thenExamples))
   return results.every((works) => works)
 }
 
