@@ -81,7 +81,10 @@ export class Writer {
   }
 
   text(text: string): this {
-    return this.blob(Buffer.from(text))
+    const size = Buffer.byteLength(text)
+    this.uint(2, size)
+    this.size += this.reserve(size).write(text, this.size)
+    return this
   }
 
   list<A>(items: ReadonlyArray<A>, write: (item: A) => void): this {
@@ -91,7 +94,7 @@ export class Writer {
   }
 
   finish(): Buffer {
-    return this.buffer.subarray(0, this.size)
+    return this.size === this.buffer.length ? this.buffer : this.buffer.subarray(0, this.size)
   }
 
   private reserve(count: number): Buffer {

@@ -75,7 +75,7 @@ export const senderSignaturesMax = 4096
 export const signaturesMax = 16_384
 
 /** Signatures that go to the thread at once. Senders take turns within them. */
-export const turnSignaturesMax = 128
+export const turnSignaturesMax = 512
 
 /** Wrong signatures of one sender. Above this rate, all its input is refused as `Busy`. */
 export const wrongSignaturesPerSecond = 50
@@ -84,7 +84,7 @@ export const wrongSignaturesPerSecond = 50
 export const sendersMax = 1024
 
 /** Results of verifications. A full cache is emptied. */
-export const cachedSignaturesMax = 4096
+export const cachedSignaturesMax = 1024
 
 /** Long work on the main thread pauses after this time, so that the process can send its heartbeats. */
 export const sliceMillis = 8
@@ -95,6 +95,9 @@ export const controlReadsMax = 32
 
 /** Larger values leave the control port one by one, each after a millisecond for so many bytes. */
 export const largeValueBytes = 256 * 1024
+
+/** A digest tree is hashed at the latest after so many changes. */
+export const unhashedChangesMax = 2048
 
 /** Rows of one read from the storage. */
 export const pageRows = 512

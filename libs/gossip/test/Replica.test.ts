@@ -302,14 +302,14 @@ describe("signatures", () => {
       const flood = (at: number) => Effect.provideService(put({ ...own, key: `/${at}` }), Caller, "flooder")
       yield* open.close
       const flooding = yield* Effect.forkChild(
-        Effect.all(Array.from({ length: 400 }, (_, at) => flood(at)), { concurrency: 400 })
+        Effect.all(Array.from({ length: 1500 }, (_, at) => flood(at)), { concurrency: 1500 })
       )
       const honest = yield* Effect.andThen(settle, Effect.forkChild(put(good)))
       yield* Effect.all([settle, open.open, Fiber.join(flooding)])
       assert.strictEqual(yield* Fiber.join(honest), "ok")
       assert.isBelow(seen.findIndex(({ signature }) => signature === good.signature), 2 * Limits.turnSignaturesMax)
       assert.deepStrictEqual([yield* flood(0), yield* put(own)], ["Busy", "ok"])
-      assert.strictEqual(yield* Effect.andThen(TestClock.adjust("10 seconds"), flood(0)), "Invalid")
+      assert.strictEqual(yield* Effect.andThen(TestClock.adjust("30 seconds"), flood(0)), "Invalid")
     }))
 
   it.effect("a value is refused if its grant ends while it is verified", () =>

@@ -107,8 +107,8 @@ export const idleWatchMillis = 20_000
 /** The gossip row: keys of a full member, callers, writes of a warm and of a cold round, and the length of a round. */
 export const gossipKeys = 100_000
 export const gossipCallers = 256
-export const gossipWarmWrites = 10_000
-export const gossipColdWrites = 3000
+export const gossipWarmWrites = 20_000
+export const gossipColdWrites = 6000
 export const gossipRoundMillis = 200
 
 /** Senders of wrong signatures, and how many each sends at once. */

@@ -18,8 +18,7 @@ export const layer: Layer.Layer<Calls, never, Replica | Sessions | Wire> = Layer
     const members = yield* Effect.serviceOption(Members)
     const { authority, rules, values } = replica.content
     const status = Effect.gen(function*() {
-      yield* replica.running
-      return {
+      const found = {
         name: self.name,
         root: authority.root.id,
         digests: replica.digests(),
@@ -27,6 +26,9 @@ export const layer: Layer.Layer<Calls, never, Replica | Sessions | Wire> = Layer
         keyCount: values.entries.size,
         members: Option.isSome(members) ? yield* members.value.list : []
       }
+      // A read after this call must find all that the digests cover.
+      yield* replica.stored
+      return found
     })
     return { ...LocalReads.make(replica), ...LocalWrites.make(replica), status, sync }
   })

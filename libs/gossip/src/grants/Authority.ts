@@ -41,7 +41,7 @@ export class Authority {
   readonly root: PublicKey
   readonly rules: RuleSet = new RuleSet()
   private active: Reach
-  private readonly graphs = new Map<Hash, Chain.Graph>()
+  private graphs = new Map<Hash, Chain.Graph>()
   private cachedCount = 0
   private hasNewRevocation = false
   private changes = new Changes()
@@ -199,7 +199,7 @@ export class Authority {
   }
 
   private forgetGraphs(): void {
-    if (this.cachedCount > 0) this.graphs.clear()
+    if (this.cachedCount > 0) this.graphs = new Map()
     this.cachedCount = 0
   }
 

@@ -1,7 +1,7 @@
 /** The queue in front of `Signatures`. Senders take turns, each has a budget, and results are cached. */
 import { Clock, Effect, Latch } from "effect"
 import type { Scope } from "effect"
-import { type Hash, sha256, Writer } from "../Bytes.ts"
+import { bufferOf, sha256 } from "../Bytes.ts"
 import { GossipError } from "../GossipError.ts"
 import * as Limits from "../Limits.ts"
 import { Rate } from "../Pace.ts"
@@ -22,23 +22,24 @@ interface Request {
 }
 
 interface Task {
-  readonly id: Hash
+  readonly id: string
   readonly claim: Claim
   readonly request: Request
 }
 
 const busy = (why: string) => Effect.fail(new GossipError({ reason: "Busy", message: `${why}: try again later` }))
 
-const idOf = ({ message, signature, signer }: Claim): Hash =>
-  sha256(new Writer().hash(signer.id).blob(signature).raw(message).finish())
+const idOf = ({ message, signature, signer }: Claim): string =>
+  signer.id + sha256(message) + bufferOf(signature).toString("latin1")
 
 export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Effect.gen(function*() {
   const signatures = yield* Signatures
   const clock = yield* Clock.Clock
   const hasWork = yield* Latch.make()
-  const queues = new Map<string, Array<Task>>()
+  // These two maps are replaced, not emptied: V8 would keep their former entries until a full garbage collection.
+  let queues = new Map<string, Array<Task>>()
+  let cache = new Map<string, boolean>()
   const wrong = new Map<string, Rate>()
-  const cache = new Map<Hash, boolean>()
   const tooMany = busy("too many signatures wait to be verified")
   const tooManyWrong = busy("this sender has sent too many wrong signatures")
   const closed = Effect.fail(new GossipError({ reason: "Unavailable", message: "the gossip member has stopped" }))
@@ -52,6 +53,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
       if (queue.length > share) queues.set(sender, queue)
       return queue.splice(0, share)
     })
+    queues = new Map(queues)
     waitingCount -= tasks.length
     if (waitingCount === 0) hasWork.closeUnsafe()
     return tasks
@@ -64,7 +66,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   }
 
   const verifyAll = Effect.fnUntraced(function*(tasks: ReadonlyArray<Task>) {
-    if (cache.size > Limits.cachedSignaturesMax) cache.clear()
+    if (cache.size > Limits.cachedSignaturesMax) cache = new Map()
     const unknown = new Map(tasks.filter(({ id }) => !cache.has(id)).map(({ claim, id }) => [id, claim]))
     const results = unknown.size === 0 ? [] : yield* signatures.verify([...unknown.values()])
     unknown.keys().forEach((id, at) => cache.set(id, results[at]!))
@@ -82,7 +84,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
       for (const { request } of [tasks, ...queues.values()].flat()) request.resume(closed)
     })
   )
-  yield* Effect.forkScoped(Effect.forever(Effect.flatMap(hasWork.await, () => {
+  yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Effect.andThen(hasWork.await, Effect.yieldNow), () => {
     tasks = takeTurn()
     return Effect.catchDefect(
       verifyAll(tasks),

@@ -48,7 +48,6 @@ export const make: Effect.Effect<Pushes, never, Members | Replica | Wire | Scope
   let revocations: ReadonlyArray<Rule> = []
 
   const send = (targets: ReadonlyArray<Peer>, packets: Iterable<Uint8Array>): void => {
-    if (targets.length === 0) return
     for (const packet of packets) {
       if (rate.waitMillis > 0) return
       rate.spend(packet.length * targets.length)
@@ -59,12 +58,13 @@ export const make: Effect.Effect<Pushes, never, Members | Replica | Wire | Scope
   yield* replica.onCommit((outcomes) => {
     const revoked = outcomes.flatMap(({ added }) => added.rules.filter(({ _tag }) => _tag === "Revocation"))
     revocations = [...revocations, ...revoked].slice(-Limits.repeatedRevocationsMax)
+    const peers = members.peers()
+    if (peers.length === 0 || rate.waitMillis > 0) return
     // What a session brings is mostly old. But items that are too large for a packet can only come that way.
     const items = outcomes.flatMap(({ added, origin }) =>
       [...added.rules, ...added.values].filter((item) => origin !== "session" || isLarge(item))
     )
     if (items.length === 0) return
-    const peers = members.peers()
     const targets = sample(random, peers, Math.ceil(Math.log2(peers.length + 1)) + 3)
     if (items.some(isLarge)) send(targets, [Messages.encode(Messages.differs, replica.digests())])
     send(targets, packetsOf(items))
@@ -76,7 +76,7 @@ export const make: Effect.Effect<Pushes, never, Members | Replica | Wire | Scope
       Effect.catch(({ message }) => log(`gossip: a push of ${from.name} was dropped: ${message}`))
     )
 
-  yield* Queue.takeBetween(received, 1, Limits.turnSignaturesMax).pipe(
+  yield* Queue.takeBetween(received, 1, Limits.batchItemsMax).pipe(
     Effect.flatMap((pushes) => Effect.forEach(pushes, take, { concurrency: "unbounded", discard: true })),
     Effect.forever,
     Effect.forkScoped

@@ -41,6 +41,8 @@ export const make = Effect.fnUntraced(function*(
 
   const turn = Effect.gen(function*() {
     if (!content.needsReview) yield* hasWork.await
+    // The offers of one batch of signatures arrive one after another.
+    yield* Effect.yieldNow
     hasWork.closeUnsafe()
     const taken = [...jobs]
     const now = clock.currentTimeMillisUnsafe()

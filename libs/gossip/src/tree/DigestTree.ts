@@ -86,7 +86,7 @@ export class DigestTree<A extends Entry> {
   private change(name: string, former: A | undefined, next: A | undefined): void {
     this.root = replace(this.root, 0, sha256(name), former, next)
     // After very many changes, hashing them all at once would block the process.
-    if (++this.changeCount % Limits.pageRows === 0) this.digest()
+    if (++this.changeCount % Limits.unhashedChangesMax === 0) this.digest()
   }
 
   private nodeAt(range: Range): Node<A> | undefined {
@@ -121,9 +121,8 @@ const replace = <A extends Entry>(
   next: A | undefined
 ): Node<A> | undefined => {
   if (node?.children === undefined) {
-    const entries = node?.entries.filter((entry) => entry !== former) ?? []
-    if (next !== undefined) entries.push(next)
-    return nodeOf(entries, depth)
+    const others = (former === undefined ? node?.entries : node?.entries.filter((entry) => entry !== former)) ?? []
+    return nodeOf(next === undefined ? others : others.concat(next), depth)
   }
   const digit = digitAt(place, depth)
   node.children[digit] = replace(node.children[digit], depth + 1, place, former, next)

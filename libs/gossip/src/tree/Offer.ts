@@ -76,6 +76,7 @@ export const check: (content: Content, verify: Verifier, offer: Offer) => Effect
 /** The new rules to which a chain leads, if their signatures are right. */
 const linked = (authority: Authority, offered: ReadonlyArray<Rule.Rule>, now: number, refused: Refusals) => {
   const unknown = offered.filter((rule) => !authority.isActive(rule))
+  if (unknown.length === 0) return unknown
   const found = new Set(unknown.filter((rule) => authority.objection(rule, now) === undefined))
   for (const before of found) {
     if (before._tag !== "Grant" || !before.mayPassOn) continue

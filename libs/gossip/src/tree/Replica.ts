@@ -24,8 +24,10 @@ export class Replica extends Context.Service<Replica, {
   /** Only to read. It can be ahead of the storage. */
   readonly content: Content
   readonly watches: Watches
-  /** The digests of what is stored. */
+  /** They include changes that are just being stored. */
   readonly digests: () => Digests
+  /** Waits until those changes are stored. */
+  readonly stored: Effect.Effect<void, GossipError>
   /** Checks the items, and stores the good ones durably. */
   readonly offer: (offer: Offer.Offer) => Effect.Effect<Offer.Outcome, GossipError>
   /** The active value or tombstone of each key. */
@@ -70,12 +72,10 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
   const verify = yield* Verifier.make
   const watches = new Watches()
   const listeners = new Set<Listener>()
-  let digests = content.digests()
   let pendingBytes = 0
 
   const { commit, stopped } = yield* Committer.make(content, (keys, outcomes) =>
     Effect.suspend(() => {
-      digests = content.digests()
       for (const listener of listeners) listener(outcomes)
       return Pace.forEach(keys, (key) => watches.changed(key))
     }))
@@ -132,8 +132,12 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
     content,
     watches,
     offer,
+    stored: Effect.andThen(
+      Effect.ignore(commit({ origin: "client", rules: [], values: [], refused: new Map() })),
+      running
+    ),
     running,
-    digests: () => digests,
+    digests: () => content.digests(),
     values: (keys) => Effect.flatMap(Effect.mapError(Rows.getValues(storage, keys), unreadable), (all) => prove(all)),
     heads: (keys) => Effect.flatMap(Effect.mapError(Rows.getHeads(storage, keys), unreadable), (all) => prove(all)),
     scan: (prefix, isWanted) =>

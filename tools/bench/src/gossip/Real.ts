@@ -44,11 +44,14 @@ const signed = (from: number, count: number, writerOf: typeof newWriter): Readon
     return { ...Result.getOrThrow(value), signerKey: signer.publicKey, grants }
   })
 
-const putAll = (all: ReadonlyArray<Proof.Proven>) =>
-  Effect.flatMap(
-    Calls.Calls,
-    (calls) => Effect.forEach(all, calls.putTransaction, { concurrency: Limits.gossipCallers, discard: true })
-  )
+const putAll = Effect.fnUntraced(function*(all: ReadonlyArray<Proof.Proven>) {
+  const calls = yield* Calls.Calls
+  const left = all.values()
+  const caller = Effect.gen(function*() {
+    for (const value of left) yield* calls.putTransaction(value)
+  })
+  yield* Effect.replicateEffect(caller, Limits.gossipCallers, { concurrency: "unbounded", discard: true })
+})
 
 const expectKeys = Effect.fnUntraced(function*(count: number) {
   const { keyCount } = yield* (yield* Calls.Calls).status
