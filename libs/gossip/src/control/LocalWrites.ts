@@ -17,7 +17,10 @@ export const make = (replica: Replica["Service"]): Writes => {
   const offer = (items: Items) =>
     items.rules.length > Limits.transactionGrantsMax
       ? Effect.fail(invalid(`there are ${items.rules.length} grants, and the limit is ${Limits.transactionGrantsMax}`))
-      : Effect.flatMap(Caller, (sender) => replica.offer({ ...items, sender, origin: "client" }))
+      : Effect.flatMap(
+        Caller,
+        (sender) => replica.offer({ rules: items.rules, values: items.values, sender, origin: "client" })
+      )
 
   const put = (item: Rule.Rule | Value.Value, items: Items) =>
     Effect.flatMap(offer(items), ({ refused }) => refused.has(item) ? new GossipError(refused.get(item)!) : Effect.void)

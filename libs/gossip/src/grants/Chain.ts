@@ -36,11 +36,18 @@ export interface Question {
 export const noneRevoked: Revoked = { isRevokedBy: () => false, hasRevoked: () => false }
 
 /** The order is fixed, so that all members find the same chain. Grants that last longer come first. */
-export const graphOf = (grants: ReadonlyArray<Grant>): Graph =>
-  Map.groupBy(
-    grants.toSorted((a, b) => a.expiry === b.expiry ? (a.id < b.id ? -1 : 1) : b.expiry - a.expiry),
-    (grant) => grant.issuer.id
-  )
+export const graphOf = (grants: ReadonlyArray<Grant>): Graph => {
+  const graph = new Map<Hash, Array<Grant>>()
+  for (const grant of grants) {
+    const issued = graph.get(grant.issuer.id)
+    if (issued === undefined) graph.set(grant.issuer.id, [grant])
+    else issued.push(grant)
+  }
+  for (const issued of graph.values()) if (issued.length > 1) issued.sort(byExpiry)
+  return graph
+}
+
+const byExpiry = (a: Grant, b: Grant): number => a.expiry === b.expiry ? (a.id < b.id ? -1 : 1) : b.expiry - a.expiry
 
 interface Way {
   readonly to: Hash
@@ -54,29 +61,37 @@ interface Way {
 export const find = (graph: Graph, revoked: Revoked, { key, now, root, signer }: Question): Chain | undefined => {
   if (signer === root) return []
   const ways: Array<Way> = [{ to: root, chain: [], revokers: [root], steps: Limits.searchStepsMax }]
-  const firstWays = new Map([[root, ways[0]!]])
+  const firstWays = new Map<Hash, Way>().set(root, ways[0]!)
   for (const way of ways) {
     const allowance: Pattern.Allowance = { steps: way.steps }
-    const delegates = new Map<Hash, Grant>()
+    let delegates: Map<Hash, Grant> | undefined
     for (const grant of graph.get(way.to) ?? []) {
       if (--allowance.steps < 0) break
       const to = grant.holder.id
-      if (grant.expiry <= now || delegates.has(to)) continue
+      if (grant.expiry <= now || delegates?.has(to) === true) continue
       if (way.revokers.some((entity) => revoked.isRevokedBy(grant, entity))) continue
       if (!covers(grant, key, allowance)) continue
-      if (to === signer) return [...way.chain, grant]
-      if (grant.mayPassOn && !isDetour(way, to, firstWays.get(to))) delegates.set(to, grant)
+      if (to === signer) return longer(way.chain, grant)
+      if (grant.mayPassOn && !isDetour(way, to, firstWays.get(to))) (delegates ??= new Map()).set(to, grant)
     }
-    if (way.chain.length + 1 === Limits.chainGrantsMax) continue
-    for (const [to, grant] of delegates) {
+    if (delegates === undefined || way.chain.length + 1 === Limits.chainGrantsMax) continue
+    for (const grant of delegates.values()) {
+      const to = grant.holder.id
       const revokers = revoked.hasRevoked(to) ? [...way.revokers, to] : way.revokers
-      const next = { to, chain: [...way.chain, grant], revokers, steps: Math.floor(allowance.steps / delegates.size) }
+      const next = {
+        to,
+        chain: longer(way.chain, grant),
+        revokers,
+        steps: Math.floor(allowance.steps / delegates.size)
+      }
       ways.push(next)
       if (!firstWays.has(to)) firstWays.set(to, next)
     }
   }
   return undefined
 }
+
+const longer = (chain: Chain, grant: Grant): Chain => chain.toSpliced(chain.length, 0, grant)
 
 const covers = ({ pattern, prefix }: Grant, key: string, allowance: Pattern.Allowance): boolean =>
   key.startsWith(prefix) && Pattern.matches(pattern, key, allowance)

@@ -22,6 +22,15 @@ export const check = (pattern: string): string => {
 
 /** The pattern must have passed `check`. */
 export const matches = (pattern: string, key: string, allowance: Allowance = { steps: Infinity }): boolean => {
+  // This pays for building the automaton. It is the same with a cached one, so that all members agree.
+  allowance.steps -= 64 + 8 * pattern.length
+  if (allowance.steps < 0) return false
+  const { start, subtree } = automatonOf(pattern)
+  if (subtree === undefined) return run(start, key, allowance)
+  return key.startsWith(subtree) && (key[subtree.length] ?? "/") === "/"
+}
+
+const run = (start: State, key: string, allowance: Allowance): boolean => {
   let current: Array<State> = []
   const enter = (state: State): void => {
     if (state.round === round) return
@@ -30,11 +39,6 @@ export const matches = (pattern: string, key: string, allowance: Allowance = { s
     if (state.accepts === undefined) state.next.forEach(enter)
     else current.push(state)
   }
-  // This pays for building the automaton. It is the same with a cached one, so that all members agree.
-  allowance.steps -= 64 + 8 * pattern.length
-  if (allowance.steps < 0) return false
-  const { start, subtree } = automatonOf(pattern)
-  if (subtree !== undefined) return key.startsWith(subtree) && (key[subtree.length] ?? "/") === "/"
   round++
   enter(start)
   for (let at = 0; at < key.length && current.length > 0; at++) {

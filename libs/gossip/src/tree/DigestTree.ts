@@ -36,7 +36,7 @@ interface Node<A> {
   count: number
   /** Undefined after a change. */
   hash: Hash | undefined
-  /** A leaf has entries, and a branch has children. */
+  /** A leaf has entries, in the order of their hashes. A branch has children. */
   entries: ReadonlyArray<A>
   children: Array<Node<A> | undefined> | undefined
 }
@@ -101,6 +101,7 @@ export class DigestTree<A extends Entry> {
   }
 }
 
+/** The entries must be in the order of their hashes. */
 const nodeOf = <A extends Entry>(entries: ReadonlyArray<A>, depth: number): Node<A> | undefined => {
   const count = entries.length
   if (count === 0) return undefined
@@ -120,30 +121,35 @@ const replace = <A extends Entry>(
   former: A | undefined,
   next: A | undefined
 ): Node<A> | undefined => {
-  if (node?.children === undefined) {
-    const others = (former === undefined ? node?.entries : node?.entries.filter((entry) => entry !== former)) ?? []
-    return nodeOf(next === undefined ? others : others.concat(next), depth)
+  if (node === undefined) return next && nodeOf([next], depth)
+  node.count += Number(next !== undefined) - Number(former !== undefined)
+  node.hash = undefined
+  if (node.children === undefined) {
+    if (former !== undefined) node.entries = node.entries.toSpliced(node.entries.indexOf(former), 1)
+    if (next !== undefined) node.entries = inserted(node.entries, next)
+    return node.count > 0 && node.count <= leafEntriesMax ? node : nodeOf(node.entries, depth)
   }
   const digit = digitAt(place, depth)
   node.children[digit] = replace(node.children[digit], depth + 1, place, former, next)
-  node.count += Number(next !== undefined) - Number(former !== undefined)
-  node.hash = undefined
-  return node.count > leafEntriesMax ? node : nodeOf([...entriesOf(node)], depth)
+  return node.count > leafEntriesMax ? node : nodeOf(entriesOf(node).reduce(inserted<A>, []), depth)
 }
+
+const inserted = <A extends Entry>(entries: ReadonlyArray<A>, entry: A): ReadonlyArray<A> =>
+  entries.toSpliced(entries.findLastIndex(({ hash }) => hash < entry.hash) + 1, 0, entry)
 
 function* entriesOf<A>(node: Node<A> | undefined): Generator<A, undefined> {
   yield* node?.entries ?? []
   for (const child of node?.children ?? []) yield* entriesOf(child)
 }
 
-const scratch = Buffer.alloc(1 + branches * hashBytes)
+/** The input of a node's hash, for each number of hashes in it. */
+const inputs: Array<Buffer> = []
 
 const hashOf = (node: Node<Entry> | undefined): Hash => {
   if (node === undefined) return emptyHash
   if (node.hash !== undefined) return node.hash
-  const hashes = node.children?.map(hashOf) ?? node.entries.map(({ hash }) => hash).sort()
-  const size = 1 + hashes.length * hashBytes
-  const input = size <= scratch.length ? scratch.subarray(0, size) : Buffer.alloc(size)
+  const hashes = node.children?.map(hashOf) ?? node.entries.map(({ hash }) => hash)
+  const input = inputs[hashes.length] ??= Buffer.alloc(1 + hashes.length * hashBytes)
   input[0] = node.children === undefined ? 0 : 1
   input.write(hashes.join(""), 1, "latin1")
   return node.hash = sha256(input)

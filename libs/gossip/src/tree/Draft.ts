@@ -27,7 +27,14 @@ export class Draft {
 export const store: (storage: Storage.Storage["Service"], draft: Draft) => Effect.Effect<void, Storage.StorageError> =
   Effect.fnUntraced(
     function*(storage, { moves, values, writes }) {
-      for (const [key, { stored: [former, ...formerSpares], wanted: [main, ...spares] }] of moves) {
+      for (const [key, { stored, wanted }] of moves) {
+        // Most writes bring the only version of their key.
+        const only = stored.length <= 1 && wanted.length === 1 ? values.get(wanted[0]!.hash) : undefined
+        if (only !== undefined) {
+          writes.push(...Rows.putValue(only))
+          continue
+        }
+        const [[former, ...formerSpares], [main, ...spares]] = [stored, wanted]
         const placed = spares.filter((entry) => !formerSpares.includes(entry))
         if (main !== undefined && main !== former) placed.push(main)
         if (placed.some(({ hash }) => !values.has(hash))) {
