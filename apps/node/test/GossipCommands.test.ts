@@ -40,12 +40,16 @@ describe.concurrent("dkv gossip", () => {
 
   it.live("004.32: sync exchanges a database with a peer once, in both directions", () =>
     Effect.gen(function*() {
-      const { agent, client, port, ports, run, serve } = yield* place
+      const { agent, client, control, port, ports, run, serve } = yield* place
       const second = `dkv gossip -d second agent -p ${ports[0]} -c ${ports[1]} --serfrpc=`
       const [first] = yield* Effect.all([serve(agent), serve(second)], { concurrency: 2 })
       const other = yield* clientOf(ports[1]!)
       yield* client.set(root, "/early", "0")
       assert.include(yield* run(`dkvctl gossip sync ${port} --endpoint ${ports[1]}`), "received 1, sent 0")
+      yield* run(`dkv gossip sync --peer ${ports[0]}`, 2, /a running member uses .*: run dkvctl gossip sync/)
+      yield* other.set(root, "/b", "1")
+      const status = yield* run(`dkvctl gossip status --endpoint ${control},${ports[1]}`, 0, /the digests differ/)
+      assert.match(status, /keyCount\t1\n.*keyCount\t2\n/s)
       yield* Effect.all([client.set(root, "/a", "1"), other.set(root, "/b", "2"), stop(first)])
       assert.include(yield* run(`dkv gossip sync --peer 127.0.0.1:${ports[0]}`), "received 1, sent 1")
       yield* serve(agent)

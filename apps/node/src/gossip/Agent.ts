@@ -96,9 +96,12 @@ export const sync = Command.make(
   "sync",
   { peer: textOr("peer", "HOST:PORT", "Gossip address of the other member", "127.0.0.1:9021"), keyRingFile },
   Effect.fnUntraced(function*({ keyRingFile, peer }) {
-    yield* Members.report(
-      "simple",
-      yield* GossipNode.sync({ ...yield* database, keyRingFile }, yield* addressOf("--peer", peer))
+    const [options, address] = [{ ...yield* database, keyRingFile }, yield* addressOf("--peer", peer)]
+    const message = `a running member uses ${options.directory}: run dkvctl gossip sync ${address} instead`
+    const report = yield* Effect.mapError(
+      GossipNode.sync(options, address),
+      (error) => error._tag === "StorageError" && error.reason === "Locked" ? wrongUse({ message }) : error
     )
+    yield* Members.report("simple", report)
   })
 ).pipe(help("Synchronize the database once with a member", "While an agent uses the database, run dkvctl gossip sync."))
