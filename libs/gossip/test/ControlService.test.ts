@@ -1,6 +1,7 @@
 import { GrpcClient, GrpcServer, Http2Server } from "@dkv/http2"
 import { assert, it } from "@effect/vitest"
 import { Effect, FiberSet, Queue, Stream } from "effect"
+import { TestClock } from "effect/testing"
 import { once } from "node:events"
 import * as Net from "node:net"
 import { hex, sha256 } from "../src/Bytes.ts"
@@ -112,4 +113,22 @@ it.effect("more watches than one connection holds leave room for calls", () =>
     const watches = Array.from({ length: 1100 }, (_, at) => Effect.flatten(reader(remote.subscribeKeyVer(`/${at}`))))
     yield* Effect.all(watches, { concurrency: 100 })
     assert.strictEqual((yield* remote.status).name, "a")
+  }))
+
+it.effect("large values leave one by one, and a small one passes them", () =>
+  Effect.gen(function*() {
+    const { client, remote } = yield* served()
+    yield* Effect.all([
+      client.set(root, "/large", Buffer.alloc(Limits.largeValueBytes)),
+      client.set(root, "/small", "")
+    ])
+    const answers = yield* Queue.make<string | undefined>()
+    const get = (key: string) => Effect.flatMap(remote.getKey(key), (found) => Queue.offer(answers, found?.key))
+    yield* Effect.replicateEffect(Effect.forkChild(get("/large")), 3)
+    for (let count = 0; count < 3; count++) {
+      yield* Effect.replicateEffect(get("/small"), 20)
+      assert.notInclude(yield* Queue.takeAll(answers), "/large")
+      yield* TestClock.adjust(1)
+      assert.strictEqual(yield* Queue.take(answers), "/large")
+    }
   }))

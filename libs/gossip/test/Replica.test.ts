@@ -356,6 +356,19 @@ describe("the storage", () => {
       assert.include((yield* Effect.flip(replica.stopped)).message, "no space")
     }))
 
+  it.effect("at the limit of keys, a hidden key makes room, and then only new keys are refused", () =>
+    Effect.gen(function*() {
+      const { calls, put, replica, storage } = yield* node()
+      const { entries } = replica.content.values
+      Object.defineProperty(entries, "size", { get: () => Limits.keysMax - 1 + [...entries].length })
+      const ended = grant(root, alice, "/**")
+      assert.strictEqual(yield* put(signed(alice, "/hidden", "1", [ended])), "ok")
+      yield* calls.putRevocation(revocation(root, ended))
+      const writes = [signed(root, "/a", "1"), signed(root, "/b", "1"), signed(root, "/a", "2", [], start + 1)]
+      assert.deepStrictEqual(yield* Effect.forEach(writes, put), ["ok", "Full", "ok"])
+      assert.deepStrictEqual((yield* Stream.runCollect(Rows.heads(storage))).map(({ key }) => key), ["/a"])
+    }))
+
   it.effect("damage that a read finds stops the replica", () =>
     Effect.gen(function*() {
       const { read, replica, storage } = yield* node()

@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random, Result } from "effect"
+import { Claims } from "../../src/members/Claims.ts"
 import { Detector } from "../../src/members/Detector.ts"
 import * as Limits from "../../src/members/Limits.ts"
 import * as Message from "../../src/members/Message.ts"
@@ -99,6 +100,14 @@ describe("the failure detector", () => {
       for (const { roster } of all) assert.deepEqual([roster.get("1"), roster.rumors.size], [b.roster.self, 0])
     }
     assert.notInclude(changes, "dead")
+  })
+
+  it("does not give a name away after a false report that its holder has left", () => {
+    const { a, b } = cluster(2)
+    const rival = { ...b.roster.self, address: "9:1", generation: 7 }
+    a.learn({ ...b.roster.self, state: "left" })
+    new Claims(a.roster, a.prober, () => {}).onAnswer(rival, rival)
+    assert.equal(a.roster.get("1")?.address, b.roster.self.address)
   })
 
   it("does not revive a dead member for a late rumor", () => {
