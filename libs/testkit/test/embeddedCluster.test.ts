@@ -84,6 +84,10 @@ const voters = ({ client }: Cluster.Cluster, count: number) =>
     ({ members }) => members.length === count && members.every(({ role }) => role === "voter")
   )
 
+/** The leader refuses a removal until the other voters have answered it. An earlier attempt may have taken effect. */
+const remove = ({ client }: Cluster.Cluster, name: string) =>
+  eventually(Effect.catchIf(client.leaveMember(name), ({ detail }) => detail === "NotFound", () => Effect.void))
+
 describe("Cluster", { timeout: 90_000 }, () => {
   for (const [name, making] of [["pipes in memory", pipes], ["TLS", tls]] as const) {
     it.live(`002.2, 002.3, 002.4, 002.20: over ${name}, three members join, serve clients, restart and leave`, () =>
@@ -105,7 +109,7 @@ describe("Cluster", { timeout: 90_000 }, () => {
         yield* b.store.put("/meanwhile", "2")
         const back = yield* Cluster.make(places[2])
         yield* eventually(back.client.getString("meanwhile", { consistency: "stale" }), Option.contains("2"))
-        yield* back.client.leaveMember(a.address)
+        yield* remove(back, a.address)
         assert.deepStrictEqual((yield* Stream.runCollect(a.errors)).map(({ reason }) => reason), ["Removed"])
         yield* voters(b, 2)
         assert.strictEqual(yield* read(b.store, "/last"), c.address)
@@ -168,7 +172,7 @@ describe("Cluster", { timeout: 90_000 }, () => {
       yield* Effect.scoped(Cluster.make(place))
       const b = yield* Cluster.make({ ...place, peer: "absent" })
       yield* voters(a, 2)
-      yield* eventually(a.client.leaveMember(b.address))
+      yield* remove(a, b.address)
       yield* b.awaitShutdown
       assert.match((yield* Effect.flip(Cluster.make({ ...place, joinTimeout: 100 }))).message, /was removed/)
       yield* Effect.forkChild(eventually(a.client.joinMember({ name: b.address, peerAddress: b.address })))

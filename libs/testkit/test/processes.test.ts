@@ -196,13 +196,15 @@ describe("a cluster of three processes", () => {
         yield* Driver.grow(ledger, 100)
         yield* Driver.caughtUp(cluster, [fourth])
         const gone = cluster.seats[1]!
-        yield* Effect.ignore(client.leaveMember(gone.name))
         yield* Driver.eventually(
           "the member has left",
-          Effect.map(client.members(), ({ members }) =>
-            members.every((member) => member.name !== gone.name)
-              ? Option.some(true)
-              : Option.none())
+          Effect.map(
+            Effect.andThen(Effect.ignore(client.leaveMember(gone.name)), client.members()),
+            ({ members }) =>
+              members.every((member) => member.name !== gone.name)
+                ? Option.some(true)
+                : Option.none()
+          )
         )
         const ended = yield* Effect.flatMap(Effect.fromOption(gone.running), (running) => running.ended)
         assert.strictEqual(ended.code, exitCodeOfRemoved, cluster.logTail(gone))

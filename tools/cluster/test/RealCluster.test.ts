@@ -2,7 +2,7 @@ import { Client } from "@dkv/client"
 import { NodeDisk } from "@dkv/storage/node"
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer, Option } from "effect"
+import { Effect, FileSystem, Layer, Option, Schedule } from "effect"
 import { fileURLToPath } from "node:url"
 import * as ClientProbe from "../src/ClientProbe.ts"
 import * as Plan from "../src/Plan.ts"
@@ -43,6 +43,7 @@ describe("a cluster of real processes", () => {
       yield* runner.says(/Ready/)
       yield* write(plan, "a", "1")
       yield* Effect.flatMap(Client.Client, (client) => client.leaveMember("dkv-2", { timeoutMillis: 30_000 })).pipe(
+        Effect.retry({ while: ({ detail }) => detail === "NoQuorum", schedule: Schedule.spaced(100) }),
         Effect.provide(Client.layer({ endpoints: [Plan.clientAddress(plan.members[0]!)] }))
       )
       const [, command] = yield* runner.says(/dkv-2 was removed from the cluster; to bring it back: (.*)/)

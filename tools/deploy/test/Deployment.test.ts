@@ -63,7 +63,8 @@ describe.skipIf(process.platform !== "linux")("the pods of the StatefulSet", () 
     await ready(pods)
     assert.strictEqual(await pods.ctl("dkv-0", "get", "k"), "first")
 
-    await pods.ctl("dkv-0", "member-leave", "dkv-2")
+    // The leader refuses until the restarted member has answered it.
+    await eventually(async () => void await pods.ctl("dkv-0", "member-leave", "dkv-2"))
     assert.strictEqual(await pods.ended("dkv-2"), 3)
     await pods.ctl("dkv-0", "set", "k", "second")
     pods.start("dkv-2")
