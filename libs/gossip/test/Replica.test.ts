@@ -356,6 +356,34 @@ describe("the storage", () => {
       assert.include((yield* Effect.flip(replica.stopped)).message, "no space")
     }))
 
+  it.effect("a delegate cannot displace the root's tombstone with those of its own delegates", () =>
+    Effect.gen(function*() {
+      const { calls, put, read } = yield* node()
+      const old = signed(root, "/a/x", "deleted", [], 1)
+      yield* Effect.andThen(put(old), put(signed(root, "/a/x", undefined, [], 2)))
+      for (let at = 0; at <= Limits.sparesMax; at++) {
+        const other = entity(20 + at)
+        assert.strictEqual(
+          yield* put(signed(other, "/a/x", undefined, [toAlice, grant(alice, other, "/a/**")], 10 + at)),
+          "ok"
+        )
+      }
+      yield* calls.putRevocation(revocation(root, toAlice))
+      assert.deepStrictEqual([yield* put(old), yield* read("/a/x")], ["Outdated", undefined])
+    }))
+
+  it.effect("the status waits until the changes in its digests are stored", () =>
+    Effect.gen(function*() {
+      const [stored, open] = [yield* memory, Latch.makeUnsafe(true)]
+      const { calls, put } = yield* node({ storage: { ...stored, write: (rows) => open.whenOpen(stored.write(rows)) } })
+      open.closeUnsafe()
+      yield* Effect.andThen(Effect.forkChild(put(good)), settle)
+      const status = yield* Effect.tap(Effect.forkChild(calls.status), settle)
+      assert.isUndefined(status.pollUnsafe())
+      open.openUnsafe()
+      assert.strictEqual((yield* Fiber.join(status)).keyCount, 1)
+    }))
+
   it.effect("at the limit of keys, a hidden key makes room, and then only new keys are refused", () =>
     Effect.gen(function*() {
       const { calls, put, replica, storage } = yield* node()

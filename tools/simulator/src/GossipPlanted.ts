@@ -128,8 +128,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "do not tell subscribers of an unset value",
     breaks: [rules.subscribers],
     file: "libs/gossip/src/tree/Content.ts",
-    find: " draft.keys.push(key)",
-    replace: " draft.keys.push(isActive ? key : \"\")"
+    find: " undefined)) draft.keys.push(key)",
+    replace: " undefined)) draft.keys.push(isActive ? key : \"\")"
   },
   {
     name: "never end a suspicion",

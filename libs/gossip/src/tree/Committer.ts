@@ -78,7 +78,9 @@ export const make = Effect.fnUntraced(function*(
     Effect.forkScoped
   )
   yield* Effect.sleep(Limits.expiryCheckMillis).pipe(
-    Effect.map(() => authority.isDue(clock.currentTimeMillisUnsafe()) && hasWork.openUnsafe()),
+    Effect.map(() =>
+      (content.hasEarlyReads || authority.isDue(clock.currentTimeMillisUnsafe())) && hasWork.openUnsafe()
+    ),
     Effect.forever,
     Effect.forkScoped
   )

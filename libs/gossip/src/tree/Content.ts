@@ -41,6 +41,8 @@ export class Content {
   /** The running review of values, and what the next one has to look at. */
   private pass: Iterator<string | undefined> | undefined
   private due = { signers: new Set<Hash>(), before: 0 }
+  /** Keys whose read did not agree with `values`. The rules may change back before a review reaches them. */
+  private readonly readEarly = new Set<string>()
 
   constructor(authority: Authority) {
     this.authority = authority
@@ -68,7 +70,7 @@ export class Content {
     if (this.authority.earliestTime(key, time) > time) {
       return refusal("Outdated", `the value is older than a cut-off for ${key}: sign again with a later time`)
     }
-    if (stored === undefined && this.values.entries.size >= Limits.keysMax) {
+    if (stored === undefined && !this.hasRoomFor(key)) {
       return refusal("Full", `the limit of ${Limits.keysMax} keys and tombstones is reached: sign a cut-off`)
     }
     return ahead(time, now)
@@ -113,6 +115,15 @@ export class Content {
     return this.pass !== undefined || this.due.signers.size > 0 || this.due.before > 0
   }
 
+  /** A read checks the chain itself. If its result differs, the watches of the key are notified after its review. */
+  noteRead(key: string, isAuthorized: boolean): void {
+    if (isAuthorized !== this.values.entries.has(key)) this.readEarly.add(key)
+  }
+
+  get hasEarlyReads(): boolean {
+    return this.readEarly.size > 0
+  }
+
   /**
    * Hides, shows and removes values by the present rules, for one slice of time. So a long review holds up neither
    * writes nor the next revocation. Reads do not depend on it.
@@ -126,8 +137,17 @@ export class Content {
           if (next.done === true) this.pass = undefined
           else if (next.value !== undefined) this.arrange(next.value, now, draft)
         }
+        if (this.needsReview) return
+        for (const key of this.readEarly) draft.keys.push(key)
+        this.readEarly.clear()
       })
     )
+  }
+
+  /** Hidden keys make room, but not during a review, which may show them again. */
+  private hasRoomFor(key: string): boolean {
+    if (!this.needsReview) return this.values.entries.size < Limits.keysMax
+    return this.versions.keyCount < Limits.keysMax || this.versions.of(key).length > 0
   }
 
   private startPass(): Iterator<string | undefined> {
@@ -147,11 +167,21 @@ export class Content {
     const active = newest.find((entry) => entry === added || authority.chainFor(entry.signer, key, now) !== undefined)
     if (active === undefined) return this.change(key, stored, false, draft)
     const spares = newest.filter((entry) => entry !== active && (entry.isDeleted || Value.isNewer(entry, active)))
-    this.change(key, [active, ...spares.slice(0, Limits.sparesMax)], true, draft)
+    this.change(key, [active, ...this.trimmed(spares, now)], true, draft)
+  }
+
+  /** Keeps the spares with the shortest chains. So a delegate cannot displace the tombstones of its issuers. */
+  private trimmed(spares: ReadonlyArray<ValueEntry>, now: number): ReadonlyArray<ValueEntry> {
+    if (spares.length <= Limits.sparesMax) return spares
+    const lengthOf = ({ name, signer }: ValueEntry): number =>
+      this.authority.chainFor(signer, name, now)?.length ?? Limits.chainGrantsMax + 1
+    return spares.map((entry) => [lengthOf(entry), entry] as const).sort(([a], [b]) => a - b)
+      .slice(0, Limits.sparesMax).map(([, entry]) => entry)
   }
 
   private change(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean, draft: Draft): void {
-    if (this.values.entries.get(key) !== (isActive ? entries[0] : undefined)) draft.keys.push(key)
+    const wasReadEarly = this.hasEarlyReads && this.readEarly.delete(key)
+    if (wasReadEarly || this.values.entries.get(key) !== (isActive ? entries[0] : undefined)) draft.keys.push(key)
     draft.move(key, this.versions.of(key), entries)
     this.versions.set(key, entries, isActive)
   }

@@ -122,8 +122,10 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
     const now = yield* Clock.currentTimeMillis
     const proven: Array<Proven<A> | undefined> = []
     yield* Pace.forEach(stored, (head) => {
-      const grants = head === undefined || isWanted?.(head) === false ? undefined : authority.proofOf(head, now)
-      proven.push(grants && { ...head!, grants, signerKey: authority.signerOf(grants) })
+      if (head === undefined || isWanted?.(head) === false) return void proven.push(undefined)
+      const grants = authority.proofOf(head, now)
+      content.noteRead(head.key, grants !== undefined)
+      proven.push(grants && { ...head, grants, signerKey: authority.signerOf(grants) })
     })
     return proven
   })

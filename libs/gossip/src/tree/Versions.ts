@@ -59,9 +59,14 @@ export class Versions {
     return this.countsBySigner.has(signer)
   }
 
+  /** Active and hidden keys. */
+  get keyCount(): number {
+    return this.active.entries.size + this.hidden.size
+  }
+
   /** A hidden key that has to make room. */
   surplus(): string | undefined {
-    return this.active.entries.size + this.hidden.size > Limits.keysMax ? this.hidden.keys().next().value : undefined
+    return this.keyCount > Limits.keysMax ? this.hidden.keys().next().value : undefined
   }
 
   private count(signer: Hash, change: number): void {
