@@ -31,7 +31,7 @@ export const cachedGrantsMax = 200_000
 /** Compiled patterns are cached in the same way. */
 export const cachedPatternsMax = 2048
 
-/** Versions of a key that are kept beside the present one. The oldest is removed. */
+/** Versions of a key that are kept beside the present one. That with the longest chain is removed, then the oldest. */
 export const sparesMax = 4
 
 /** A start waits so long for the check of the stored values. The rest is checked while the member serves. */
@@ -130,8 +130,9 @@ export const outgoingSessionsMax = 2
 export const incomingSessionsMax = 4
 
 /**
- * A session has its place only so long, so that slow members cannot block the others. Then an outgoing one that brings
- * nothing no longer counts, and an incoming one is ended if a new one needs its place.
+ * A session has its place so long after its start and after each full piece, so that stalling members cannot block the
+ * others. Then an outgoing one that brings nothing no longer counts, and an incoming one is ended if a new one needs its
+ * place.
  */
 export const placeMillis = 3000
 

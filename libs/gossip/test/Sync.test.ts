@@ -136,6 +136,21 @@ describe("a session", () => {
       assert.strictEqual((yield* Effect.andThen(pass(Limits.placeMillis), once))[0], "ok")
     }))
 
+  it.effect("keeps its place while the pieces of a large value move", () =>
+    Effect.gen(function*() {
+      for (const side of ["a", "b"] as const) {
+        const both = yield* pair()
+        both.wires.bytesPerMilli = 100
+        yield* both[side].client.set(root, "/k", new Uint8Array(Limits.valueBytesMax))
+        const session = yield* Effect.forkChild(both.once)
+        yield* pass(2 * Limits.placeMillis)
+        for (const name of "cdef") {
+          yield* (yield* both.wires.of(name).dial("b", "tree")).send(Messages.encode(Messages.hello, {}))
+        }
+        assert.strictEqual((yield* withTime(Fiber.join(session)))[0], "ok")
+      }
+    }))
+
   it.effect("004.31: the answering side ends it after 5 s of silence, and after 30 s in all", () =>
     Effect.gen(function*() {
       const { wires } = yield* pair()
@@ -233,6 +248,22 @@ describe("gossip", () => {
       assert.deepStrictEqual(wires.dials, ["near", "middle"])
       yield* pass(5000)
       assert.deepStrictEqual(wires.dials, ["near", "middle", "far"])
+    }))
+
+  it.effect("a member starts no third session while two receive a large value", () =>
+    Effect.gen(function*() {
+      const wires = new Wires()
+      wires.bytesPerMilli = 100
+      const peers = { far: 90, near: 1, middle: 20 }
+      const value = signed(root, "/k", "v".repeat(Limits.valueBytesMax))
+      yield* node({ wires, peers })
+      for (const name of Object.keys(peers)) {
+        const { put, replica } = yield* node({ wires, name })
+        yield* put(value)
+        wires.of(name).send("a", "tree", Messages.encode(Messages.differs, replica.digests()))
+      }
+      yield* pass(3 * Limits.placeMillis)
+      assert.deepStrictEqual(wires.dials, ["near", "middle"])
     }))
 })
 

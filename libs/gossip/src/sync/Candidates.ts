@@ -54,8 +54,8 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
     resting.add(peer.address)
     const tally = new Tally()
     const running = yield* Effect.forkScoped(session(peer, tally))
-    for (let received = -1; received < tally.receivedCount;) {
-      received = tally.receivedCount
+    for (let progress = -1; progress < tally.receivedCount + tally.pieceCount;) {
+      progress = tally.receivedCount + tally.pieceCount
       yield* Effect.timeoutOption(Fiber.await(running), Limits.placeMillis)
     }
   })

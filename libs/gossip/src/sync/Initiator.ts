@@ -25,6 +25,8 @@ export class Tally {
   refusedCount = 0
   /** Why this side refused the first of them. */
   refusal: string | undefined
+  /** Full pieces of large messages, in both directions. */
+  pieceCount = 0
 }
 
 export interface Session {

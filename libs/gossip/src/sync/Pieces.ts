@@ -8,7 +8,8 @@ import * as Limits from "../Limits.ts"
 import { messageBytesMax } from "../wire/Limits.ts"
 import { type Channel, WireError } from "../wire/Wire.ts"
 
-export const over = ({ peer, receive, send }: Channel): Channel => {
+/** Calls `onPiece` when a full piece has arrived, at this side or at the other. */
+export const over = ({ peer, receive, send }: Channel, onPiece: () => void = () => {}): Channel => {
   let unconfirmed = 0
   return {
     peer,
@@ -19,12 +20,13 @@ export const over = ({ peer, receive, send }: Channel): Channel => {
       }
     }),
     receive: Effect.gen(function*() {
-      for (; unconfirmed > 0; unconfirmed--) yield* receive
+      for (; unconfirmed > 0; unconfirmed--) yield* Effect.map(receive, onPiece)
       const pieces = [yield* receive]
       while (pieces.at(-1)!.length === Limits.pieceBytes) {
         if (pieces.length * Limits.pieceBytes > messageBytesMax) {
           return yield* new WireError({ message: "its message is too large" })
         }
+        onPiece()
         pieces.push(yield* Effect.andThen(send(empty), receive))
       }
       return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)

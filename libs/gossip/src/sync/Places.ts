@@ -1,15 +1,17 @@
 /**
  * Decides which sessions may run: one for each pair of members, and few incoming ones. Any holder of the key ring can
- * use any name and answer slowly. So an incoming session is sure of its place only for a short time.
+ * use any name and answer slowly. So an incoming session is sure of its place only for a short time after its
+ * start, and after each full piece of a large message.
  */
 import { Effect, Latch } from "effect"
 import type { Clock, Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { monotonicMillis } from "../Pace.ts"
 
+/** Mutable. */
 interface Place {
   readonly peer: string
-  readonly until: number
+  until: number
   /** Opens when another session has taken the place. */
   readonly lost: Latch.Latch
 }
@@ -19,7 +21,6 @@ export class Places {
   private readonly self: string
   private readonly clock: Clock.Clock
   private readonly outgoing = new Set<string>()
-  /** The oldest comes first. */
   private readonly incoming = new Map<string, Place>()
 
   constructor(self: string, clock: Clock.Clock) {
@@ -46,7 +47,9 @@ export class Places {
     const take = (): Place | undefined => {
       if (this.outgoing.has(peer) && this.self < peer) return undefined
       const rival = incoming.get(peer) ??
-        (incoming.size < Limits.incomingSessionsMax ? undefined : incoming.values().next().value)
+        (incoming.size < Limits.incomingSessionsMax
+          ? undefined
+          : incoming.values().reduce((first, other) => other.until < first.until ? other : first))
       if (rival !== undefined && !this.evict(rival)) return undefined
       const place = { peer, until: monotonicMillis(this.clock) + Limits.placeMillis, lost: Latch.makeUnsafe() }
       incoming.set(peer, place)
@@ -56,6 +59,10 @@ export class Places {
       Effect.sync(take),
       (place) => Effect.sync(() => incoming.get(peer) === place && incoming.delete(peer))
     )
+  }
+
+  renew(place: Place): void {
+    place.until = monotonicMillis(this.clock) + Limits.placeMillis
   }
 
   private evict({ lost, peer, until }: Place): boolean {

@@ -11,7 +11,7 @@ import * as Pieces from "./Pieces.ts"
 import { Places } from "./Places.ts"
 import * as Responder from "./Responder.ts"
 
-export type Report = Readonly<Initiator.Tally>
+export type Report = Readonly<Omit<Initiator.Tally, "pieceCount">>
 
 export class Sessions extends Context.Service<Sessions, {
   /** One session with the member at this address. Fails as `Busy` if either side has no room for it. */
@@ -43,13 +43,13 @@ const make = Effect.gen(function*() {
       return rate.waitMillis > 0 ? Effect.sleep(rate.waitMillis) : Effect.void
     })
 
-  const limited = (raw: Channel): Channel => {
+  const limited = (raw: Channel, onPiece: () => void): Channel => {
     const end = monotonicMillis(clock) + Limits.sessionMillisMax
     const { peer, receive, send } = Pieces.over({
       peer: raw.peer,
       send: (piece) => Effect.andThen(pay(piece), raw.send(piece)),
       receive: Effect.tap(unlessSilent(raw.receive), pay)
-    })
+    }, onPiece)
     const isOver = (): boolean => monotonicMillis(clock) > end
     return {
       peer,
@@ -59,10 +59,13 @@ const make = Effect.gen(function*() {
     }
   }
 
-  const serve = Effect.fnUntraced(function*({ peer, receive, send }: Channel) {
+  const serve = Effect.fnUntraced(function*(channel: Channel) {
+    let renew = (): void => {}
+    const { peer, receive, send } = limited(channel, () => renew())
     const request = yield* receive
     const place = yield* places.takeIncoming(peer)
     if (place === undefined) return yield* send(yield* Responder.greet(replica, request, true))
+    renew = () => places.renew(place)
     const answer = (bytes: Uint8Array) => Effect.flatMap(Responder.answer(replica, `member ${peer}`, bytes), send)
     yield* Effect.raceFirst(
       Effect.andThen(answer(request), Effect.forever(Effect.flatMap(receive, answer))),
@@ -72,14 +75,14 @@ const make = Effect.gen(function*() {
 
   yield* wire.onChannel("tree", (channel) =>
     Effect.catchTag(
-      unlessLong(serve(limited(channel))),
+      unlessLong(serve(channel)),
       "GossipError",
       ({ message }) => log(`gossip: the session of ${channel.peer} was ended: ${message}`)
     ))
 
   const once: Sessions["Service"]["once"] = (address, tally) =>
     Effect.gen(function*() {
-      const channel = limited(yield* unlessSilent(wire.dial(address, "tree")))
+      const channel = limited(yield* unlessSilent(wire.dial(address, "tree")), () => tally.pieceCount++)
       if (channel.peer === wire.self.name) {
         return yield* new GossipError({ reason: "Invalid", message: "it has this member's own name: choose another" })
       }
@@ -111,7 +114,8 @@ const make = Effect.gen(function*() {
       }),
       Effect.retry({ while: hasMoved })
     )
-    return tally
+    const { pieceCount: _, ...report } = tally
+    return report
   })
 
   return Sessions.of({ once, sync })
