@@ -179,6 +179,13 @@ describe.concurrent("the control port", () => {
       yield* Effect.raceFirst(restart, Effect.repeat(Effect.flip(client.status), Schedule.spaced(5)))
     }))
 
+  it.live("on loopback, a new member refuses all calls while it joins a cluster that may have users", () =>
+    Effect.gen(function*() {
+      const { client, member, ports, serve } = yield* place
+      yield* serve(`${member} --name b --initial-cluster b=127.0.0.1:${ports[0]} --join 127.0.0.1:${ports[2]}`)
+      assert.include((yield* Effect.flip(client.status)).message, "does not have the users")
+    }))
+
   it.live("a silent connection makes room for a client, and a client keeps its place", () =>
     Effect.gen(function*() {
       const { client, control, path } = yield* place

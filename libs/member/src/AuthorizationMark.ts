@@ -2,32 +2,41 @@
  * Remembers in a file whether authorization is on. Gossip serves before Raft has started and after it has stopped, and
  * must ask for a login then too.
  */
-import { AtomicFile, Disk } from "@dkv/storage"
+import { AtomicFile, type Disk } from "@dkv/storage"
+import { LogLimit } from "@dkv/transport"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "./Limits.ts"
 
-/** `look` is undefined while the member does not know. The result then gives the last known answer. */
+export interface Options {
+  readonly path: string
+  /** Undefined while the member does not know. */
+  readonly look: Effect.Effect<boolean | undefined>
+  /** The answer if the member has never known. */
+  readonly isOnAtFirst: boolean
+}
+
+/** The result gives the last known answer. A damaged file counts as on. */
 export const make = Effect.fnUntraced(function*(
-  path: string,
-  look: Effect.Effect<boolean | undefined>
+  { isOnAtFirst, look, path }: Options
 ): Effect.fn.Return<Effect.Effect<boolean>, Disk.DiskError, Disk.Disk | Scope.Scope> {
-  const disk = yield* Disk.Disk
-  let isMarked = yield* AtomicFile.read(path, 1).pipe(
-    Effect.as(true),
-    Effect.catchIf(({ reason }) => reason === "NotFound", () => Effect.succeed(false))
+  const log = yield* LogLimit.make
+  let saved = yield* AtomicFile.read(path, 4).pipe(
+    Effect.map((bytes) => new TextDecoder().decode(bytes) !== "off\n"),
+    Effect.catchIf(({ reason }) => reason === "NotFound", () => Effect.undefined)
   )
-  let last = isMarked
-  const isOn = Effect.map(look, (found) => last = found ?? last)
+  let last = saved
+  const known = Effect.map(look, (found) => last = found ?? last)
   const save = Effect.gen(function*() {
-    if ((yield* isOn) === isMarked) return
-    isMarked = last
-    yield* isMarked ? AtomicFile.write(path, new Uint8Array()) : disk.remove(path)
+    const isOn = yield* known
+    if (isOn === saved) return
+    yield* AtomicFile.write(path, new TextEncoder().encode(isOn === true ? "on\n" : "off\n"))
+    saved = isOn
   }).pipe(
-    Effect.catch(({ message }) => Effect.logError(`gossip cannot note whether authorization is on: ${message}`)),
+    Effect.catch(({ message }) => log(`gossip cannot note whether authorization is on, and tries again: ${message}`)),
     Effect.uninterruptible
   )
   yield* Effect.addFinalizer(() => save)
   yield* Effect.forkScoped(Effect.forever(Effect.delay(save, Limits.authorizationMarkMillis)))
-  return isOn
+  return Effect.map(known, (isOn) => isOn ?? isOnAtFirst)
 })

@@ -3,10 +3,11 @@ import { type Gossip, type Members, Replica } from "@dkv/gossip"
 import { GossipNode } from "@dkv/gossip/node"
 import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
 import { NodeDisk } from "@dkv/storage/node"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Option } from "effect"
 import * as AuthorizationMark from "./AuthorizationMark.ts"
 import * as Limits from "./Limits.ts"
-import { MemberRecordError } from "./MemberRecord.ts"
+import type { MemberOptions } from "./MemberOptions.ts"
+import { MemberRecord, MemberRecordError } from "./MemberRecord.ts"
 import type { Parts } from "./Parts.ts"
 
 export interface Options
@@ -20,8 +21,7 @@ export interface Options
 
 export type Services = Gossip.Services | Members.Members
 
-interface Member {
-  readonly name: string
+interface Member extends Pick<MemberOptions, "name" | "join" | "initialClusterState"> {
   readonly dataDirectory: string
   readonly clientTls?: PortSecurity.Options | undefined
   readonly gossip: Options
@@ -38,19 +38,22 @@ const unstarted = (cause: GossipNode.StartError): MemberRecordError =>
 export const around = <A, E>(
   member: (parts: Parts<E, never>) => Layer.Layer<A, E>,
   parts: Parts<E, never>,
-  { clientTls, dataDirectory, gossip, name }: Member
+  { clientTls, dataDirectory, gossip, initialClusterState, join, name }: Member
 ): Layer.Layer<A | Services, E | MemberRecordError> =>
   Layer.unwrap(Effect.gen(function*() {
     // This checks and locks the data directory.
-    const record = Layer.succeedContext(yield* Layer.build(parts.record))
+    const records = yield* Layer.build(parts.record)
+    const record = Layer.succeedContext(records)
+    const clusterId = Option.flatMap(yield* Context.get(records, MemberRecord).load, ({ clusterId }) => clusterId)
     const filesMax = Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.gossipFilesShare)
     let gateways: Gateways.Gateways["Service"] | undefined
     const logins = () => gateways?.logins?.()
-    const isAuthorizationOn = yield* AuthorizationMark.make(
-      `${dataDirectory}/gossip/users-only`,
-      UserGate.isAuthorizationOn(logins)
-    )
-      .pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))
+    const isAuthorizationOn = yield* AuthorizationMark.make({
+      path: `${dataDirectory}/gossip/authorization`,
+      look: UserGate.isAuthorizationOn(logins),
+      // A cluster that exists already may have users.
+      isOnAtFirst: Option.isSome(clusterId) || join !== undefined || initialClusterState === "existing"
+    }).pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))
     const services = yield* Layer.build(GossipNode.layer({
       ...gossip,
       directory: `${dataDirectory}/gossip`,
