@@ -114,6 +114,27 @@ describe("gossip members", () => {
     assert.include(a.log.join(), "for UDP")
   })
 
+  it("accept restarts and heal a split over TCP, also without their seed", () => {
+    const { a, cluster, network, nodes } = start(3)
+    let isSplit = false
+    network.intercept = (_from, _to, bytes, kind) => kind === "stream" && !isSplit ? bytes : undefined
+    const restarted = nodes.slice(1).map(({ address, machine, name }) => {
+      machine.kill()
+      const again = cluster.start({ name, address, seeds: [a.address] })
+      cluster.advance(30_000)
+      return again
+    })
+    const peerCounts = () => restarted.map(({ members }) => members.peers().length)
+    assert.deepEqual(peerCounts(), [2, 2])
+    a.machine.kill()
+    isSplit = true
+    cluster.advance(120_000)
+    assert.deepEqual(peerCounts(), [0, 0])
+    isSplit = false
+    cluster.advance(120_000)
+    assert.deepEqual(peerCounts(), [1, 1])
+  })
+
   it("rotate their key without a suspicion, and then refuse the old key", () => {
     const cluster = new SimMembers(1)
     const rings: Array<KeyRing.Keys> = [[key(1)], [key(1)], [key(1)]]

@@ -1,12 +1,18 @@
 /**
  * Decides which start of a member holds a name. Generations are random, so they have no order, and no number can outbid
- * a member for ever. A rumor never replaces a generation or an address: only the answer to an own probe does.
+ * a member for ever. A rumor never replaces a generation or an address: only the answer to an own probe or call does.
  */
 import type { Peer } from "../wire/Wire.ts"
 import * as Limits from "./Limits.ts"
 import type { Status } from "./Message.ts"
 import type { Prober } from "./Prober.ts"
 import { isLive, isSameStart, type Roster } from "./Roster.ts"
+
+export interface Host {
+  readonly warn: (message: string) => void
+  /** Exchanges the lists of members over a channel. */
+  readonly exchange: (peer: Peer) => void
+}
 
 /** Mutable. */
 export class Claims {
@@ -15,12 +21,12 @@ export class Claims {
   private readonly checking = new Set<string>()
   private readonly roster: Roster
   private readonly prober: Prober
-  private readonly warn: (message: string) => void
+  private readonly host: Host
 
-  constructor(roster: Roster, prober: Prober, warn: (message: string) => void) {
+  constructor(roster: Roster, prober: Prober, host: Host) {
     this.roster = roster
     this.prober = prober
-    this.warn = warn
+    this.host = host
   }
 
   onRumor(claim: Status, accuser: number): void {
@@ -37,11 +43,12 @@ export class Claims {
       this.check(known, (status) => this.onAnswer(known, status), () => this.onRumor({ ...known, state: "dead" }, 0))
     }
     if (isLive(claim) && !(known === self && claim.address === self.address)) {
-      this.check(claim, (status) => this.onAnswer(claim, status))
+      // If only UDP fails, the member answers over TCP.
+      this.check(claim, (status) => this.onAnswer(claim, status), () => this.host.exchange(claim))
     }
   }
 
-  /** `status` is the answer to a ping that was sent to `target`. */
+  /** `status` is the answer to a ping or a call that was sent to `target`. */
   onAnswer(target: Peer, status: Status): void {
     const known = this.roster.get(status.name)
     if (known === undefined || isSameStart(known, status)) return this.roster.apply(status, 0)
@@ -69,6 +76,8 @@ export class Claims {
   }
 
   private reportDuplicate(a: Status, b: Status): void {
-    this.warn(`Two gossip members have the name "${a.name}", at ${a.address} and at ${b.address}: rename one of them`)
+    this.host.warn(
+      `Two gossip members have the name "${a.name}", at ${a.address} and at ${b.address}: rename one of them`
+    )
   }
 }

@@ -37,7 +37,7 @@ export class Detector {
     this.host = host
     this.roster = new Roster.Roster(host)
     this.prober = new Prober({ ...host, send: (to, ...messages) => this.send(to, ...messages) }, this.roster)
-    this.claims = new Claims(this.roster, this.prober, host.warn)
+    this.claims = new Claims(this.roster, this.prober, host)
     this.probeRound = host.random() * Limits.probeIntervalRounds
   }
 
@@ -82,6 +82,11 @@ export class Detector {
     this.claims.onRumor(claim, accuser)
     // A member that has left gets no more gossip. If the report is false, it needs this ping to refute it.
     if (claim.state === "left" && before?.state !== "left" && this.roster.get(claim.name) === claim) this.ping(claim)
+  }
+
+  /** The member that was called at this address has sent its own status. */
+  learnFrom(address: string, status: Message.Status): void {
+    this.claims.onAnswer({ name: status.name, address }, status)
   }
 
   /** Tells some members that this one leaves. They pass it on. */
@@ -160,13 +165,15 @@ export class Detector {
     this.coordinate = Coordinate.observe(this.coordinate, coordinate, Math.min(...entry.tripsMillis), this.host.random)
   }
 
-  /** All live members together send each absent one about one ping at a time. */
+  /** All live members together send each absent one about one ping at a time, and now and then call a dead one. */
   private reconnect(): void {
     const { host: { random }, roster } = this
     for (const absent of [roster.gone, roster.lost]) {
       if (random() * roster.count >= absent.size) continue
       const name = Chance.sample(random, [...absent.keys()], 1)[0]!
-      this.ping(roster.get(name) ?? roster.lost.get(name)!)
+      const target = roster.get(name) ?? roster.lost.get(name)!
+      this.ping(target)
+      if (this.round % Limits.recallRounds === 0 && roster.get(name)?.state !== "left") this.host.exchange(target)
     }
   }
 

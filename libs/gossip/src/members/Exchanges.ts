@@ -29,12 +29,15 @@ export const make: (detector: Detector) => Effect.Effect<Exchanges, never, Wire 
     /** The time of the first exchange since the last packet. */
     let tcpOnlyMillis: number | undefined
 
+    /** This member comes first. */
     const list = () => detector.roster.all().map((status) => ofStatus(status))
     const merge = (messages: Calls.Messages): void => {
       for (const message of messages) if (message.kind === "status") detector.learn(message.status)
     }
     const exchange = (address: string) =>
       Effect.map(Effect.suspend(() => Calls.call(wire, address, list())), ({ answer, peer }) => {
+        const [own] = answer
+        if (own?.kind === "status" && own.status.name === peer) detector.learnFrom(address, own.status)
         merge(answer)
         return peer
       })

@@ -41,6 +41,9 @@ export const forgetRounds = 18_000
 export const lostMax = 256
 export const reconnectRounds = 5
 
+/** At this interval, a dead member is also tried over TCP, which works where UDP is blocked. */
+export const recallRounds = 15 * reconnectRounds
+
 /** The least time between two exchanges of lists that a differing digest causes. */
 export const exchangeRounds = 15
 

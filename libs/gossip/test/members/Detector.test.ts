@@ -106,7 +106,7 @@ describe("the failure detector", () => {
     const { a, b } = cluster(2)
     const rival = { ...b.roster.self, address: "9:1", generation: 7 }
     a.learn({ ...b.roster.self, state: "left" })
-    new Claims(a.roster, a.prober, () => {}).onAnswer(rival, rival)
+    new Claims(a.roster, a.prober, { warn: () => {}, exchange: () => {} }).onAnswer(rival, rival)
     assert.equal(a.roster.get("1")?.address, b.roster.self.address)
   })
 
