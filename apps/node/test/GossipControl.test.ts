@@ -163,14 +163,19 @@ describe.concurrent("the control port", () => {
 
   it.live("004.36: on loopback, a member asks for a login once authorization is on, also while it restarts", () =>
     Effect.gen(function*() {
-      const { client, member, run, serve, start } = yield* place
+      const { client, control, member, run, serve, start } = yield* place
       const first = yield* serve(member)
       yield* logged(first, /serving clients/)
+      const authorization = `Basic ${btoa("root:a-long-secret")}`
+      const calls = yield* RemoteCalls.make({ host: "127.0.0.1", port: control, authorization })
+      const watch = yield* Effect.tap(Stream.toPull(calls.subscribeKeyVer("/a")), (pull) => pull)
       yield* run("dkvctl user add root --timeout 30s", 0, /^/, { input: "a-long-secret" })
       yield* run("dkvctl user grant-role root root")
       yield* client.status
       yield* run("dkvctl auth enable --user root:a-long-secret")
       assert.strictEqual((yield* Effect.flip(client.status)).reason, "Unauthenticated")
+      // Clients repeat the watch after this reason, and its login is then checked.
+      assert.propertyVal(yield* Effect.flip(watch), "reason", "Unavailable")
       yield* run("dkvctl gossip status --user root:a-long-secret")
       const restart = Effect.gen(function*() {
         yield* stop(first, "SIGTERM")

@@ -46,9 +46,13 @@ export const make = (
       (on) => on || isOpen ? checkUser(logins()?.accounts.present(), caller() ?? "", needs) : Effect.void
     )
     yield* check
-    return { caller: caller() || remote, ended: Effect.forever(Effect.delay(check, Limits.loginCheckMillis)) }
+    // A login that could not be checked at the start of the call may be right.
+    const recheck = caller() || !headers.has("authorization") ? check : Effect.mapError(check, () => loginNeeded)
+    return { caller: caller() || remote, ended: Effect.forever(Effect.delay(recheck, Limits.loginCheckMillis)) }
   })
 }
+
+const loginNeeded = Status.make("Unavailable", "the member admits only users from now on: call again")
 
 const checkUser = (
   access: Access.Access | undefined,
