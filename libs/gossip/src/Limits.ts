@@ -147,7 +147,7 @@ export const restMillis = 250
 export const idleRestMillis = 2000
 
 /** Larger messages of a session are sent in pieces. This size is part of the protocol. */
-export const pieceBytes = 32 * 1024
+export const pieceBytes = 8 * 1024
 
 /** A session ends if no piece arrives within this time. */
 export const silenceMillisMax = 5000
