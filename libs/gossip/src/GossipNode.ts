@@ -98,8 +98,8 @@ const compose = <A>(
 const withRemedy = (error: Storage.StorageError, directory: string): Storage.StorageError =>
   error.reason !== "Corrupt" ? error : new Storage.StorageError({
     reason: "Corrupt",
-    message:
-      `the gossip data is damaged (${error.message}): move ${directory} away, and the other members send it again`,
+    message: `the gossip data is damaged (${error.message}). To start empty, move ${directory} away: ` +
+      "the other members send it again, except for writes that only this member has",
     cause: error
   })
 

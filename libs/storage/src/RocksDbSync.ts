@@ -32,9 +32,11 @@ export const checkSynced: Step = Effect.fnUntraced(function*(handle) {
     withFile(handle, markName, { access: "read" }, (file) => file.read(0, markDigits)),
     fromDisk
   )
+  const path = `${handle.directory}/${markName}`
   const lost = Number(new TextDecoder().decode(mark)) - handle.batches.last
+  // A power failure can leave such a file too.
+  if (Number.isNaN(lost)) yield* Effect.logWarning(`${path} is damaged, so this start cannot notice lost batches`)
   if (lost > 0) {
-    const path = `${handle.directory}/${markName}`
     return yield* new StorageError({
       reason: "Corrupt",
       message: `the last ${lost} synced batches are missing; to go on without them, remove ${path}`

@@ -50,7 +50,7 @@ const open = Effect.fnUntraced(function*(given: Given, rootKey: string) {
       schedule: Schedule.upTo(Schedule.spaced(gossipRetryMillis), { duration: timeout })
     }),
     Effect.catchIf(
-      ({ message, reason }) => reason === "Unavailable" && !/certificate|users/.test(message),
+      ({ message, reason }) => reason === "Unavailable" && !/certificate|users|has stopped|gossip data/.test(message),
       ({ message }) =>
         failed(
           `${printable(message)}. Check that a member with gossip has this control address${

@@ -140,7 +140,7 @@ export class Authority {
     }
     if (rule._tag === "Revocation") return undefined
     if (rule.expiry <= now) return refusal("Denied", "the grant has expired: issue a new one")
-    if (this.active.isRevoked(rule)) return refusal("Denied", "the grant was revoked: issue a new one")
+    if (this.active.isRevoked(rule)) return refusal("Denied", "the grant was revoked, and cannot be used again")
     return ahead(rule.time, now)
   }
 
