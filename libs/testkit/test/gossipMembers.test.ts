@@ -114,6 +114,15 @@ describe("gossip members", () => {
     assert.include(a.log.join(), "for UDP")
   })
 
+  it("warn if the others keep suspecting them", () => {
+    const { a, b, cluster, network } = start(2)
+    cluster.advance(60_000)
+    assert.isEmpty(b.log)
+    network.intercept = (from, _to, bytes, kind) => kind === "datagram" && from === a.address ? undefined : bytes
+    cluster.advance(60_000)
+    assert.include(b.log.join(), `check that they reach it at ${b.address}`)
+  })
+
   it("accept restarts and heal a split over TCP, also without their seed", () => {
     const { a, cluster, network, nodes } = start(3)
     let isSplit = false

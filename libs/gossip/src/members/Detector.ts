@@ -32,6 +32,7 @@ export class Detector {
   private probeRound: number
   private exchangeRound = 0
   private announcedGeneration = 0
+  private checkedIncarnation = 0
 
   constructor(host: Host) {
     this.host = host
@@ -54,6 +55,7 @@ export class Detector {
     for (const suspect of roster.tick()) this.ping(suspect)
     if (this.round >= this.probeRound) this.probeNext()
     if (this.round % Limits.reconnectRounds === 0) this.reconnect()
+    if (this.round % Limits.refutationRounds === 0) this.checkRefutations()
     if (this.claims.hasRestarted && this.announcedGeneration !== roster.self.generation) this.announce()
     if (roster.rumors.size + host.notices.size === 0) return
     for (const peer of Chance.sample(host.random, roster.peers(), Limits.fanout)) this.send(peer)
@@ -175,6 +177,18 @@ export class Detector {
       this.ping(target)
       if (this.round % Limits.recallRounds === 0 && roster.get(name)?.state !== "left") this.host.exchange(target)
     }
+  }
+
+  /** A member with a wrong address stays alive by its own packets, so nothing else would show the mistake. */
+  private checkRefutations(): void {
+    const { address, incarnation, state } = this.roster.self
+    const count = incarnation - this.checkedIncarnation
+    this.checkedIncarnation = incarnation
+    if (state !== "alive" || count < Limits.refutationsMax) return
+    this.host.warn(
+      `Other gossip members often suspect this one: check that they reach it at ${address}, over UDP and TCP, ` +
+        "and that it is not overloaded"
+    )
   }
 
   /** The rumor of a restart would be slow, because each member checks it before it passes it on. */

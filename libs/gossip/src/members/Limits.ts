@@ -28,6 +28,10 @@ export const confirmations = 2
 /** In the last rounds of a suspicion, a member pings the suspect itself. */
 export const lastCallRounds = 5
 
+/** A member that refutes so many suspicions within this time logs a warning. */
+export const refutationsMax = 5
+export const refutationRounds = 150
+
 /** A member that would have to exceed it begins a new generation. */
 export const incarnationMax = 2 ** 32 - 1
 
