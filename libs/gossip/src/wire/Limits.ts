@@ -47,5 +47,9 @@ export const waitingDatagramsMax = 1024
 /** The addresses of a host name are looked up again after this time. */
 export const hostMillis = 5000
 
+/** A caller waits so long for the look-up of a name; and so long if it can use the last answer instead. */
+export const lookupMillisMax = 3000
+export const refreshMillisMax = 500
+
 /** Attempts to find a port that is free for both UDP and TCP. */
 export const portAttempts = 16

@@ -13,7 +13,9 @@ import { remember } from "./Maps.ts"
 import type { Warn } from "./Warn.ts"
 
 interface Host {
+  /** The one in use. After an error, it is the next of `ips`. */
   ip: string | undefined
+  ips: ReadonlyArray<string>
   /** Infinite during a look-up. */
   untilMillis: number
   readonly waiting: Array<() => void>
@@ -46,9 +48,10 @@ export const make: (
       Effect.match({
         onFailure: ({ message }) => warn(message),
         onSuccess: (ips) => {
-          host.ip = ips.map((ip) => own === "::" && Net.isIPv4(ip) ? `::ffff:${ip}` : ip).find((ip) =>
+          host.ips = ips.map((ip) => own === "::" && Net.isIPv4(ip) ? `::ffff:${ip}` : ip).filter((ip) =>
             Net.isIP(ip) === Net.isIP(own)
           )
+          host.ip = host.ips.find((ip) => ip === host.ip) ?? host.ips[0]
           if (host.ip === undefined) warn(`Gossip on ${own} cannot reach ${name}: use one IP version for all members`)
         }
       }),
@@ -62,18 +65,19 @@ export const make: (
   return (address, bytes) => {
     const target = Names.target(address)
     if (target === undefined) return warn(Names.notAnAddress(address))
-    const host = hosts.get(target.host) ?? { ip: undefined, untilMillis: -Infinity, waiting: [] }
+    const host = hosts.get(target.host) ?? { ip: undefined, ips: [], untilMillis: -Infinity, waiting: [] }
     if (host.untilMillis < monotonicMillis(clock)) {
       host.untilMillis = Infinity
       remember(hosts, target.host, host, Limits.contactsMax)
       run(lookUp(target.host, host))
     }
     const transmit = () => {
-      if (!isOpen || host.ip === undefined || socket.getSendQueueCount() >= Limits.waitingDatagramsMax) return
-      socket.send(bytes, target.port, host.ip, (error) => {
-        if (error !== null) {
-          warn(`A gossip packet to ${address} was not sent (${error.message}): check the route from ${own}`)
-        }
+      const { ip } = host
+      if (!isOpen || ip === undefined || socket.getSendQueueCount() >= Limits.waitingDatagramsMax) return
+      socket.send(bytes, target.port, ip, (error) => {
+        if (error === null) return
+        host.ip = host.ips[(host.ips.indexOf(ip) + 1) % host.ips.length]
+        warn(`A gossip packet to ${address} was not sent (${error.message}): check the route from ${own}`)
       })
     }
     if (host.ip !== undefined) transmit()

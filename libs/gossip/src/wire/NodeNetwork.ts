@@ -33,13 +33,19 @@ const open = Effect.fnUntraced(function*({ advertise, listen }: Options, listene
   const local = Address.pathOf(listen) === undefined ? Address.parse(listen.trim()) : undefined
   if (local === undefined) return yield* new WireError({ message: Names.notAnAddress(listen) })
   const host = local.host || "0.0.0.0"
-  const [ip] = yield* NodeHosts.resolve(host, listener.isLoopbackOnly)
+  const [ip] = yield* NodeHosts.resolve(host, listener.isLoopbackOnly, Infinity)
   const advertised = yield* Effect.mapError(
     Effect.fromResult(NodeHosts.advertised(host, advertise?.trim() || undefined, ownAddresses)),
     (message) => new WireError({ message })
   )
-  if (listener.isLoopbackOnly) yield* NodeHosts.resolve(advertised.host, true)
+  if (listener.isLoopbackOnly) yield* NodeHosts.resolve(advertised.host, true, Infinity)
   const warn = yield* Warn.make
+  // Debian gives the name of a machine the address 127.0.1.1.
+  if (!listener.isLoopbackOnly && ip !== host && host !== "localhost" && NodeHosts.isLoopback(ip!)) {
+    warn(
+      `${host} is ${ip} here, so other machines cannot reach gossip: listen on :${local.port}, and advertise ${host}`
+    )
+  }
   const { accept, dial } = yield* NodeStreams.make(listener)
   const { tcp, udp } = yield* Effect.acquireRelease(
     bind(ip!, local.port, accept).pipe(

@@ -94,6 +94,8 @@ describe("the network on sockets", () => {
     assert.equal(choose("0.0.0.0", undefined, "192.0.2.1", "fd00::1"), "192.0.2.1:0")
     assert.equal(choose("::", undefined, "fd00::1"), "[fd00::1]:0")
     assert.include(choose("::", undefined, "192.0.2.1", "192.0.2.2"), "found: 192.0.2.1, 192.0.2.2")
+    assert.include(choose("0.0.0.0", undefined, "fd00::1"), "listen on [::]")
+    assert.include(choose("0.0.0.0", "fd00::1"), "listen on [::]")
     assert.equal(choose("::", "a.example"), "a.example:0")
     assert.equal(choose("::", "[fd00::1]:7"), "[fd00::1]:7")
     assert.include(choose("::", "0.0.0.0:7"), "cannot reach")
