@@ -182,6 +182,8 @@ describe.concurrent("the control port", () => {
         yield* logged(yield* start(member), /serving clients/)
       })
       yield* Effect.raceFirst(restart, Effect.repeat(Effect.flip(client.status), Schedule.spaced(5)))
+      yield* run("dkvctl auth disable --user root:a-long-secret")
+      yield* client.status
     }))
 
   it.live("on loopback, a new member refuses all calls while it joins a cluster that may have users", () =>

@@ -12,13 +12,15 @@ export interface Options {
   readonly path: string
   /** Undefined while the member does not know. */
   readonly look: Effect.Effect<boolean | undefined>
+  /** Whether the member has caught up with its cluster. Until then, `look` may be false because the state is old. */
+  readonly confirm: Effect.Effect<boolean>
   /** The answer if the member has never known. */
   readonly isOnAtFirst: boolean
 }
 
 /** The result gives the last known answer. A damaged file counts as on. */
 export const make = Effect.fnUntraced(function*(
-  { isOnAtFirst, look, path }: Options
+  { confirm, isOnAtFirst, look, path }: Options
 ): Effect.fn.Return<Effect.Effect<boolean>, Disk.DiskError, Disk.Disk | Scope.Scope> {
   const log = yield* LogLimit.make
   let saved = yield* AtomicFile.read(path, 4).pipe(
@@ -26,7 +28,13 @@ export const make = Effect.fnUntraced(function*(
     Effect.catchIf(({ reason }) => reason === "NotFound", () => Effect.undefined)
   )
   let last = saved
-  const known = Effect.map(look, (found) => last = found ?? last)
+  const known = Effect.gen(function*() {
+    const found = yield* look
+    const isTurnedOff = found === false && (last ?? isOnAtFirst)
+    if (!isTurnedOff) last = found ?? last
+    else if (yield* confirm) last = (yield* look) ?? last
+    return last
+  })
   const save = Effect.gen(function*() {
     const isOn = yield* known
     if (isOn === saved) return

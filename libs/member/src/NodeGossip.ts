@@ -51,6 +51,7 @@ export const around = <A, E>(
     const isAuthorizationOn = yield* AuthorizationMark.make({
       path: `${dataDirectory}/gossip/authorization`,
       look: UserGate.isAuthorizationOn(logins),
+      confirm: UserGate.hasCaughtUp(logins),
       // A cluster that exists already may have users.
       isOnAtFirst: Option.isSome(clusterId) || join !== undefined || initialClusterState === "existing"
     }).pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))

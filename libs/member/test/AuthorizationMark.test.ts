@@ -7,8 +7,8 @@ import * as Limits from "../src/Limits.ts"
 
 const path = "/authorization"
 
-const mark = (found: boolean | undefined, isOnAtFirst: boolean) =>
-  AuthorizationMark.make({ path, look: Effect.succeed(found), isOnAtFirst })
+const mark = (found: boolean | undefined, isOnAtFirst: boolean, hasCaughtUp = true) =>
+  AuthorizationMark.make({ path, look: Effect.succeed(found), confirm: Effect.succeed(hasCaughtUp), isOnAtFirst })
 
 /** The answer after a start, before Raft runs. */
 const atStart = (isOnAtFirst: boolean) => Effect.scoped(Effect.flatten(mark(undefined, isOnAtFirst)))
@@ -21,6 +21,14 @@ describe("the mark of authorization", () => {
         yield* Effect.scoped(Effect.asVoid(mark(isOn, false)))
         assert.strictEqual(yield* atStart(!isOn), isOn)
       }
+    }).pipe(Effect.provide(MemoryDisk.layer)))
+
+  it.effect("stays on until a member whose state says off has caught up", () =>
+    Effect.gen(function*() {
+      const answer = (hasCaughtUp: boolean) => Effect.scoped(Effect.flatten(mark(false, false, hasCaughtUp)))
+      yield* Effect.scoped(Effect.asVoid(mark(true, false)))
+      assert.deepStrictEqual([yield* answer(false), yield* atStart(false)], [true, true])
+      assert.deepStrictEqual([yield* answer(true), yield* answer(false)], [false, false])
     }).pipe(Effect.provide(MemoryDisk.layer)))
 
   it.effect("is written again after a failure", () =>

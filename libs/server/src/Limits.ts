@@ -270,3 +270,6 @@ export const restLargeBytes: number = 32 * 1024
 
 /** A stream that `UserGate` has admitted ends at most so long after its login. */
 export const loginCheckMillis = 1000
+
+/** Another port of the member waits so long to learn that authorization is off. Then it refuses the call. */
+export const gateConfirmMillis = 500

@@ -31,6 +31,14 @@ export const isAuthorizationOn = (logins: () => Logins | undefined): Effect.Effe
     logins()?.accounts.denialOf("", "login").pipe(Effect.map((denial) => denial !== undefined)) ?? Effect.undefined
   )
 
+/** Whether the member has the present users. A witness cannot ask, and goes by its configuration. */
+export const hasCaughtUp = (logins: () => Logins | undefined): Effect.Effect<boolean> =>
+  Effect.suspend(() =>
+    logins()?.accounts.confirm({ timeoutMillis: Limits.gateConfirmMillis }).pipe(
+      Effect.match({ onSuccess: () => true, onFailure: ({ reason }) => reason === "Witness" })
+    ) ?? Effect.succeed(false)
+  )
+
 /** The gate of one connection. `isOn` says whether authorization is on. */
 export const make = (
   logins: () => Logins | undefined,
@@ -43,7 +51,7 @@ export const make = (
     const { caller } = yield* peer.identify(headers)
     const check = Effect.flatMap(
       isOn,
-      (on) => on || isOpen ? checkUser(logins()?.accounts.present(), caller() ?? "", needs) : Effect.void
+      (on) => on || isOpen ? checkUser(logins()?.accounts.present(), caller() ?? "", needs, isOpen) : Effect.void
     )
     yield* check
     // A login that could not be checked at the start of the call may be right.
@@ -57,10 +65,12 @@ const loginNeeded = Status.make("Unavailable", "the member admits only users fro
 const checkUser = (
   access: Access.Access | undefined,
   user: string,
-  needs: Needs
+  needs: Needs,
+  isOpen: boolean
 ): Effect.Effect<void, Status.Status> => {
   const refuse = (code: Status.Code, message: string) => Effect.fail(Status.make(code, message))
-  if (access === undefined) {
+  // On loopback, a check means that authorization is taken to be on. So a state without it is an old one.
+  if (access === undefined || (!access.isEnabled && !isOpen)) {
     return refuse("Unavailable", "this member does not have the users, so it cannot check a login: use another one")
   }
   if (!access.isEnabled) {
