@@ -31,7 +31,7 @@ export const cachedGrantsMax = 200_000
 /** Compiled patterns are cached in the same way. */
 export const cachedPatternsMax = 2048
 
-/** Versions of a key that are kept beside the present one. That with the longest chain is removed, then the oldest. */
+/** Versions of a key that are kept beside the present one. Beyond that, older ones with long chains are removed. */
 export const sparesMax = 4
 
 /** A start waits so long for the check of the stored values. The rest is checked while the member serves. */

@@ -372,6 +372,23 @@ describe("the storage", () => {
       assert.deepStrictEqual([yield* put(old), yield* read("/a/x")], ["Outdated", undefined])
     }))
 
+  it.effect("older tombstones with shorter chains do not displace the newest one", () =>
+    Effect.gen(function*() {
+      const { calls, put, read } = yield* node()
+      for (let at = 0; at < Limits.sparesMax; at++) {
+        yield* put(signed(entity(20 + at), "/a/x", undefined, [grant(root, entity(20 + at), "/a/**")], 1 + at))
+      }
+      const [old, ended] = [signed(alice, "/a/x", "deleted", [toAlice], 10), grant(root, carol, "/a/**")]
+      const writes = [
+        old,
+        signed(bob, "/a/x", undefined, [toAlice, toBob], 11),
+        signed(carol, "/a/x", "v", [ended], 12)
+      ]
+      assert.deepStrictEqual(yield* Effect.forEach(writes, put), ["ok", "ok", "ok"])
+      yield* calls.putRevocation(revocation(root, ended))
+      assert.deepStrictEqual([yield* put(old), yield* read("/a/x")], ["Outdated", undefined])
+    }))
+
   it.effect("the status waits until the changes in its digests are stored", () =>
     Effect.gen(function*() {
       const [stored, open] = [yield* memory, Latch.makeUnsafe(true)]

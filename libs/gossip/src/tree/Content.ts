@@ -170,13 +170,20 @@ export class Content {
     this.change(key, [active, ...this.trimmed(spares, now)], true, draft)
   }
 
-  /** Keeps the spares with the shortest chains. So a delegate cannot displace the tombstones of its issuers. */
+  /**
+   * Keeps the newest spare and the newest authorized tombstone, and then those with the shortest chains. So a delegate
+   * cannot displace the root's tombstone. `spares` has the newest first.
+   */
   private trimmed(spares: ReadonlyArray<ValueEntry>, now: number): ReadonlyArray<ValueEntry> {
     if (spares.length <= Limits.sparesMax) return spares
-    const lengthOf = ({ name, signer }: ValueEntry): number =>
-      this.authority.chainFor(signer, name, now)?.length ?? Limits.chainGrantsMax + 1
-    return spares.map((entry) => [lengthOf(entry), entry] as const).sort(([a], [b]) => a - b)
-      .slice(0, Limits.sparesMax).map(([, entry]) => entry)
+    const none = Limits.chainGrantsMax + 1
+    const ranked = spares.map((entry) => ({
+      entry,
+      length: this.authority.chainFor(entry.signer, entry.name, now)?.length ?? none
+    }))
+    const tombstone = ranked.find(({ length }) => length < none)
+    const kept = new Set([ranked[0]!, tombstone ?? ranked[0]!, ...ranked.toSorted((a, b) => a.length - b.length)])
+    return Array.from(kept.values().take(Limits.sparesMax), ({ entry }) => entry)
   }
 
   private change(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean, draft: Draft): void {
