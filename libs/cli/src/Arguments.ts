@@ -253,7 +253,9 @@ const miscount = (spec: CommandSpec.Spec, values: ReadonlyArray<string>): string
   const most = mostArguments(spec)
   if (values.length <= most) return undefined
   if (most === 0) {
-    const advice = values[0]!.startsWith("/") ? "; if the shell has expanded a pattern, put it in quotes" : ""
+    const advice = values[0]!.startsWith("/")
+      ? "; give it after its flag, or if the shell has expanded a pattern, put it in quotes"
+      : ""
     return `${command} takes no argument, but got ${quote(values[0]!)}${advice}`
   }
   const joined = [...values.slice(0, most - 1), values.slice(most - 1).join(" ")]

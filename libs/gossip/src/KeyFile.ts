@@ -10,7 +10,7 @@ const reader = <A>(what: string, parse: (text: string) => Result.Result<A, strin
   FileSystem.FileSystem.use((files) => Stream.runCollect(files.stream(path, { bytesToRead: keyFileBytesMax }))).pipe(
     Effect.mapError(({ cause, message, reason }) =>
       reason._tag === "NotFound"
-        ? "there is no such file. Check the path, or make a key pair with dkvctl gossip keygen"
+        ? "there is no such file. Check the folder, or give the path. Only a new key pair needs dkvctl gossip keygen"
         : cause instanceof Error
         ? cause.message
         : message

@@ -2,7 +2,7 @@
 import { HomePath } from "@dkv/cli"
 import { Entity, hex } from "@dkv/gossip/client"
 import { KeyFile } from "@dkv/gossip/keys"
-import { Effect, FileSystem } from "effect"
+import { Effect, FileSystem, Option } from "effect"
 import { resolve } from "node:path"
 import * as Answer from "../Answer.ts"
 import type { Format } from "../Settings.ts"
@@ -48,7 +48,9 @@ export const exists = (path: string): Effect.Effect<boolean, never, FileSystem.F
 /** `text` is the name of a pair, or a file. */
 export const find = Effect.fnUntraced(function*(text: string, kind: keyof Paths) {
   const [file, ofPair] = [HomePath.expand(text), pathsOf(text)[kind]]
-  return /^$|\.pem$/.test(text) || (!(yield* exists(ofPair)) && (yield* exists(file))) ? file : ofPair
+  if (/^$|\.pem$/.test(text)) return file
+  const others = file.endsWith("_key") ? [file, `${file}.pem`] : [file]
+  return Option.getOrElse(yield* Effect.findFirst([ofPair, ...others], exists), () => ofPair)
 })
 
 export const publicKey = (text: string) => Effect.flatMap(find(text, "public"), KeyFile.readPublic)

@@ -50,6 +50,10 @@ export const write = Effect.fnUntraced(function*(
   { client, format }: Connection,
   { as, key, value }: { readonly as: string | undefined; readonly key: string; readonly value?: Uint8Array }
 ) {
+  // Node replaces the bytes of an argument that are not UTF-8.
+  if (value !== undefined && key.includes("\ufffd")) {
+    return yield* wrong(`the key ${key} is not valid UTF-8: set the terminal to UTF-8, or convert the script`)
+  }
   const signer = yield* KeyPairs.signer(as)
   yield* warnIfPattern(key)
   const { isReplaced, time } = yield* value === undefined ? client.delete(signer, key) : client.set(signer, key, value)
