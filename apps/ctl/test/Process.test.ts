@@ -10,8 +10,11 @@ import { fileURLToPath } from "node:url"
 
 const program = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
+/** The cache halves the time in which a program starts from its sources. */
+const env = { PATH: process.env.PATH ?? "", NODE_COMPILE_CACHE: program("../../../.nx/compiled") }
+
 const launch = (path: string, args: ReadonlyArray<string>, cwd: string): ChildProcess =>
-  spawn(process.execPath, [program(path), ...args], { cwd, env: { PATH: process.env.PATH ?? "" }, stdio: "pipe" })
+  spawn(process.execPath, [program(path), ...args], { cwd, env, stdio: "pipe" })
 
 /** Runs `dkvctl` with an empty environment, so that the variables of the machine have no effect. */
 const dkvctl = (cwd: string, args: ReadonlyArray<string>, input: Uint8Array = new Uint8Array(0)) =>

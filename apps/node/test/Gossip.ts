@@ -25,7 +25,6 @@ export const place = Effect.gen(function*() {
     Fs.writeFileSync(path(`${name}_key.pem`), Entity.publicToPem(entity.publicKey))
   }
   const env = {
-    NODE_COMPILE_CACHE: Path.join(clone, ".nx/compiled"),
     DKVCTL_GOSSIP_ENDPOINT: `127.0.0.1:${control}`,
     DKVCTL_ENDPOINT: `127.0.0.1:${ports[1]}`
   }

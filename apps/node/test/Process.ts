@@ -10,6 +10,9 @@ import { fileURLToPath } from "node:url"
 
 const main = fileURLToPath(new URL("../src/main.ts", import.meta.url))
 
+/** It halves the time in which a program starts from its sources. */
+const compileCache = fileURLToPath(new URL("../../../.nx/compiled", import.meta.url))
+
 export interface Running {
   readonly child: ChildProcess
   /** The error output so far, which has the log. */
@@ -43,6 +46,7 @@ export const startProgram = (file: string, args: ReadonlyArray<string>, options:
         env: {
           PATH: process.env.PATH ?? "",
           NODE_OPTIONS: process.env.NODE_OPTIONS ?? "",
+          NODE_COMPILE_CACHE: compileCache,
           UV_THREADPOOL_SIZE: "8",
           ...options.env
         },

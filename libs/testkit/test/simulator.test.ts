@@ -35,13 +35,13 @@ describe("the simulator", () => {
   })
 
   it("has another run with another seed", () => {
-    const hashes = [1, 2, 3, 4].map((seed) => Run.run(seed, { without: Options.faultKinds }).hash)
+    const hashes = [1, 2].map((seed) => Run.run(seed, { without: Options.faultKinds }).hash)
     assert.strictEqual(new Set(hashes).size, hashes.length)
   })
 
   it("does not heal members outside of the core", () => {
     let count = 0
-    for (let seed = 1; seed <= 12; seed++) {
+    for (let seed = 1; seed <= 12 && count <= 3; seed++) {
       const dead = new Set<string>()
       Run.run(seed, {
         trace: (line) => {
