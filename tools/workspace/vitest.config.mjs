@@ -18,6 +18,8 @@ export default {
     include: ["test/**/*.test.ts"],
     // The files of a project share their modules. Loading them again costs a second for each file.
     isolate: false,
+    // Node loads the sources itself, as in the product. That makes the simulations a quarter faster.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     ...isLongest && { maxWorkers: Math.max(2, availableParallelism() - 1) },
     testTimeout: 120_000,
     hookTimeout: 120_000,

@@ -143,7 +143,8 @@ export class World {
     for (const node of this.nodes.values()) {
       const { core } = node
       if (core.role === "Leader") {
-        assert.isFalse(core.witness, "a witness leads")
+        // This runs after each step, and an assertion that passes costs more than the step.
+        if (core.witness) assert.fail("a witness leads")
         const known = this.leaders.get(core.term)
         if (known === undefined) {
           this.leaders.set(core.term, node.id)
@@ -154,7 +155,7 @@ export class World {
             -1,
             `leader completeness: ${node.id} leads term ${core.term} without entry ${missing + 1}`
           )
-        } else assert.strictEqual(known, node.id, `election safety in term ${core.term}`)
+        } else if (known !== node.id) assert.fail(`election safety: ${known} and ${node.id} lead term ${core.term}`)
       }
       for (; node.checked < node.applied.length; node.checked++) {
         const position = node.checked
