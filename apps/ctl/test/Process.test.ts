@@ -1,5 +1,6 @@
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Random } from "effect"
+import { Effect } from "effect"
 import { spawn } from "node:child_process"
 import type { ChildProcess } from "node:child_process"
 import * as Fs from "node:fs"
@@ -28,21 +29,6 @@ const dkvctl = (cwd: string, args: ReadonlyArray<string>, input: Uint8Array = ne
     child.stdin!.end(input)
   })
 
-/** A port on which nothing listens, below the range of outgoing connections. */
-const freePort: Effect.Effect<number> = Effect.suspend(() =>
-  Effect.flatMap(
-    Random.nextIntBetween(10_000, 32_000),
-    (port) => Effect.flatMap(isFree(port), (free) => free ? Effect.succeed(port) : freePort)
-  )
-)
-
-const isFree = (port: number): Effect.Effect<boolean> =>
-  Effect.callback((resume) => {
-    const server = Net.createServer()
-    server.once("error", () => resume(Effect.succeed(false)))
-    server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(true))))
-  })
-
 const directory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkvctl-"))),
   (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
@@ -51,7 +37,7 @@ const directory = Effect.acquireRelease(
 /** A real member, which is ready when its log has `ready`. */
 const started = Effect.fnUntraced(function*(others: string, ready: RegExp) {
   const cwd = yield* directory
-  const [peer, client] = [yield* freePort, yield* freePort]
+  const [peer, client] = yield* FreePorts.take(2)
   const child = yield* Effect.acquireRelease(
     Effect.sync(() =>
       launch("../../node/src/main.ts", [
@@ -64,7 +50,7 @@ const started = Effect.fnUntraced(function*(others: string, ready: RegExp) {
     (child) =>
       Effect.callback<void>((resume) => {
         child.on("close", () => resume(Effect.void))
-        child.kill("SIGKILL")
+        if (!child.kill("SIGKILL")) resume(Effect.void)
       })
   )
   yield* Effect.callback<void>((resume) => {
@@ -73,6 +59,7 @@ const started = Effect.fnUntraced(function*(others: string, ready: RegExp) {
       log += String(chunk)
       if (ready.test(log)) resume(Effect.void)
     })
+    child.on("close", (code) => resume(Effect.die(new Error(`the member ended with ${code}:\n${log}`))))
   })
   return { cwd, endpoint: `localhost:${client}`, peerAddress: `localhost:${peer}` }
 })
@@ -122,7 +109,7 @@ describe("dkvctl and a real member", () => {
         assert.strictEqual((yield* dkvctl(cwd, [`--endpoint=${endpoint}`, "set", "blob", "-"], value)).exitCode, 0)
         const saved = yield* dkvctl(cwd, [`--endpoint=${endpoint}`, "backup", "save", "b"])
         assert.deepStrictEqual([saved.exitCode, saved.error], [0, ""])
-        const [peer, client] = [yield* freePort, yield* freePort]
+        const [peer, client] = yield* FreePorts.take(2)
         const flags = [
           "--data-dir=restored",
           `--listen-peer-address=localhost:${peer}`,
@@ -193,7 +180,7 @@ describe("dkvctl and a real member", () => {
     () =>
       Effect.gen(function*() {
         const cwd = yield* directory
-        const at = [`--endpoint=localhost:${yield* freePort}`, "--timeout=300ms"]
+        const at = [`--endpoint=localhost:${yield* FreePorts.one}`, "--timeout=300ms"]
         for (const command of [["get", "k"], ["set", "k", "v"], ["status"], ["member-list"]]) {
           const ran = yield* dkvctl(cwd, [...at, ...command])
           assert.strictEqual(ran.exitCode, 1, `${command.join(" ")}: ${ran.error}`)
@@ -207,7 +194,7 @@ describe("dkvctl and a real member", () => {
     () =>
       Effect.gen(function*() {
         const { cwd, peerAddress } = yield* member
-        const closed = `localhost:${yield* freePort}`
+        const closed = `localhost:${yield* FreePorts.one}`
         const table = [
           [peerAddress, `dkvctl: ${peerAddress} is the port for members, not for clients\n`],
           [closed, `dkvctl: nothing listens on ${closed}: is a member running?\n`]
@@ -250,7 +237,7 @@ describe("dkvctl and a real member", () => {
 
   it.live("an import of many lines warns once that the member cannot serve yet", () =>
     Effect.gen(function*() {
-      const { cwd, endpoint } = yield* started(`,dkv-1=localhost:${yield* freePort}`, /waiting for dkv-1/)
+      const { cwd, endpoint } = yield* started(`,dkv-1=localhost:${yield* FreePorts.one}`, /waiting for dkv-1/)
       const lines = Array.from({ length: 50 }, (_, at) => `{"key":"${at}","value":""}\n`).join("")
       const args = ["import", "--timeout=2s", `--endpoint=${endpoint}`]
       const { error, exitCode } = yield* dkvctl(cwd, args, new TextEncoder().encode(lines))

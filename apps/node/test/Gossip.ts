@@ -1,11 +1,12 @@
 /** Gossip members and commands as processes, in a directory that has the key pairs root, friend and stranger. */
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { Entity, GossipClient, RemoteCalls } from "@dkv/gossip/client"
 import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { execFileSync } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Path from "node:path"
-import { freePorts, logged, type Options, type Running, startProgram, temporaryDirectory } from "./Process.ts"
+import { logged, type Options, type Running, startProgram, temporaryDirectory } from "./Process.ts"
 
 export const keys = { root: Entity.generate(), friend: Entity.generate(), stranger: Entity.generate() }
 
@@ -18,7 +19,7 @@ for (const launcher of ["apps/node/bin/dkv.mjs", "apps/ctl/bin/dkvctl.mjs"]) {
 
 export const place = Effect.gen(function*() {
   const cwd = yield* temporaryDirectory
-  const [port = 0, control = 0, ...ports] = yield* freePorts(6)
+  const [port = 0, control = 0, ...ports] = yield* FreePorts.take(6)
   const path = (name: string) => Path.join(cwd, name)
   for (const [name, entity] of Object.entries(keys)) {
     Fs.writeFileSync(path(`${name}.pem`), Entity.toPem(entity), { mode: 0o600 })

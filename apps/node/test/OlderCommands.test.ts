@@ -1,11 +1,12 @@
 /** The command lines of dkv.v0 and dkv.v1. Their examples run as written, except that each port is a free one. */
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result, Schedule } from "effect"
 import { execFileSync } from "node:child_process"
 import * as Fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { fromTyped } from "../src/Settings.ts"
-import { freePorts, logged, start, startProgram, temporaryDirectory } from "./Process.ts"
+import { logged, start, startProgram, temporaryDirectory } from "./Process.ts"
 
 const ctlMain = fileURLToPath(new URL("../../ctl/src/main.ts", import.meta.url))
 
@@ -30,7 +31,7 @@ describe("dkv.v0", { timeout: 90_000 }, () => {
   it.live("003.1, 003.4, 003.17: six variables start three members, which log at their level and stop on a signal", () =>
     Effect.gen(function*() {
       const cwd = yield* temporaryDirectory
-      const ports = yield* freePorts(6)
+      const ports = yield* FreePorts.take(6)
       const [rpc, rest] = [ports.slice(0, 3), ports.slice(3)]
       const member = (id: string, at: number, level = "info") =>
         start([], {
@@ -101,7 +102,7 @@ describe("dkv.v1", { timeout: 90_000 }, () => {
   it.live("001.6: the example of three members runs, and .env.local wins over .env in both programs", () =>
     Effect.gen(function*() {
       const cwd = yield* temporaryDirectory
-      const ports = yield* freePorts(6)
+      const ports = yield* FreePorts.take(6)
       const [peer, client] = [ports.slice(0, 3), ports.slice(3)]
       Fs.writeFileSync(`${cwd}/.env`, "DKV_LOG_LEVEL=wrong\nDKVCTL_ENDPOINT=no/address\nDKV_BACKUP_INTERVAL=200ms\n")
       Fs.writeFileSync(`${cwd}/.env.local`, `DKV_LOG_LEVEL=info\nDKVCTL_ENDPOINT=localhost:${client[2]}\n`)

@@ -1,9 +1,10 @@
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
 import * as Os from "node:os"
-import { alone, freePorts, logged, start, temporaryDirectory } from "./Process.ts"
+import { alone, logged, start, temporaryDirectory } from "./Process.ts"
 
 const lastLine = (text: string) => text.trim().split("\n").at(-1)
 
@@ -54,7 +55,7 @@ describe("exit codes", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        const [peer, client, otherPeer, otherClient] = yield* freePorts(4)
+        const [peer, client, otherPeer, otherClient] = yield* FreePorts.take(4)
         const first = yield* start(alone(directory, [peer!, client!]))
         yield* logged(first, /serving clients/)
         const samePort = yield* start(alone(`${directory}/other`, [peer!, otherClient!]))
@@ -75,7 +76,7 @@ describe("exit codes", () => {
       const directory = yield* temporaryDirectory
       Fs.mkdirSync(`${directory}/data`)
       Fs.writeFileSync(`${directory}/data/thesis.txt`, "years of work")
-      const ran = yield* start(alone(directory, yield* freePorts(2)))
+      const ran = yield* start(alone(directory, yield* FreePorts.take(2)))
       assert.strictEqual(yield* ran.ended, 1)
       assert.match(lastLine(ran.log())!, /^dkv: .*is not a dkv data directory/)
       assert.deepStrictEqual(Fs.readdirSync(`${directory}/data`), ["thesis.txt"])
@@ -86,7 +87,7 @@ describe("a data directory without its log and state", () => {
   it.live("fences the member, because it must not forget its votes", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const args = alone(directory, yield* freePorts(2))
+      const args = alone(directory, yield* FreePorts.take(2))
       const first = yield* start(args)
       yield* logged(first, /leads in term/)
       first.child.kill("SIGKILL")
@@ -109,7 +110,7 @@ describe("signals", () => {
       () =>
         Effect.gen(function*() {
           const directory = yield* temporaryDirectory
-          const args = alone(directory, yield* freePorts(2))
+          const args = alone(directory, yield* FreePorts.take(2))
           const first = yield* start(args)
           yield* logged(first, /serving clients/)
           first.child.kill(signal)
@@ -129,7 +130,7 @@ describe("signals", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        const running = yield* start(alone(directory, yield* freePorts(2)), { cwd: directory })
+        const running = yield* start(alone(directory, yield* FreePorts.take(2)), { cwd: directory })
         yield* logged(running, /serving clients/)
         Fs.writeFileSync(`${directory}/.env`, "DKV_LOG_LEVEL=debug\n")
         running.child.kill("SIGHUP")
@@ -148,7 +149,7 @@ describe("signals", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        const [peer, client, absent] = yield* freePorts(3)
+        const [peer, client, absent] = yield* FreePorts.take(3)
         const waiting = yield* start([
           ...alone(directory, [peer!, client!]),
           `--initial-cluster=dkv-1=localhost:${absent}`
@@ -176,7 +177,7 @@ describe("without a cluster", () => {
     () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        const [peer, client] = yield* freePorts(2)
+        const [peer, client] = yield* FreePorts.take(2)
         Fs.mkdirSync(`${directory}/.env`)
         const running = yield* start([
           `--listen-peer-address=localhost:${peer}`,
@@ -196,7 +197,7 @@ describe("without a cluster", () => {
   it.live("the data of a member of a cluster is refused", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const [peer, client] = yield* freePorts(2)
+      const [peer, client] = yield* FreePorts.take(2)
       const first = yield* start([
         "--name=dkv-0",
         `--initial-cluster=dkv-0=${Os.hostname()}:${peer}`,
@@ -219,7 +220,7 @@ describe("the environment", () => {
   it.live("is read from .env.local and .env of the working directory", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const [peer, client] = yield* freePorts(2)
+      const [peer, client] = yield* FreePorts.take(2)
       Fs.writeFileSync(
         `${directory}/.env`,
         [
@@ -240,7 +241,7 @@ describe("the log", () => {
   it.live("has one line per event with time and level", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const running = yield* start([...alone(directory, yield* freePorts(2)), "--log-level=debug"])
+      const running = yield* start([...alone(directory, yield* FreePorts.take(2)), "--log-level=debug"])
       yield* logged(running, /leads in term/)
       for (const line of running.log().trim().split("\n")) {
         assert.match(line, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (DEBUG|INFO |WARN ) /)
@@ -252,7 +253,7 @@ describe("a closed reader of the log", () => {
   it.live("does not stop the member, which still stops gracefully later", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const running = yield* start(alone(directory, yield* freePorts(2)))
+      const running = yield* start(alone(directory, yield* FreePorts.take(2)))
       running.child.stderr!.destroy()
       // The member logs several lines until then, and each of them fails.
       yield* Effect.raceFirst(
@@ -268,7 +269,7 @@ describe("the client port", () => {
   it.live("accepts connections once the member serves", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const [peer, client] = yield* freePorts(2)
+      const [peer, client] = yield* FreePorts.take(2)
       const running = yield* start(alone(directory, [peer!, client!]))
       yield* logged(running, /serving clients/)
       const connected = yield* Effect.callback<boolean>((resume) => {

@@ -1,9 +1,8 @@
 /** Runs the program as a separate process. */
-import { Effect, Random, Schedule } from "effect"
+import { Effect, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import type { ChildProcess } from "node:child_process"
 import * as Fs from "node:fs"
-import * as Net from "node:net"
 import * as Os from "node:os"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
@@ -97,31 +96,6 @@ export const temporaryDirectory = Effect.acquireRelease(
 )
 
 /** Tests that run at the same time must not get the same port. */
-const handedOut = new Set<number>()
-
-/**
- * Returns free ports below the range that systems use for outgoing connections. Otherwise the connection of another
- * program could take the port before the member opens it, or while the member restarts.
- */
-export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =>
-  Effect.gen(function*() {
-    const ports = new Set<number>()
-    while (ports.size < count) {
-      const port = yield* Random.nextIntBetween(10_000, 32_000)
-      if (handedOut.has(port)) continue
-      handedOut.add(port)
-      if (yield* isFree(port)) ports.add(port)
-    }
-    return [...ports]
-  })
-
-const isFree = (port: number): Effect.Effect<boolean> =>
-  Effect.callback((resume) => {
-    const server = Net.createServer()
-    server.once("error", () => resume(Effect.succeed(false)))
-    server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(true))))
-  })
-
 /** The flags for a cluster of one. */
 export const alone = (directory: string, [peer, client]: ReadonlyArray<number>): ReadonlyArray<string> => [
   "--name=dkv-0",

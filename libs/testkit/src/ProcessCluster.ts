@@ -4,14 +4,14 @@
  * processes are killed and the directory is removed.
  */
 import type { Client } from "@dkv/client"
-import { Data, Deferred, Effect, Exit, Option, Random, Scope } from "effect"
+import { Data, Deferred, Effect, Exit, Option, Scope } from "effect"
 
 import * as ChildProcess from "node:child_process"
 import * as Fs from "node:fs"
-import * as Net from "node:net"
 import * as Os from "node:os"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
+import * as FreePorts from "./FreePorts.ts"
 
 /** The program that each member runs. */
 export const program = fileURLToPath(new URL("../../../apps/node/bin/dkv.mjs", import.meta.url))
@@ -153,31 +153,5 @@ const run = (logFile: string, args: ReadonlyArray<string>): Running => {
   }
 }
 
-/**
- * Returns ports that no program listens on at the moment. They are below the range that systems use for outgoing
- * connections. Otherwise a connection of any program could use a port before its member starts or restarts. No port is
- * returned twice, and test processes that run at the same time use different ranges, because a member that has not
- * started yet does not occupy its port.
- */
-export const freePorts = (count: number): Effect.Effect<ReadonlyArray<number>> =>
-  Effect.gen(function*() {
-    const ports: Array<number> = []
-    while (ports.length < count) {
-      const port = yield* Random.nextIntBetween(firstPort, firstPort + portsPerProcess)
-      if (given.has(port) || !(yield* isFree(port))) continue
-      given.add(port)
-      ports.push(port)
-    }
-    return ports
-  })
-
-const portsPerProcess = 1000
-const firstPort = 10_000 + process.pid % 22 * portsPerProcess
-const given = new Set<number>()
-
-const isFree = (port: number): Effect.Effect<boolean> =>
-  Effect.callback((resume) => {
-    const server = Net.createServer()
-    server.once("error", () => resume(Effect.succeed(false)))
-    server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(true))))
-  })
+/** Another name for `FreePorts.take`. */
+export const freePorts = FreePorts.take

@@ -1,10 +1,10 @@
 /** Directories, ports and keys for durable members within the process of a test. */
 import { Certificate } from "@dkv/tls"
 import { SshKeys } from "@dkv/transport/ssh"
-import { Effect, Logger, Random, Schedule } from "effect"
+import { Effect, Logger, Schedule } from "effect"
 import * as Fs from "node:fs"
-import * as Net from "node:net"
 import * as Os from "node:os"
+import * as FreePorts from "../src/FreePorts.ts"
 
 export const fast = { electionTimeout: 300, heartbeatInterval: 30 }
 
@@ -15,18 +15,7 @@ export const temporary = Effect.acquireRelease(
   (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
 )
 
-const taken = new Set<number>()
-
-/** Its port is below those of outgoing connections, so it stays free while a member restarts. */
-export const freeAddress: Effect.Effect<string> = Effect.flatMap(
-  Random.nextIntBetween(10_000, 32_000),
-  (port) =>
-    taken.has(port) ? freeAddress : Effect.callback<string>((resume) => {
-      taken.add(port)
-      const server = Net.createServer().once("error", () => resume(freeAddress))
-      server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(`127.0.0.1:${port}`))))
-    })
-)
+export const freeAddress: Effect.Effect<string> = Effect.map(FreePorts.one, (port) => `127.0.0.1:${port}`)
 
 /** Repeats the effect until it succeeds with a value that fits. */
 export const eventually = <A, E, R>(

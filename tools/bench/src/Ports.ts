@@ -1,35 +1,13 @@
 /** Finds free TCP ports on the loopback address, and waits until a port accepts connections. Uses `node:net`. */
-import { Effect, Random, Schedule } from "effect"
+import * as FreePorts from "@dkv/testkit/free-ports"
+import { Effect, Schedule } from "effect"
 import * as Net from "node:net"
 import { BenchError } from "./BenchError.ts"
 import { startMillis } from "./Limits.ts"
 
-const isFree = (port: number): Effect.Effect<boolean> =>
-  Effect.callback((resume) => {
-    const server = Net.createServer()
-    server.once("error", () => resume(Effect.succeed(false)))
-    server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(true))))
-  })
-
-/**
- * Returns `127.0.0.1:PORT` for `count` free ports. They are below the range for outgoing connections. Otherwise another
- * program's connection could get the port before the cluster listens on it.
- */
-export const freeAddresses = Effect.fnUntraced(function*(count: number) {
-  const ports = new Set<number>()
-  for (let tries = 0; ports.size < count; tries++) {
-    if (tries >= triesMax) {
-      return yield* new BenchError({
-        message: `only ${ports.size} free ports were found on 127.0.0.1, but ${count} are needed`
-      })
-    }
-    const port = yield* Random.nextIntBetween(10_000, 32_000)
-    if (yield* isFree(port)) ports.add(port)
-  }
-  return Array.from(ports, (port) => `127.0.0.1:${port}`)
-})
-
-const triesMax = 1000
+/** Returns `127.0.0.1:PORT` for `count` free ports. */
+export const freeAddresses = (count: number): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.map(FreePorts.take(count), (ports) => ports.map((port) => `127.0.0.1:${port}`))
 
 /** The port of `host:port`. */
 export const portOf = (address: string): string => address.slice(address.lastIndexOf(":") + 1)

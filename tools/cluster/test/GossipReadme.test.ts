@@ -1,11 +1,11 @@
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { NodeServices } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
-import { Effect, Random } from "effect"
+import { Effect } from "effect"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { Ports } from "../src/Ports.ts"
 import { makePlan, temporaryDirectory } from "./Runner.ts"
 
 const clone = join(import.meta.dirname, "../../..")
@@ -25,11 +25,7 @@ const startCluster = Effect.fnUntraced(function*(cwd: string, args: ReadonlyArra
 it.live("the gossip session of the README works on three members", () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory
-    const ports = yield* Ports
-    const port = yield* Effect.repeat(Random.nextIntBetween(10_000, 19_000), {
-      until: (first) =>
-        Effect.map(Effect.forEach([0, 1, 2, 3, 4, 5], (at) => ports.problem(first + at)), (all) => !all.some(Boolean))
-    })
+    const port = (yield* FreePorts.take(6))[0]!
     const { clientPort, peerPort } = (yield* makePlan(cwd)).options
     const places = [
       `--gossip-port=${port}`,
@@ -60,4 +56,4 @@ it.live("the gossip session of the README works on three members", () =>
     assert.include(results[4]!.stderr, "may not write")
     assert.include(readFileSync(join(clone, ".gitignore"), "utf8"), "\n/*.pem\n")
     assert.deepEqual(readdirSync(cwd).filter((name) => !name.endsWith(".pem")), [".data"])
-  }).pipe(Effect.scoped, Effect.provide([NodeServices.layer, Ports.layerNode])))
+  }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))

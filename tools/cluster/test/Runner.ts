@@ -1,24 +1,20 @@
 /** Runs the runner in a test with real files, ports and processes, and collects its output. */
-import { Deferred, Effect, Fiber, FileSystem, Random } from "effect"
+import * as FreePorts from "@dkv/testkit/free-ports"
+import { Deferred, Effect, Fiber, FileSystem } from "effect"
 import * as Cluster from "../src/Cluster.ts"
+import { nodesMax } from "../src/Limits.ts"
 import * as Plan from "../src/Plan.ts"
-import { check } from "../src/Ports.ts"
-import type { Ports } from "../src/Ports.ts"
 import { Output } from "../src/Screen.ts"
 import type { Program } from "../src/Supervisor.ts"
 
-/** Returns a plan with ports that are free at the moment. */
+/** Returns a plan with free ports. A later plan with more members can use the same first ports. */
 export const makePlan: (
   dataDir: string,
   change?: Partial<Plan.Options>
-) => Effect.Effect<Plan.Plan, never, Ports> = Effect.fnUntraced(function*(dataDir, change = {}) {
-  while (true) {
-    const clientPort = yield* Random.nextIntBetween(20_000, 30_000)
-    const plan = Plan.make({ nodes: 3, dataDir, clientPort, peerPort: clientPort + 100, ...change })
-    if (plan instanceof Plan.ClusterError) return yield* Effect.die(plan)
-    const isFree = yield* Effect.isSuccess(check(plan, false))
-    if (isFree || change.clientPort !== undefined || change.peerPort !== undefined) return plan
-  }
+) => Effect.Effect<Plan.Plan> = Effect.fnUntraced(function*(dataDir, change = {}) {
+  const ports = yield* FreePorts.take(2 * nodesMax)
+  const plan = Plan.make({ nodes: 3, dataDir, clientPort: ports[0]!, peerPort: ports[nodesMax]!, ...change })
+  return plan instanceof Plan.ClusterError ? yield* Effect.die(plan) : plan
 })
 
 export const start = Effect.fnUntraced(function*(plan: Plan.Plan, program: Program) {

@@ -2,11 +2,11 @@
  * Runs the pods of the StatefulSet as local processes. Command, arguments, host names and user id come from the files.
  * Volumes become temporary directories, ports become free ports, and each start of a pod gets a new loopback address.
  */
+import * as FreePorts from "@dkv/testkit/free-ports"
 import { Effect } from "effect"
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import * as Fs from "node:fs"
-import { type AddressInfo, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { promisify } from "node:util"
@@ -57,7 +57,7 @@ export const make = async (): Promise<Pods> => {
   })
   await mountVolumes(directory, hasUser)
 
-  const ports = await freePorts(container.ports!.length)
+  const ports = await Effect.runPromise(FreePorts.take(container.ports!.length))
   const portOf = (port: string | number): number =>
     ports[container.ports!.findIndex(({ containerPort, name }) => port === name || port === containerPort)]!
   const addressOf: Pods["addressOf"] = (name, port) => `${hostOf(name)}:${portOf(port)}`
@@ -126,12 +126,4 @@ const mountVolumes = async (directory: string, hasUser: boolean): Promise<void> 
       if (secret !== undefined) write(path, secret.secretName!, secret.defaultMode!)
     }
   }
-}
-
-const freePorts = async (count: number): Promise<ReadonlyArray<number>> => {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.19.1"))
-  await Promise.all(servers.map((server) => once(server, "listening")))
-  const ports = servers.map((server) => (server.address() as AddressInfo).port)
-  await Promise.all(servers.map((server) => once(server.close(), "close")))
-  return ports
 }

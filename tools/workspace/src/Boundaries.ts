@@ -32,9 +32,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/gossip": ["storage", "transport", "tls", "http2"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
   "libs/testkit": ["*"],
-  // `dkv gossip control` runs commands of dkvctl. Only tests use http2.
-  "apps/node": ["cli", "member", "gossip", "ctl", "http2"],
-  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip"]
+  // `dkv gossip control` runs commands of dkvctl. Only tests use http2 and the test kit.
+  "apps/node": ["cli", "member", "gossip", "ctl", "http2", "testkit"],
+  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip", "testkit"]
 }
 
 /** Libraries that may import only `effect`, and not even Node's modules. */
