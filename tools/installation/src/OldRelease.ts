@@ -37,7 +37,10 @@ export const install = async (clone: string, folder: string, env: Shell.Environm
       .filter(([name]) => !name.startsWith("@dkv/"))
   )
   writeFileSync(join(folder, "package.json"), JSON.stringify({ private: true, dependencies }))
-  await Shell.run("npm", ["install", "--no-audit", "--no-fund", "--loglevel=error"], { cwd: folder, env })
+  await Shell.run("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], {
+    cwd: folder,
+    env
+  })
   mkdirSync(join(folder, "node_modules", "@dkv"))
   for (const name of readdirSync(join(folder, "libs"))) {
     symlinkSync(join(folder, "libs", name), join(folder, "node_modules", "@dkv", name))

@@ -3,7 +3,7 @@
  *
  *     npm run test-package
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -45,7 +45,7 @@ const main = async (outside: string): Promise<boolean> => {
   const runtime = folder("node")
   Project.create(runtime)
   const [tarball] = await Promise.all([
-    Shell.run("npm", ["pack", "--silent", `git+file://${clone}`], { cwd: outside, env: plain }),
+    Shell.run("npm", ["pack", "--silent", `--pack-destination=${outside}`], { cwd: clone, env: plain }),
     Shell.run("npm", ["install", ...quiet, `node@${node}`], { cwd: runtime, env: plain })
   ])
   const file = join(outside, tarball.trim().split("\n").at(-1)!)
@@ -92,18 +92,29 @@ const main = async (outside: string): Promise<boolean> => {
         const options = { cwd: folder("npx"), env: { ...env, npm_config_cache: cache } }
         const npx = (name: string): Members.Command => ["npx", "--yes", `--package=${file}`, name]
         await Shell.run("npx", [...npx("dkvctl").slice(1), "--version"], options)
-        await use(npx("dkv"), npx("dkvctl"), options)
+        // Each call of npx takes seconds, and the other ways try the remaining commands.
+        await Members.withCluster(
+          npx("dkv"),
+          options,
+          (endpoints) => Members.tryCalls(npx("dkvctl"), options, endpoints)
+        )
       })
     ]
     return results.every((works) => works)
   }
 
-  /** The two lanes share the examples. */
+  /**
+   * The two lanes share the examples. Each example takes over the packages of the project before it, so npm only adds
+   * what is missing and removes what the example does not ask for.
+   */
   const examples = Examples.names(clone).values()
-  const thenExamples = async (lane: Promise<boolean>): Promise<boolean> => {
+  const thenExamples = async (lane: Promise<boolean>, project: string): Promise<boolean> => {
     const results = [await lane]
+    let modules = join(outside, project, "node_modules")
     for (const name of examples) {
       const options = { cwd: folder(`example-${name}`), env }
+      if (existsSync(modules)) renameSync(modules, join(options.cwd, "node_modules"))
+      modules = join(options.cwd, "node_modules")
       results.push(await attempt(`docs/examples/${name}`, () => Examples.follow(clone, name, file, options)))
     }
     return results.every((works) => works)
@@ -130,10 +141,12 @@ const main = async (outside: string): Promise<boolean> => {
           await Shell.run(dkvctl[0], [...dkvctl.slice(1), `--endpoint=${endpoints}`, command], { cwd, env: plain })
         }
       })
-      await Upgrade.run(old, today, { cwd: folder("upgrade"), env })
+      // The first release starts from its sources. The cache halves that time.
+      const cached = { ...env, NODE_COMPILE_CACHE: join(outside, "compiled") }
+      await Upgrade.run(old, today, { cwd: folder("upgrade"), env: cached })
     })
 
-  const results = await Promise.all([fromTarball(), fromGit()].map(thenExamples))
+  const results = await Promise.all([thenExamples(fromTarball(), "project"), thenExamples(fromGit(), "git")])
   return results.every((works) => works)
 }
 
