@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import { deepStrictEqual } from "node:assert"
 import * as CurrentRow from "../src/CurrentRow.ts"
 import * as Layout from "../src/Layout.ts"
 import * as Limits from "../src/Limits.ts"
@@ -35,7 +36,8 @@ const compare = (
       if (expected !== undefined) counts.sought++
       if (row === undefined) continue
       counts.found++
-      assert.deepStrictEqual(row, CurrentRow.withValue(expected!, expected!.valueBytes === 0 ? "" : undefined))
+      // That of Node is many times as fast as that of the test framework.
+      deepStrictEqual(row, CurrentRow.withValue(expected!, expected!.valueBytes === 0 ? "" : undefined))
     }
   }
   return counts

@@ -10,7 +10,7 @@ const make = Effect.map(Wakeup.make, (bell) => {
   const add = (deadline = 1000) => {
     const position = answers.push(undefined) - 1
     return readers.add(deadline, (exit) => {
-      assert.isUndefined(answers[position], "answered twice")
+      if (answers[position] !== undefined) assert.fail("answered twice")
       const reason = exit._tag === "Failure" ? exit.cause.reasons[0] : undefined
       answers[position] = exit._tag === "Success"
         ? String(exit.value)

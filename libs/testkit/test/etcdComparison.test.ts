@@ -9,6 +9,7 @@ import { Effect } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
+import { isDeepStrictEqual } from "node:util"
 import { Prng } from "../src/simulator/index.ts"
 import * as Etcd from "./etcdParts.ts"
 import { type Seen, watchDkv, watchEtcd } from "./etcdWatches.ts"
@@ -28,6 +29,9 @@ const ranges = [
 /** Both systems may already have compacted what was there before a change. */
 const withoutCompacted = (seen: ReadonlyArray<Seen>, other: ReadonlyArray<Seen>): ReadonlyArray<Seen> =>
   seen.map((each, at) => other[at]?.previous === undefined ? { ...each, previous: undefined } : each)
+
+const show = (op: Etcd.Op): string =>
+  JSON.stringify(op, (_, value) => value?.type === "Buffer" ? Buffer.from(value).toString() : value)
 
 if (!Etcd.isInstalled) {
   console.warn("NOT TESTED: answers beside those of etcd. On Debian, apt-get install etcd-server brings it")
@@ -49,7 +53,7 @@ it.live.skipIf(!Etcd.isInstalled)("dkv answers as etcd does", () =>
     const compare = Effect.gen(function*() {
       const client = yield* Client.Client
       const prng = new Prng.Prng(seed)
-      const recent: Array<string> = []
+      const recent: Array<Etcd.Op> = []
       let revision = 1
       let compacted = 0
       const watch = (from: number) =>
@@ -64,18 +68,19 @@ it.live.skipIf(!Etcd.isInstalled)("dkv answers as etcd does", () =>
         const [ours, theirs] = yield* Effect.all([Etcd.askDkv(client, op), Etcd.askEtcd(endpoint, op)], {
           concurrency: 2
         })
-        recent.push(JSON.stringify(op, (_, value) => value?.type === "Buffer" ? Buffer.from(value).toString() : value))
+        recent.push(op)
         if (recent.length > 5) recent.shift()
         if ("error" in ours && ours.error === "skip") continue
+        const expectSame = (one: unknown, other: unknown) => {
+          if (isDeepStrictEqual(one, other)) return
+          const last = recent.map(show).join("\n")
+          assert.deepStrictEqual(one, other, `seed ${seed}, operation ${count}. The last ones were:\n${last}`)
+        }
         if ("revision" in ours && ours.revision < 0 && "revision" in theirs) {
-          assert.deepStrictEqual(ours.results, theirs.results, recent.join("\n"))
+          expectSame(ours.results, theirs.results)
           continue
         }
-        assert.deepStrictEqual(
-          ours,
-          theirs,
-          `seed ${seed}, operation ${count}. The last ones were:\n${recent.join("\n")}`
-        )
+        expectSame(ours, theirs)
         if ("revision" in ours) revision = ours.revision
         if (op._tag === "Compact" && "revision" in ours) compacted = op.revision
       }

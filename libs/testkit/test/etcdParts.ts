@@ -5,8 +5,10 @@ import type { Operation } from "@dkv/protocol"
 import { Effect, Option, Schedule } from "effect"
 import { spawn, spawnSync } from "node:child_process"
 import * as Fs from "node:fs"
+import * as Http from "node:http"
 import * as Os from "node:os"
 import * as Path from "node:path"
+import { json } from "node:stream/consumers"
 import { freePorts } from "../src/ProcessCluster.ts"
 import type { Prng } from "../src/simulator/Prng.ts"
 
@@ -367,11 +369,18 @@ const callOf = (op: Op): readonly [path: string, body: unknown] => {
   }
 }
 
+/** `fetch` takes several times as much CPU time. */
+const post = (url: string, body: unknown): Promise<Json> =>
+  new Promise((resolve, reject) => {
+    Http.request(url, { method: "POST" }, (response) => resolve(json(response)))
+      .on("error", reject)
+      .end(JSON.stringify(body))
+  })
+
 export const askEtcd = (endpoint: string, op: Op): Effect.Effect<Answer> =>
   Effect.promise(async () => {
     const [path, body] = callOf(op)
-    const response = await fetch(`http://${endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })
-    const answer: Json = await response.json()
+    const answer = await post(`http://${endpoint}/v3/${path}`, body)
     if (answer.error !== undefined) {
       return { error: errors.find(([pattern]) => pattern.test(answer.error))?.[1] ?? answer.error }
     }

@@ -6,6 +6,15 @@ import { Options, Prng, Rules, Run } from "../src/simulator/index.ts"
 
 const seeds = 36
 
+/** Follows the trace of a run. Fails if a member outside of the core is healed, and adds such members to `dead`. */
+const traceDead = (seed: number, dead: Set<string>) => (line: string): void => {
+  const [, name, ...words] = line.trim().split(/ +/)
+  const said = words.join(" ")
+  if (said === "stays dead") dead.add(name!)
+  if (said.startsWith("core grows by")) dead.delete(words.at(-1)!)
+  if (dead.has(name!)) assert.notMatch(said, / in term /, `seed ${seed}: ${line}`)
+}
+
 describe("the simulator", () => {
   it("repeats a run with the same seed, event for event", () => {
     for (const seed of [3, 14, 27]) {
@@ -35,36 +44,22 @@ describe("the simulator", () => {
   })
 
   it("has another run with another seed", () => {
-    const hashes = [1, 2].map((seed) => Run.run(seed, { without: Options.faultKinds }).hash)
+    const hashes = [2, 3].map((seed) => Run.run(seed, { without: Options.faultKinds }).hash)
     assert.strictEqual(new Set(hashes).size, hashes.length)
   })
 
-  it("does not heal members outside of the core", () => {
-    let count = 0
-    for (let seed = 1; seed <= 12 && count <= 3; seed++) {
-      const dead = new Set<string>()
-      Run.run(seed, {
-        trace: (line) => {
-          const [, name, ...words] = line.trim().split(/ +/)
-          const said = words.join(" ")
-          if (said === "stays dead") dead.add(name!)
-          if (said.startsWith("core grows by")) dead.delete(words.at(-1)!)
-          assert.isFalse(dead.has(name!) && / in term /.test(said), `seed ${seed}: ${line}`)
-        }
-      })
-      count += dead.size
-    }
-    assert.isAbove(count, 3)
-  })
-
   it(
-    `finds no failure in ${seeds} seeds and some more, which have every kind of fault and check every rule`,
+    `finds no failure in ${seeds} seeds and some more, which have every kind of fault, check every rule and heal only the core`,
     () => {
       const struck = new Set<string>()
       const looked = new Set<string>()
       let frames = { lost: 0, doubled: 0, overtaking: 0 }
+      let deadCount = 0
       const run = (seed: number) => {
-        const report = Run.run(seed)
+        const dead = new Set<string>()
+        // A trace slows a run down, so it ends when enough members have stayed dead.
+        const report = Run.run(seed, deadCount > 3 ? {} : { trace: traceDead(seed, dead) })
+        deadCount += dead.size
         assert.strictEqual(report.failure, undefined, `npm run sim -- --seed ${seed}`)
         assert.include(
           ["Whole", "PerKey", "Leases", "Locks", "Watches"],
@@ -93,7 +88,8 @@ describe("the simulator", () => {
       assert.deepStrictEqual([...struck].sort(), [...Options.faultKinds, ...Options.memberFaultKinds].sort())
       assert.deepStrictEqual(Rules.names.filter((rule) => !looked.has(rule)), [])
       for (const [kind, count] of Object.entries(frames)) assert.isAbove(count, 0, kind)
+      assert.isAbove(deadCount, 3)
     },
-    300_000
+    600_000
   )
 })

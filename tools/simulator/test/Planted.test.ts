@@ -63,7 +63,7 @@ describe("planted bugs", () => {
     it.live(`"${bug.name}" is found`, () =>
       Effect.gen(function*() {
         const worker = yield* Copy.worker(bug)
-        const result = yield* Search.search(bug, { from: 1, count: 24, without: [], workers: 2, worker })
+        const result = yield* Search.search(bug, { from: 1, count: 24, without: [], workers: 1, worker })
         assert.isTrue(Option.isSome(result.found))
         assert.deepStrictEqual(result.others, [])
       }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)), 120_000)
