@@ -10,6 +10,9 @@ import FailedTests, { failedTestsPath } from "./FailedTests.mjs"
 // nx sets FORCE_COLOR. With both, each process that a test starts would print a warning.
 if (process.env.NO_COLOR !== undefined) delete process.env.FORCE_COLOR
 
+// The cache halves the time in which the processes of the tests start from their sources.
+process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../.nx/compiled", import.meta.url))
+
 /** The tests of the test kit take as long as all others together, and often wait. On two cores the default is one. */
 const isLongest = basename(process.cwd()) === "testkit"
 

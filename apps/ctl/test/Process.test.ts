@@ -11,8 +11,7 @@ import { fileURLToPath } from "node:url"
 
 const program = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
-/** The cache halves the time in which a program starts from its sources. */
-const env = { PATH: process.env.PATH ?? "", NODE_COMPILE_CACHE: program("../../../.nx/compiled") }
+const env = { PATH: process.env.PATH ?? "", NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE }
 
 const launch = (path: string, args: ReadonlyArray<string>, cwd: string): ChildProcess =>
   spawn(process.execPath, [program(path), ...args], { cwd, env, stdio: "pipe" })
@@ -20,7 +19,7 @@ const launch = (path: string, args: ReadonlyArray<string>, cwd: string): ChildPr
 /** Runs `dkvctl` with an empty environment, so that the variables of the machine have no effect. */
 const dkvctl = (cwd: string, args: ReadonlyArray<string>, input: Uint8Array = new Uint8Array(0)) =>
   Effect.callback<{ readonly exitCode: number; readonly output: Buffer; readonly error: string }>((resume) => {
-    const child = launch("../src/main.ts", args, cwd)
+    const child = launch("../bin/dkvctl.mjs", args, cwd)
     const output: Array<Buffer> = []
     let error = ""
     child.stdout!.on("data", (chunk: Buffer) => output.push(chunk))
@@ -40,7 +39,7 @@ const started = Effect.fnUntraced(function*(others: string, ready: RegExp) {
   const [peer, client] = yield* FreePorts.take(2)
   const child = yield* Effect.acquireRelease(
     Effect.sync(() =>
-      launch("../../node/src/main.ts", [
+      launch("../../node/bin/dkv.mjs", [
         "--name=dkv-0",
         `--initial-cluster=dkv-0=localhost:${peer}${others}`,
         `--listen-peer-address=localhost:${peer}`,
@@ -117,7 +116,7 @@ describe("dkvctl and a real member", () => {
         ]
         const dkv = (args: ReadonlyArray<string>) =>
           Effect.acquireRelease(
-            Effect.sync(() => launch("../../node/src/main.ts", args, cwd)),
+            Effect.sync(() => launch("../../node/bin/dkv.mjs", args, cwd)),
             (child) => Effect.sync(() => child.kill("SIGKILL"))
           )
         const ended = (child: ChildProcess) =>
@@ -144,7 +143,7 @@ describe("dkvctl and a real member", () => {
         }
         const command = `"$0" "$1" --endpoint=${endpoint} range 2>error | head -1 >first`
         yield* Effect.callback<void>((resume) => {
-          const shell = spawn("sh", ["-c", command, process.execPath, program("../src/main.ts")], { cwd })
+          const shell = spawn("sh", ["-c", command, process.execPath, program("../bin/dkvctl.mjs")], { cwd })
           shell.on("close", () => resume(Effect.void))
         })
         assert.strictEqual(Fs.readFileSync(`${cwd}/first`, "utf8"), `a\t${"x".repeat(200_000)}\n`)

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url"
 import { fromTyped } from "../src/Settings.ts"
 import { logged, start, startProgram, temporaryDirectory } from "./Process.ts"
 
-const ctlMain = fileURLToPath(new URL("../../ctl/src/main.ts", import.meta.url))
+const ctlMain = fileURLToPath(new URL("../../ctl/bin/dkvctl.mjs", import.meta.url))
 
 const dkvctl = Effect.fnUntraced(function*(cwd: string, line: string) {
   const running = yield* startProgram(ctlMain, line.split(" "), { cwd })

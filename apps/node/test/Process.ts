@@ -7,10 +7,7 @@ import * as Os from "node:os"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
 
-const main = fileURLToPath(new URL("../src/main.ts", import.meta.url))
-
-/** It halves the time in which a program starts from its sources. */
-const compileCache = fileURLToPath(new URL("../../../.nx/compiled", import.meta.url))
+const main = fileURLToPath(new URL("../bin/dkv.mjs", import.meta.url))
 
 export interface Running {
   readonly child: ChildProcess
@@ -45,7 +42,7 @@ export const startProgram = (file: string, args: ReadonlyArray<string>, options:
         env: {
           PATH: process.env.PATH ?? "",
           NODE_OPTIONS: process.env.NODE_OPTIONS ?? "",
-          NODE_COMPILE_CACHE: compileCache,
+          NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
           UV_THREADPOOL_SIZE: "8",
           ...options.env
         },
@@ -95,7 +92,6 @@ export const temporaryDirectory = Effect.acquireRelease(
   (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
 )
 
-/** Tests that run at the same time must not get the same port. */
 /** The flags for a cluster of one. */
 export const alone = (directory: string, [peer, client]: ReadonlyArray<number>): ReadonlyArray<string> => [
   "--name=dkv-0",
