@@ -36,7 +36,7 @@ const compare = (
       if (expected !== undefined) counts.sought++
       if (row === undefined) continue
       counts.found++
-      // That of Node is many times as fast as that of the test framework.
+      // Node's assertion is much faster than Vitest's.
       deepStrictEqual(row, CurrentRow.withValue(expected!, expected!.valueBytes === 0 ? "" : undefined))
     }
   }
