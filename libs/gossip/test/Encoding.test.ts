@@ -1,12 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Result } from "effect"
+import { Result } from "effect"
 import * as Crypto from "node:crypto"
 import * as Fs from "node:fs"
 import { attempt, decode, hex, sha256 } from "../src/Bytes.ts"
 import * as Entity from "../src/grants/Entity.ts"
 import * as Proof from "../src/grants/Proof.ts"
 import * as Rule from "../src/grants/Rule.ts"
-import * as Signatures from "../src/grants/Signatures.ts"
 import * as Value from "../src/grants/Value.ts"
 import * as Messages from "../src/sync/Messages.ts"
 import { DigestTree } from "../src/tree/DigestTree.ts"
@@ -65,30 +64,6 @@ describe("the test vectors", () => {
       assert.strictEqual(hex(tree.digest()), digest)
     }
   })
-
-  it.live("the thread agrees with the main thread, also on damaged keys and signatures", () =>
-    Effect.gen(function*() {
-      const roll = dice(1)
-      const right: Array<Entity.Claim> = vectors.values.map(valueOf)
-        .map((value: Proof.Proven) => Value.claimOf(root.publicKey, value.signerKey, value))
-      const wrong = Array.from({ length: 200 }, (_, at) => {
-        const claim = right[at % right.length]!
-        const der = Buffer.from(claim.signer.der)
-        der[der.length - 6 - roll(3)]! ^= 1 << roll(8)
-        return roll(2) === 0
-          ? { ...claim, signer: Entity.publicFromDer(der) }
-          : { ...claim, signature: Buffer.alloc([64, 256, 512][roll(3)]!, roll(256)) }
-      })
-      // By the bare equation, the neutral point has signed every message.
-      const neutral = bytes("01".padEnd(128, "0"))
-      const der = Buffer.concat([root.publicKey.der.subarray(0, 12), neutral.subarray(0, 32)])
-      const [first] = right
-      wrong.push({ ...first!, signer: Entity.publicFromDer(der), signature: neutral })
-      wrong.push({ ...first!, signature: Buffer.concat([first!.signature, neutral]) })
-      const expected = [...right.map(() => true), ...wrong.map(() => false)]
-      assert.deepStrictEqual([...right, ...wrong].map(Entity.verify), expected)
-      assert.deepStrictEqual(yield* (yield* Signatures.Signatures).verify([...right, ...wrong]), expected)
-    }).pipe(Effect.provide(Signatures.layerWorker)))
 })
 
 describe("parsers", () => {

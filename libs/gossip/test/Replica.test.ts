@@ -1,10 +1,10 @@
 import { MemoryStorage, Storage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Latch, Layer, Stream } from "effect"
+import { Effect, Fiber, Latch, Layer, Logger, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { Caller } from "../src/control/Calls.ts"
-import * as Entity from "../src/grants/Entity.ts"
-import { Signatures } from "../src/grants/Signatures.ts"
+import type * as Entity from "../src/grants/Entity.ts"
+import { Signatures, verifyInline } from "../src/grants/Signatures.ts"
 import * as Limits from "../src/Limits.ts"
 import * as Rows from "../src/tree/Rows.ts"
 import { memory, node, outcome, pass, record, settle, trusting } from "./nodes.ts"
@@ -34,7 +34,7 @@ const watched = () => {
   const seen: Array<Entity.Claim> = []
   const open = Latch.makeUnsafe(true)
   const verify = (claims: ReadonlyArray<Entity.Claim>) =>
-    Effect.map(open.await, () => claims.map((claim) => seen.push(claim) > 0 && Entity.verify(claim)))
+    Effect.map(open.await, () => claims.map((claim) => seen.push(claim) > 0 && verifyInline(claim)))
   return { seen, open, signatures: Layer.succeed(Signatures, { verify }) }
 }
 
@@ -278,6 +278,23 @@ describe("signatures", () => {
         "Invalid"
       ])
     }))
+
+  it.effect("the cache does not take the signature of one value for another", () =>
+    Effect.gen(function*() {
+      const { put } = yield* node()
+      const moved = { ...signed(bob, "/a/y", "v", good.grants), signature: good.signature }
+      assert.deepStrictEqual(yield* Effect.forEach([good, moved], put), ["ok", "Invalid"])
+    }))
+
+  it.effect("a failure of their thread leaves no result in the cache", () =>
+    Effect.gen(function*() {
+      let calls = 0
+      const verify = (claims: ReadonlyArray<Entity.Claim>) =>
+        calls++ === 0 ? Effect.die("no thread") : Effect.succeed(claims.map(verifyInline))
+      const { put } = yield* node({ signatures: Layer.succeed(Signatures, { verify }) })
+      const [wrong, right] = [forged(signed(root, "/a", "v")), signed(root, "/b", "v")]
+      assert.deepStrictEqual(yield* Effect.forEach([wrong, right, wrong], put), ["Busy", "ok", "Invalid"])
+    }).pipe(Effect.provide(Logger.layer([]))))
 
   it.effect("the values that wait for them are limited in size, also if their callers have gone", () =>
     Effect.gen(function*() {

@@ -2,9 +2,11 @@
  * An entity is a key pair: Ed25519 (RFC 8032), or RSA with PKCS #1 v1.5 and SHA-256 (RFC 8017, 8.2). A public key has
  * exactly one encoding, so that its hash identifies it.
  */
+import { ed25519 } from "@noble/curves/ed25519.js"
 import { Result } from "effect"
 import * as Crypto from "node:crypto"
 import { attempt, bufferOf, type Hash, hex, Malformed, sha256 } from "../Bytes.ts"
+import * as Signature from "../ed25519/Signature.ts"
 import * as Limits from "../Limits.ts"
 
 export type KeyType = "ed25519" | "rsa"
@@ -88,25 +90,23 @@ export const shortId = (id: Hash): string => hex(id.slice(0, 8))
 export const sign = ({ privateKey }: Entity, message: Uint8Array): Uint8Array =>
   Crypto.sign(privateKey.asymmetricKeyType === "rsa" ? "sha256" : null, message, privateKey)
 
-/** On this thread. Members use `Signatures`. */
+/** On this thread, and with none of our own arithmetic. Members use `Signatures`. */
 export const verify = ({ message, signature, signer }: Claim): boolean => {
-  const der = bufferOf(signer.der)
+  const key = ed25519KeyOf(signer)
+  if (key === undefined) {
+    return Crypto.verify("sha256", message, { key: bufferOf(signer.der), format: "der", type: "spki" }, signature)
+  }
+  if (Signature.parse(key, message, signature) === undefined) return false
   // OpenSSL reads a JWK several times faster than DER.
-  const x = isEd25519(der) ? der.toString("base64url", ed25519Head.length) : undefined
-  return x === undefined
-    ? Crypto.verify("sha256", message, { key: der, format: "der", type: "spki" }, signature)
-    : signature.length === 64 && !isWeak(der.subarray(ed25519Head.length)) && !isWeak(signature.subarray(0, 32)) &&
-      Crypto.verify(null, message, { key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" }, signature)
+  const jwk = { kty: "OKP", crv: "Ed25519", x: key.toString("base64url") }
+  // OpenSSL leaves out the cofactor, so it refuses some crafted signatures that are right. The second check is slow.
+  return Crypto.verify(null, message, { key: jwk, format: "jwk" }, signature) ||
+    ed25519.verify(signature, message, key, { zip215: false })
 }
 
-const prime = 2n ** 255n - 19n
-const yOfOrder8 = 0x5fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28f95e826n
-
-/** A point of small order, or one that is not canonical. OpenSSL accepts these, and libsodium does not. */
-const isWeak = (point: Uint8Array): boolean => {
-  const y = BigInt.asUintN(255, BigInt(`0x${Buffer.from(point).reverse().toString("hex")}`))
-  return y <= 1n || y >= prime - 1n || y === yOfOrder8 || y === prime - yOfOrder8
-}
+/** The 32 bytes of RFC 8032. Undefined for an RSA key. */
+export const ed25519KeyOf = ({ der }: PublicKey): Buffer | undefined =>
+  isEd25519(bufferOf(der)) ? bufferOf(der).subarray(ed25519Head.length) : undefined
 
 const isEd25519 = (der: Buffer): boolean => der.length === 44 && ed25519Head.compare(der, 0, ed25519Head.length) === 0
 

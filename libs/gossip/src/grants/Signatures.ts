@@ -1,69 +1,96 @@
-/** Where signatures are verified. */
-import { Context, Effect, Layer, Semaphore } from "effect"
-import { createRequire } from "node:module"
-import { Worker } from "node:worker_threads"
-import { Writer } from "../Bytes.ts"
+/** Where signatures are verified. All layers give the results of `Entity.verify`. */
+import { Array as Arrays, Context, Effect, Layer } from "effect"
+import type { Hash } from "../Bytes.ts"
+import * as Batch from "../ed25519/Batch.ts"
+import * as Signature from "../ed25519/Signature.ts"
+import * as Pace from "../Pace.ts"
 import * as Entity from "./Entity.ts"
+import * as SignatureThread from "./SignatureThread.ts"
 
 export class Signatures extends Context.Service<Signatures, {
   /** One result for each claim. */
   readonly verify: (claims: ReadonlyArray<Entity.Claim>) => Effect.Effect<ReadonlyArray<boolean>>
 }>()("@dkv/gossip/Signatures") {}
 
+/** On the calling thread. It refuses a wrong signature much faster than `Entity.verify`. */
+export const verifyInline = (claim: Entity.Claim): boolean => {
+  const key = Entity.ed25519KeyOf(claim.signer)
+  if (key === undefined) return Entity.verify(claim)
+  const signature = Signature.parse(key, claim.message, claim.signature)
+  return signature !== undefined && Batch.holds(Batch.equationOf([signature]))
+}
+
 /** On the calling thread, for tests. */
 export const layerInline: Layer.Layer<Signatures> = Layer.succeed(Signatures, {
-  verify: (claims) => Effect.sync(() => claims.map(Entity.verify))
+  verify: (claims) => Effect.sync(() => claims.map(verifyInline))
 })
-
-/**
- * Does what `Entity.verify` does, but Ed25519 with libsodium, which takes half the time of OpenSSL. It is text, because
- * programs are bundled into one file.
- */
-const program = `
-const { parentPort, workerData } = process.getBuiltinModule("node:worker_threads")
-const { verify } = process.getBuiltinModule("node:crypto")
-const sodium = process.getBuiltinModule("node:module").createRequire(workerData)(workerData)
-const isRight = (key, message, signature) => key.length === 44
-  ? signature.length === 64 && sodium.crypto_sign_verify_detached(signature, message, key.subarray(12))
-  : verify("sha256", message, { key, format: "der", type: "spki" }, signature)
-parentPort.on("message", (memory) => {
-  const bytes = Buffer.from(memory)
-  const results = []
-  let at = 0
-  const field = () => bytes.subarray(at + 2, at += 2 + bytes.readUInt16BE(at))
-  while (at < bytes.length) results.push(isRight(field(), field(), field()))
-  parentPort.postMessage(results)
-})`
 
 /** On a thread of its own, which starts at the first use. The event loop and libuv's threads stay free for Raft. */
 export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
   Signatures,
   Effect.gen(function*() {
-    const sodiumPath = createRequire(import.meta.url).resolve("sodium-native")
-    const turn = yield* Semaphore.make(1)
-    let worker: Worker | undefined
-    yield* Effect.addFinalizer(() => turn.withPermit(Effect.promise(() => worker?.terminate() ?? Promise.resolve(0))))
-    const ask = (claims: ReadonlyArray<Entity.Claim>) =>
-      Effect.callback<ReadonlyArray<boolean>>((resume) => {
-        const writer = new Writer(256 * claims.length)
-        for (const { message, signature, signer } of claims) writer.blob(signer.der).blob(message).blob(signature)
-        const { buffer } = new Uint8Array(writer.finish())
-        const thread = worker ??= new Worker(program, {
-          eval: true,
-          workerData: sodiumPath,
-          resourceLimits: { maxYoungGenerationSizeMb: 2 }
-        })
-        const onError = (error: unknown): void => {
-          worker = undefined
-          resume(Effect.die(error))
-        }
-        thread.once("error", onError).once("message", (results: ReadonlyArray<boolean>) => {
-          thread.off("error", onError)
-          resume(Effect.succeed(results))
-        })
-        thread.postMessage(buffer, [buffer])
-      })
-    // The next caller must not get the answer to an interrupted one.
-    return { verify: (claims) => turn.withPermit(Effect.uninterruptible(ask(claims))) }
+    const thread = yield* SignatureThread.make
+    let isSupported = true
+    const fallBack = (claims: ReadonlyArray<Entity.Claim>, why: string) => {
+      isSupported = false
+      const warning =
+        `gossip: signatures are verified slowly, on the main thread, because WebAssembly failed (${why}). ` +
+        "Run Node without --jitless and without a limit on virtual memory, on a processor with SSE4.1 or NEON"
+      return Effect.andThen(Effect.logWarning(warning), verifySlowly(claims))
+    }
+    return {
+      verify: (claims) =>
+        isSupported
+          ? Effect.catch(verifyInBatches(thread, claims), ({ message }) => fallBack(claims, message))
+          : verifySlowly(claims)
+    }
   })
 )
+
+/** One equation decides on a batch of Ed25519 signatures. If it does not hold, each of them is checked alone. */
+const verifyInBatches = Effect.fnUntraced(
+  function*(thread: SignatureThread.SignatureThread, claims: ReadonlyArray<Entity.Claim>) {
+    const results = claims.map(() => false)
+    /** Returns the groups whose check has failed. */
+    const check = (groups: ReadonlyArray<Group>) =>
+      Effect.map(thread(groups.map(({ check }) => check)), (answers) =>
+        groups.filter(({ places }, at) => {
+          for (const place of places) results[place] = answers[at] === true
+          return answers[at] !== true
+        }))
+    const { ed25519, rsa, signatures } = sorted(claims)
+    const batchOf = (places: ReadonlyArray<number>): Group => ({
+      places,
+      check: Batch.equationOf(places.map((place) => signatures[place]!))
+    })
+    const failed = yield* check([...rsa, ...Arrays.chunksOf(ed25519, Batch.signaturesMax).map(batchOf)])
+    const doubtful = failed.flatMap(({ places }) => places.length > 1 ? places : [])
+    if (doubtful.length > 0) yield* check(doubtful.map((place) => batchOf([place])))
+    return results
+  }
+)
+
+/** A check, and the places of the claims on which it decides. */
+interface Group {
+  readonly places: ReadonlyArray<number>
+  readonly check: SignatureThread.Check
+}
+
+/** `ed25519` has the places of the well-formed signatures. */
+const sorted = (claims: ReadonlyArray<Entity.Claim>) => {
+  const rsa: Array<Group> = []
+  const ed25519: Array<number> = []
+  const keys = new Map<Hash, Uint8Array>()
+  const signatures = claims.map((claim, place) => {
+    const key = keys.get(claim.signer.id) ?? Entity.ed25519KeyOf(claim.signer)
+    if (key === undefined) return void rsa.push({ places: [place], check: claim })
+    keys.set(claim.signer.id, key)
+    const signature = Signature.parse(key, claim.message, claim.signature)
+    if (signature !== undefined) ed25519.push(place)
+    return signature
+  })
+  return { ed25519, rsa, signatures }
+}
+
+const verifySlowly = (claims: ReadonlyArray<Entity.Claim>): Effect.Effect<Array<boolean>> =>
+  Effect.forEach(claims, (claim) => Pace.run(() => Entity.verify(claim)))

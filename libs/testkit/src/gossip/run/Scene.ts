@@ -1,5 +1,5 @@
 /** What all members of a simulated cluster share. */
-import { Bytes, Entity, KeyRing, type Network, Signatures } from "@dkv/gossip"
+import { Bytes, type Entity, KeyRing, type Network, Signatures } from "@dkv/gossip"
 import { Cause, Effect, Exit, Layer } from "effect"
 import type { Prng } from "../../simulator/Prng.ts"
 import { type Machine, World } from "../../simulator/World.ts"
@@ -79,7 +79,7 @@ export class Scene {
   /** Each signature is really verified, once for all members. */
   protected verify(claim: Entity.Claim): boolean {
     const id = claim.signer.id + Bytes.sha256(claim.message) + Bytes.bufferOf(claim.signature).toString("latin1")
-    const isRight = this.verified.get(id) ?? Entity.verify(claim)
+    const isRight = this.verified.get(id) ?? Signatures.verifyInline(claim)
     this.verified.set(id, isRight)
     if (!isRight) this.findings.event("wrong signatures verified")
     return isRight
