@@ -23,7 +23,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "leave the names of keys out of the digest",
     breaks: [rules.digests],
     file: "libs/gossip/src/grants/Value.ts",
-    find: "sha256(encodeBody(body))",
+    find: "sha256(encoded)",
     replace: "sha256(encodeBody({ ...body, key: \"\" }))"
   },
   {

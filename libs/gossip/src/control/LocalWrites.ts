@@ -39,7 +39,9 @@ export const make = (replica: Replica["Service"]): Writes => {
       const { refused } = yield* offer({ rules: grants, values: [] })
       const revocations: Array<Rule.Revocation> = []
       for (const grant of grants.filter((grant) => refused.has(grant))) {
-        const revocation = authority.rules.revocationsOf(grant.id).values().find((rule) => authority.isOnChain(rule))
+        const revocation = Iterator.from(authority.rules.revocationsOf(grant.id)).find((rule) =>
+          authority.isOnChain(rule)
+        )
         revocations.push(revocation ?? (yield* new GossipError(refused.get(grant)!)))
       }
       return revocations

@@ -61,31 +61,38 @@ interface Way {
 export const find = (graph: Graph, revoked: Revoked, { key, now, root, signer }: Question): Chain | undefined => {
   if (signer === root) return []
   const ways: Array<Way> = [{ to: root, chain: [], revokers: [root], steps: Limits.searchStepsMax }]
-  const firstWays = new Map<Hash, Way>().set(root, ways[0]!)
+  // Most graphs are one line, and need neither this map nor `reached`.
+  let firstWays: Map<Hash, Way> | undefined
   for (const way of ways) {
     const allowance: Pattern.Allowance = { steps: way.steps }
-    let delegates: Map<Hash, Grant> | undefined
-    for (const grant of graph.get(way.to) ?? []) {
+    const issued = graph.get(way.to) ?? []
+    const reached = issued.length > 1 ? new Set<Hash>() : undefined
+    let delegates: Array<Grant> | undefined
+    for (const grant of issued) {
       if (--allowance.steps < 0) break
       const to = grant.holder.id
-      if (grant.expiry <= now || delegates?.has(to) === true) continue
+      if (grant.expiry <= now || reached?.has(to) === true) continue
       if (way.revokers.some((entity) => revoked.isRevokedBy(grant, entity))) continue
       if (!covers(grant, key, allowance)) continue
       if (to === signer) return longer(way.chain, grant)
-      if (grant.mayPassOn && !isDetour(way, to, firstWays.get(to))) (delegates ??= new Map()).set(to, grant)
+      if (!grant.mayPassOn || isDetour(way, to, firstWays?.get(to))) continue
+      reached?.add(to)
+      if (delegates === undefined) delegates = [grant]
+      else delegates.push(grant)
     }
     if (delegates === undefined || way.chain.length + 1 === Limits.chainGrantsMax) continue
-    for (const grant of delegates.values()) {
+    if (delegates.length > 1) firstWays ??= new Map()
+    for (const grant of delegates) {
       const to = grant.holder.id
       const revokers = revoked.hasRevoked(to) ? [...way.revokers, to] : way.revokers
       const next = {
         to,
         chain: longer(way.chain, grant),
         revokers,
-        steps: Math.floor(allowance.steps / delegates.size)
+        steps: Math.floor(allowance.steps / delegates.length)
       }
       ways.push(next)
-      if (!firstWays.has(to)) firstWays.set(to, next)
+      if (firstWays?.has(to) === false) firstWays.set(to, next)
     }
   }
   return undefined

@@ -72,7 +72,7 @@ export class Reach {
     const known = this.issuers.get(holder)
     const depth = Math.min(from.depth + 1, known?.depth ?? Infinity)
     const dominators = known?.dominators.filter((id) => id === holder || from.dominators.includes(id)) ??
-      [...from.dominators, holder]
+      from.dominators.concat(holder)
     this.issuers.set(holder, { depth, dominators })
     return depth !== known?.depth || dominators.length !== known.dominators.length
   }

@@ -2,24 +2,32 @@
 import type { Hash } from "../Bytes.ts"
 import type { CutOff, Grant, Revocation, Rule } from "./Rule.ts"
 
-/** Sets by key. An empty set takes no memory. Mutable. */
-class Index<A> {
-  private readonly sets = new Map<Hash, Set<A>>()
-  private readonly none = new Set<A>()
+/** Sets of rules by key. Most keys have one rule, which is stored without a `Set`. Mutable. */
+class Index<A extends Rule> {
+  private readonly byKey = new Map<Hash, A | Set<A>>()
 
-  get(key: Hash): ReadonlySet<A> {
-    return this.sets.get(key) ?? this.none
+  has(key: Hash): boolean {
+    return this.byKey.has(key)
   }
 
-  add(key: Hash, item: A): void {
-    this.sets.set(key, (this.sets.get(key) ?? new Set<A>()).add(item))
+  get(key: Hash): Iterable<A> {
+    const found = this.byKey.get(key)
+    return found instanceof Set ? found : found === undefined ? none : [found]
   }
 
-  delete(key: Hash, item: A): void {
-    this.sets.get(key)?.delete(item)
-    if (this.get(key).size === 0) this.sets.delete(key)
+  add(key: Hash, rule: A): void {
+    const found = this.byKey.get(key)
+    if (found instanceof Set) found.add(rule)
+    else this.byKey.set(key, found === undefined ? rule : new Set([found, rule]))
+  }
+
+  delete(key: Hash, rule: A): void {
+    const found = this.byKey.get(key)
+    if (found instanceof Set ? found.delete(rule) && found.size === 0 : found === rule) this.byKey.delete(key)
   }
 }
+
+const none: ReadonlyArray<never> = []
 
 /** Mutable. */
 export class RuleSet {
@@ -41,25 +49,25 @@ export class RuleSet {
     this.index("delete", rule)
   }
 
-  issuedBy(entity: Hash): ReadonlySet<Grant> {
+  issuedBy(entity: Hash): Iterable<Grant> {
     return this.byIssuer.get(entity)
   }
 
-  revokedBy(entity: Hash): ReadonlySet<Revocation> {
+  revokedBy(entity: Hash): Iterable<Revocation> {
     return this.byRevoker.get(entity)
   }
 
   /** The revocations of a grant, or of all grants of a holder. */
-  revocationsOf(grantOrHolder: Hash): ReadonlySet<Revocation> {
+  revocationsOf(grantOrHolder: Hash): Iterable<Revocation> {
     return this.revocations.get(grantOrHolder)
   }
 
   hasRevoked(entity: Hash): boolean {
-    return this.revokedBy(entity).size > 0
+    return this.byRevoker.has(entity)
   }
 
   isRevokedBy(grant: Grant, entity: Hash): boolean {
-    return this.revocationsOf(grant.id).size > 0 && this.revocations.get(grant.id + entity).size > 0
+    return this.revocations.has(grant.id) && this.revocations.has(grant.id + entity)
   }
 
   /** Adds the entities that hold a grant from one of these, directly or not. */

@@ -55,7 +55,7 @@ export const encodeBody = ({ isDeleted, key, signer, time, valueHash }: Body): U
   new Writer(74 + key.length).uint(1, Kind.Value).uint(6, time).hash(signer).text(key).boolean(isDeleted)
     .hash(valueHash).finish()
 
-export const hashOf = (body: Body): Hash => sha256(encodeBody(body))
+export const hashOf = (body: Body, encoded: Uint8Array = encodeBody(body)): Hash => sha256(encoded)
 
 export const isSame = (one: Body | undefined, other: Body | undefined): boolean =>
   (one && hashOf(one)) === (other && hashOf(other))
@@ -64,9 +64,14 @@ export const isSame = (one: Body | undefined, other: Body | undefined): boolean 
 export const isNewer = (one: Version, other: Version): boolean =>
   one.time === other.time ? one.hash > other.hash : one.time > other.time
 
-export const claimOf = (root: Entity.PublicKey, signer: Entity.PublicKey, head: Head): Entity.Claim => ({
+export const claimOf = (
+  root: Entity.PublicKey,
+  signer: Entity.PublicKey,
+  head: Head,
+  encoded: Uint8Array = encodeBody(head)
+): Entity.Claim => ({
   signer,
-  message: messageOf(root, encodeBody(head)),
+  message: messageOf(root, encoded),
   signature: head.signature
 })
 

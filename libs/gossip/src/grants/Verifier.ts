@@ -1,12 +1,24 @@
 /** The queue in front of `Signatures`. Senders take turns, each has a budget, and results are cached. */
 import { Clock, Effect, Latch } from "effect"
 import type { Scope } from "effect"
-import { bufferOf, sha256 } from "../Bytes.ts"
+import { bufferOf, type Hash } from "../Bytes.ts"
 import { GossipError } from "../GossipError.ts"
 import * as Limits from "../Limits.ts"
 import { Rate } from "../Pace.ts"
-import type { Claim } from "./Entity.ts"
+import type * as Entity from "./Entity.ts"
 import { Signatures } from "./Signatures.ts"
+
+export interface Claim extends Entity.Claim {
+  /** The hash of the signed body, which names the signer. A verifier serves one tree, so it identifies the message. */
+  readonly bodyHash: Hash
+}
+
+export const withHash = (bodyHash: Hash, { message, signature, signer }: Entity.Claim): Claim => ({
+  bodyHash,
+  message,
+  signature,
+  signer
+})
 
 /** One result for each claim. Fails as `Busy` if the sender is over its budget. */
 export type Verifier = (
@@ -22,23 +34,24 @@ interface Request {
 }
 
 interface Task {
-  readonly id: string
   readonly claim: Claim
   readonly request: Request
 }
 
 const busy = (why: string) => Effect.fail(new GossipError({ reason: "Busy", message: `${why}: try again later` }))
 
-const idOf = ({ message, signature, signer }: Claim): string =>
-  signer.id + sha256(message) + bufferOf(signature).toString("latin1")
+const idOf = ({ bodyHash, signature }: Claim): string => bodyHash + bufferOf(signature).toString("latin1")
+
+/** Each known claim has a place in `results`. It gets its place before its result, so that it is verified once. */
+const emptyCache = () => ({ places: new Map<string, number>(), results: new Array<boolean>() })
 
 export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Effect.gen(function*() {
   const signatures = yield* Signatures
   const clock = yield* Clock.Clock
   const hasWork = yield* Latch.make()
-  // These two maps are replaced, not emptied: V8 would keep their former entries until a full garbage collection.
+  // These two are replaced, not emptied: V8 would keep their former entries until a full garbage collection.
   let queues = new Map<string, Array<Task>>()
-  let cache = new Map<string, boolean>()
+  let cache = emptyCache()
   const wrong = new Map<string, Rate>()
   const tooMany = busy("too many signatures wait to be verified")
   const tooManyWrong = busy("this sender has sent too many wrong signatures")
@@ -66,15 +79,21 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   }
 
   const verifyAll = Effect.fnUntraced(function*(tasks: ReadonlyArray<Task>) {
-    if (cache.size > Limits.cachedSignaturesMax) cache = new Map()
-    const unknown = new Map(tasks.filter(({ id }) => !cache.has(id)).map(({ claim, id }) => [id, claim]))
-    const results = unknown.size === 0 ? [] : yield* signatures.verify([...unknown.values()])
-    unknown.keys().forEach((id, at) => cache.set(id, results[at]!))
-    for (const { id, request } of tasks) {
-      const isRight = cache.get(id)!
+    if (cache.results.length > Limits.cachedSignaturesMax) cache = emptyCache()
+    const unknown: Array<Claim> = []
+    const places = tasks.map(({ claim }) => {
+      const id = idOf(claim)
+      let place = cache.places.get(id)
+      if (place === undefined) cache.places.set(id, place = cache.results.length + unknown.push(claim) - 1)
+      return place
+    })
+    const results = unknown.length === 0 ? [] : yield* signatures.verify(unknown)
+    unknown.forEach((_, at) => cache.results.push(results[at] === true))
+    tasks.forEach(({ request }, at) => {
+      const isRight = cache.results[places[at]!]!
       if (!isRight) charge(request.sender)
       if (request.results.push(isRight) === request.count) request.resume(Effect.succeed(request.results))
-    }
+    })
   })
 
   let tasks: ReadonlyArray<Task> = []
@@ -90,6 +109,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
       verifyAll(tasks),
       (defect) =>
         Effect.map(Effect.logError("gossip: signatures could not be verified", defect), () => {
+          cache = emptyCache()
           for (const { request } of tasks) request.resume(busy("the thread for signatures has failed"))
         })
     )
@@ -106,7 +126,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
         return resume(tooMany)
       }
       const request: Request = { sender, count, results: [], resume }
-      for (const claim of claims) queue.push({ id: idOf(claim), claim, request })
+      for (const claim of claims) queue.push({ claim, request })
       queues.set(sender, queue)
       waitingCount += count
       hasWork.openUnsafe()

@@ -3,7 +3,7 @@
  * It decides on each again, because a revocation or a newer value may have come while the signature was verified.
  */
 import { Storage } from "@dkv/storage"
-import { Array as Arrays, Cause, Clock, Deferred, Effect, Latch } from "effect"
+import { Cause, Clock, Deferred, Effect, Latch } from "effect"
 import type { Scope } from "effect"
 import { GossipError } from "../GossipError.ts"
 import type { Rule } from "../grants/Rule.ts"
@@ -48,11 +48,12 @@ export const make = Effect.fnUntraced(function*(
     const now = clock.currentTimeMillisUnsafe()
     const draft = new Draft()
     if (authority.isDue(now)) yield* content.settle(now, draft)
-    yield* Pace.forEach(taken, (job) => addRules(content, job, now))
+    yield* Pace.forEach(taken.filter(({ offer }) => offer.rules.length > 0), (job) => addRules(content, job, now))
     yield* content.settle(now, draft)
     yield* content.review(now, draft)
-    const values = taken.flatMap((job) => job.offer.values.map((checked) => [job, checked] as const))
-    yield* Pace.forEach(values, ([job, { hash, value }]) => {
+    const values: Array<Checked["values"][number] & { readonly job: Job }> = []
+    for (const job of taken) for (const { hash, value } of job.offer.values) values.push({ job, hash, value })
+    yield* Pace.forEach(values, ({ hash, job, value }) => {
       if (content.has(value.key, hash)) return
       const refused = content.put(value, hash, now, draft)
       if (refused === undefined) job.added.values.push(value)
@@ -61,7 +62,7 @@ export const make = Effect.fnUntraced(function*(
     yield* store(storage, draft)
     const outcomes = taken.map(({ added, offer: { origin, refused } }): Outcome => ({ added, origin, refused }))
     yield* onCommit(draft.keys, outcomes)
-    for (const [job, outcome] of Arrays.zip(jobs.splice(0, taken.length), outcomes)) job.resume(Effect.succeed(outcome))
+    jobs.splice(0, taken.length).forEach((job, at) => job.resume(Effect.succeed(outcomes[at]!)))
   })
 
   const stop = (message: string) =>

@@ -189,7 +189,6 @@ export class Content {
   private change(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean, draft: Draft): void {
     const wasReadEarly = this.hasEarlyReads && this.readEarly.delete(key)
     if (wasReadEarly || this.values.entries.get(key) !== (isActive ? entries[0] : undefined)) draft.keys.push(key)
-    draft.move(key, this.versions.of(key), entries)
-    this.versions.set(key, entries, isActive)
+    draft.move(key, this.versions.set(key, entries, isActive), entries)
   }
 }

@@ -3,10 +3,10 @@ import { Clock, Effect } from "effect"
 import type { Hash } from "../Bytes.ts"
 import { type GossipError, type Refusal, refusal } from "../GossipError.ts"
 import type { Authority } from "../grants/Authority.ts"
-import { type Claim, shortId } from "../grants/Entity.ts"
+import { shortId } from "../grants/Entity.ts"
 import * as Rule from "../grants/Rule.ts"
 import * as Value from "../grants/Value.ts"
-import type { Verifier } from "../grants/Verifier.ts"
+import { type Verifier, withHash } from "../grants/Verifier.ts"
 import * as Pace from "../Pace.ts"
 import { type Content, denied } from "./Content.ts"
 
@@ -48,16 +48,17 @@ export const check: (content: Content, verify: Verifier, offer: Offer) => Effect
     const refused: Refusals = new Map()
     const rules = linked(authority, offer.rules, now, refused)
     const grants = rules.filter(Rule.isGrant)
-    const claims: Array<Claim> = rules.map((rule) => Rule.claimOf(root, rule))
+    const claims = rules.map((rule) => withHash(rule.id, Rule.claimOf(root, rule)))
     const values: Array<Checked["values"][number]> = []
     yield* Pace.forEach(offer.values, (value) => {
-      const hash = Value.hashOf(value)
+      const encoded = Value.encodeBody(value)
+      const hash = Value.hashOf(value, encoded)
       if (offer.origin !== "client" && content.has(value.key, hash)) return
       const objection = content.objection(value, hash, now)
       const chain = objection === undefined ? authority.chainFor(value.signer, value.key, now, grants) : undefined
       if (chain === undefined) return void refused.set(value, objection ?? denied(value))
       values.push({ value, hash })
-      claims.push(Value.claimOf(root, authority.signerOf(chain), value))
+      claims.push(withHash(hash, Value.claimOf(root, authority.signerOf(chain), value, encoded)))
     })
     const results = yield* verify(offer.sender, claims)
     const isSigned = (item: Rule.Rule | Value.Value, at: number): boolean => {

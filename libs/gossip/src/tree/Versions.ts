@@ -36,9 +36,11 @@ export class Versions {
     return main === undefined ? [] : [main, ...this.spares.get(key) ?? []]
   }
 
-  set(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean): void {
+  /** Returns the former versions. */
+  set(key: string, entries: ReadonlyArray<ValueEntry>, isActive: boolean): ReadonlyArray<ValueEntry> {
+    const former = this.of(key)
     for (const { signer } of entries) this.count(signer, 1)
-    for (const { signer } of this.of(key)) this.count(signer, -1)
+    for (const { signer } of former) this.count(signer, -1)
     const [main] = entries
     if (main === undefined || !isActive) this.active.delete(key)
     else if (this.active.entries.get(key) !== main) this.active.set(main)
@@ -46,6 +48,7 @@ export class Versions {
     else this.hidden.set(key, main)
     if (entries.length > 1) this.spares.set(key, entries.slice(1))
     else this.spares.delete(key)
+    return former
   }
 
   /** Versions may change meanwhile. Each that stays unchanged comes at least once. */
