@@ -108,7 +108,7 @@ export const idleWatchMillis = 20_000
 export const gossipKeys = 100_000
 export const gossipCallers = 256
 export const gossipWarmWrites = 20_000
-export const gossipColdWrites = 6000
+export const gossipColdWrites = 10_000
 export const gossipRoundMillis = 200
 
 /** Senders of wrong signatures, and how many each sends at once. */
