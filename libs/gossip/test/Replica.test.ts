@@ -279,11 +279,12 @@ describe("signatures", () => {
       ])
     }))
 
-  it.effect("the cache does not take the signature of one value for another", () =>
+  it.effect("the cache does not take the signature of one value or grant for another", () =>
     Effect.gen(function*() {
       const { put } = yield* node()
       const moved = { ...signed(bob, "/a/y", "v", good.grants), signature: good.signature }
-      assert.deepStrictEqual(yield* Effect.forEach([good, moved], put), ["ok", "Invalid"])
+      const widened = signed(stranger, "/b", "v", [{ ...grant(root, stranger, "/b"), signature: toAlice.signature }])
+      assert.deepStrictEqual(yield* Effect.forEach([good, moved, widened], put), ["ok", "Invalid", "Denied"])
     }))
 
   it.effect("a failure of their thread leaves no result in the cache", () =>

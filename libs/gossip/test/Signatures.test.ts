@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect, Exit, Fiber, Logger } from "effect"
 import * as Fs from "node:fs"
 import * as Batch from "../src/ed25519/Batch.ts"
 import * as Signature from "../src/ed25519/Signature.ts"
 import * as Entity from "../src/grants/Entity.ts"
 import * as Signatures from "../src/grants/Signatures.ts"
+import * as SignatureThread from "../src/grants/SignatureThread.ts"
 import { bytesOf, claimOf, craft, numberFor, order, Point, prime, torsion, withS } from "./ed25519/crafting.ts"
 import { dice, entity } from "./signing.ts"
 
@@ -17,6 +18,7 @@ const signedBy = (signer: Entity.Entity, text: string): Entity.Claim => {
 }
 const signers = Array.from({ length: Batch.signaturesMax }, (_, at) => entity(at))
 const right = signers.map((signer, at) => signedBy(signer, "m".repeat(at)))
+const rsa = signedBy(Entity.generate("rsa", 2048), "m")
 const [a, r] = [numberFor("a") % order, numberFor("r") % order]
 const [A, R] = [Point.BASE.multiply(a), Point.BASE.multiply(r)]
 
@@ -82,12 +84,16 @@ it.layer(Signatures.layerWorker, { excludeTestServices: true })("members and cli
     return expectAll(damaged, false)
   })
 
+  it.effect("on RSA signatures", () => {
+    const wrong = [64, 256, 512].map((size) => ({ ...rsa, signature: Buffer.alloc(size, 1) }))
+    return Effect.andThen(expectAll([rsa], true), expectAll([{ ...rsa, message: Buffer.of(0) }, ...wrong], false))
+  })
+
   it.effect("on each claim of a long list with both kinds of keys", () =>
     Effect.gen(function*() {
-      const rsa = signedBy(Entity.generate("rsa", 2048), "m")
       const ofOneKey = Array.from({ length: 200 }, (_, at) => signedBy(signers[0]!, `${at}`))
       const claims = [rsa, ...right, rsa, ...ofOneKey, rsa]
-      for (const wrong of [[], [0], [1], [128, 129], [130, 330]]) {
+      for (const wrong of [[], [0], [1], [128, 129], [130, 330], claims.keys().drop(100).take(40).toArray()]) {
         const mixed = claims.map((claim, at) => wrong.includes(at) ? { ...claim, message: Buffer.of(0) } : claim)
         assert.deepStrictEqual(yield* verify(mixed), claims.map((_, at) => !wrong.includes(at)))
       }
@@ -95,13 +101,22 @@ it.layer(Signatures.layerWorker, { excludeTestServices: true })("members and cli
     }))
 })
 
+const equationOf = (claims: ReadonlyArray<Entity.Claim>) => {
+  const keys = new Map(claims.map(({ signer }) => [signer.id, Entity.ed25519KeyOf(signer)!]))
+  return Batch.equationOf(
+    claims.map(({ message, signature, signer }) => Signature.parse(keys.get(signer.id)!, message, signature)!)
+  )
+}
+
+it("S = L and each y from p on are refused before any arithmetic", () => {
+  const isTaken = (y: bigint, S: bigint) =>
+    Signature.parse(bytesOf(y), Buffer.of(), Buffer.concat([R.toBytes(), bytesOf(S)])) !== undefined
+  assert.deepStrictEqual([isTaken(prime - 2n, order - 1n), isTaken(prime - 2n, order)], [true, false])
+  for (let y = prime; y < 2n ** 255n; y++) assert.isFalse(isTaken(y, 1n) || isTaken(y + 2n ** 255n, 1n))
+})
+
 describe("a batch", () => {
-  const holds = (claims: ReadonlyArray<Entity.Claim>) => {
-    const keys = new Map(claims.map(({ signer }) => [signer.id, Entity.ed25519KeyOf(signer)!]))
-    return Batch.holds(Batch.equationOf(
-      claims.map(({ message, signature, signer }) => Signature.parse(keys.get(signer.id)!, message, signature)!)
-    ))
-  }
+  const holds = (claims: ReadonlyArray<Entity.Claim>) => Batch.holds(equationOf(claims))
 
   it("of right signatures holds, so that they are not checked one by one", () => {
     const crafted = torsion.map((T) => craft(a, A.add(T).toBytes(), r, R.add(T).toBytes()))
@@ -118,15 +133,39 @@ describe("a batch", () => {
     assert.isFalse(holds([withS(right[0]!, 1n), withS(right[0]!, -1n)]))
   })
 
-  it("has new factors each time, because a forger who knows them can cancel his errors", () => {
-    const signature = Signature.parse(A.toBytes(), Buffer.of(), right[0]!.signature)!
-    const equations = [1, 2].map(() => Buffer.from(Batch.equationOf([signature, signature])))
-    const halves = equations.flatMap((terms) => [32, 40, 96, 104].map((at) => terms.readBigUInt64LE(at)))
-    assert.strictEqual(new Set(halves).size, 8)
+  it("has new factors of 128 bits each time, because a forger who knows them can cancel his errors", () => {
+    const factors = [2, 3, 128, 128].flatMap((count) => {
+      const terms = equationOf(right.slice(0, count))
+      return Array.from(
+        { length: count },
+        (_, at) => Signature.readNumber(new DataView(terms.buffer, terms.byteOffset), 64 * at + 32, 32)
+      )
+    })
+    assert.strictEqual(new Set(factors).size, factors.length)
+    assert.deepStrictEqual([factors.reduce((x, y) => x | y), factors.reduce((x, y) => x & y)], [2n ** 128n - 1n, 0n])
   })
 })
 
-it.live("a process that cannot run the WebAssembly program warns once, and still verifies", () =>
+describe("the thread", () => {
+  const [holding, failing] = [equationOf(right), equationOf(right.with(0, withS(right[0]!, 1n)))]
+
+  it.live("gives each caller its own answer, also after an interrupted one", () =>
+    Effect.gen(function*() {
+      const thread = yield* SignatureThread.make
+      yield* Fiber.interrupt(yield* Effect.forkChild(thread([holding]), { startImmediately: true }))
+      const answers = yield* Effect.forEach([[failing], [holding, failing], [holding]], thread, { concurrency: 3 })
+      assert.deepStrictEqual(answers, [[false], [true, false], [true]])
+    }))
+
+  it.live("starts again after a failure", () =>
+    Effect.gen(function*() {
+      const thread = yield* SignatureThread.make
+      assert.isTrue(Exit.hasDies(yield* Effect.exit(thread([{ ...rsa, signer: { id: "", der: Buffer.of(0) } }]))))
+      assert.deepStrictEqual(yield* thread([holding, rsa]), [true, true])
+    }))
+})
+
+it.live("a process that cannot run the WebAssembly program warns once, and verifies with pauses", () =>
   Effect.gen(function*() {
     const log: Array<string> = []
     const breakOrMend = Effect.sync(() => Batch.program()[0]! ^= 1)
@@ -137,4 +176,8 @@ it.live("a process that cannot run the WebAssembly program warns once, and still
     assert.deepStrictEqual(results, [[true, false], [true, false]])
     assert.strictEqual(log.length, 1)
     assert.include(log[0], "verified slowly")
+    const turns = { count: 0 }
+    yield* Effect.forkChild(Effect.forever(Effect.map(Effect.sleep(1), () => turns.count++)))
+    yield* verify(Array(40).fill(withS(right[1]!, 1n)))
+    assert.isAbove(turns.count, 0)
   }).pipe(Effect.provide(Signatures.layerWorker)))

@@ -56,7 +56,7 @@ export const equationOf = (signatures: ReadonlyArray<Signature>): Uint8Array => 
   return terms.subarray(0, size)
 }
 
-/** One signature needs none. */
+/** A single signature needs no random factor. */
 const randomFactors = (count: number): ReadonlyArray<bigint> => {
   if (count === 1) return [1n]
   const random = Crypto.randomFillSync(new DataView(new ArrayBuffer(factorBytes * count)))

@@ -12,11 +12,11 @@ export const termBytes = 64
 export interface Exports {
   /** The terms go to its start. */
   readonly memory: { readonly buffer: ArrayBuffer }
-  /** 1 if the equation holds. 0 if it does not, if a term has no point, or if there are more than `termsMax`. */
+  /** 1 if the equation holds. 0 if it does not, if a point is not on the curve, or if there are more than `termsMax`. */
   readonly main: (termCount: number) => number
 }
 
-/** The types of Node lack it. */
+/** The types of Node do not declare `WebAssembly`. */
 declare const WebAssembly: {
   readonly Module: new(bytes: Uint8Array) => object
   readonly Instance: new(module: object) => { readonly exports: Exports }

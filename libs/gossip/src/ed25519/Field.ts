@@ -12,7 +12,7 @@ export const pairBytes: number = 16 * limbCount
 
 export interface Pair {
   readonly address: Code
-  /** No limb is further from 0 than this number times half the unit of the next limb, and 1 %. Products have 1. */
+  /** The size of each limb is at most 1.01 · bound · half the unit of the next limb. A product has the bound 1. */
   readonly bound: number
 }
 
@@ -35,7 +35,7 @@ export interface Field {
   readonly isOdd: (a: Pair, lane: Lane) => Code
 }
 
-/** The most for the bounds of two factors, multiplied. A test computes that this leaves all columns exact. */
+/** The limit for the product of the bounds of two factors. A test computes that this leaves all columns exact. */
 export const boundMax = 16
 
 /** The first bit of a limb. */
@@ -106,7 +106,7 @@ const limbAt = (address: Code, at: number): Code => f64x2.load(address, 16 * at)
 
 const sumOf = (values: ReadonlyArray<Code>): Code => values.reduce((sum, value) => f64x2.add(sum, value))
 
-/** Beside this large number, a double has no room for what is below 2^bit. */
+/** Adding this constant rounds away the bits below 2^bit. */
 const rounderOf = (bit: number): number => 3 * 2 ** (51 + bit)
 
 /** To the nearest multiple of the rounder's 2^bit. */

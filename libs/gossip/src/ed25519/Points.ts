@@ -9,7 +9,7 @@ export const pointBytes: number = 2 * pairBytes
 
 /** Each returns a call. The arguments are addresses, and `into` may be that of `point`. */
 export interface Points {
-  /** Its result is 0 if one of them is no point. It accepts y >= p, and x = 0 with either sign. */
+  /** Its result is 0 if one of them is not on the curve. It accepts y >= p, and x = 0 with either sign. */
   readonly decodeTwo: (into0: Code, bytes0: Code, into1: Code, bytes1: Code) => Code
   readonly setNeutral: (into: Code) => Code
   /** Makes the form that `add` and `subtract` take as `addend`. `into` must be another address. */

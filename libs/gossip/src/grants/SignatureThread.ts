@@ -43,6 +43,8 @@ parentPort.on("message", (memory) => {
 /** The thread starts at the first use, and again after a failure. */
 export const make: Effect.Effect<SignatureThread, never, Scope.Scope> = Effect.gen(function*() {
   const turn = yield* Semaphore.make(1)
+  // Writing it takes about 30 ms, which must not hold up a running member.
+  const workerData = Batch.program()
   let worker: Worker | undefined
   yield* Effect.addFinalizer(() => turn.withPermit(Effect.promise(() => worker?.terminate() ?? Promise.resolve(0))))
   const ask: SignatureThread = (checks) =>
@@ -50,7 +52,7 @@ export const make: Effect.Effect<SignatureThread, never, Scope.Scope> = Effect.g
       const { buffer } = new Uint8Array(encode(checks))
       const thread = worker ??= new Worker(program, {
         eval: true,
-        workerData: Batch.program(),
+        workerData,
         resourceLimits: { maxYoungGenerationSizeMb: 2 }
       })
       const onError = (error: unknown): void => {

@@ -47,28 +47,31 @@ export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
   })
 )
 
-/** One equation decides on a batch of Ed25519 signatures. If it does not hold, each of them is checked alone. */
+/** One equation decides on a batch of Ed25519 signatures. If it does not hold, the batch is checked again in parts. */
 const verifyInBatches = Effect.fnUntraced(
   function*(thread: SignatureThread.SignatureThread, claims: ReadonlyArray<Entity.Claim>) {
     const results = claims.map(() => false)
-    /** Returns the groups whose check has failed. */
-    const check = (groups: ReadonlyArray<Group>) =>
-      Effect.map(thread(groups.map(({ check }) => check)), (answers) =>
-        groups.filter(({ places }, at) => {
-          for (const place of places) results[place] = answers[at] === true
-          return answers[at] !== true
-        }))
-    const { ed25519, rsa, signatures } = sorted(claims)
-    const batchOf = (places: ReadonlyArray<number>): Group => ({
-      places,
-      check: Batch.equationOf(places.map((place) => signatures[place]!))
-    })
-    const failed = yield* check([...rsa, ...Arrays.chunksOf(ed25519, Batch.signaturesMax).map(batchOf)])
-    const doubtful = failed.flatMap(({ places }) => places.length > 1 ? places : [])
-    if (doubtful.length > 0) yield* check(doubtful.map((place) => batchOf([place])))
+    const { ed25519, rsa, signatures } = byKeyType(claims)
+    const batchesOf = (all: ReadonlyArray<number>, size: number): Array<Group> =>
+      Arrays.chunksOf(all, size).map((places) => ({
+        places,
+        check: Batch.equationOf(places.map((place) => signatures[place]!))
+      }))
+    let groups = [...rsa, ...batchesOf(ed25519, Batch.signaturesMax)]
+    while (groups.length > 0) {
+      const answers = yield* thread(groups.map(({ check }) => check))
+      groups = groups.flatMap(({ places }, at) => {
+        if (answers[at] !== true) return places.length > 1 ? batchesOf(places, Math.ceil(places.length / partsMax)) : []
+        for (const place of places) results[place] = true
+        return []
+      })
+    }
     return results
   }
 )
+
+/** About the square root of a full batch, so that two more rounds find a wrong signature. */
+const partsMax = 12
 
 /** A check, and the places of the claims on which it decides. */
 interface Group {
@@ -77,7 +80,7 @@ interface Group {
 }
 
 /** `ed25519` has the places of the well-formed signatures. */
-const sorted = (claims: ReadonlyArray<Entity.Claim>) => {
+const byKeyType = (claims: ReadonlyArray<Entity.Claim>) => {
   const rsa: Array<Group> = []
   const ed25519: Array<number> = []
   const keys = new Map<Hash, Uint8Array>()

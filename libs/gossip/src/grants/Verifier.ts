@@ -9,7 +9,7 @@ import type * as Entity from "./Entity.ts"
 import { Signatures } from "./Signatures.ts"
 
 export interface Claim extends Entity.Claim {
-  /** The hash of the signed body, which names the signer. A verifier serves one tree, so it identifies the message. */
+  /** The hash of the signed body. Within one tree, the hash identifies the message and its signer. */
   readonly bodyHash: Hash
 }
 
@@ -105,8 +105,10 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   )
   yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Effect.andThen(hasWork.await, Effect.yieldNow), () => {
     tasks = takeTurn()
+    // A wrong signature slows its whole batch. So senders that have sent one get batches of their own.
+    const parts = Map.groupBy(tasks, ({ request }) => wrong.has(request.sender)).values()
     return Effect.catchDefect(
-      verifyAll(tasks),
+      Effect.forEach(parts, verifyAll, { discard: true }),
       (defect) =>
         Effect.map(Effect.logError("gossip: signatures could not be verified", defect), () => {
           cache = emptyCache()

@@ -89,6 +89,29 @@ describe("the field", () => {
     }
   })
 
+  it("the bound of each result covers its limbs", () => {
+    const full = limbs.map((at) => largest(2, at) * 2 ** startOf(at))
+    const operations: ReadonlyArray<Parameters<typeof compile>[1]> = [
+      (field, a, b) => field.add(a, b),
+      (field, a, b) => field.subtract(a, field.subtract(field.constant(0n), b)),
+      (field, a) => field.pick(a, 1, field.mix(a), 0),
+      (field, a) => field.pick(field.mix(a), 1, field.constant(0n), 0),
+      (field) => field.constant(2n ** 255n - 1n),
+      (field) => field.decode(field.constant(0n).address, field.constant(0n).address)
+    ]
+    const bounds = operations.map((operation) => {
+      let bound = 0
+      const run = compile([2, 2], (...parameters) => {
+        const result = operation(...parameters)
+        bound = result.bound
+        return result
+      })
+      assert.isTrue(run(full, full).limbs.every((limb, at) => Math.abs(limb) <= largest(bound, at) * 2 ** startOf(at)))
+      return bound
+    })
+    assert.deepStrictEqual(bounds, [4, 4, 4, 4, 2, 2])
+  })
+
   it("code that could lose a bit is refused", () => {
     assert.throws(() => compile([4, 5], (field, a, b) => field.multiply(a, b)), RangeError)
     assert.throws(() => compile([5, 1], (field, a) => field.square(a)), RangeError)

@@ -1,0 +1,45 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { Signatures } from "../src/grants/Signatures.ts"
+import * as Verifier from "../src/grants/Verifier.ts"
+import * as Limits from "../src/Limits.ts"
+import { root } from "./signing.ts"
+
+/** Its text is its message, and it is wrong if that begins with "wrong". */
+const claimOf = (text: string): Verifier.Claim => ({
+  bodyHash: text,
+  signer: root.publicKey,
+  message: Buffer.from(text),
+  signature: Buffer.alloc(64)
+})
+
+const make = Effect.gen(function*() {
+  const batches: Array<Array<string>> = []
+  const verifier = yield* Effect.provideService(Verifier.make, Signatures, {
+    verify: (claims) =>
+      Effect.sync(() => {
+        batches.push(claims.map(({ message }) => String(message)))
+        return batches.at(-1)!.map((text) => !text.startsWith("wrong"))
+      })
+  })
+  return { batches, verify: (sender: string, texts: ReadonlyArray<string>) => verifier(sender, texts.map(claimOf)) }
+})
+
+it.effect("a sender that has sent a wrong signature shares no batch with the others", () =>
+  Effect.gen(function*() {
+    const { batches, verify } = yield* make
+    yield* verify("b", ["wrong"])
+    const calls = [verify("a", ["a"]), verify("b", ["b", "wrong again"]), verify("c", ["c"])]
+    assert.deepStrictEqual(yield* Effect.all(calls, { concurrency: 3 }), [[true], [true, false], [true]])
+    assert.deepStrictEqual(batches, [["wrong"], ["a", "c"], ["b", "wrong again"]])
+  }))
+
+it.effect("the cache answers for a known claim, until it is full", () =>
+  Effect.gen(function*() {
+    const { batches, verify } = yield* make
+    yield* Effect.replicateEffect(verify("a", ["first"]), 2)
+    assert.strictEqual(batches.length, 1)
+    yield* verify("a", Array.from({ length: Limits.cachedSignaturesMax }, (_, at) => `${at}`))
+    yield* verify("a", ["first"])
+    assert.deepStrictEqual(batches.at(-1), ["first"])
+  }))
