@@ -197,7 +197,8 @@ export const make: Effect.Effect<Passwords, never, Scope.Scope> = Effect.gen(fun
 
   const derive = (task: Task): Effect.Effect<Uint8Array, PasswordError> =>
     Effect.callback((resume) => {
-      worker ??= new Worker(program, { eval: true })
+      // The default for code reserves so much virtual memory that a limit on it can end the process.
+      worker ??= new Worker(program, { eval: true, resourceLimits: { codeRangeSizeMb: 16 } })
       worker.unref()
       const end = (result: Effect.Effect<Uint8Array, PasswordError>): void => {
         worker?.removeAllListeners("message").removeAllListeners("error")
