@@ -77,6 +77,9 @@ export const signaturesMax = 16_384
 /** Signatures that go to the thread at once. Senders take turns within them. */
 export const turnSignaturesMax = 512
 
+/** The same without WebAssembly, where a wrong signature takes about 10 ms. */
+export const slowTurnSignaturesMax = 8
+
 /** Wrong signatures of one sender. Above this rate, all its input is refused as `Busy`. */
 export const wrongSignaturesPerSecond = 50
 

@@ -176,6 +176,7 @@ it.live("a process that cannot run the WebAssembly program warns once, and verif
     assert.deepStrictEqual(results, [[true, false], [true, false]])
     assert.strictEqual(log.length, 1)
     assert.include(log[0], "verified slowly")
+    assert.isTrue((yield* Signatures.Signatures).isSlow?.())
     const turns = { count: 0 }
     yield* Effect.forkChild(Effect.forever(Effect.map(Effect.sleep(1), () => turns.count++)))
     yield* verify(Array(40).fill(withS(right[1]!, 1n)))

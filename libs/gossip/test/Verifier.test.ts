@@ -13,9 +13,10 @@ const claimOf = (text: string): Verifier.Claim => ({
   signature: Buffer.alloc(64)
 })
 
-const make = Effect.gen(function*() {
+const make = Effect.fnUntraced(function*(isSlow = false) {
   const batches: Array<Array<string>> = []
   const verifier = yield* Effect.provideService(Verifier.make, Signatures, {
+    isSlow: () => isSlow,
     verify: (claims) =>
       Effect.sync(() => {
         batches.push(claims.map(({ message }) => String(message)))
@@ -27,7 +28,7 @@ const make = Effect.gen(function*() {
 
 it.effect("a sender that has sent a wrong signature shares no batch with the others", () =>
   Effect.gen(function*() {
-    const { batches, verify } = yield* make
+    const { batches, verify } = yield* make()
     yield* verify("b", ["wrong"])
     const calls = [verify("a", ["a"]), verify("b", ["b", "wrong again"]), verify("c", ["c"])]
     assert.deepStrictEqual(yield* Effect.all(calls, { concurrency: 3 }), [[true], [true, false], [true]])
@@ -36,10 +37,19 @@ it.effect("a sender that has sent a wrong signature shares no batch with the oth
 
 it.effect("the cache answers for a known claim, until it is full", () =>
   Effect.gen(function*() {
-    const { batches, verify } = yield* make
+    const { batches, verify } = yield* make()
     yield* Effect.replicateEffect(verify("a", ["first"]), 2)
     assert.strictEqual(batches.length, 1)
     yield* verify("a", Array.from({ length: Limits.cachedSignaturesMax }, (_, at) => `${at}`))
     yield* verify("a", ["first"])
     assert.deepStrictEqual(batches.at(-1), ["first"])
+  }))
+
+it.effect("where verification is slow, a sender waits for only a few signatures of another", () =>
+  Effect.gen(function*() {
+    const { batches, verify } = yield* make(true)
+    const many = Array.from({ length: 100 }, (_, at) => `${at}`)
+    yield* Effect.all([verify("a", many), verify("b", ["b"])], { concurrency: 2 })
+    assert.include(batches[0]!, "b")
+    assert.isTrue(batches.every(({ length }) => length <= Limits.slowTurnSignaturesMax))
   }))

@@ -53,7 +53,8 @@ export const make: Effect.Effect<SignatureThread, never, Scope.Scope> = Effect.g
       const thread = worker ??= new Worker(program, {
         eval: true,
         workerData,
-        resourceLimits: { maxYoungGenerationSizeMb: 2 }
+        // The default for code reserves so much virtual memory that a limit on it can end the process.
+        resourceLimits: { maxYoungGenerationSizeMb: 2, codeRangeSizeMb: 16 }
       })
       const onError = (error: unknown): void => {
         worker = undefined

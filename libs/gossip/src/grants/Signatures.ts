@@ -10,6 +10,8 @@ import * as SignatureThread from "./SignatureThread.ts"
 export class Signatures extends Context.Service<Signatures, {
   /** One result for each claim. */
   readonly verify: (claims: ReadonlyArray<Entity.Claim>) => Effect.Effect<ReadonlyArray<boolean>>
+  /** Whether a signature can take milliseconds. Then callers should pass only a few at once. */
+  readonly isSlow?: () => boolean
 }>()("@dkv/gossip/Signatures") {}
 
 /** On the calling thread. It refuses a wrong signature much faster than `Entity.verify`. */
@@ -35,10 +37,12 @@ export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
       isSupported = false
       const warning =
         `gossip: signatures are verified slowly, on the main thread, because WebAssembly failed (${why}). ` +
-        "Run Node without --jitless and without a limit on virtual memory, on a processor with SSE4.1 or NEON"
+        "Run Node without --jitless, on a processor with SSE4.1 or NEON. With a limit on virtual memory, set " +
+        "NODE_OPTIONS=--disable-wasm-trap-handler"
       return Effect.andThen(Effect.logWarning(warning), verifySlowly(claims))
     }
     return {
+      isSlow: () => !isSupported,
       verify: (claims) =>
         isSupported
           ? Effect.catch(verifyInBatches(thread, claims), ({ message }) => fallBack(claims, message))

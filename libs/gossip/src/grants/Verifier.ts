@@ -60,8 +60,9 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   let waitingCount = 0
 
   const takeTurn = (): Array<Task> => {
-    const share = Math.ceil(Limits.turnSignaturesMax / queues.size)
-    const tasks = [...queues.entries().take(Limits.turnSignaturesMax)].flatMap(([sender, queue]) => {
+    const size = signatures.isSlow?.() === true ? Limits.slowTurnSignaturesMax : Limits.turnSignaturesMax
+    const share = Math.ceil(size / queues.size)
+    const tasks = [...queues.entries().take(size)].flatMap(([sender, queue]) => {
       queues.delete(sender)
       if (queue.length > share) queues.set(sender, queue)
       return queue.splice(0, share)
