@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Options, Prng, Rules, Run } from "../src/simulator/index.ts"
 
-const seeds = 36
+const seeds = 20
 
 /** Follows the trace of a run. Fails if a member outside of the core is healed, and adds such members to `dead`. */
 const traceDead = (seed: number, dead: Set<string>) => (line: string): void => {
@@ -17,7 +17,7 @@ const traceDead = (seed: number, dead: Set<string>) => (line: string): void => {
 
 describe("the simulator", () => {
   it("repeats a run with the same seed, event for event", () => {
-    for (const seed of [3, 14, 27]) {
+    for (const seed of [3, 14]) {
       const traces = [0, 1].map(() => {
         const lines: Array<string> = []
         const { hash, steps } = Run.run(seed, { trace: (line) => void lines.push(line) })

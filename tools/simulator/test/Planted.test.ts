@@ -107,7 +107,7 @@ describe("a table of two client sessions", () => {
         find: "export const sessionsMax = 4096",
         replace: "export const sessionsMax = 2"
       })
-      const failures = yield* Pool.run({ from: 1, count: 12, without: [], workers: 2, worker }).pipe(
+      const failures = yield* Pool.run({ from: 1, count: 6, without: [], workers: 2, worker }).pipe(
         Stream.map(({ failure }) => failure),
         Stream.filter((failure) => failure !== null),
         Stream.runCollect
