@@ -64,7 +64,7 @@ export const program = (termsMax: number): Uint8Array => {
   })
 
   const addDigits = code.define((term: Code) => {
-    // The copy has zeros behind it.
+    // Zeros follow the copy, because the last windows read beyond the scalar.
     const scalar = code.reserve(36)
     for (let at = 0; at < 32; at += 4) code.run(i32.store(scalar, at, i32.load(terms(term), 32 + at)))
     const [place, carry] = [code.variable("i32", zero), code.variable("i32", zero)]
@@ -73,7 +73,7 @@ export const program = (termsMax: number): Uint8Array => {
       const bits = i32.and(i32.shiftRight(word, i32.and(place.get, i32.of(7))), i32.of(2 ** width - 1))
       const window = code.variable("i32", i32.add(bits, carry.get)).get
       code.when(i32.and(window, one), () => {
-        // From 17 on, the digit is the window less 32, and 32 is carried.
+        // From 17 on, the digit is the window minus 32, and 32 is carried.
         carry.set(i32.shiftRight(window, i32.of(width - 1)))
         const size = i32.choose(carry.get, i32.subtract(i32.of(2 ** width), window), window)
         const multiple = multipleOf(term, i32.shiftRight(size, one))

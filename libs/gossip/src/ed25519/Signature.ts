@@ -46,7 +46,7 @@ const scratch = Buffer.from(view.buffer)
 const prime = 2n ** 255n - 19n
 const yOfOrder8 = 0x5fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28f95e826n
 
-/** The second bytes of all weak points. They spare most points the check. */
+/** The second bytes of all weak points. Most points have another one, and need no further check. */
 const suspects = [0n, prime, yOfOrder8, prime - yOfOrder8].map((y) => Number(y >> 8n & 255n))
 
 /** A point of small order, for which anyone can sign, or an encoding that is not canonical. */
