@@ -23,9 +23,8 @@ const announcing = Effect.gen(function*() {
   let announced: Digests | undefined
   let known = new Set<string>()
   let quietMillis = 0
-  while (true) {
+  const announce = (peers: ReadonlyArray<Peer>): void => {
     const digests = replica.digests()
-    const peers = members.peers()
     const hasChanged = announced === undefined || !areEqual(announced, digests)
     const targets = new Set([
       ...hasChanged ? Candidates.nearestFirst(members, peers).slice(0, Limits.announceMembers) : [],
@@ -33,8 +32,13 @@ const announcing = Effect.gen(function*() {
       ...Pushes.sample(random, peers.filter(({ name }) => !known.has(name)), 1)
     ])
     for (const { address } of targets) wire.send(address, "tree", Messages.encode(Messages.announce, digests))
-    known = new Set(peers.map(({ name }) => name))
     if (targets.size > 0) [announced, quietMillis] = [digests, 0]
+  }
+  while (true) {
+    const peers = members.peers()
+    // A member that waits for its first peer comes here often, and must not hash its tree each time.
+    if (peers.length > 0) announce(peers)
+    known = new Set(peers.map(({ name }) => name))
     yield* Effect.sleep(announced === undefined ? Limits.answersMillis : Limits.announceMillis)
     quietMillis += Limits.announceMillis
   }

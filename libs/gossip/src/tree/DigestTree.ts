@@ -36,9 +36,17 @@ interface Node<A> {
   count: number
   /** Undefined after a change. */
   hash: Hash | undefined
-  /** A leaf has entries, in the order of their hashes. A branch has children. */
+  /** Those of a leaf, in any order. The array is replaced, not changed, because a listing may be reading it. */
   entries: ReadonlyArray<A>
-  children: Array<Node<A> | undefined> | undefined
+  readonly branch: Branch<A> | undefined
+}
+
+interface Branch<A> {
+  readonly children: Array<Node<A> | undefined>
+  /** What is hashed: the byte 1, then the hashes of the children. */
+  readonly input: Buffer
+  /** A bit for each child whose hash in `input` is out of date. */
+  changed: number
 }
 
 const digitAt = (place: Hash, depth: number): number => (place.charCodeAt(depth >> 1) >> (depth & 1 ? 0 : 4)) & 15
@@ -72,7 +80,7 @@ export class DigestTree<A extends Entry> {
   }
 
   isLeaf(range: Range): boolean {
-    return this.nodeAt(range)?.children === undefined
+    return this.nodeAt(range)?.branch === undefined
   }
 
   hashAt(range: Range): Hash {
@@ -93,25 +101,25 @@ export class DigestTree<A extends Entry> {
     let node = this.root
     for (let depth = 0; node !== undefined && depth < range.depth; depth++) {
       const digit = digitOf(range, depth)
-      node = node.children === undefined
+      node = node.branch === undefined
         ? nodeOf(node.entries.filter(({ name }) => digitAt(sha256(name), depth) === digit), depth + 1)
-        : node.children[digit]
+        : node.branch.children[digit]
     }
     return node
   }
 }
 
-/** The entries must be in the order of their hashes. */
 const nodeOf = <A extends Entry>(entries: ReadonlyArray<A>, depth: number): Node<A> | undefined => {
   const count = entries.length
   if (count === 0) return undefined
   // The copy has no spare room.
   if (count <= leafEntriesMax || depth === depthMax) {
-    return { count, hash: undefined, entries: entries.slice(), children: undefined }
+    return { count, hash: undefined, entries: entries.slice(), branch: undefined }
   }
   const groups = Map.groupBy(entries, ({ name }) => digitAt(sha256(name), depth))
   const children = Array.from({ length: branches }, (_, digit) => nodeOf(groups.get(digit) ?? [], depth + 1))
-  return { count, hash: undefined, entries: [], children }
+  const input = Buffer.alloc(1 + branches * hashBytes, 1)
+  return { count, hash: undefined, entries: [], branch: { children, input, changed: 2 ** branches - 1 } }
 }
 
 const replace = <A extends Entry>(
@@ -124,33 +132,43 @@ const replace = <A extends Entry>(
   if (node === undefined) return next && nodeOf([next], depth)
   node.count += Number(next !== undefined) - Number(former !== undefined)
   node.hash = undefined
-  if (node.children === undefined) {
+  const { branch } = node
+  if (branch === undefined) {
     if (former !== undefined) node.entries = node.entries.toSpliced(node.entries.indexOf(former), 1)
-    if (next !== undefined) node.entries = inserted(node.entries, next)
+    if (next !== undefined) node.entries = node.entries.toSpliced(0, 0, next)
     return node.count > 0 && node.count <= leafEntriesMax ? node : nodeOf(node.entries, depth)
   }
   const digit = digitAt(place, depth)
-  node.children[digit] = replace(node.children[digit], depth + 1, place, former, next)
-  return node.count > leafEntriesMax ? node : nodeOf(entriesOf(node).reduce(inserted<A>, []), depth)
+  branch.children[digit] = replace(branch.children[digit], depth + 1, place, former, next)
+  branch.changed |= 1 << digit
+  return node.count > leafEntriesMax ? node : nodeOf([...entriesOf(node)], depth)
 }
-
-const inserted = <A extends Entry>(entries: ReadonlyArray<A>, entry: A): ReadonlyArray<A> =>
-  entries.toSpliced(entries.findLastIndex(({ hash }) => hash < entry.hash) + 1, 0, entry)
 
 function* entriesOf<A>(node: Node<A> | undefined): Generator<A, undefined> {
   yield* node?.entries ?? []
-  for (const child of node?.children ?? []) yield* entriesOf(child)
+  for (const child of node?.branch?.children ?? []) yield* entriesOf(child)
 }
 
-/** The input of a node's hash, for each number of hashes in it. */
-const inputs: Array<Buffer> = []
+const hashOf = (node: Node<Entry> | undefined): Hash =>
+  node === undefined
+    ? emptyHash
+    : node.hash ??= sha256(node.branch === undefined ? leafInput(node.entries) : branchInput(node.branch))
 
-const hashOf = (node: Node<Entry> | undefined): Hash => {
-  if (node === undefined) return emptyHash
-  if (node.hash !== undefined) return node.hash
-  const hashes = node.children?.map(hashOf) ?? node.entries.map(({ hash }) => hash)
-  const input = inputs[hashes.length] ??= Buffer.alloc(1 + hashes.length * hashBytes)
-  input[0] = node.children === undefined ? 0 : 1
-  input.write(hashes.join(""), 1, "latin1")
-  return node.hash = sha256(input)
+/** One for each number of entries. */
+const leafInputs: Array<Buffer> = []
+
+/** The byte 0, then the hashes of the entries in ascending order. The next call overwrites it. */
+const leafInput = (entries: ReadonlyArray<Entry>): Buffer => {
+  const input = leafInputs[entries.length] ??= Buffer.alloc(1 + entries.length * hashBytes)
+  input.write(entries.map(({ hash }) => hash).sort().join(""), 1, "latin1")
+  return input
+}
+
+const branchInput = (branch: Branch<Entry>): Buffer => {
+  const { changed, children, input } = branch
+  for (let digit = 0; digit < branches; digit++) {
+    if (changed >> digit & 1) input.write(hashOf(children[digit]), 1 + digit * hashBytes, "latin1")
+  }
+  branch.changed = 0
+  return input
 }
