@@ -91,9 +91,9 @@ it.layer(Signatures.layerWorker, { excludeTestServices: true })("members and cli
 
   it.effect("on each claim of a long list with both kinds of keys", () =>
     Effect.gen(function*() {
-      const ofOneKey = Array.from({ length: 200 }, (_, at) => signedBy(signers[0]!, `${at}`))
+      const ofOneKey = Array.from({ length: 50 }, (_, at) => signedBy(signers[0]!, `${at}`))
       const claims = [rsa, ...right, rsa, ...ofOneKey, rsa]
-      for (const wrong of [[], [0], [1], [128, 129], [130, 330], claims.keys().drop(100).take(40).toArray()]) {
+      for (const wrong of [[], [0], [1], [512, 513], [514, 564], claims.keys().drop(490).take(40).toArray()]) {
         const mixed = claims.map((claim, at) => wrong.includes(at) ? { ...claim, message: Buffer.of(0) } : claim)
         assert.deepStrictEqual(yield* verify(mixed), claims.map((_, at) => !wrong.includes(at)))
       }
@@ -120,12 +120,12 @@ describe("a batch", () => {
 
   it("of right signatures holds, so that they are not checked one by one", () => {
     const crafted = torsion.map((T) => craft(a, A.add(T).toBytes(), r, R.add(T).toBytes()))
-    assert.isTrue(holds(right))
+    for (const count of [2, 100, right.length]) assert.isTrue(holds(right.slice(0, count)))
     assert.isTrue(holds([...crafted, ...crafted, ...right.slice(0, 3)]))
   })
 
   it("does not hold with one wrong signature, in whichever place", () => {
-    for (const at of [0, 1, 2, 63, 64, 126, 127]) assert.isFalse(holds(right.with(at, withS(right[at]!, 1n))))
+    for (const at of [0, 1, 2, 255, 510, 511]) assert.isFalse(holds(right.with(at, withS(right[at]!, 1n))))
   })
 
   it("does not hold with two errors that cancel each other", () => {
@@ -134,7 +134,7 @@ describe("a batch", () => {
   })
 
   it("has new factors of 128 bits each time, because a forger who knows them can cancel his errors", () => {
-    const factors = [2, 3, 128, 128].flatMap((count) => {
+    const factors = [2, 3, 512, 512].flatMap((count) => {
       const terms = equationOf(right.slice(0, count))
       return Array.from(
         { length: count },

@@ -39,6 +39,10 @@ export const i32 = {
   not: unary(0x45),
   choose: (condition: Code, then: Code, otherwise: Code): Code => [then, otherwise, condition, 0x1b],
   isLess: binary(0x48),
+  isNegative: (value: Code): Code => i32.isLess(value, i32.of(0)),
+  /** These two evaluate `value` more than once. */
+  negateIf: (condition: Code, value: Code): Code => i32.choose(condition, i32.subtract(i32.of(0), value), value),
+  abs: (value: Code): Code => i32.negateIf(i32.isNegative(value), value),
   add: binary(0x6a),
   subtract: binary(0x6b),
   multiply: binary(0x6c),
@@ -85,6 +89,12 @@ export class Assembler {
     const address = this.memoryBytes
     this.memoryBytes += 16 * Math.ceil(bytes / 16)
     return i32.of(address)
+  }
+
+  /** Reserves memory for so many items. The result gives the address of an item. */
+  array(count: number, itemBytes: number): (index: Code) => Code {
+    const start = this.reserve(count * itemBytes)
+    return (index) => i32.add(start, i32.multiply(index, i32.of(itemBytes)))
   }
 
   /** Returns the address of new memory with this content. */
@@ -159,6 +169,11 @@ export class Assembler {
       write(index.get)
       index.set(i32.add(index.get, i32.of(1)))
     })
+  }
+
+  /** A loop whose index runs from `count` - 1 to 0. */
+  countDown(count: number, write: (index: Code) => void): void {
+    this.repeat(i32.of(count), (round) => write(i32.subtract(i32.of(count - 1), round)))
   }
 
   /** The module. It exports `memory`, and its last function as `main`. */

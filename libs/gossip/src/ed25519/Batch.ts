@@ -11,7 +11,7 @@ const basePoint = Buffer.from("58".padEnd(64, "6"), "hex")
 const factorBytes = 16
 
 /** A larger batch saves little, and one wrong signature in it costs more. */
-export const signaturesMax = 128
+export const signaturesMax = 512
 
 const termsMaxOf = (count: number): number => 2 * count + 1
 

@@ -12,10 +12,11 @@ export interface Points {
   /** Its result is 0 if one of them is not on the curve. It accepts y >= p, and x = 0 with either sign. */
   readonly decodeTwo: (into0: Code, bytes0: Code, into1: Code, bytes1: Code) => Code
   readonly setNeutral: (into: Code) => Code
-  /** Makes the form that `add` and `subtract` take as `addend`. `into` must be another address. */
+  /** Makes the form that `add` and `addSigned` take as `addend`. `into` must be another address. */
   readonly prepare: (into: Code, point: Code) => Code
   readonly add: (into: Code, point: Code, addend: Code) => Code
-  readonly subtract: (into: Code, point: Code, addend: Code) => Code
+  /** A negative `addend` stands for the negative of the point at -`addend`. */
+  readonly addSigned: (into: Code, point: Code, addend: Code) => Code
   readonly double: (into: Code, point: Code) => Code
   readonly isNeutral: (point: Code) => Code
 }
@@ -57,6 +58,10 @@ export const make = (code: Assembler, field: Field): Points => {
       finish(into, mix(AB), orient(mix(CD)))
     })
 
+  const addPoint = addition((pair) => pair)
+  // The negative of (x, y) is (-x, y). That exchanges Y - X with Y + X, and F with G.
+  const subtractPoint = addition(swap)
+
   return {
     // 5.1.3
     decodeTwo: code.define((into0: Code, bytes0: Code, into1: Code, bytes1: Code) => {
@@ -86,9 +91,14 @@ export const make = (code: Assembler, field: Field): Points => {
       mix(XY, mixed)
       multiply(TZ, constant(twiceCurveD, 2n), scaled)
     }),
-    add: addition((pair) => pair),
-    // The negative of (x, y) is (-x, y). That exchanges Y - X with Y + X, and F with G.
-    subtract: addition(swap),
+    add: addPoint,
+    addSigned: code.define((into: Code, point: Code, addend: Code) =>
+      code.when(
+        i32.isNegative(addend),
+        () => code.run(subtractPoint(into, point, i32.abs(addend))),
+        () => code.run(addPoint(into, point, addend))
+      )
+    ),
     double: code.define((into: Code, point: Code) => {
       const { TZ, XY } = pointAt(point)
       const GH = mix(swap(square(XY)))

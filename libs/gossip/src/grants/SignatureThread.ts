@@ -35,7 +35,7 @@ parentPort.on("message", (memory) => {
   const bytes = Buffer.from(memory)
   const results = []
   let at = 0
-  const field = () => bytes.subarray(at + 2, at += 2 + bytes.readUInt16BE(at))
+  const field = () => bytes.subarray(at + 4, at += 4 + bytes.readUInt32BE(at))
   while (at < bytes.length) results.push(bytes[at++] === 1 ? holds(field()) : isRight(field(), field(), field()))
   parentPort.postMessage(results)
 })`
@@ -72,11 +72,11 @@ export const make: Effect.Effect<SignatureThread, never, Scope.Scope> = Effect.g
 
 const encode = (checks: ReadonlyArray<Check>): Uint8Array => {
   const writer = new Writer(
-    checks.reduce((sum, check) => sum + (check instanceof Uint8Array ? 3 + check.length : 0), 0)
+    checks.reduce((sum, check) => sum + (check instanceof Uint8Array ? 5 + check.length : 0), 0)
   )
   for (const check of checks) {
-    if (check instanceof Uint8Array) writer.boolean(true).blob(check)
-    else writer.boolean(false).blob(check.signer.der).blob(check.message).blob(check.signature)
+    if (check instanceof Uint8Array) writer.boolean(true).blob(check, 4)
+    else writer.boolean(false).blob(check.signer.der, 4).blob(check.message, 4).blob(check.signature, 4)
   }
   return writer.finish()
 }

@@ -74,8 +74,8 @@ const verifyInBatches = Effect.fnUntraced(
   }
 )
 
-/** About the square root of a full batch, so that two more rounds find a wrong signature. */
-const partsMax = 12
+/** The cube root of a full batch, so that three more rounds find a wrong signature. */
+const partsMax = 8
 
 /** A check, and the places of the claims on which it decides. */
 interface Group {
