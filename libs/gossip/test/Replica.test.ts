@@ -1,6 +1,6 @@
 import { MemoryStorage, Storage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Latch, Layer, Logger, Stream } from "effect"
+import { Effect, Fiber, Latch, Layer, Logger, Scheduler, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { Caller } from "../src/control/Calls.ts"
 import type * as Entity from "../src/grants/Entity.ts"
@@ -310,6 +310,18 @@ describe("signatures", () => {
       const next = yield* Effect.forkChild(put(large))
       yield* Effect.all([settle, open.open, Fiber.await(waiting)])
       assert.deepStrictEqual([yield* Fiber.join(next), yield* put(large)], ["Busy", "ok"])
+    }))
+
+  it.effect("an interrupted offer leaves no bytes counted as waiting, wherever its fiber had paused", () =>
+    Effect.gen(function*() {
+      const { put, replica } = yield* node({ signatures: trusting })
+      const large = signed(alice, "/a", "v".repeat(Limits.valueBytesMax))
+      const offer = replica.offer({ sender: "b", origin: "session", rules: [], values: Array(63).fill(large) })
+      for (let steps = 3; steps < 12; steps++) {
+        const pausing = Effect.provideService(Effect.andThen(Effect.void, offer), Scheduler.MaxOpsBeforeYield, steps)
+        yield* Fiber.interrupt(yield* Effect.forkChild(pausing, { startImmediately: true }))
+      }
+      assert.strictEqual(yield* put(large), "Denied")
     }))
 
   it.effect("a flood does not hold up another sender, and wrong ones use up the sender's budget", () =>

@@ -99,20 +99,18 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
     { startImmediately: true }
   )
 
+  // The bytes are held until the end, also if the caller has gone.
   const offer = (offer: Offer.Offer): Effect.Effect<Offer.Outcome, GossipError> =>
-    Effect.flatMap(running, () => {
+    Effect.uninterruptible(Effect.suspend(() => {
+      if (Deferred.isDoneUnsafe(stopped)) return Deferred.await(stopped)
       const bytes = offer.values.reduce((sum, { value }) => sum + value.length, 1024 * Offer.countOf(offer))
       if (pendingBytes + bytes > Limits.pendingBytesMax) {
         return new GossipError({ reason: "Busy", message: "too many values wait to be stored: try again later" })
       }
       pendingBytes += bytes
-      return Offer.check(content, verify, offer).pipe(
-        Effect.flatMap(commit),
-        // The bytes are held until the end, also if the caller has gone.
-        Effect.uninterruptible,
-        Effect.ensuring(Effect.sync(() => pendingBytes -= bytes))
-      )
-    })
+      const stored = Effect.flatMap(Offer.check(content, verify, offer), commit)
+      return Effect.onExitPrimitive(stored, () => void (pendingBytes -= bytes))
+    }))
 
   const prove = Effect.fnUntraced(function*<A extends Head>(
     stored: ReadonlyArray<A | undefined>,
