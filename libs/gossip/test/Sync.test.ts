@@ -1,4 +1,4 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Result, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { decode, sha256 } from "../src/Bytes.ts"
@@ -235,6 +235,18 @@ describe("gossip", () => {
       assert.deepStrictEqual([count(Messages.announce.type), count(Messages.differs.type)], [1, 0])
       yield* Effect.repeat(Effect.andThen(a.client.set(root, "/k", "v"), pass(100)), { times: 19 })
       assert.strictEqual(count(Messages.announce.type), 3)
+    }))
+
+  it.effect("a member computes no digests before it has a peer, and then announces them at once", () =>
+    Effect.gen(function*() {
+      const [wires, peers] = [new Wires(), {} as Record<string, number>]
+      const { replica } = yield* node({ wires, peers })
+      const digests = vi.spyOn(replica.content, "digests")
+      yield* pass(1000)
+      assert.strictEqual(digests.mock.calls.length, 0)
+      peers.b = 1
+      yield* pass(Limits.answersMillis)
+      assert.deepStrictEqual(wires.packets, [{ from: "a", to: "b", type: Messages.announce.type }])
     }))
 
   it.effect("004.28: of the members that differ, the nearest come first, two at a time", () =>

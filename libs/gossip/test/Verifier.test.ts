@@ -5,12 +5,12 @@ import * as Verifier from "../src/grants/Verifier.ts"
 import * as Limits from "../src/Limits.ts"
 import { root } from "./signing.ts"
 
-/** Its text is its message, and it is wrong if that begins with "wrong". */
+/** Its text is its message and its signature. It is wrong if that begins with "wrong". Its last word is its body. */
 const claimOf = (text: string): Verifier.Claim => ({
-  bodyHash: text,
+  bodyHash: text.split(" ").at(-1)!,
   signer: root.publicKey,
   message: Buffer.from(text),
-  signature: Buffer.alloc(64)
+  signature: Buffer.from(text)
 })
 
 const make = Effect.fnUntraced(function*(isSlow = false) {
@@ -43,6 +43,15 @@ it.effect("the cache answers for a known claim, until it is full", () =>
     yield* verify("a", Array.from({ length: Limits.cachedSignaturesMax }, (_, at) => `${at}`))
     yield* verify("a", ["first"])
     assert.deepStrictEqual(batches.at(-1), ["first"])
+  }))
+
+it.effect("the result for a body does not count for another signature of it, in the same batch or later", () =>
+  Effect.gen(function*() {
+    const { batches, verify } = yield* make()
+    const texts = ["body", "body", "wrong body", "wrong body", "body"]
+    assert.deepStrictEqual(yield* verify("a", texts), [true, true, false, false, true])
+    assert.deepStrictEqual(batches, [["body", "wrong body", "body"]])
+    assert.deepStrictEqual([yield* verify("a", ["wrong body"]), yield* verify("b", ["body"])], [[false], [true]])
   }))
 
 it.effect("where verification is slow, a sender waits for only a few signatures of another", () =>

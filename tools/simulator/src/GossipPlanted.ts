@@ -30,8 +30,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "ignore the revocation of a middle issuer",
     breaks: [rules.revoked],
     file: "libs/gossip/src/grants/Chain.ts",
-    find: "way.revokers.some((entity) =>",
-    replace: "[root, way.to].some((entity) =>"
+    find: "isRevoked(grant, way.revokers,",
+    replace: "isRevoked(grant, [root, way.to],"
   },
   {
     name: "accept a value from before the expiry of its grant",

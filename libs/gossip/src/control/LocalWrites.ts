@@ -31,10 +31,10 @@ export const make = (replica: Replica["Service"]): Writes => {
   return {
     putTransaction: ({ grants, isDeleted, key, signature, signer, time, value }) =>
       // The caller may reuse its buffer, so a copy is hashed and stored.
-      parsed(() => Value.make({ key, time, value: isDeleted ? undefined : Buffer.from(value) }, signer, signature))
-        .pipe(
-          Effect.flatMap((own) => put(own, { rules: grants, values: [own] }))
-        ),
+      Effect.flatMap(
+        parsed(() => Value.make({ key, time, value: isDeleted ? undefined : Buffer.from(value) }, signer, signature)),
+        (own) => put(own, { rules: grants, values: [own] })
+      ),
     putGrants: Effect.fnUntraced(function*(grants) {
       const { refused } = yield* offer({ rules: grants, values: [] })
       const revocations: Array<Rule.Revocation> = []

@@ -72,7 +72,7 @@ export const find = (graph: Graph, revoked: Revoked, { key, now, root, signer }:
       if (--allowance.steps < 0) break
       const to = grant.holder.id
       if (grant.expiry <= now || reached?.has(to) === true) continue
-      if (way.revokers.some((entity) => revoked.isRevokedBy(grant, entity))) continue
+      if (isRevoked(grant, way.revokers, revoked)) continue
       if (!covers(grant, key, allowance)) continue
       if (to === signer) return longer(way.chain, grant)
       if (!grant.mayPassOn || isDetour(way, to, firstWays?.get(to))) continue
@@ -99,6 +99,9 @@ export const find = (graph: Graph, revoked: Revoked, { key, now, root, signer }:
 }
 
 const longer = (chain: Chain, grant: Grant): Chain => chain.toSpliced(chain.length, 0, grant)
+
+const isRevoked = (grant: Grant, revokers: ReadonlyArray<Hash>, revoked: Revoked): boolean =>
+  revokers.some((entity) => revoked.isRevokedBy(grant, entity))
 
 const covers = ({ pattern, prefix }: Grant, key: string, allowance: Pattern.Allowance): boolean =>
   key.startsWith(prefix) && Pattern.matches(pattern, key, allowance)

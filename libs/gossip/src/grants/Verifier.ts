@@ -40,10 +40,11 @@ interface Task {
 
 const busy = (why: string) => Effect.fail(new GossipError({ reason: "Busy", message: `${why}: try again later` }))
 
-const idOf = ({ bodyHash, signature }: Claim): string => bodyHash + bufferOf(signature).toString("latin1")
-
-/** Each known claim has a place in `results`. It gets its place before its result, so that it is verified once. */
-const emptyCache = () => ({ places: new Map<string, number>(), results: new Array<boolean>() })
+/** The latest signature of a body. It is cached before it has its result, so that it is verified once. */
+interface Known {
+  readonly signature: string
+  isRight: boolean
+}
 
 export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Effect.gen(function*() {
   const signatures = yield* Signatures
@@ -51,7 +52,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   const hasWork = yield* Latch.make()
   // These two are replaced, not emptied: V8 would keep their former entries until a full garbage collection.
   let queues = new Map<string, Array<Task>>()
-  let cache = emptyCache()
+  let cache = new Map<Hash, Known>()
   const wrong = new Map<string, Rate>()
   const tooMany = busy("too many signatures wait to be verified")
   const tooManyWrong = busy("this sender has sent too many wrong signatures")
@@ -80,18 +81,23 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   }
 
   const verifyAll = Effect.fnUntraced(function*(tasks: ReadonlyArray<Task>) {
-    if (cache.results.length > Limits.cachedSignaturesMax) cache = emptyCache()
+    if (cache.size > Limits.cachedSignaturesMax) cache = new Map()
     const unknown: Array<Claim> = []
-    const places = tasks.map(({ claim }) => {
-      const id = idOf(claim)
-      let place = cache.places.get(id)
-      if (place === undefined) cache.places.set(id, place = cache.results.length + unknown.push(claim) - 1)
-      return place
+    const added: Array<Known> = []
+    const answers = tasks.map(({ claim }) => {
+      const signature = bufferOf(claim.signature).toString("latin1")
+      const known = cache.get(claim.bodyHash)
+      if (known?.signature === signature) return known
+      const answer = { signature, isRight: false }
+      cache.set(claim.bodyHash, answer)
+      unknown.push(claim)
+      added.push(answer)
+      return answer
     })
     const results = unknown.length === 0 ? [] : yield* signatures.verify(unknown)
-    unknown.forEach((_, at) => cache.results.push(results[at] === true))
+    added.forEach((answer, at) => answer.isRight = results[at] === true)
     tasks.forEach(({ request }, at) => {
-      const isRight = cache.results[places[at]!]!
+      const { isRight } = answers[at]!
       if (!isRight) charge(request.sender)
       if (request.results.push(isRight) === request.count) request.resume(Effect.succeed(request.results))
     })
@@ -112,7 +118,7 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
       Effect.forEach(parts, verifyAll, { discard: true }),
       (defect) =>
         Effect.map(Effect.logError("gossip: signatures could not be verified", defect), () => {
-          cache = emptyCache()
+          cache = new Map()
           for (const { request } of tasks) request.resume(busy("the thread for signatures has failed"))
         })
     )

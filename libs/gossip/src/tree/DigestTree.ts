@@ -160,8 +160,19 @@ const leafInputs: Array<Buffer> = []
 /** The byte 0, then the hashes of the entries in ascending order. The next call overwrites it. */
 const leafInput = (entries: ReadonlyArray<Entry>): Buffer => {
   const input = leafInputs[entries.length] ??= Buffer.alloc(1 + entries.length * hashBytes)
-  input.write(entries.map(({ hash }) => hash).sort().join(""), 1, "latin1")
+  input.write(sort(entries.map(({ hash }) => hash)).join(""), 1, "latin1")
   return input
+}
+
+/** By insertion. For a few items, the built-in sort spends more on its preparation. */
+const sort = (hashes: Array<Hash>): Array<Hash> => {
+  for (let next = 1; next < hashes.length; next++) {
+    const hash = hashes[next]!
+    let at = next
+    for (; at > 0 && hashes[at - 1]! > hash; at--) hashes[at] = hashes[at - 1]!
+    hashes[at] = hash
+  }
+  return hashes
 }
 
 const branchInput = (branch: Branch<Entry>): Buffer => {

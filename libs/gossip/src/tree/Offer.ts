@@ -1,5 +1,5 @@
 /** Rules and values that a client or another member offers, and their checks. Signatures are checked last. */
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import type { Hash } from "../Bytes.ts"
 import { type GossipError, type Refusal, refusal } from "../GossipError.ts"
 import type { Authority } from "../grants/Authority.ts"
@@ -40,17 +40,18 @@ export interface Checked {
 
 export const countOf = ({ rules, values }: Items): number => rules.length + values.length
 
-export const check: (content: Content, verify: Verifier, offer: Offer) => Effect.Effect<Checked, GossipError> = Effect
-  .fnUntraced(function*(content, verify, offer) {
+/** It runs for each write, so it is no generator. */
+export const check = (content: Content, verify: Verifier, offer: Offer): Effect.Effect<Checked, GossipError> =>
+  Effect.clockWith((clock) => {
     const { authority } = content
     const { root } = authority
-    const now = yield* Clock.currentTimeMillis
+    const now = clock.currentTimeMillisUnsafe()
     const refused: Refusals = new Map()
     const rules = linked(authority, offer.rules, now, refused)
     const grants = rules.filter(Rule.isGrant)
     const claims = rules.map((rule) => withHash(rule.id, Rule.claimOf(root, rule)))
     const values: Array<Checked["values"][number]> = []
-    yield* Pace.forEach(offer.values, (value) => {
+    const selecting = Pace.forEach(offer.values, (value) => {
       const encoded = Value.encodeBody(value)
       const hash = Value.hashOf(value, encoded)
       if (offer.origin !== "client" && content.has(value.key, hash)) return
@@ -60,18 +61,19 @@ export const check: (content: Content, verify: Verifier, offer: Offer) => Effect
       values.push({ value, hash })
       claims.push(withHash(hash, Value.claimOf(root, authority.signerOf(chain), value, encoded)))
     })
-    const results = yield* verify(offer.sender, claims)
-    const isSigned = (item: Rule.Rule | Value.Value, at: number): boolean => {
-      if (results[at] === true) return true
-      refused.set(item, refusal("Invalid", `the signature is wrong, or is for another root than ${shortId(root.id)}`))
-      return false
-    }
-    return {
-      origin: offer.origin,
-      rules: rules.filter(isSigned),
-      values: values.filter(({ value }, at) => isSigned(value, rules.length + at)),
-      refused
-    }
+    return Effect.map(Effect.flatMap(selecting, () => verify(offer.sender, claims)), (results) => {
+      const isSigned = (item: Rule.Rule | Value.Value, at: number): boolean => {
+        if (results[at] === true) return true
+        refused.set(item, refusal("Invalid", `the signature is wrong, or is for another root than ${shortId(root.id)}`))
+        return false
+      }
+      return {
+        origin: offer.origin,
+        rules: rules.filter(isSigned),
+        values: values.filter(({ value }, at) => isSigned(value, rules.length + at)),
+        refused
+      }
+    })
   })
 
 /** The new rules to which a chain leads, if their signatures are right. */
