@@ -15,16 +15,16 @@ import { corrupt, fromStorage } from "./StoreFailure.ts"
 /** Begins to load the rows of the keys, unless they are too many. */
 export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
   let running = 0
+  const begun = Effect.sync(() => void running++)
   const ended = Effect.sync(() => void running--)
   return (keys) =>
     Effect.suspend(() => {
       if (running >= Limits.prefetchLoadsMax || keys.length > Limits.prefetchKeysMax) return Effect.void
       const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax))
       if (loading === undefined) return Effect.void
-      running++
       // A failure comes again when the rows are needed.
-      const ignored = Effect.ensuring(Effect.ignore(loading), ended)
-      return Effect.asVoid(Effect.forkIn(ignored, scope, { startImmediately: true }))
+      const counted = Effect.acquireUseRelease(begun, () => Effect.ignore(loading), () => ended)
+      return Effect.asVoid(Effect.forkIn(counted, scope, { startImmediately: true }))
     })
 }
 

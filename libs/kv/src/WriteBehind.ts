@@ -51,10 +51,11 @@ export class WriteBehind {
 
   /** Runs a read that takes `confirmed` and then looks at the batches after it. */
   reading<A, E>(read: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.suspend(() => {
-      this.readers++
-      return Effect.ensuring(read, Effect.sync(() => this.readers--))
-    })
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.readers++),
+      () => read,
+      () => Effect.sync(() => this.readers--)
+    )
   }
 
   /** Makes the batch visible and starts its write. It must not be interrupted. */

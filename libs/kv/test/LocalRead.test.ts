@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Latch } from "effect"
+import { Effect, Fiber, Latch, Scheduler } from "effect"
 import * as CurrentRow from "../src/CurrentRow.ts"
 import { History, Layout, Limits } from "../src/index.ts"
 import { open, put, range, show, text } from "./Harness.ts"
@@ -71,6 +71,22 @@ describe("a key that is loaded ahead", () => {
       yield* kv.reader.prefetch!(["another"])
       for (let i = 0; i < 10; i++) yield* Effect.yieldNow
       assert.strictEqual(storage.reads - before, Limits.prefetchLoadsMax + 1)
+    }))
+
+  it.effect("is still loaded after many callers were interrupted, wherever their fibers had paused", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const kv = yield* open(storage)
+      for (let i = 0; i < 6 * Limits.prefetchLoadsMax; i++) {
+        const loading = Effect.andThen(Effect.void, kv.reader.prefetch!([`key ${i}`]))
+        const pausing = Effect.provideService(loading, Scheduler.MaxOpsBeforeYield, 3 + i % 6)
+        yield* Fiber.interrupt(yield* Effect.forkChild(pausing, { startImmediately: true }))
+        for (let turn = 0; turn < 10; turn++) yield* Effect.yieldNow
+      }
+      const before = storage.reads
+      yield* kv.reader.prefetch!(["another"])
+      for (let i = 0; i < 10; i++) yield* Effect.yieldNow
+      assert.strictEqual(storage.reads - before, 1)
     }))
 
   it.effect("is not taken from the storage if it was changed in the meantime", () =>
