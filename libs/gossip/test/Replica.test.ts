@@ -297,6 +297,13 @@ describe("signatures", () => {
       assert.deepStrictEqual(yield* Effect.forEach([wrong, right, wrong], put), ["Busy", "ok", "Invalid"])
     }).pipe(Effect.provide(Logger.layer([]))))
 
+  it.effect("the error for a value names the wrong signature of its grant", () =>
+    Effect.gen(function*() {
+      const { calls } = yield* node()
+      const { message } = yield* Effect.flip(calls.putTransaction({ ...good, grants: [forged(toAlice), toBob] }))
+      assert.include(message, "A grant that came with it was refused: the signature is wrong")
+    }))
+
   it.effect("the values that wait for them are limited in size, also if their callers have gone", () =>
     Effect.gen(function*() {
       const { open, signatures } = watched()

@@ -5,7 +5,7 @@ import { shortId } from "../grants/Entity.ts"
 import type * as Rule from "../grants/Rule.ts"
 import * as Value from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
-import type { Items } from "../tree/Offer.ts"
+import type { Items, Refusals } from "../tree/Offer.ts"
 import type { Replica } from "../tree/Replica.ts"
 import { Caller, type Calls } from "./Calls.ts"
 
@@ -23,7 +23,7 @@ export const make = (replica: Replica["Service"]): Writes => {
       )
 
   const put = (item: Rule.Rule | Value.Value, items: Items) =>
-    Effect.flatMap(offer(items), ({ refused }) => refused.has(item) ? new GossipError(refused.get(item)!) : Effect.void)
+    Effect.flatMap(offer(items), ({ refused }) => refused.has(item) ? errorFor(item, refused) : Effect.void)
 
   const putRule = (rule: Rule.Revocation | Rule.CutOff) =>
     Effect.andThen(checkIssuer(replica, rule), put(rule, { rules: [rule], values: [] }))
@@ -49,6 +49,16 @@ export const make = (replica: Replica["Service"]): Writes => {
     putRevocation: putRule,
     putCutOff: putRule
   }
+}
+
+/** A value is denied if a grant that came with it has a wrong signature. Then the error names that cause. */
+const errorFor = (item: Rule.Rule | Value.Value, refused: Refusals): GossipError => {
+  const { message, reason } = refused.get(item)!
+  const cause = reason === "Denied" ? refused.values().find((other) => other.reason === "Invalid") : undefined
+  return new GossipError({
+    reason,
+    message: cause === undefined ? message : `${message}. A grant that came with it was refused: ${cause.message}`
+  })
 }
 
 /** Fails if the rule would be refused, or would have no effect. */

@@ -68,7 +68,9 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
       waiting.set(peer.address, peer)
       hasWork.openUnsafe()
     }
-    if (tally.refusal !== undefined) yield* log(`gossip: refused from ${peer.name}: ${tally.refusal}`)
+    if (tally.refusal !== undefined) {
+      yield* log(`gossip: refused from ${peer.name} for now (later sessions try again): ${tally.refusal}`)
+    }
     if (Result.isFailure(result) && !isBusy && !hasMoved) yield* log(`gossip: ${result.failure.message}`, "Info")
     const isFutile = !hasMoved && !isBusy && (Result.isFailure(result) || tally.refusedCount > 0)
     const rest = Effect.sleep(isFutile ? Limits.idleRestMillis : Limits.restMillis)
