@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { sha256 } from "../src/Bytes.ts"
 import * as Value from "../src/grants/Value.ts"
-import { DigestTree, type Entry } from "../src/tree/DigestTree.ts"
+import { DigestTree, type Entry, whole } from "../src/tree/DigestTree.ts"
 import { alice, dice, root, signed, start } from "./signing.ts"
 
 const digestOf = (entries: Iterable<Entry>) => {
@@ -33,6 +33,14 @@ it("004.29: key, value, time, delete mark and signer each change the digest", ()
     signed(alice, "/a", "")
   ]
   assert.strictEqual(new Set(values.map((value) => digestOf([{ name: value.key, hash: Value.hashOf(value) }]))).size, 6)
+})
+
+it("a listing gives each unchanged entry once, although its leaf is written meanwhile", () => {
+  const tree = new DigestTree()
+  const set = (name: string) => tree.set({ name, hash: sha256(name) })
+  for (const name of "abcd") set(name)
+  const listed = Array.from(tree.entriesAt(whole).take(8), ({ name }) => (set(`${name} again`), name))
+  assert.sameMembers(listed, [..."abcd"])
 })
 
 it("a write hashes one leaf again, not the tree", () => {

@@ -297,6 +297,24 @@ describe("signatures", () => {
       assert.deepStrictEqual(yield* Effect.forEach([wrong, right, wrong], put), ["Busy", "ok", "Invalid"])
     }).pipe(Effect.provide(Logger.layer([]))))
 
+  it.effect("that differ from a known one in their last byte are verified, and are wrong", () =>
+    Effect.gen(function*() {
+      const { put } = yield* node()
+      const changed = { ...good, signature: good.signature.map((byte, at) => at === 63 ? byte ^ 1 : byte) }
+      assert.deepStrictEqual(yield* Effect.forEach([good, changed, good], put), ["ok", "Invalid", "ok"])
+    }))
+
+  it.effect("a failure of their thread leaves no result in the cache, and no bytes counted as waiting", () =>
+    Effect.gen(function*() {
+      let calls = 0
+      const verify = (claims: ReadonlyArray<Entity.Claim>) =>
+        calls++ === 0 ? Effect.die("no thread") : Effect.succeed(claims.map(verifyInline))
+      const { put, replica } = yield* node({ signatures: Layer.succeed(Signatures, { verify }) })
+      const large = signed(root, "/a", "v".repeat(Limits.valueBytesMax))
+      const offer = replica.offer({ sender: "b", origin: "session", rules: [], values: Array(63).fill(large) })
+      assert.deepStrictEqual([yield* outcome(offer), yield* put(large)], ["Busy", "ok"])
+    }).pipe(Effect.provide(Logger.layer([]))))
+
   it.effect("the error for a value names the wrong signature of its grant", () =>
     Effect.gen(function*() {
       const { calls } = yield* node()

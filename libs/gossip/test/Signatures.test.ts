@@ -7,7 +7,7 @@ import * as Entity from "../src/grants/Entity.ts"
 import * as Signatures from "../src/grants/Signatures.ts"
 import * as SignatureThread from "../src/grants/SignatureThread.ts"
 import { bytesOf, claimOf, craft, numberFor, order, Point, prime, torsion, withS } from "./ed25519/crafting.ts"
-import { dice, entity } from "./signing.ts"
+import { dice } from "./signing.ts"
 
 const vectors = JSON.parse(Fs.readFileSync(new URL("vectors.json", import.meta.url), "utf8"))
 const bytes = (text: string) => Buffer.from(text, "hex")
@@ -16,7 +16,7 @@ const signedBy = (signer: Entity.Entity, text: string): Entity.Claim => {
   const message = Buffer.from(text)
   return { signer: signer.publicKey, message, signature: Entity.sign(signer, message) }
 }
-const signers = Array.from({ length: Batch.signaturesMax }, (_, at) => entity(at))
+const signers = Array.from({ length: Batch.signaturesMax }, (_, at) => Entity.fromSeed(bytesOf(BigInt(at))))
 const right = signers.map((signer, at) => signedBy(signer, "m".repeat(at)))
 const rsa = signedBy(Entity.generate("rsa", 2048), "m")
 const [a, r] = [numberFor("a") % order, numberFor("r") % order]
@@ -155,6 +155,13 @@ describe("the thread", () => {
       yield* Fiber.interrupt(yield* Effect.forkChild(thread([holding]), { startImmediately: true }))
       const answers = yield* Effect.forEach([[failing], [holding, failing], [holding]], thread, { concurrency: 3 })
       assert.deepStrictEqual(answers, [[false], [true, false], [true]])
+    }))
+
+  it.live("takes the largest equation, in which each signature has a key of its own", () =>
+    Effect.gen(function*() {
+      const thread = yield* SignatureThread.make
+      assert.strictEqual(holding.length, 64 * (2 * Batch.signaturesMax + 1))
+      assert.deepStrictEqual(yield* thread([holding, failing, holding]), [true, false, true])
     }))
 
   it.live("starts again after a failure", () =>

@@ -237,7 +237,7 @@ describe("gossip", () => {
       assert.strictEqual(count(Messages.announce.type), 3)
     }))
 
-  it.effect("a member computes no digests before it has a peer, and then announces them at once", () =>
+  it.effect("a member computes no digests without a peer, and announces them to one that comes or returns", () =>
     Effect.gen(function*() {
       const [wires, peers] = [new Wires(), {} as Record<string, number>]
       const { replica } = yield* node({ wires, peers })
@@ -246,7 +246,13 @@ describe("gossip", () => {
       assert.strictEqual(digests.mock.calls.length, 0)
       peers.b = 1
       yield* pass(Limits.answersMillis)
-      assert.deepStrictEqual(wires.packets, [{ from: "a", to: "b", type: Messages.announce.type }])
+      const announcement = { from: "a", to: "b", type: Messages.announce.type }
+      assert.deepStrictEqual(wires.packets, [announcement])
+      delete peers.b
+      yield* pass(Limits.announceMillis)
+      peers.b = 1
+      yield* pass(Limits.announceMillis)
+      assert.deepStrictEqual(wires.packets, [announcement, announcement])
     }))
 
   it.effect("004.28: of the members that differ, the nearest come first, two at a time", () =>

@@ -10,7 +10,7 @@ const claimOf = (text: string): Verifier.Claim => ({
   bodyHash: text.split(" ").at(-1)!,
   signer: root.publicKey,
   message: Buffer.from(text),
-  signature: Buffer.from(text)
+  signature: Buffer.from(text, "latin1")
 })
 
 const make = Effect.fnUntraced(function*(isSlow = false) {
@@ -52,6 +52,13 @@ it.effect("the result for a body does not count for another signature of it, in 
     assert.deepStrictEqual(yield* verify("a", texts), [true, true, false, false, true])
     assert.deepStrictEqual(batches, [["body", "wrong body", "body"]])
     assert.deepStrictEqual([yield* verify("a", ["wrong body"]), yield* verify("b", ["body"])], [[false], [true]])
+  }))
+
+it.effect("the cache tells signatures apart whose bytes are not UTF-8", () =>
+  Effect.gen(function*() {
+    const { batches, verify } = yield* make()
+    yield* verify("a", ["\x80 body", "\x81 body"])
+    assert.strictEqual(batches[0]!.length, 2)
   }))
 
 it.effect("where verification is slow, a sender waits for only a few signatures of another", () =>

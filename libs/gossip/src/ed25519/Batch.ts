@@ -10,7 +10,7 @@ import { order, readNumber, type Signature, writeNumber } from "./Signature.ts"
 const basePoint = Buffer.from("58".padEnd(64, "6"), "hex")
 const factorBytes = 16
 
-/** A larger batch saves little, and one wrong signature in it costs more. */
+/** A larger batch saves little. One wrong signature makes a full batch take about 2.5 times as long. */
 export const signaturesMax = 512
 
 const termsMaxOf = (count: number): number => 2 * count + 1

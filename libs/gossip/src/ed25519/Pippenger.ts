@@ -45,7 +45,7 @@ export const make = (code: Assembler, points: Points, { pointOf, scalarOf }: Ter
     }, () => setContent(digit, pointOf(term)))
   })
 
-  /** Adds bucket n to the sum n + 1 times, because it is in n + 1 partial sums. It leaves the buckets empty. */
+  /** Adds (n + 1) · bucket n to `sum`: that bucket is in n + 1 partial sums. It leaves the buckets empty. */
   const addBuckets = code.define((sum: Code) => {
     const hasBegun = code.variable("i32", zero)
     code.run(points.setNeutral(partial))

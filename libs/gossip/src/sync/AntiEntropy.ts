@@ -36,7 +36,7 @@ const announcing = Effect.gen(function*() {
   }
   while (true) {
     const peers = members.peers()
-    // A member that waits for its first peer comes here often, and must not hash its tree each time.
+    // Without peers, skip the digests: until the first announcement, this loop runs ten times a second.
     if (peers.length > 0) announce(peers)
     known = new Set(peers.map(({ name }) => name))
     yield* Effect.sleep(announced === undefined ? Limits.answersMillis : Limits.announceMillis)

@@ -40,7 +40,7 @@ export interface Checked {
 
 export const countOf = ({ rules, values }: Items): number => rules.length + values.length
 
-/** It runs for each write, so it is no generator. */
+/** Sorts the items into refused and checked ones. It avoids a generator, which would allocate on each write. */
 export const check = (content: Content, verify: Verifier, offer: Offer): Effect.Effect<Checked, GossipError> =>
   Effect.clockWith((clock) => {
     const { authority } = content
