@@ -287,16 +287,6 @@ describe("signatures", () => {
       assert.deepStrictEqual(yield* Effect.forEach([good, moved, widened], put), ["ok", "Invalid", "Denied"])
     }))
 
-  it.effect("a failure of their thread leaves no result in the cache", () =>
-    Effect.gen(function*() {
-      let calls = 0
-      const verify = (claims: ReadonlyArray<Entity.Claim>) =>
-        calls++ === 0 ? Effect.die("no thread") : Effect.succeed(claims.map(verifyInline))
-      const { put } = yield* node({ signatures: Layer.succeed(Signatures, { verify }) })
-      const [wrong, right] = [forged(signed(root, "/a", "v")), signed(root, "/b", "v")]
-      assert.deepStrictEqual(yield* Effect.forEach([wrong, right, wrong], put), ["Busy", "ok", "Invalid"])
-    }).pipe(Effect.provide(Logger.layer([]))))
-
   it.effect("that differ from a known one in their last byte are verified, and are wrong", () =>
     Effect.gen(function*() {
       const { put } = yield* node()
@@ -312,7 +302,8 @@ describe("signatures", () => {
       const { put, replica } = yield* node({ signatures: Layer.succeed(Signatures, { verify }) })
       const large = signed(root, "/a", "v".repeat(Limits.valueBytesMax))
       const offer = replica.offer({ sender: "b", origin: "session", rules: [], values: Array(63).fill(large) })
-      assert.deepStrictEqual([yield* outcome(offer), yield* put(large)], ["Busy", "ok"])
+      assert.strictEqual(yield* outcome(offer), "Busy")
+      assert.deepStrictEqual(yield* Effect.forEach([large, forged(large)], put), ["ok", "Invalid"])
     }).pipe(Effect.provide(Logger.layer([]))))
 
   it.effect("the error for a value names the wrong signature of its grant", () =>

@@ -51,7 +51,7 @@ export const make = (replica: Replica["Service"]): Writes => {
   }
 }
 
-/** A value is denied if a grant that came with it has a wrong signature. Then the error names that cause. */
+/** The error of a denied value also says if a grant that came with it has a wrong signature. */
 const errorFor = (item: Rule.Rule | Value.Value, refused: Refusals): GossipError => {
   const { message, reason } = refused.get(item)!
   const cause = reason === "Denied" ? refused.values().find((other) => other.reason === "Invalid") : undefined
