@@ -84,6 +84,7 @@ describe("the client with promises", () => {
       ]
     ]
     for (const [call, message] of wrong) await expect(call()).rejects.toThrow(message)
+    assert.isTrue((await client.transact({ then: { ...["a", "b"].map(Transaction.get) } as never })).succeeded)
     await using other = await connect({ endpoints, login: { token: "0f".repeat(32) }, timeout: "1m" as never })
     assert.strictEqual(await other.count(), 0)
   })

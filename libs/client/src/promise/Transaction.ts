@@ -1,16 +1,20 @@
 /** The conditions and operations of the Effect client, with the checks of `Strictness` where a caller may expect options. */
 import { Effect, Option } from "effect"
 import * as Is from "../Arguments.ts"
+import type { PageOptions } from "../Range.ts"
 import * as Effects from "../Transaction.ts"
 import { bounded, bounds, lasting, only, paged, surplus } from "./Strictness.ts"
 
 export * from "../Transaction.ts"
 
+/** `keys.map(Transaction.get)` passes an index too. */
+const surplusOrIndex: Is.Check = (value) => typeof value === "number" ? undefined : surplus(value)
+
 /** The result serves as a condition and as an operation. It fails its transaction. */
 const strict = <F extends (...given: never) => unknown>(name: string, parameters: Is.Checks, f: F): F =>
   Is.guard(
     `Transaction.${name}`,
-    { ...parameters, [`argument ${Object.keys(parameters).length + 1}`]: surplus },
+    { ...parameters, [`argument ${Object.keys(parameters).length + 1}`]: surplusOrIndex },
     (error) => ({ condition: Effect.fail(error), operation: Effect.fail(error), read: Option.none }),
     f
   )
@@ -41,6 +45,8 @@ export const take: typeof Effects.take = strict("take", toDelete, Effects.take)
 export const get: typeof Effects.get = strict("get", { key: Is.any }, Effects.get)
 
 /** Reads the first keys of a range, as `page` of the client does. */
-export const page: typeof Effects.page = strict("page", { range: only(paged) }, Effects.page)
+export const page: (range: Pick<PageOptions, keyof typeof paged>) => ReturnType<typeof Effects.page> = strict("page", {
+  range: only(paged)
+}, Effects.page)
 
 export const count: typeof Effects.count = strict("count", { range }, Effects.count)
