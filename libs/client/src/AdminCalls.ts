@@ -25,6 +25,8 @@ export interface Request<A> {
   /** The outcome of a `change` is unknown without an answer. The others can be repeated. */
   readonly kind: "change" | "question" | "renewal"
   readonly timeoutMillis: number
+  /** If an endpoint has not answered in this time, further calls try the others first. This call goes on. */
+  readonly slowMillis?: number
   /** How long the connection stays open for further calls. Default `Limits.adminIdleMillis`. */
   readonly keepMillis?: number
   /** Each endpoint is tried once, also if it asks to try later. */
@@ -63,6 +65,13 @@ export const make = Effect.fnUntraced(function*(
     ...endpoints.filter((endpoint) => !failing.has(endpoint)),
     ...[...failing].filter((endpoint) => endpoints.includes(endpoint))
   ]
+
+  const demoteAfter = (endpoint: string, millis: number): Effect.Effect<never> =>
+    Effect.flatMap(Effect.sleep(millis), () => {
+      failing.delete(endpoint)
+      failing.add(endpoint)
+      return Effect.never
+    })
 
   /** Calls the member at `endpoint`. A change that was sent and not answered is `Unknown`. */
   const attempt = <A>(
@@ -131,7 +140,8 @@ export const make = Effect.fnUntraced(function*(
         const patience = Math.min(leftMillis, Math.max(share, Limits.attemptMillis))
         const endpoint = endpoints[position]!
         let isReused = false
-        const outcome = yield* Effect.result(attempt(endpoint, request, patience, () => void (isReused = true)))
+        const tried = Effect.result(attempt(endpoint, request, patience, () => void (isReused = true)))
+        const outcome = yield* Effect.raceFirst(tried, demoteAfter(endpoint, request.slowMillis ?? Infinity))
         // an endpoint that fails again moves to the end
         failing.delete(endpoint)
         if (outcome._tag === "Success") return outcome.success

@@ -56,6 +56,11 @@ export class AdminConnection {
     return !this.isRetired && !Deferred.isDoneUnsafe(this.closed)
   }
 
+  /** Whether the answer to a ping is overdue. It may still come. */
+  get isSilent(): boolean {
+    return this.pingedAt !== undefined && this.nowUnsafe() - this.pingedAt >= this.greeter.connectMillis
+  }
+
   /** Whether the hello is done, so that a failure may come from the age of the connection. */
   get wasOpened(): boolean {
     return this.receivedAt > -Infinity
@@ -71,17 +76,14 @@ export class AdminConnection {
   /** Waits until the member has answered the hello. */
   readonly ready: Effect.Effect<Ready, ClientError> = Deferred.await(this.opened)
 
-  /** Waits for the answer to a ping, if the member was silent for a while. Without an answer, the connection is retired. */
+  /** Waits for the answer to a ping, if the member was silent for a while. Fails when it is overdue. */
   readonly check: Effect.Effect<void, ClientError> = Effect.suspend(() => {
     const now = this.nowUnsafe()
     if (now - this.receivedAt <= Limits.adminTrustMillis) return Effect.void
     const { connectMillis } = this.greeter
     return Effect.timeoutOrElse(this.answered.await, {
       duration: Math.max(0, this.ping() + connectMillis - now),
-      orElse: () => {
-        this.retire()
-        return Effect.fail(unavailable(`no answer within ${connectMillis} ms`))
-      }
+      orElse: () => Effect.fail(unavailable(`no answer within ${connectMillis} ms`))
     })
   })
 

@@ -21,7 +21,7 @@ export const make = Effect.fnUntraced(function*(
   nowUnsafe: () => number
 ): Effect.fn.Return<AdminConnections, never, Scope.Scope> {
   const runFork = Effect.runForkWith(yield* Effect.context<never>())
-  const kept = new Map<string, AdminConnection>()
+  const kept = new Map<string, ReadonlyArray<AdminConnection>>()
   const running = new Map<AdminConnection, Fiber.Fiber<void>>()
   let isClosed = false
 
@@ -34,8 +34,11 @@ export const make = Effect.fnUntraced(function*(
   }
   const find = (endpoint: string, keepMillis: number): AdminConnection => {
     if (isClosed) return open(endpoint)
-    let connection = kept.get(endpoint)
-    if (connection?.isUsable !== true) kept.set(endpoint, connection = open(endpoint))
+    // A silent connection stays until it gives up: if the port is full, no new one can take its place.
+    const usable = kept.get(endpoint)?.filter(({ isUsable }) => isUsable) ?? []
+    let connection = usable.find(({ isSilent }) => !isSilent)
+    if (connection === undefined) usable.push(connection = open(endpoint))
+    kept.set(endpoint, usable)
     connection.keep(keepMillis)
     return connection
   }

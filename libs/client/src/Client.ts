@@ -362,7 +362,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
   const leaseCalls = yield* LeaseCalls.make({
     transact,
     ask: (options, use) => admin(false, options, use),
-    renew: (timeoutMillis, use) => call({ kind: "renewal", timeoutMillis, use }),
+    renew: (timeouts, use) => call({ kind: "renewal", ...timeouts, use }),
     prepare: (ttlMillis) => adminCalls.prepare(order(), ttlMillis),
     timeoutOf: (options) => timeoutOf(options, timeoutMillis)
   })

@@ -18,6 +18,8 @@ export class Greeter {
   private readonly endpoints: ReadonlyArray<string>
   /** The endpoints that have failed a login since the last quick one. */
   private readonly failed = new Set<string>()
+  /** Those of them that had not answered the probe. */
+  private readonly silent = new Set<string>()
   private loginWithTicket: Uint8Array | undefined
   private readonly hasLoggedIn = Deferred.makeUnsafe<void>()
 
@@ -59,7 +61,10 @@ export class Greeter {
     return Effect.flatMap(this.connector.connect(endpoint), (socket) => greet(socket, kind, this.connectMillis, login))
   }
 
-  /** A member that seems to hang is left early, but only if another one may do better. Otherwise the link may just be slow. */
+  /**
+   * A member that seems to hang is left early. But the link may just be slow: if no other endpoint does better, its next login
+   * gets the full time.
+   */
   private logIn(
     endpoint: string,
     kind: Hello.Kind,
@@ -67,14 +72,19 @@ export class Greeter {
   ): Effect.Effect<Greeted, ClientError, Scope.Scope> {
     return Effect.suspend(() => {
       const greeted = this.greet(endpoint, kind, login)
-      const hasChoice = this.endpoints.some((other) => other !== endpoint && !this.failed.has(other))
-      return hasChoice ? Effect.raceFirst(greeted, this.failIfFrozen(endpoint)) : greeted
+      if (this.silent.has(endpoint) && this.endpoints.every((other) => this.failed.has(other))) {
+        return Effect.tapError(greeted, () => Effect.sync(() => this.silent.delete(endpoint)))
+      }
+      const probe = Effect.tapError(this.failIfFrozen(endpoint), () => Effect.sync(() => this.silent.add(endpoint)))
+      return Effect.raceFirst(greeted, probe)
     }).pipe(
       Effect.tapError(() => Effect.sync(() => this.failed.add(endpoint))),
       Effect.timed,
       Effect.map(([time, greeted]) => {
-        if (Duration.toMillis(time) <= this.connectMillis) this.failed.clear()
-        else this.failed.delete(endpoint)
+        if (Duration.toMillis(time) <= this.connectMillis) {
+          this.failed.clear()
+          this.silent.clear()
+        }
         return greeted
       })
     )
@@ -90,11 +100,11 @@ export class Greeter {
     // A refusal is an answer too.
     return Effect.isSuccess(Effect.flatMap(socket, (socket) => greet(socket, "rpc", Infinity))).pipe(
       Effect.scoped,
+      Effect.delay(connectMillis * Limits.loginProbeShare),
       Effect.timeoutOrElse({
         duration: connectMillis,
         orElse: () => Effect.fail(unavailable(`no answer within ${connectMillis} ms`))
       }),
-      Effect.delay(connectMillis * Limits.loginProbeShare),
       Effect.andThen(Effect.never)
     )
   }

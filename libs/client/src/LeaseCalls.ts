@@ -15,7 +15,7 @@ export interface Needs {
   readonly transact: Service["transact"]
   /** Asks a member, and changes nothing. */
   readonly ask: <A>(options: CallOptions | undefined, use: AdminCalls.Use<A>) => Effect.Effect<A, ClientError>
-  readonly renew: <A>(timeoutMillis: number, use: AdminCalls.Use<A>) => Effect.Effect<A, ClientError>
+  readonly renew: <A>(timeouts: Renewals.Timeouts, use: AdminCalls.Use<A>) => Effect.Effect<A, ClientError>
   /** Keeps a connection for the renewals of a lease of this time. */
   readonly prepare: (ttlMillis: number) => void
   /** The timeout of a call with these options. */
@@ -27,9 +27,9 @@ export type LeaseCalls = Pick<Service, "grantLease" | "revokeLease" | "renewLeas
 export const make: (needs: Needs) => Effect.Effect<LeaseCalls, never, Scope.Scope> = Effect.fnUntraced(function*(
   { ask, prepare, renew, timeoutOf, transact }
 ) {
-  const renewLease = yield* Renewals.make((ids, timeout) =>
+  const renewLease = yield* Renewals.make((ids, timeouts) =>
     Effect.tap(
-      renew(timeout, (client, timeoutMillis) => client.LeaseRenew({ ids, timeoutMillis })),
+      renew(timeouts, (client, timeoutMillis) => client.LeaseRenew({ ids, timeoutMillis })),
       (times) => Effect.sync(() => prepare(Math.max(0, ...times)))
     )
   )

@@ -177,9 +177,6 @@ export const renewalMillisMin = 500
 export const renewalWaitMillis = 100
 export const renewalWaitMillisMax = 500
 
-/** Timeouts up to these times travel apart from longer ones, whose call would stay too long at a member that hangs. */
-export const renewalClassesMillis: ReadonlyArray<number> = [500, 2000]
-
 /**
  * Changes that wait for the program that watches. Above this limit the watch ends at the member, and begins again from the
  * next revision when the program has taken what waits.
@@ -213,8 +210,8 @@ export const holderBlindMillisMin = 10_000
 export const placesMax = 16
 
 /**
- * A client that logs in waits so much longer for each connection, if the member answers a hello without a login or all other
- * endpoints have failed. That hello is sent after this share of the usual time for a connection.
+ * A client that logs in waits so much longer for each connection, if the member answers a hello without a login, or at the
+ * second attempt if all endpoints have failed. That hello is sent after this share of the usual time for a connection.
  */
 export const loginMillis = 5_000
 export const loginProbeShare = 0.25

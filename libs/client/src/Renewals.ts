@@ -12,21 +12,24 @@ interface Renewal {
   readonly resume: (exit: Exit.Exit<number, ClientError>) => void
 }
 
+/** The shortest and the longest timeout of the renewals in one call. */
+export interface Timeouts {
+  readonly slowMillis: number
+  readonly timeoutMillis: number
+}
+
 export type Renew = (id: number, timeoutMillis: number) => Effect.Effect<number, ClientError>
 
 const closed = Exit.fail(
   new ClientError({ reason: "Unavailable", message: "the client is closed; the lease was not renewed" })
 )
 
-const classOf = ({ timeoutMillis }: Renewal): string =>
-  String(Limits.renewalClassesMillis.findIndex((millis) => timeoutMillis <= millis))
-
 /**
  * `send` returns the time of each lease in milliseconds. A caller only adds
  * its renewal, in one step, and a fiber of the client sends them. So an interrupted caller cannot stop the others.
  */
 export const make = Effect.fnUntraced(function*(
-  send: (ids: ReadonlyArray<number>, timeoutMillis: number) => Effect.Effect<ReadonlyArray<number>, ClientError>
+  send: (ids: ReadonlyArray<number>, timeouts: Timeouts) => Effect.Effect<ReadonlyArray<number>, ClientError>
 ): Effect.fn.Return<Renew, never, Scope.Scope> {
   const waiting: Array<Renewal> = []
   const open = new Set<Renewal>()
@@ -50,9 +53,10 @@ export const make = Effect.fnUntraced(function*(
     )
   /** The call has the longest timeout of its renewals. The others end alone. */
   const sendPart = Effect.fnUntraced(function*(part: ReadonlyArray<Renewal>) {
-    const longest = Math.max(...part.map(({ timeoutMillis }) => timeoutMillis))
-    for (const renewal of part) if (renewal.timeoutMillis < longest) yield* Effect.forkChild(expire(renewal))
-    const exit = yield* Effect.exit(send(part.map(({ id }) => id), longest))
+    const all = part.map(({ timeoutMillis }) => timeoutMillis)
+    const timeoutMillis = Math.max(...all)
+    for (const renewal of part) if (renewal.timeoutMillis < timeoutMillis) yield* Effect.forkChild(expire(renewal))
+    const exit = yield* Effect.exit(send(part.map(({ id }) => id), { slowMillis: Math.min(...all), timeoutMillis }))
     calls--
     for (const [at, renewal] of part.entries()) settle(renewal, Exit.map(exit, (times) => times[at] ?? 0))
   })
@@ -63,11 +67,9 @@ export const make = Effect.fnUntraced(function*(
       yield* Effect.sleep(Limits.renewalWaitMillis)
       millis += Limits.renewalWaitMillis
     }
-    for (const similar of Object.values(Arrays.groupBy(waiting.splice(0), classOf))) {
-      for (const part of Arrays.chunksOf(similar, WireLimits.leaseRenewalsMax)) {
-        calls++
-        yield* Effect.forkChild(sendPart(part))
-      }
+    for (const part of Arrays.chunksOf(waiting.splice(0), WireLimits.leaseRenewalsMax)) {
+      calls++
+      yield* Effect.forkChild(sendPart(part))
     }
   })
   yield* Effect.forkScoped(Effect.forever(sendWaiting))

@@ -133,6 +133,20 @@ describe("a client that can open no new connection", () => {
       assert.isUndefined(lost.pollUnsafe())
       yield* Effect.all(Array.from({ length: 30 }, () => client.members()), { concurrency: "unbounded" })
     })))
+
+  it.effect("keeps its lease although its connection stalls for some seconds", () =>
+    inVirtualTime(Effect.gen(function*() {
+      yield* (yield* start("a")).ready
+      const { client, open, refused } = yield* connect({ endpoints: ["a"] })
+      const { lost } = yield* by(client)(Lease.make({ ttl: 30_000 }))
+      yield* Effect.sleep(9500)
+      refused.add("rpc")
+      const line = open("rpc")[0]!
+      line.isDeaf = true
+      yield* Effect.sleep(3500)
+      line.isDeaf = false
+      assert.isTrue(Option.isNone(yield* Effect.timeoutOption(lost, 40_000)))
+    })))
 })
 
 describe("renewals", () => {
@@ -178,6 +192,45 @@ describe("renewals", () => {
       })))
   }
 
+  it.effect("of a short lease leave a frozen member in time, although they travel with those of a long one", () =>
+    inVirtualTime(Effect.gen(function*() {
+      yield* three
+      const { client, deaf, open } = yield* connect({ endpoints: names })
+      const long = yield* by(client)(Lease.make({ ttl: 10_000 }))
+      yield* Effect.sleep(2025)
+      const short = yield* by(client)(Lease.make({ ttl: 4000, grace: 1000 }))
+      yield* Effect.sleep(500)
+      for (const line of open("rpc")) {
+        line.isDeaf = true
+        deaf.add(line.endpoint)
+      }
+      assert.isTrue(Option.isNone(yield* Effect.timeoutOption(Effect.raceFirst(short.lost, long.lost), 10_000)))
+    })))
+
+  it.effect("keep the shortest leases beside longer ones over a slow link", () =>
+    inVirtualTime(Effect.gen(function*() {
+      yield* (yield* start("a")).ready
+      const { client } = yield* connect({ endpoints: ["a"] }, { delayMillis: 300 })
+      yield* client.put("k", "v")
+      const keep = (ttl: number, at: number) =>
+        Effect.delay(Effect.flatMap(Lease.make({ ttl }), ({ lost }) => lost), at * ttl / 90)
+      const kept = [2000, 10_000, 15_000].flatMap((ttl) => Array.from({ length: 30 }, (_, at) => keep(ttl, at)))
+      assert.isTrue(Option.isNone(yield* Effect.timeoutOption(by(client)(Effect.raceAllFirst(kept)), 25_000)))
+    })))
+
+  it.effect("of a user leave a frozen member behind a load balancer", () =>
+    inVirtualTime(Effect.gen(function*() {
+      const login = yield* secure(yield* (yield* start("a")).ready)
+      const { client, deaf, open } = yield* connect({ endpoints: ["a"], login })
+      const { lost } = yield* by(client)(Lease.make())
+      yield* Effect.sleep(500)
+      for (const line of open()) line.isDeaf = true
+      deaf.add("a")
+      yield* Effect.sleep(6000)
+      deaf.clear()
+      assert.isTrue(Option.isNone(yield* Effect.timeoutOption(lost, 10_000)))
+    })))
+
   it.effect("do not wait behind slow admin calls", () =>
     inVirtualTime(Effect.gen(function*() {
       const { client: program, kv } = yield* (yield* start("a")).ready
@@ -190,13 +243,34 @@ describe("renewals", () => {
     })))
 })
 
-describe("the first write", () => {
+describe("the first call", () => {
   it.effect("of a user goes on to the next member in time if the first one hangs", () =>
     inVirtualTime(Effect.gen(function*() {
       const login = yield* secure(yield* (yield* start("a")).ready)
       yield* (yield* Loopback.Loopback).serve("frozen", () => Effect.never)
       const { client } = yield* connect({ endpoints: ["frozen", "a"], login, timeout: 3000 })
       yield* by(client)(Lock.withLock("job", Effect.void))
+    })))
+
+  it.effect("of a user passes two members that hang within the default timeout", () =>
+    inVirtualTime(Effect.gen(function*() {
+      const login = yield* secure(yield* (yield* start("a")).ready)
+      for (const name of ["b", "c"]) yield* (yield* Loopback.Loopback).serve(name, () => Effect.never)
+      yield* (yield* connect({ endpoints: ["b", "c", "a"], login })).client.put("k", "v")
+    })))
+
+  it.effect("of a user leaves a member that hangs, also after all endpoints have refused", () =>
+    inVirtualTime(Effect.gen(function*() {
+      const login = yield* secure(yield* (yield* start("a")).ready)
+      const { client, deaf, refused } = yield* connect({ endpoints: ["a", "b"], login })
+      refused.add("batch").add("rpc")
+      const read = yield* Effect.forkChild(client.get("k"))
+      yield* Effect.sleep(300)
+      refused.clear()
+      deaf.add("a")
+      yield* Effect.sleep(1500)
+      deaf.clear()
+      yield* Fiber.join(read)
     })))
 
   for (const [count, delayMillis] of [[1, 2200], [2, 2200], [6, 1100]] as const) {

@@ -45,13 +45,13 @@ export interface Line {
   readonly endpoint: string
   readonly kind: Hello.Kind
   isOpen: boolean
-  /** What the member sends does not arrive. */
+  /** What the member sends is held back. */
   isDeaf: boolean
   readonly cut: () => void
 }
 
-/** A client in a scope of its own. `lines` has all its connections; `refused` the kinds that cannot be opened now.
- * Answers take `delayMillis`, and the members in `older` get a hello of protocol version 2. */
+/** A client in a scope of its own. `lines` has all its connections; `refused` the kinds that cannot be opened now;
+ * new connections to the endpoints in `deaf` are deaf. Answers take `delayMillis`, and the members in `older` get a hello of protocol version 2. */
 export const connect = Effect.fnUntraced(function*(
   options: Client.Options,
   { delayMillis = 0, older = [] }: { readonly delayMillis?: number; readonly older?: ReadonlyArray<string> } = {}
@@ -59,6 +59,7 @@ export const connect = Effect.fnUntraced(function*(
   const loopback = yield* Loopback.Loopback
   const lines: Array<Line> = []
   const refused = new Set<Hello.Kind>()
+  const deaf = new Set<string>()
   const broken = new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1006 }) })
   const watched = (endpoint: string): Socket.Socket => {
     const socket = loopback.connect(endpoint)
@@ -69,8 +70,9 @@ export const connect = Effect.fnUntraced(function*(
       const kind = Hello.sniff(chunk as Uint8Array) as Hello.Kind
       if (refused.has(kind)) return false
       if (older.includes(endpoint)) (chunk as Uint8Array)[5] = 2
+      const isDeaf = deaf.has(endpoint)
       lines.push(
-        line = { endpoint, kind, isOpen: true, isDeaf: false, cut: () => Deferred.doneUnsafe(cut, Exit.fail(broken)) }
+        line = { endpoint, kind, isOpen: true, isDeaf, cut: () => Deferred.doneUnsafe(cut, Exit.fail(broken)) }
       )
       return true
     }
@@ -86,10 +88,8 @@ export const connect = Effect.fnUntraced(function*(
         if (delayMillis > 0) {
           yield* Effect.forkScoped(Effect.catch(Effect.forever(delayed), (error) => Queue.fail(arrived, error)))
         }
-        const pull = Effect.tap(
-          delayMillis > 0 ? Queue.take(arrived) : reader.pull,
-          () => line?.isDeaf ? Effect.never : Effect.void
-        )
+        const heard = Effect.whileLoop({ while: () => line?.isDeaf === true, body: () => Effect.sleep(100), step() {} })
+        const pull = Effect.tap(delayMillis > 0 ? Queue.take(arrived) : reader.pull, heard)
         return { ...reader, pull: Effect.raceFirst(Deferred.await(cut), pull) }
       }),
       writer: Effect.map(socket.writer, (writer) => ({
@@ -102,7 +102,8 @@ export const connect = Effect.fnUntraced(function*(
   const scope = yield* Scope.fork(yield* Effect.scope)
   const context = yield* Layer.buildWithScope(Layer.provide(Client.layerConnector(options), connector), scope)
   const open = (kind?: Hello.Kind) => lines.filter((line) => line.isOpen && (kind ?? line.kind) === line.kind)
-  return { client: Context.get(context, Client.Client), close: Scope.close(scope, Exit.void), lines, open, refused }
+  const client = Context.get(context, Client.Client)
+  return { client, close: Scope.close(scope, Exit.void), deaf, lines, open, refused }
 })
 
 /** Runs a test in virtual time, which passes by itself. */
