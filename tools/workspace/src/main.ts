@@ -4,6 +4,7 @@
  *     node tools/workspace/src/main.ts check    prints all problems, exits with 1 if there are any, writes nothing
  *     node tools/workspace/src/main.ts fix      writes the package.json and tsconfig files that `check` expects
  *     node tools/workspace/src/main.ts package  compiles the package `dkv` into `dist/`
+ *     node tools/workspace/src/main.ts exports  prints all exported names
  *     node tools/workspace/src/main.ts clean    removes compiled files and caches
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
@@ -13,6 +14,7 @@ import * as Boundaries from "./Boundaries.ts"
 import * as Clean from "./Clean.ts"
 import * as Conventions from "./Conventions.ts"
 import * as Distribution from "./Distribution.ts"
+import * as Exports from "./Exports.ts"
 import * as Lockfile from "./Lockfile.ts"
 import * as Project from "./Project.ts"
 
@@ -75,8 +77,9 @@ const command = process.argv[2]
 if (command === "check") process.exitCode = check()
 else if (command === "fix") process.exitCode = fix()
 else if (command === "package") process.exitCode = assemble()
+else if (command === "exports") process.stdout.write(Exports.format(Exports.of(root)))
 else if (command === "clean") console.error(`removed ${Clean.clean(root).length} folders of compiled files and caches`)
 else {
-  console.error("usage: node tools/workspace/src/main.ts check|fix|package|clean")
+  console.error("usage: node tools/workspace/src/main.ts check|fix|package|exports|clean")
   process.exitCode = 2
 }
