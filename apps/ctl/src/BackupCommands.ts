@@ -10,6 +10,7 @@ import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import * as FileTrouble from "./FileTrouble.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Session from "./Session.ts"
 import { UsageError } from "./Settings.ts"
 import * as Watched from "./Watched.ts"
@@ -45,7 +46,7 @@ const counted = <E>(source: Stream.Stream<Uint8Array, E>, use: (bytes: number) =
         use(bytes += chunk.length)
         if (Number(now - shownAt) / 1e6 < Limits.progressMillis) return Effect.void
         shownAt = now
-        return Session.warn(`${sizeText(bytes)} so far`)
+        return warn(`${sizeText(bytes)} so far`)
       }))
   }))
 
@@ -64,7 +65,7 @@ export const backupSave = Command.make(
         while: (error) =>
           error._tag !== "ClusterError" || !Watched.isUnavailable(error) || bytes === 0
             ? Effect.succeed(false)
-            : Effect.as(Session.warn(`${error.message}; the backup begins again from another member`), true)
+            : Effect.as(warn(`${error.message}; the backup begins again from another member`), true)
       }).pipe(Effect.catchTag(
         "ClusterError",
         ({ cause, message, reason }) =>

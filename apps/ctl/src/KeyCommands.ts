@@ -7,6 +7,7 @@ import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import * as Habits from "./Habits.ts"
 import { prefixBounds } from "./KeyBounds.ts"
+import { warn } from "./Log.ts"
 import * as Notation from "./Notation.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import { Screen } from "./Screen.ts"
@@ -79,7 +80,7 @@ export const valueFromInput = Effect.fnUntraced(function*(isText: boolean) {
   const isMarked = TextFile.isMarked(bytes)
   if (!isText) {
     if (isMarked) {
-      yield* Session.warn("the input begins with a byte-order mark, which is stored too; --text stores plain UTF-8")
+      yield* warn("the input begins with a byte-order mark, which is stored too; --text stores plain UTF-8")
     }
     return bytes
   }
@@ -205,7 +206,7 @@ const deleteKey = Command.make(
       })
       yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
       const advice = deleted === 0 && Option.isSome(given.key) ? Habits.ifPattern(given.key.value, "delete") : ""
-      if (advice !== "") yield* Session.warn(`there is no such key${advice}`)
+      if (advice !== "") yield* warn(`there is no such key${advice}`)
     }))
   })
 ).pipe(

@@ -5,6 +5,7 @@ import * as Answer from "./Answer.ts"
 import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Session from "./Session.ts"
 import { UsageError } from "./Settings.ts"
 
@@ -27,7 +28,7 @@ export const lifeOf = Effect.fnUntraced(function*(text: string, from: string) {
 export const leaseTimeOf = Effect.fnUntraced(function*(text: string, from: string) {
   const millis = yield* lifeOf(text, from)
   if (millis >= Limits.leaseMillisMin) return millis
-  yield* Session.warn(`${from} ${text} is too short for a lease: it lasts ${Limits.leaseMillisMin / 1000}s`)
+  yield* warn(`${from} ${text} is too short for a lease: it lasts ${Limits.leaseMillisMin / 1000}s`)
   return Limits.leaseMillisMin
 })
 
@@ -124,7 +125,7 @@ export const show = Command.make(
       if (Option.isNone(lease)) return yield* ended(id)
       yield* Answer.print(format, Answer.lease(id, lease.value))
       if (lease.value.more) {
-        yield* Session.warn("these are only the first keys of the lease, as many as one reply holds")
+        yield* warn("these are only the first keys of the lease, as many as one reply holds")
       }
     }))
   })

@@ -1,6 +1,7 @@
 /** Warnings of the libraries go to the error output, each once. The output has only the result. */
 import { Effect, Logger, LogLevel } from "effect"
 import type { Layer } from "effect"
+import { Console } from "effect"
 import * as Process from "node:process"
 
 export const layer: Layer.Layer<never> = Logger.layer([
@@ -14,3 +15,6 @@ export const layer: Layer.Layer<never> = Logger.layer([
     })
   })
 ])
+
+/** Prints one line on the error output, which never has results. */
+export const warn = (message: string): Effect.Effect<void> => Console.error(`dkvctl: ${message}`)

@@ -9,7 +9,7 @@
 import { Effect, Option } from "effect"
 import * as Limits from "./Limits.ts"
 import * as ProcessTable from "./ProcessTable.ts"
-import { warn } from "./Session.ts"
+import { warn } from "./Log.ts"
 
 export interface Program {
   readonly id: number

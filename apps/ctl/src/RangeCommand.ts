@@ -4,6 +4,7 @@ import { Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "./Answer.ts"
 import { behindAll, first, prefixBounds } from "./KeyBounds.ts"
+import { warn } from "./Log.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import * as ReadFlags from "./ReadFlags.ts"
@@ -134,7 +135,7 @@ export const range = Command.make(
         )
         yield* print(page.kvs, page.revision)
         if (page.more && page.kvs.length < limit) {
-          yield* Session.warn("these are only the first keys of this order, as many as one reply holds")
+          yield* warn("these are only the first keys of this order, as many as one reply holds")
         }
         return
       }

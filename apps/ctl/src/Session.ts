@@ -1,10 +1,11 @@
 /** What every command does first: it turns the shared flags into settings and a connection. */
 import { Environment } from "@dkv/cli"
-import { Console, Context, Effect } from "effect"
+import { Context, Effect } from "effect"
 import type { Layer } from "effect"
 import { Command } from "effect/cli"
 import { Cluster } from "./Cluster.ts"
 import { gossipVariables, programVariables, shared, variables } from "./Flags.ts"
+import { warn } from "./Log.ts"
 import * as Password from "./Password.ts"
 import { fromGiven, time } from "./Settings.ts"
 import type { Settings, Typed, UsageError } from "./Settings.ts"
@@ -15,9 +16,6 @@ export class Reach extends Context.Service<Reach, (settings: Settings) => Layer.
 
 /** The root command, without its subcommands: they read the shared flags from it. */
 export const root = Command.make("dkvctl").pipe(Command.withSharedFlags(shared))
-
-/** Prints one line on the error output, which never has results. */
-export const warn = (message: string): Effect.Effect<void> => Console.error(`dkvctl: ${message}`)
 
 /** The time of a flag, in milliseconds. Warns if the unit seems to be missing. */
 export const millisOf = Effect.fnUntraced(function*(

@@ -4,6 +4,7 @@ import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Answer from "./Answer.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Session from "./Session.ts"
 import { UsageError } from "./Settings.ts"
 
@@ -14,7 +15,7 @@ const spaceOf = Effect.fnUntraced(function*(text: string) {
     return yield* new UsageError({ message: `--space-limit "${text}" is no size: write for example 500MB or 16GB` })
   }
   if (bytes > 0 && bytes < Limits.doubtfulBytes && Number(text) === bytes) {
-    yield* Session.warn(`--space-limit ${bytes} means ${bytes} bytes; write ${bytes}GB for gigabytes`)
+    yield* warn(`--space-limit ${bytes} means ${bytes} bytes; write ${bytes}GB for gigabytes`)
   }
   return bytes
 })

@@ -12,6 +12,7 @@ import type { ImportRecord, Pair } from "./ImportRecord.ts"
 import { prefixBounds } from "./KeyBounds.ts"
 import * as KeyLines from "./KeyLines.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import * as Answer from "./Answer.ts"
@@ -69,7 +70,7 @@ export const exportKeys = Command.make(
       }
       yield* WholeFile.write(path, text, () => Effect.void)
       const keys = yield* Ref.get(count)
-      yield* Session.warn(`${path} has ${keys} ${keys === 1 ? "key" : "keys"}`)
+      yield* warn(`${path} has ${keys} ${keys === 1 ? "key" : "keys"}`)
     }))
   })
 ).pipe(
@@ -129,7 +130,7 @@ const warningOnce = (): (record: ImportRecord) => Effect.Effect<void> => {
     Effect.forEach(warnings, (warning) => {
       if (printed.has(warning) || printed.size > Limits.importWarningsMax) return Effect.void
       printed.add(warning)
-      return Session.warn(printed.size > Limits.importWarningsMax ? "further warnings are left out" : warning)
+      return warn(printed.size > Limits.importWarningsMax ? "further warnings are left out" : warning)
     }, { discard: true })
 }
 

@@ -9,6 +9,7 @@ import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import { leaseTimeOf, lifeOf } from "./LeaseCommands.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Session from "./Session.ts"
 import type { Format } from "./Settings.ts"
 import { UsageError } from "./Settings.ts"
@@ -51,7 +52,7 @@ const taking = Effect.fnUntraced(function*(
   const millis = isOnce || Option.isNone(wait) ? Infinity : yield* lifeOf(wait.value, "--wait")
   let turn = yield* cluster.tryTake(name, options)
   if (Option.isNone(turn) && !isOnce) {
-    const noticed = Effect.delay(Session.warn(`waiting for ${name}: another program has it`), Limits.noticeMillis)
+    const noticed = Effect.delay(warn(`waiting for ${name}: another program has it`), Limits.noticeMillis)
     turn = yield* Effect.timeoutOption(
       Effect.raceFirst(cluster.take(name, options), Effect.andThen(noticed, Effect.never)),
       millis

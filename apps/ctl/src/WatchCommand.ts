@@ -8,6 +8,7 @@ import type { Cluster, ClusterError } from "./Cluster.ts"
 import { behind, behindAll, first, prefixBounds } from "./KeyBounds.ts"
 import type { Bounds } from "./KeyBounds.ts"
 import * as Limits from "./Limits.ts"
+import { warn } from "./Log.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import { revisionFlag, valueOf } from "./ReadFlags.ts"
@@ -127,7 +128,7 @@ export const watch = Command.make(
             (exitCode) =>
               exitCode === 0
                 ? Effect.void
-                : Session.warn(`${program[0]} ended with exit code ${exitCode} at revision ${event.revision}`)
+                : warn(`${program[0]} ended with exit code ${exitCode} at revision ${event.revision}`)
           ), { discard: true }))
     }, Effect.scoped))
   })

@@ -4,7 +4,7 @@ import { Clock, Effect, Fiber, Option, Stream } from "effect"
 import { ClusterError } from "./Cluster.ts"
 import * as Diagnosis from "./Diagnosis.ts"
 import * as Limits from "./Limits.ts"
-import { warn } from "./Session.ts"
+import { warn } from "./Log.ts"
 import type { Settings } from "./Settings.ts"
 
 export interface Options {

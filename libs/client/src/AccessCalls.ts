@@ -1,29 +1,9 @@
 /** The calls of the client about users, roles and logins. */
 import { Admin, Hello } from "@dkv/protocol"
 import { Effect, Redacted, Stream } from "effect"
-import type { Duration } from "effect"
 import type * as AdminCalls from "./AdminCalls.ts"
-import type { CallOptions } from "./CallOptions.ts"
 import { millisOf } from "./CallOptions.ts"
-import type { ClientError } from "./ClientError.ts"
-
-export interface LogInOptions extends CallOptions {
-  readonly user: string
-  readonly password: string | Redacted.Redacted<string>
-  /** How long the token lasts. Default 1 hour. */
-  readonly ttl?: Duration.Input | undefined
-}
-
-export interface AccessCalls {
-  /** All users and roles, and whether authorization is on. */
-  readonly access: (options?: CallOptions) => Effect.Effect<Admin.AccessView, ClientError>
-  /** Changes users and roles, or turns authorization on and off. */
-  readonly changeAccess: (change: Admin.AccessChange, options?: CallOptions) => Effect.Effect<void, ClientError>
-  /** Makes a token, with which other clients can log in, on all members. Without options, for the user of this client. */
-  readonly logIn: (options?: LogInOptions) => Effect.Effect<Admin.TokenView, ClientError>
-  /** Ends a token. */
-  readonly logOut: (token: Uint8Array, options?: CallOptions) => Effect.Effect<void, ClientError>
-}
+import type { AccessCalls } from "./ClientService.ts"
 
 export const make = (admin: AdminCalls.Ask): AccessCalls => ({
   access: (options) =>

@@ -1,6 +1,8 @@
 /** How long a call may take and how old its answer may be, as callers write it. */
 import { type Operation, TimeText } from "@dkv/protocol"
+import { Limits as WireLimits } from "@dkv/protocol"
 import { Duration, Option } from "effect"
+import { ClientError } from "./ClientError.ts"
 
 /** What every call takes. */
 export interface CallOptions {
@@ -56,3 +58,13 @@ export const timeoutOf = (options: CallOptions | undefined, byDefault: number): 
   if (options === undefined) return byDefault
   return options.timeout === undefined ? options.timeoutMillis ?? byDefault : millisOf(options.timeout)
 }
+
+export const isTimeout = (millis: number): boolean => millis > 0 && millis <= WireLimits.timeoutMillisMax
+
+export const invalidTimeout = (millis: number): ClientError =>
+  new ClientError({
+    reason: "Invalid",
+    message: Number.isNaN(millis)
+      ? "the timeout is no duration: write milliseconds as a number, or for example \"5 seconds\""
+      : `${millis} is not a valid timeout: it must be above 0, and at most ${WireLimits.timeoutMillisMax} ms`
+  })

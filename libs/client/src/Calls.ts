@@ -10,6 +10,7 @@ import { Operation } from "@dkv/protocol"
 import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
 import type { Lane, Read } from "./Call.ts"
+import { isTimeout, invalidTimeout } from "./CallOptions.ts"
 import { ClientError } from "./ClientError.ts"
 import * as Limits from "./Limits.ts"
 import { RunCount, WriteSession } from "./WriteSession.ts"
@@ -429,13 +430,3 @@ const tooLarge = Exit.fail(
     message: `the keys and values of one call may have ${operationBytesMax} bytes together, and these have more`
   })
 )
-
-export const isTimeout = (millis: number): boolean => millis > 0 && millis <= WireLimits.timeoutMillisMax
-
-export const invalidTimeout = (millis: number): ClientError =>
-  new ClientError({
-    reason: "Invalid",
-    message: Number.isNaN(millis)
-      ? "the timeout is no duration: write milliseconds as a number, or for example \"5 seconds\""
-      : `${millis} is not a valid timeout: it must be above 0, and at most ${WireLimits.timeoutMillisMax} ms`
-  })

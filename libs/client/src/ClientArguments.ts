@@ -1,7 +1,7 @@
 /** The checks of arguments for each call of the client. Admin calls also check theirs by their schemas. */
 import { Effect, Predicate, Redacted, Stream } from "effect"
 import * as Is from "./Arguments.ts"
-import type { Client } from "./Client.ts"
+import type { Client } from "./ClientService.ts"
 import * as TransactionArguments from "./TransactionArguments.ts"
 
 type Service = Client["Service"]

@@ -1,7 +1,7 @@
 /** The options of a client from the variables of `dkvctl`, so that a program connects to the same cluster. */
 import { TimeText } from "@dkv/protocol"
 import { Config, Effect, Option, Redacted, Schema, SchemaIssue } from "effect"
-import type { Options } from "./Client.ts"
+import type { Options } from "./ClientService.ts"
 import { tokenOf } from "./LoginOptions.ts"
 import type { LoginOptions } from "./LoginOptions.ts"
 

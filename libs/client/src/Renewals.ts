@@ -2,7 +2,7 @@
 import { Limits as WireLimits, Signal } from "@dkv/protocol"
 import { Array as Arrays, Effect, Exit } from "effect"
 import type { Scope } from "effect"
-import { invalidTimeout, isTimeout } from "./Calls.ts"
+import { invalidTimeout, isTimeout } from "./CallOptions.ts"
 import { ClientError, unavailable } from "./ClientError.ts"
 import * as Limits from "./Limits.ts"
 

@@ -4,7 +4,7 @@
  */
 import type { RaftNode } from "@dkv/raft"
 import { Clock, Effect } from "effect"
-import type { Kv } from "./Kv.ts"
+import type { Kv } from "./KvService.ts"
 import type { KvReader } from "./KvReader.ts"
 import * as Limits from "./Limits.ts"
 

@@ -1,6 +1,6 @@
 /** Checks of an operation before it reaches the log or the state. */
 import { Limits as WireLimits } from "@dkv/protocol"
-import type { Invalid, RangeDetails, RangeOp, WriteOp } from "./Kv.ts"
+import type { Invalid, RangeDetails, RangeOp, WriteOp } from "./Types.ts"
 import * as Limits from "./Limits.ts"
 
 const refuse = (reason: Invalid["reason"], message: string): Invalid => ({ _tag: "Invalid", reason, message })

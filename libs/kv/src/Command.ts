@@ -30,7 +30,7 @@
 import { Bytes, TransactionCodec } from "@dkv/protocol"
 import { Operation } from "@dkv/protocol"
 import { copy, getUint32, getUint64, putUint32, putUint64 } from "./Bytes.ts"
-import type { KeptHistory, WriteOp } from "./Kv.ts"
+import type { KeptHistory, WriteOp } from "./Types.ts"
 import * as Limits from "./Limits.ts"
 import * as TransactionKeys from "./TransactionKeys.ts"
 import * as Writer from "./Writer.ts"

@@ -23,9 +23,11 @@ import {
   putUint64,
   toText
 } from "./Bytes.ts"
+import { fromText } from "./Bytes.ts"
 import * as Chain from "./Chain.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
+import type { KeyValue } from "./Types.ts"
 
 export interface CurrentRow {
   /** Revision of the last change; 0 if there was none. */
@@ -285,3 +287,13 @@ const complete = (
   }
   return ((flags & flagTombstone) !== 0) === (version === 0) && Number.isSafeInteger(main) ? row : undefined
 }
+
+/** Converts a row with its value in memory for the caller. */
+export const toKeyValue = (key: Uint8Array, row: CurrentRow): KeyValue => ({
+  key,
+  value: typeof row.value === "string" ? fromText(row.value) : row.value!,
+  createRevision: row.create,
+  modRevision: row.main,
+  version: row.version,
+  lease: row.lease
+})

@@ -3,7 +3,7 @@ import { Bytes } from "@dkv/protocol"
 import { RaftError, type RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
 import { type Access, type Caller, unchecked } from "./Access.ts"
-import type { Invalid } from "./Kv.ts"
+import type { Invalid } from "./Types.ts"
 import * as Limits from "./Limits.ts"
 
 const refuse = (message: string): Invalid => ({ _tag: "Invalid", reason: "PermissionDenied", message })

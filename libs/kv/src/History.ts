@@ -7,9 +7,8 @@ import * as Chain from "./Chain.ts"
 import * as CurrentRow from "./CurrentRow.ts"
 import * as HistoryRecord from "./HistoryRecord.ts"
 import * as HistoryRow from "./HistoryRow.ts"
-import type { KeyValue } from "./Kv.ts"
+import type { KeyValue } from "./Types.ts"
 import * as Layout from "./Layout.ts"
-import * as Outcome from "./Outcome.ts"
 import { corrupt, fromStorage } from "./StoreFailure.ts"
 
 /**
@@ -32,7 +31,7 @@ export const find: (
   if (current === undefined) return yield* corrupt("a current row cannot be read")
   const row = yield* rowAt(reader, current, revision)
   if (row === undefined) return yield* corrupt(`a change after revision ${revision} is missing`)
-  return CurrentRow.exists(row) ? Option.some(Outcome.toKeyValue(key, row)) : Option.none<KeyValue>()
+  return CurrentRow.exists(row) ? Option.some(CurrentRow.toKeyValue(key, row)) : Option.none<KeyValue>()
 })
 
 /**

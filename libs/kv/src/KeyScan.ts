@@ -8,12 +8,13 @@ import { Effect } from "effect"
 import { toText } from "./Bytes.ts"
 import * as CurrentRow from "./CurrentRow.ts"
 import * as History from "./History.ts"
-import type { RangeOp } from "./Kv.ts"
+import type { RangeOp } from "./Types.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
 import * as Pages from "./Pages.ts"
 import { corrupt } from "./StoreFailure.ts"
-import { endOfKeys, leaveOut, type Range } from "./TombstoneRuns.ts"
+import { leaveOut } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 export const boundsOf = (op: Pick<RangeOp, "key" | "end">): Range => {
   const from = toText(op.key, 0, op.key.length)

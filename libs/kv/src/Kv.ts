@@ -2,20 +2,18 @@
  * The key-value service of one member, which gateways call. Writes go through raft as one group. Reads use the local
  * state machine, after a read barrier unless the caller accepts stale data.
  */
-import type { Operation } from "@dkv/protocol"
 import { RaftError, RaftNode, type Session, type StateMachine } from "@dkv/raft"
-import { Context, Effect, Layer, Stream } from "effect"
+import { Effect, Layer, Stream } from "effect"
 import * as Access from "./Access.ts"
 import type { Caller } from "./Access.ts"
-import * as AccountCalls from "./Accounts.ts"
-import type { Accounts } from "./Accounts.ts"
+import * as AccountCalls from "./AccountCalls.ts"
 import * as AutoCompaction from "./AutoCompaction.ts"
 import { toText } from "./Bytes.ts"
 import * as Checks from "./Checks.ts"
 import * as Denial from "./Denial.ts"
 import { KvReader } from "./KvReader.ts"
+import { type CallerOption, Kv } from "./KvService.ts"
 import * as LeaseKeeper from "./LeaseKeeper.ts"
-import type { Leases } from "./Leases.ts"
 import * as Limits from "./Limits.ts"
 import * as Permits from "./Permits.ts"
 import { type AccessLine, monotonicMillis, newOperations, noAccess, propose, watchLeader, writes } from "./Proposals.ts"
@@ -23,168 +21,12 @@ import { merge, sift } from "./Sift.ts"
 import * as Space from "./Space.ts"
 import * as SpaceCount from "./SpaceCount.ts"
 import * as TransactionKeys from "./TransactionKeys.ts"
-import type { Watches } from "./Watches.ts"
+import type { WriteOp, RangeOp, RangeResult } from "./Types.ts"
 import * as UsersOnly from "./UsersOnly.ts"
 import * as WatchLines from "./WatchLines.ts"
 
-/** A key with its value and revisions. */
-export type KeyValue = Operation.KeyValue
-
-/** The present key, as a failed comparison returns it. */
-export type FoundKey = Operation.FoundKey
-
-/**
- * A write. A delete without a key to delete uses no revision. An `end` of one zero byte means "no upper bound", as in
- * etcd.
- */
-export type WriteOp = Operation.Write
-
-/** `revision` is the store's revision after the operation. */
-export type WriteResult = Operation.PutResult | Operation.DeleteResult | Operation.ComparedResult | Invalid | Failed
-
-/** `revision` is that of the store. All revisions before `compactedRevision` are gone. */
-export interface CompactResult {
-  readonly _tag: "Compacted"
-  readonly revision: number
-  readonly compactedRevision: number
-}
-
-/** How long old revisions are kept. 0 means without limit; with two limits, the earlier one counts. */
-export interface KeptHistory {
-  readonly millis: number
-  readonly revisions: number
-}
-
-export type Transaction = Operation.Transaction
-
-export type TransactionResult = Operation.TransactionResult | Invalid | Failed
-
-/**
- * An operation of a client session without a result, while the others of its group have one. After `Unknown` it took
- * effect earlier, and its result is no longer stored. After `Busy` it did not take effect, and the client may repeat it
- * when it has received more replies.
- */
-export interface Failed extends Operation.Failed {
-  readonly reason: RaftError["reason"]
-}
-
-/**
- * Keys in `[key, end)` in order, or just `key` when `end` is empty. An `end` of one zero byte means "no upper bound",
- * as in etcd.
- */
-export type RangeOp = Omit<Operation.Range, "_tag">
-
-export type RangeDetails = Operation.RangeDetails
-
-export type RangeResult = Operation.RangeResult | Invalid
-
-/**
- * An operation that was refused and changed nothing. The others of its batch are not affected.
- *
- * - `KeyEmpty`, `KeyTooLarge`, `ValueTooLarge`, `LimitInvalid`, `RevisionInvalid`: refused before it reached the log;
- *   correct it.
- * - `RangeTooLarge`: a delete would remove more keys than one command may; delete smaller ranges.
- * - `AnswerTooLarge`: the results of one call are larger than one reply may be; read this range in another call.
- * - `Compacted`, `FutureRevision`: the store has no such revision any more, or not yet.
- * - `NoSpace`: the store has reached its limit of space; delete keys, compact the history or raise the limit.
- * - `Unsupported`: a member of another version applied the command and does not know it; finish the upgrade first.
- */
-export type Invalid = Operation.Invalid
-
-/**
- * - `linearizable`: the read sees every write that was acknowledged before the call.
- * - `stale`: the read sees what this member has applied, however old.
- * - `maxStalenessMillis`: the read sees every write that was acknowledged that long before the call.
- */
-export type Consistency = Operation.Consistency
-
-export interface CallerOption {
-  /**
-   * The user who calls, or an empty text if nobody has logged in. His rights are checked while authorization is on. Without
-   * this, the program itself calls, which may do everything.
-   */
-  readonly caller?: Caller
-}
-
-export class Kv extends Context.Service<Kv, {
-  /**
-   * Replicates the operations in order as one group, and returns one result for each. Each operation is a separate
-   * change with its own revision. With a session, an operation that already took effect is not repeated, and returns
-   * its earlier result. The stamp has a sequence number for each operation.
-   */
-  readonly write: (
-    ops: ReadonlyArray<WriteOp>,
-    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
-  ) => Effect.Effect<ReadonlyArray<WriteResult>, RaftError>
-
-  /**
-   * As `write`, for transactions, each in one revision. They are refused as `Unsupported` until the cluster has level
-   * 2. Without this method a member has no transactions.
-   */
-  readonly transact?: (
-    transactions: ReadonlyArray<Transaction>,
-    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
-  ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
-
-  /**
-   * Gives up all revisions before `revision`, so that they no longer take disk space. Without this method a member has
-   * no compaction.
-   */
-  readonly compact?: (
-    revision: number,
-    options: { readonly timeoutMillis: number }
-  ) => Effect.Effect<CompactResult | Invalid | Failed, RaftError>
-
-  /** Changes how long old revisions are kept, for the whole cluster. */
-  readonly keepHistory?: (
-    history: KeptHistory,
-    options: { readonly timeoutMillis: number }
-  ) => Effect.Effect<Invalid | Failed | undefined, RaftError>
-
-  /** The present setting, as this member has it. */
-  readonly history?: Effect.Effect<KeptHistory>
-
-  /** Changes the limit of the store's size, in bytes; 0 for no limit. At the limit, puts are refused as `NoSpace`. */
-  readonly limitSpace?: (
-    bytesMax: number,
-    options: { readonly timeoutMillis: number }
-  ) => Effect.Effect<Invalid | Failed | undefined, RaftError>
-
-  /** The size of the store and its limit, as this member has them. The size is undefined until it was counted. */
-  readonly space?: Effect.Effect<{ readonly bytes: number | undefined; readonly bytesMax: number }>
-
-  /** Renews leases and looks at them. They begin and end by transactions. */
-  readonly leases?: Leases
-
-  /** Delivers changes of keys as they happen. */
-  readonly watches?: Watches
-
-  /** Users, roles and logins. */
-  readonly accounts?: Accounts
-
-  /**
-   * The state as the bytes of a backup, with all writes that were acknowledged before the call. It stays as it was at
-   * the beginning until the stream ends, which takes disk space while writes go on.
-   */
-  readonly backup?: (
-    about: { readonly member: string; readonly version: string },
-    options: { readonly timeoutMillis: number }
-  ) => Stream.Stream<Uint8Array, RaftError>
-
-  /**
-   * Reads the ranges from this member, all at the same revision. Ranges that are not read before the timeout fail with
-   * `Busy`. Keys and values of all results together have at most `answerBytesMax` bytes, or less if the limit of a
-   * reply is lower. Further results are `AnswerTooLarge`.
-   */
-  readonly read: (
-    ops: ReadonlyArray<RangeOp>,
-    options: {
-      readonly consistency: Consistency
-      readonly timeoutMillis: number
-      readonly answerBytesMax?: number
-    } & CallerOption
-  ) => Effect.Effect<ReadonlyArray<RangeResult>, RaftError>
-}>()("@dkv/kv/Kv") {}
+export * from "./KvService.ts"
+export type * from "./Types.ts"
 
 const stopped = (error: StateMachine.StateMachineError): RaftError =>
   new RaftError({ reason: "Stopped", message: `this member cannot read its state: ${error.message}` })

@@ -3,23 +3,22 @@
  * when the storage has answered. For ranges, it is the revision when its snapshot is open. Both are overlaid with every
  * batch that was not yet stored before the read (`AppliedBatches`).
  */
-import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
 import { fromText, toText } from "./Bytes.ts"
 import * as CurrentRow from "./CurrentRow.ts"
 import * as DetailedRange from "./DetailedRange.ts"
 import * as KeyScan from "./KeyScan.ts"
-import type { Invalid, KeyValue, RangeOp, RangeResult } from "./Kv.ts"
+import type { Invalid, KeyValue, RangeOp, RangeResult } from "./Types.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
 import * as Outcome from "./Outcome.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
 import { loadValues, type Store, storedMeta } from "./Store.ts"
-import { corrupt, fromStorage } from "./StoreFailure.ts"
-import { type Range, RunFinder } from "./TombstoneRuns.ts"
+import { type Failure, corrupt, fromStorage } from "./StoreFailure.ts"
+import { RunFinder } from "./TombstoneRuns.ts"
+import type { Range } from "./KeyRange.ts"
 
-type Failure = StateMachine.StateMachineError
 type Row = CurrentRow.CurrentRow
 
 /**

@@ -3,7 +3,7 @@ import type { Watch } from "@dkv/protocol"
 import { toText } from "./Bytes.ts"
 import type { Change } from "./Changes.ts"
 import * as Layout from "./Layout.ts"
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 import type { WatchLine } from "./WatchLine.ts"
 
 export class OpenWatch {

@@ -23,10 +23,10 @@
 import { Bytes, TransactionResultCodec } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
-import { fromText, getUint32, getUint64, putText, putUint32, putUint64 } from "./Bytes.ts"
+import { getUint32, getUint64, putText, putUint32, putUint64 } from "./Bytes.ts"
 import { type CurrentRow, putValue } from "./CurrentRow.ts"
 import { type Refusal, refusals } from "./AccessDraft.ts"
-import type { CompactResult, FoundKey, Invalid, KeyValue, WriteResult } from "./Kv.ts"
+import type { CompactResult, FoundKey, Invalid, WriteResult } from "./Types.ts"
 import * as Limits from "./Limits.ts"
 
 const tag = {
@@ -229,12 +229,4 @@ const foundKey = (bytes: Uint8Array): FoundKey => {
   }
 }
 
-/** Converts a row with its value in memory for the caller. */
-export const toKeyValue = (key: Uint8Array, row: CurrentRow): KeyValue => ({
-  key,
-  value: typeof row.value === "string" ? fromText(row.value) : row.value!,
-  createRevision: row.create,
-  modRevision: row.main,
-  version: row.version,
-  lease: row.lease
-})
+export { toKeyValue } from "./CurrentRow.ts"

@@ -6,7 +6,7 @@ import { compare, toText } from "./Bytes.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
 import { fromStorage } from "./StoreFailure.ts"
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 export interface Page {
   readonly rows: ReadonlyArray<Storage.Row>

@@ -6,10 +6,10 @@ import type { Operation } from "@dkv/protocol"
 import { toText } from "./Bytes.ts"
 import * as Command from "./Command.ts"
 import * as KeyScan from "./KeyScan.ts"
-import type { RangeOp, WriteOp } from "./Kv.ts"
+import type { RangeOp, WriteOp } from "./Types.ts"
 import * as Layout from "./Layout.ts"
 import type { Rights } from "./Rights.ts"
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 /** The keys of a lease. */
 export type KeysOf = (lease: number) => Iterable<string>

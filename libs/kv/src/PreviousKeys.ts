@@ -1,15 +1,12 @@
 /** Reads keys as they were before the revision of a change, for watches that want them. */
 import type { Operation } from "@dkv/protocol"
-import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import * as Changes from "./Changes.ts"
 import * as HistoryRecord from "./HistoryRecord.ts"
 import * as HistoryRow from "./HistoryRow.ts"
 import * as Layout from "./Layout.ts"
-import type { Store } from "./Store.ts"
-import { fromStorage } from "./StoreFailure.ts"
-
-type Failure = StateMachine.StateMachineError
+import { type Failure, fromStorage } from "./StoreFailure.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
 
 /** The change of a key before `change`, as far as the search has come. */
 interface Step {
@@ -24,7 +21,7 @@ interface Former {
 
 /** The former keys of these changes, without those that are compacted. */
 export const load: (
-  store: Store,
+  store: WatchedStore,
   changes: ReadonlyArray<Changes.Change>
 ) => Effect.Effect<ReadonlyMap<Changes.Change, Operation.KeyValue>, Failure> = Effect
   .fnUntraced(function*(store, changes) {
@@ -45,7 +42,7 @@ export const load: (
     return found
   })
 
-const read = Effect.fnUntraced(function*(store: Store, steps: ReadonlyArray<Step>) {
+const read = Effect.fnUntraced(function*(store: WatchedStore, steps: ReadonlyArray<Step>) {
   const formers: Array<Former | undefined> = steps.map((step) => inMemory(store, step))
   const rest = steps.flatMap((_, at) => formers[at] === undefined ? [at] : [])
   if (rest.length === 0) return formers
@@ -74,7 +71,7 @@ const inRow = (row: Uint8Array | undefined, place: Layout.Place): Former | undef
   }
 }
 
-const inMemory = ({ watches: { recent } }: Store, { place }: Step): Former | undefined => {
+const inMemory = ({ watches: { recent } }: WatchedStore, { place }: Step): Former | undefined => {
   if (recent === undefined || place.main < recent.first) return undefined
   for (let row = recent.find(place.main); row < recent.end; row++) {
     for (const change of recent.changes(row)) {

@@ -4,7 +4,7 @@
  *
  * Keys are strings with one character per byte. Mutable.
  */
-import type { Range } from "./TombstoneRuns.ts"
+import type { Range } from "./KeyRange.ts"
 
 interface Node<A> extends Range {
   readonly items: Set<A>

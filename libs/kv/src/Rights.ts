@@ -4,7 +4,7 @@
  *
  * Keys are strings with one character per byte.
  */
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 export type PermissionKind = "read" | "write" | "readwrite"
 

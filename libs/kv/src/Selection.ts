@@ -4,7 +4,7 @@
  */
 import { toText } from "./Bytes.ts"
 import * as CurrentRow from "./CurrentRow.ts"
-import type { RangeDetails, RangeOp } from "./Kv.ts"
+import type { RangeDetails, RangeOp } from "./Types.ts"
 import * as Limits from "./Limits.ts"
 
 interface Entry {

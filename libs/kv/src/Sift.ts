@@ -1,5 +1,5 @@
 /** Operations that are refused at once, and the results of the others in their places. */
-import type { Invalid } from "./Kv.ts"
+import type { Invalid } from "./Types.ts"
 
 /**
  * Separates the operations that `check` refuses. `results` has the refusals at their positions, and the other positions

@@ -6,7 +6,7 @@
  */
 import * as Limits from "./Limits.ts"
 import { RangeIndex } from "./RangeIndex.ts"
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 export interface Known extends Range {
   readonly keys: Set<string>

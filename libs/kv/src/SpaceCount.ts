@@ -14,7 +14,7 @@ import * as Pages from "./Pages.ts"
 import * as Space from "./Space.ts"
 import { type Store, storedMeta } from "./Store.ts"
 import { corrupt, fromStorage } from "./StoreFailure.ts"
-import { endOfKeys, type Range } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 
 const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 

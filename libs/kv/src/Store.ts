@@ -20,16 +20,15 @@ import type { RangeNeed, ValueNeed } from "./Need.ts"
 import * as Pages from "./Pages.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
 import { Cached, RowCache } from "./RowCache.ts"
-import { corrupt, foreign, fromStorage, nameOf } from "./StoreFailure.ts"
+import { type Failure, corrupt, foreign, fromStorage, nameOf } from "./StoreFailure.ts"
 import { SmallRanges } from "./SmallRanges.ts"
 import * as StoreMeta from "./StoreMeta.ts"
 import type { Small } from "./TransactionKeys.ts"
-import { endOfKeys, leaveOut, type Range, RunFinder, TombstoneRuns } from "./TombstoneRuns.ts"
+import { leaveOut, RunFinder, TombstoneRuns } from "./TombstoneRuns.ts"
+import { endOfKeys, type Range } from "./KeyRange.ts"
 import * as MetadataRows from "./MetadataRows.ts"
 import { WatchHub } from "./WatchHub.ts"
 import { WriteBehind } from "./WriteBehind.ts"
-
-type Failure = StateMachine.StateMachineError
 
 export interface Options {
   /** Rows kept in memory, in bytes. Default `Limits.cacheBytesMax`. */

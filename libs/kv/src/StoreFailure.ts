@@ -31,3 +31,5 @@ export const foreign = (found: number, known: number): StateMachine.StateMachine
     reason: "Foreign",
     message: `the store has layout version ${found}, this program reads up to ${known}: start a newer version`
   })
+
+export type Failure = StateMachine.StateMachineError

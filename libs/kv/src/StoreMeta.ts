@@ -4,7 +4,7 @@
  * revision where the count begins, u64 each, whether it is complete u8.
  */
 import { getInt64, getUint64, putInt64, putUint64 } from "./Bytes.ts"
-import type { KeptHistory } from "./Kv.ts"
+import type { KeptHistory } from "./Types.ts"
 import * as Layout from "./Layout.ts"
 import * as Space from "./Space.ts"
 

@@ -6,16 +6,8 @@
  * Keys are strings with one character per byte. Mutable; the list itself is replaced when it changes, so that a read
  * keeps the list of its revision.
  */
+import type { Range } from "./KeyRange.ts"
 import * as Limits from "./Limits.ts"
-
-/** The keys in `[from, to)`. */
-export interface Range {
-  readonly from: string
-  readonly to: string
-}
-
-/** After every key. */
-export const endOfKeys = "\u0100"
 
 export class TombstoneRuns {
   /** In key order, without overlaps. */

@@ -6,10 +6,10 @@ import type { Operation } from "@dkv/protocol"
 import { toText } from "./Bytes.ts"
 import * as Checks from "./Checks.ts"
 import * as KeyScan from "./KeyScan.ts"
-import type { Invalid } from "./Kv.ts"
+import type { Invalid } from "./Types.ts"
 import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
-import type { Range } from "./TombstoneRuns.ts"
+import type { Range } from "./KeyRange.ts"
 
 const refuse = (message: string): Invalid => ({ _tag: "Invalid", reason: "TransactionInvalid", message })
 

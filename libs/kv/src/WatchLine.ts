@@ -18,12 +18,11 @@ import * as Layout from "./Layout.ts"
 import * as Limits from "./Limits.ts"
 import { OpenWatch } from "./OpenWatch.ts"
 import * as Permits from "./Permits.ts"
-import type { Store } from "./Store.ts"
+import type { Failure } from "./StoreFailure.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
 import type { StateLine } from "./Watches.ts"
 import type { Rights } from "./Rights.ts"
 import { type News, WatchQueue } from "./WatchQueue.ts"
-
-type Failure = StateMachine.StateMachineError
 
 export class WatchLine implements StateLine {
   /** Raised when there is something to do for `next`. */
@@ -34,7 +33,7 @@ export class WatchLine implements StateLine {
   isOpen = true
 
   private readonly watches = new Map<number, OpenWatch>()
-  private readonly store: Store
+  private readonly store: WatchedStore
   private readonly queue: WatchQueue
   private present: Revision | undefined
   private isStopped = false
@@ -44,7 +43,7 @@ export class WatchLine implements StateLine {
   /** The watches that were denied since the last call of `denialsHold`. */
   private readonly denied: Array<Pick<Watch.Watch, "key" | "end">> = []
 
-  constructor(store: Store, caller: () => Access.Caller = () => undefined) {
+  constructor(store: WatchedStore, caller: () => Access.Caller = () => undefined) {
     this.store = store
     this.caller = caller
     this.queue = new WatchQueue(store)

@@ -7,7 +7,7 @@ import { type Given, type Revision, sizeOf } from "./GivenChanges.ts"
 import * as Limits from "./Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import * as PreviousKeys from "./PreviousKeys.ts"
-import type { Store } from "./Store.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
 
 /** Anything but changes. */
 export type News = Exclude<Watch.Delivery, { readonly _tag: "Changes" }>
@@ -16,9 +16,9 @@ export class WatchQueue {
   /** The size of the changes. */
   bytes = 0
   private items: Array<Revision | News> = []
-  private readonly store: Store
+  private readonly store: WatchedStore
 
-  constructor(store: Store) {
+  constructor(store: WatchedStore) {
     this.store = store
   }
 

@@ -9,10 +9,8 @@ import type { Storage } from "@dkv/storage"
 import { Deferred, Effect, Exit, Latch, Option, type Scope } from "effect"
 import * as Limits from "./Limits.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
-import { fromStorage } from "./StoreFailure.ts"
+import { type Failure, fromStorage } from "./StoreFailure.ts"
 import * as MetadataRows from "./MetadataRows.ts"
-
-type Failure = StateMachine.StateMachineError
 
 export class WriteBehind {
   /** The last stored batch. The ones after it are not yet stored. */

@@ -7,15 +7,15 @@ import type { Client } from "@dkv/client"
 import { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
 import { RaftNode } from "@dkv/raft"
-import type { LogStore, MembershipError, MemberStopped, StateMachine, Transport } from "@dkv/raft"
+import type { MemberStopped } from "@dkv/raft"
 import { Control, MemoryNetwork } from "@dkv/transport"
 import { Context, Effect, Layer, Option } from "effect"
 import * as Answers from "./Answers.ts"
 import * as Bootstrap from "./Bootstrap.ts"
 import * as ClientSide from "./ClientSide.ts"
+import type { DkvError } from "./DkvError.ts"
 import * as MemberSupervisor from "./MemberSupervisor.ts"
 import * as Limits from "./Limits.ts"
-import type { MemberRecordError } from "./MemberRecord.ts"
 import type { Parts } from "./Parts.ts"
 import * as DisableAuth from "./DisableAuth.ts"
 import * as LeaseLine from "./LeaseLine.ts"
@@ -25,16 +25,9 @@ import * as MemoryParts from "./MemoryParts.ts"
 import * as TakeOver from "./TakeOver.ts"
 import * as WaitingMember from "./WaitingMember.ts"
 
-export type Options = MemberOptions.MemberOptions
+export type { DkvError }
 
-/** The errors of the member itself. The errors of its parts are added to them. */
-export type DkvError =
-  | MemberRecordError
-  | LogStore.LogStoreError
-  | StateMachine.StateMachineError
-  | Transport.TransportError
-  | MemberStopped
-  | MembershipError
+export type Options = MemberOptions.MemberOptions
 
 export class Dkv extends Context.Service<Dkv, {
   readonly name: string

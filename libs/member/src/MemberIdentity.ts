@@ -13,7 +13,7 @@ import * as MemberId from "./MemberId.ts"
 import { fresh, MemberRecord, MemberRecordError } from "./MemberRecord.ts"
 import type { Contact, Record } from "./MemberRecord.ts"
 import * as Namesake from "./Namesake.ts"
-import type { ComparedState } from "./StateComparison.ts"
+import type { ComparedState } from "./ComparedState.ts"
 
 /** An entry of the list of founders. */
 export interface Listed {

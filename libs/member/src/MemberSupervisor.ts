@@ -8,7 +8,7 @@ import { Configuration, MembershipError, MemberStopped, RaftError, RaftNode, Sta
 import type { Control, PeerPort } from "@dkv/transport"
 import { Cause, Context, Deferred, Effect, Exit, Layer, Option, PubSub, Scope, Stream } from "effect"
 import * as Damage from "./Damage.ts"
-import type { DkvError } from "./Dkv.ts"
+import type { DkvError } from "./DkvError.ts"
 import type { FullOptions } from "./MemberOptions.ts"
 import * as Incarnation from "./Incarnation.ts"
 import * as Limits from "./Limits.ts"

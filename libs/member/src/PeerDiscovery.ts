@@ -17,7 +17,7 @@ import { newest } from "./Decision.ts"
 import * as Limits from "./Limits.ts"
 import { contactsOf } from "./MemberIdentity.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
-import * as Peers from "./Peers.ts"
+import * as PeerSearch from "./PeerSearch.ts"
 import * as Relocation from "./Relocation.ts"
 
 /** A transport that also connects to members that are not in the configuration yet, or that have moved. */
@@ -47,7 +47,7 @@ export const layer = (
           return
         }
         // A copy of this member's own data may answer at its former address.
-        const found = (yield* Peers.find(self, candidates(self, status)))
+        const found = (yield* PeerSearch.find(self, candidates(self, status)))
           .filter(({ answer }) => answer.memberId !== memberId)
         if (found.length === 0) return
         const { configuration } = newest(found.map(({ answer }) => answer))

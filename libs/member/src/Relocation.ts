@@ -17,6 +17,7 @@ import { configurationEntry } from "./MemberIdentity.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
 import * as Namesake from "./Namesake.ts"
 import * as Peers from "./Peers.ts"
+import * as PeerSearch from "./PeerSearch.ts"
 import * as Retry from "./Retry.ts"
 
 type Node = RaftNode.RaftNode["Service"]
@@ -49,13 +50,13 @@ export const announcer = Effect.fnUntraced(function*(self: MemberIdentity) {
   const { name } = self.options
   const refusals = new Map<string, string>()
   let unreachedRounds = 0
-  return Effect.fnUntraced(function*(found: ReadonlyArray<Peers.Found>): Effect.fn.Return<
+  return Effect.fnUntraced(function*(found: ReadonlyArray<PeerSearch.Found>): Effect.fn.Return<
     void,
     never,
     Control.Control
   > {
     const given = givenAddress(self)
-    const expectedAt = ({ answer }: Peers.Found) =>
+    const expectedAt = ({ answer }: PeerSearch.Found) =>
       Configuration.find(answer.configuration, self.record().memberId)?.peerAddress
     if (given === undefined) return
     if (self.namesake.isOwner()) return yield* report(`${name} is at ${given} now: ${Namesake.advice}`)
@@ -102,7 +103,7 @@ export const accept = Effect.fnUntraced(function*(
   const expected = self.addresses.addressOf(id) ?? entry.peerAddress
   if (expected !== peerAddress) {
     const isAt = (address: string) =>
-      Effect.map(Peers.find(self, [address]), (found) => found[0]?.answer.memberId === id)
+      Effect.map(PeerSearch.find(self, [address]), (found) => found[0]?.answer.memberId === id)
     const [before, now] = yield* Effect.all([isAt(expected), isAt(peerAddress)], { concurrency: "unbounded" })
     if (before) {
       return ControlMessage.refused(

@@ -13,31 +13,11 @@ import type { MemberId, RaftNode } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
 import { Clock, Effect, Option } from "effect"
 import { createHash } from "node:crypto"
+import type { Stretch, HashedStretch, ComparedState } from "./ComparedState.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 import * as Limits from "./Limits.ts"
 import type { MemberIdentity } from "./MemberIdentity.ts"
 import * as Peers from "./Peers.ts"
-
-/** The keys in `[from, to)` at a revision. */
-export interface Stretch {
-  readonly from: Uint8Array
-  readonly to: Uint8Array
-  readonly revision: number
-}
-
-export interface HashedStretch extends Stretch {
-  readonly hash: string
-}
-
-/** The state of this member, as the comparison uses it. */
-export interface ComparedState {
-  /** The hash of a stretch; none if this member cannot read it now. */
-  readonly hash: (stretch: Stretch) => Effect.Effect<Option.Option<string>>
-  /** The next stretch from `from` on, with its hash; none if it cannot be read now. */
-  readonly next: (from: Uint8Array) => Effect.Effect<Option.Option<HashedStretch>>
-  /** Replaces this state by that of the leader, or of another member if this one leads. */
-  readonly replace: (reason: string) => Effect.Effect<void>
-}
 
 /** As a bound of a range: no bound. */
 const unbounded = new Uint8Array(1)

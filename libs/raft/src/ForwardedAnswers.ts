@@ -4,7 +4,7 @@
  */
 import * as Codec from "./codec/PeerMessageCodec.ts"
 import * as Limits from "./Limits.ts"
-import type { Answer } from "./Proposals.ts"
+import type { Answer } from "./PeerMessage.ts"
 import { RaftError } from "./RaftError.ts"
 
 const tooLong = new RaftError({

@@ -2,7 +2,7 @@
 import type { Core } from "./core/Core.ts"
 import * as Limits from "./Limits.ts"
 import type { NodeContext } from "./NodeContext.ts"
-import type { Gauge } from "./RaftNode.ts"
+import type { Gauge } from "./RaftService.ts"
 
 /** The present values. For queues per peer, the value of the fullest one. */
 export const of = (member: NodeContext): ReadonlyArray<Gauge> => {

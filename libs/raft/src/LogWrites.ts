@@ -7,7 +7,7 @@ import type { Outputs } from "./core/Output.ts"
 import * as Entry from "./Entry.ts"
 import type { LogWrite } from "./LogStore.ts"
 import type { NodeContext } from "./NodeContext.ts"
-import type { Purpose } from "./Proposals.ts"
+import type { Purpose } from "./PeerMessage.ts"
 
 export const orderWrites = (member: NodeContext, out: Outputs, time: number): void => {
   const { cache, core, logWriter, proposals } = member

@@ -6,8 +6,9 @@ import type { MemberId } from "./core/Entry.ts"
 import type { Change } from "./core/Input.ts"
 import type { Message } from "./core/Message.ts"
 import type { ChangeRefusal } from "./core/Output.ts"
-import type { Answer, Purpose } from "./Proposals.ts"
 import type { Reason } from "./RaftError.ts"
+import type { RaftError } from "./RaftError.ts"
+import type * as Session from "./Session.ts"
 
 /** A proposal group for the leader. Sent once. If the link breaks, the outcome is unknown. */
 export interface Forward {
@@ -74,3 +75,15 @@ export type PeerMessage =
   | ChangeAnswer
   | SnapshotChunk
   | SnapshotProgress
+
+/**
+ * The outcome of one command of a group: its result, or the reason why it has none. It says nothing about the other
+ * commands.
+ */
+export type Answer = Uint8Array | RaftError
+
+/**
+ * The purpose of a group: plain commands, commands of a client session, or the opening of a session (a single empty
+ * command).
+ */
+export type Purpose = "Commands" | "OpenSession" | Session.Stamp

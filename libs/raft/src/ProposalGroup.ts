@@ -2,8 +2,8 @@
 import type { Exit } from "effect"
 import type { LogIndex, MemberId, Term } from "./core/Entry.ts"
 import type { Entry } from "./Entry.ts"
+import type { Answer, Purpose } from "./PeerMessage.ts"
 import type { RaftError } from "./RaftError.ts"
-import type * as Session from "./Session.ts"
 import type { Refusal } from "./Sessions.ts"
 
 /** The entries that were applied in one batch. */
@@ -17,18 +17,6 @@ export interface AppliedBatch {
   /** Those of them that were not executed. */
   readonly refusals: ReadonlyMap<LogIndex, Refusal>
 }
-
-/**
- * The outcome of one command of a group: its result, or the reason why it has none. It says nothing about the other
- * commands.
- */
-export type Answer = Uint8Array | RaftError
-
-/**
- * The purpose of a group: plain commands, commands of a client session, or the opening of a session (a single empty
- * command).
- */
-export type Purpose = "Commands" | "OpenSession" | Session.Stamp
 
 export interface Group {
   /** Changes each time the group is forwarded: an id is never sent twice. */

@@ -13,14 +13,15 @@ import * as SessionCodec from "./codec/SessionCodec.ts"
 import type { LogIndex, MemberId, Term } from "./core/Entry.ts"
 import * as Limits from "./Limits.ts"
 import { LoggedProposals } from "./LoggedProposals.ts"
-import type { Answer, AppliedBatch, Group, Purpose } from "./ProposalGroup.ts"
+import type { AppliedBatch, Group } from "./ProposalGroup.ts"
+import type { Answer, Purpose } from "./PeerMessage.ts"
 import { ProposalQueue } from "./ProposalQueue.ts"
 import type { Reason } from "./RaftError.ts"
 import { RaftError } from "./RaftError.ts"
 import * as Session from "./Session.ts"
 import type { Wakeup } from "./Wakeup.ts"
 
-export type { Answer, AppliedBatch, Group, Purpose } from "./ProposalGroup.ts"
+export type { AppliedBatch, Group } from "./ProposalGroup.ts"
 
 export class Proposals {
   private nextId: number

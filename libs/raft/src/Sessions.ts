@@ -10,23 +10,16 @@
  * Mutable; owned by the applier. Source: dissertation §6.3.
  */
 import * as Codec from "./codec/SessionCodec.ts"
-import type { LogIndex, Term } from "./core/Entry.ts"
+import type { LogIndex } from "./core/Entry.ts"
 import { EntryKind } from "./core/Entry.ts"
 import { invariant, InvariantViolation } from "./core/Invariant.ts"
 import { make as makeEntry } from "./Entry.ts"
 import type { Entry } from "./Entry.ts"
 import * as Limits from "./Limits.ts"
+import type { OpenGroup } from "./OpenGroup.ts"
 import * as Session from "./Session.ts"
 import { SessionRecord } from "./SessionRecord.ts"
 import type { RecordChange } from "./StateMachine.ts"
-
-/** A group whose first entry is in the log, and which of the entries after `firstIndex` belong to it. */
-export interface OpenGroup {
-  readonly session: Session.SessionId
-  readonly firstIndex: LogIndex
-  readonly term: Term
-  readonly runs: ReadonlyArray<Session.Run>
-}
 
 /**
  * - `Expired`: the session is not open.

@@ -5,7 +5,7 @@
 import { Duration } from "effect"
 import type * as ClusterSettings from "./core/ClusterSettings.ts"
 import * as Limits from "./Limits.ts"
-import type { CallOptions, Options, ReadOptions, SettingsChange } from "./RaftNode.ts"
+import type { CallOptions, Options, ReadOptions, SettingsChange } from "./RaftService.ts"
 
 /** The duration if there is one, else the milliseconds. */
 const either = (duration: Duration.Input | undefined, millis: number | undefined): number | undefined =>

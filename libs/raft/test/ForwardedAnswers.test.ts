@@ -2,7 +2,7 @@ import { assert, describe, it } from "vitest"
 import * as Codec from "../src/codec/PeerMessageCodec.ts"
 import * as ForwardedAnswers from "../src/ForwardedAnswers.ts"
 import * as Limits from "../src/Limits.ts"
-import type { Answer } from "../src/Proposals.ts"
+import type { Answer } from "../src/PeerMessage.ts"
 import { RaftError } from "../src/RaftError.ts"
 
 /** `@dkv/transport` carries no longer frame. */

@@ -10,7 +10,7 @@
 import * as ClusterLevel from "../core/ClusterLevel.ts"
 import type { Configuration } from "../core/Configuration.ts"
 import type { LogIndex, Term } from "../core/Entry.ts"
-import type { OpenGroup } from "../Sessions.ts"
+import type { OpenGroup } from "../OpenGroup.ts"
 import { Malformed, Reader, Writer } from "./Bytes.ts"
 import * as ConfigurationCodec from "./ConfigurationCodec.ts"
 import * as SessionCodec from "./SessionCodec.ts"

@@ -1,0 +1,109 @@
+/** What a member can do with its keys. `Kv` has the layers. */
+import type { RaftError, Session } from "@dkv/raft"
+import { Context } from "effect"
+import type { Effect, Stream } from "effect"
+import type { Caller } from "./Access.ts"
+import type { Accounts } from "./Accounts.ts"
+import type { Leases } from "./Leases.ts"
+import type {
+  WriteOp,
+  WriteResult,
+  CompactResult,
+  KeptHistory,
+  Transaction,
+  TransactionResult,
+  Failed,
+  RangeOp,
+  RangeResult,
+  Invalid,
+  Consistency
+} from "./Types.ts"
+import type { Watches } from "./Watches.ts"
+
+export interface CallerOption {
+  /**
+   * The user who calls, or an empty text if nobody has logged in. His rights are checked while authorization is on. Without
+   * this, the program itself calls, which may do everything.
+   */
+  readonly caller?: Caller
+}
+
+export class Kv extends Context.Service<Kv, {
+  /**
+   * Replicates the operations in order as one group, and returns one result for each. Each operation is a separate
+   * change with its own revision. With a session, an operation that already took effect is not repeated, and returns
+   * its earlier result. The stamp has a sequence number for each operation.
+   */
+  readonly write: (
+    ops: ReadonlyArray<WriteOp>,
+    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
+  ) => Effect.Effect<ReadonlyArray<WriteResult>, RaftError>
+
+  /**
+   * As `write`, for transactions, each in one revision. They are refused as `Unsupported` until the cluster has level
+   * 2. Without this method a member has no transactions.
+   */
+  readonly transact?: (
+    transactions: ReadonlyArray<Transaction>,
+    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
+  ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
+
+  /**
+   * Gives up all revisions before `revision`, so that they no longer take disk space. Without this method a member has
+   * no compaction.
+   */
+  readonly compact?: (
+    revision: number,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<CompactResult | Invalid | Failed, RaftError>
+
+  /** Changes how long old revisions are kept, for the whole cluster. */
+  readonly keepHistory?: (
+    history: KeptHistory,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<Invalid | Failed | undefined, RaftError>
+
+  /** The present setting, as this member has it. */
+  readonly history?: Effect.Effect<KeptHistory>
+
+  /** Changes the limit of the store's size, in bytes; 0 for no limit. At the limit, puts are refused as `NoSpace`. */
+  readonly limitSpace?: (
+    bytesMax: number,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<Invalid | Failed | undefined, RaftError>
+
+  /** The size of the store and its limit, as this member has them. The size is undefined until it was counted. */
+  readonly space?: Effect.Effect<{ readonly bytes: number | undefined; readonly bytesMax: number }>
+
+  /** Renews leases and looks at them. They begin and end by transactions. */
+  readonly leases?: Leases
+
+  /** Delivers changes of keys as they happen. */
+  readonly watches?: Watches
+
+  /** Users, roles and logins. */
+  readonly accounts?: Accounts
+
+  /**
+   * The state as the bytes of a backup, with all writes that were acknowledged before the call. It stays as it was at
+   * the beginning until the stream ends, which takes disk space while writes go on.
+   */
+  readonly backup?: (
+    about: { readonly member: string; readonly version: string },
+    options: { readonly timeoutMillis: number }
+  ) => Stream.Stream<Uint8Array, RaftError>
+
+  /**
+   * Reads the ranges from this member, all at the same revision. Ranges that are not read before the timeout fail with
+   * `Busy`. Keys and values of all results together have at most `answerBytesMax` bytes, or less if the limit of a
+   * reply is lower. Further results are `AnswerTooLarge`.
+   */
+  readonly read: (
+    ops: ReadonlyArray<RangeOp>,
+    options: {
+      readonly consistency: Consistency
+      readonly timeoutMillis: number
+      readonly answerBytesMax?: number
+    } & CallerOption
+  ) => Effect.Effect<ReadonlyArray<RangeResult>, RaftError>
+}>()("@dkv/kv/Kv") {}
