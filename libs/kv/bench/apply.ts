@@ -10,7 +10,7 @@ import { Console, Effect, Layer, Option } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import * as Command from "../src/Command.ts"
+import * as Command from "../src/command/Command.ts"
 import { KvReader, KvStateMachine } from "../src/index.ts"
 
 const keys = 10_000

@@ -4,26 +4,34 @@
  */
 import { RaftError, RaftNode, type Session, type StateMachine } from "@dkv/raft"
 import { Effect, Layer, Stream } from "effect"
-import * as Access from "./Access.ts"
-import type { Caller } from "./Access.ts"
-import * as AccountCalls from "./AccountCalls.ts"
-import * as AutoCompaction from "./AutoCompaction.ts"
-import { toText } from "./Bytes.ts"
-import * as Checks from "./Checks.ts"
-import * as Denial from "./Denial.ts"
+import * as Access from "./users/Access.ts"
+import type { Caller } from "./users/Access.ts"
+import * as AccountCalls from "./service/AccountCalls.ts"
+import * as AutoCompaction from "./service/AutoCompaction.ts"
+import { toText } from "./format/Bytes.ts"
+import * as Checks from "./command/Checks.ts"
+import * as Denial from "./rights/Denial.ts"
 import { KvReader } from "./KvReader.ts"
 import { type CallerOption, Kv } from "./KvService.ts"
-import * as LeaseKeeper from "./LeaseKeeper.ts"
+import * as LeaseKeeper from "./expiry/LeaseKeeper.ts"
 import * as Limits from "./Limits.ts"
-import * as Permits from "./Permits.ts"
-import { type AccessLine, monotonicMillis, newOperations, noAccess, propose, watchLeader, writes } from "./Proposals.ts"
-import { merge, sift } from "./Sift.ts"
-import * as Space from "./Space.ts"
-import * as SpaceCount from "./SpaceCount.ts"
-import * as TransactionKeys from "./TransactionKeys.ts"
+import * as Permits from "./rights/Permits.ts"
+import {
+  type AccessLine,
+  monotonicMillis,
+  newOperations,
+  noAccess,
+  propose,
+  watchLeader,
+  writes
+} from "./propose/Proposals.ts"
+import { merge, sift } from "./propose/Sift.ts"
+import * as Space from "./format/Space.ts"
+import * as SpaceCount from "./service/SpaceCount.ts"
+import * as TransactionKeys from "./command/TransactionKeys.ts"
 import type { WriteOp, RangeOp, RangeResult } from "./Types.ts"
-import * as UsersOnly from "./UsersOnly.ts"
-import * as WatchLines from "./WatchLines.ts"
+import * as UsersOnly from "./service/UsersOnly.ts"
+import * as WatchLines from "./service/WatchService.ts"
 
 export * from "./KvService.ts"
 export type * from "./Types.ts"

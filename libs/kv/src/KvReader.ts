@@ -5,11 +5,11 @@
 import type { StateMachine } from "@dkv/raft"
 import { Context } from "effect"
 import type { Effect, Stream } from "effect"
-import type { Access, Caller } from "./Access.ts"
+import type { Access, Caller } from "./users/Access.ts"
 import type { KeptHistory, RangeOp, RangeResult } from "./Types.ts"
-import type { LeaseTable } from "./LeaseTable.ts"
-import type { Space } from "./Space.ts"
-import type { StateLine } from "./Watches.ts"
+import type { LeaseTable } from "./lease/LeaseTable.ts"
+import type { Space } from "./format/Space.ts"
+import type { StateLine } from "./watch/Watches.ts"
 
 export class KvReader extends Context.Service<KvReader, {
   /**

@@ -2,9 +2,9 @@
 import type { RaftError, Session } from "@dkv/raft"
 import { Context } from "effect"
 import type { Effect, Stream } from "effect"
-import type { Caller } from "./Access.ts"
-import type { Accounts } from "./Accounts.ts"
-import type { Leases } from "./Leases.ts"
+import type { Caller } from "./users/Access.ts"
+import type { Accounts } from "./users/Accounts.ts"
+import type { Leases } from "./lease/Leases.ts"
 import type {
   WriteOp,
   WriteResult,
@@ -18,7 +18,7 @@ import type {
   Invalid,
   Consistency
 } from "./Types.ts"
-import type { Watches } from "./Watches.ts"
+import type { Watches } from "./watch/Watches.ts"
 
 export interface CallerOption {
   /**

@@ -1,7 +1,7 @@
 import { Entry, EntryKind } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import * as Command from "../src/Command.ts"
+import * as Command from "../src/command/Command.ts"
 import { Limits } from "../src/index.ts"
 import { bytes, del, type Machine, open, put, range, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"

@@ -2,9 +2,9 @@
 import { Entry, EntryKind, StateMachine } from "@dkv/raft"
 import { Storage } from "@dkv/storage"
 import { Context, Effect, Layer, Option } from "effect"
-import * as Command from "../src/Command.ts"
+import * as Command from "../src/command/Command.ts"
 import { type Kv, KvReader, KvStateMachine } from "../src/index.ts"
-import * as Outcome from "../src/Outcome.ts"
+import * as Outcome from "../src/command/Outcome.ts"
 import type { MapStorage } from "./MapStorage.ts"
 
 export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"))

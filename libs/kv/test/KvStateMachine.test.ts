@@ -1,7 +1,7 @@
 import { MemoryStorage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option, Scope } from "effect"
-import * as Command from "../src/Command.ts"
+import * as Command from "../src/command/Command.ts"
 import { type Kv, Layout, Limits } from "../src/index.ts"
 import { bytes, del, open, put, range, remove, swap, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Scheduler } from "effect"
-import * as CurrentRow from "../src/CurrentRow.ts"
+import * as CurrentRow from "../src/format/CurrentRow.ts"
 import { History, Layout, Limits } from "../src/index.ts"
 import { open, put, range, show, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"

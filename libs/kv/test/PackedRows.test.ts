@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { deepStrictEqual } from "node:assert"
-import * as CurrentRow from "../src/CurrentRow.ts"
-import * as Layout from "../src/Layout.ts"
+import * as CurrentRow from "../src/format/CurrentRow.ts"
+import * as Layout from "../src/format/Layout.ts"
 import * as Limits from "../src/Limits.ts"
-import { PackedRows } from "../src/PackedRows.ts"
+import { PackedRows } from "../src/mvcc/PackedRows.ts"
 import { Dice } from "./Model.ts"
 
 const place = (main: number, sub = 0): Layout.Place => ({ main, sub, position: Layout.shortBit | 3 })

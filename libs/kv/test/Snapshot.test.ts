@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Storage } from "@dkv/storage"
 import { Effect, Fiber, Latch, Option } from "effect"
 import { Layout, Limits } from "../src/index.ts"
-import * as SnapshotChunk from "../src/SnapshotChunk.ts"
+import * as SnapshotChunk from "../src/format/SnapshotChunk.ts"
 import { bytes, chunksOf, del, install, open, put, range, show } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 

@@ -1,9 +1,9 @@
 /** The content of a store without the division of changes into rows, which depends on how commands were batched. */
 import { assert } from "@effect/vitest"
-import type * as Chain from "../src/Chain.ts"
-import * as CurrentRow from "../src/CurrentRow.ts"
-import * as HistoryRecord from "../src/HistoryRecord.ts"
-import * as HistoryRow from "../src/HistoryRow.ts"
+import type * as Chain from "../src/format/Chain.ts"
+import * as CurrentRow from "../src/format/CurrentRow.ts"
+import * as HistoryRecord from "../src/format/HistoryRecord.ts"
+import * as HistoryRow from "../src/format/HistoryRow.ts"
 import { Layout, Limits } from "../src/index.ts"
 import { bytes, text } from "./Harness.ts"
 import type { MapStorage } from "./MapStorage.ts"

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { type Kv, Limits } from "../src/index.ts"
-import { leaveOut, TombstoneRuns } from "../src/TombstoneRuns.ts"
+import { leaveOut, TombstoneRuns } from "../src/mvcc/TombstoneRuns.ts"
 import { del, type Machine, open, put, range, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 import { Dice, Model } from "./Model.ts"

@@ -473,21 +473,21 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "transactions: carry out the first path always",
     breaks: [answers],
-    file: "libs/kv/src/TransactionRun.ts",
+    file: "libs/kv/src/apply/TransactionRun.ts",
     find: "if (succeeded && !(yield* this.holds(condition))) succeeded = false",
     replace: "if (succeeded && !(yield* this.holds(condition))) continue"
   },
   {
     name: "reads: show the present in place of an old revision",
     breaks: [shown],
-    file: "libs/kv/src/DetailedRange.ts",
+    file: "libs/kv/src/read/DetailedRange.ts",
     find: "op.details.revision < revision",
     replace: "op.details.revision < 0"
   },
   {
     name: "space: put the key that was refused",
     breaks: [answers, turnedDown, errors],
-    file: "libs/kv/src/CommandPass.ts",
+    file: "libs/kv/src/apply/BatchApplier.ts",
     find: "        if (this.isFull) return Outcome.noSpace\n        this.put(data, cached)\n",
     replace:
       "        const { isFull } = this\n        this.put(data, cached)\n        if (isFull) return Outcome.noSpace\n"
@@ -495,35 +495,35 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "space: decide by the batches that this member has applied",
     breaks: [...logs, answers, errors],
-    file: "libs/kv/src/CommandPass.ts",
+    file: "libs/kv/src/apply/BatchApplier.ts",
     find: "return Space.isFull(this.space)",
     replace: "return Space.isFull(this.space) && this.number % 2 === 0"
   },
   {
     name: "leases: renew without a majority",
     breaks: [held],
-    file: "libs/kv/src/LeaseKeeper.ts",
+    file: "libs/kv/src/expiry/LeaseKeeper.ts",
     find: "    yield* raft.readBarrier({ timeoutMillis })\n    while (true) {",
     replace: "    while (true) {"
   },
   {
     name: "leases: renew one that is being ended",
     breaks: [held],
-    file: "libs/kv/src/LeaseKeeper.ts",
+    file: "libs/kv/src/expiry/LeaseKeeper.ts",
     find: "watch.isEnding ? undefined : renewed",
     replace: "watch.id === 0 ? undefined : renewed"
   },
   {
     name: "leases: let a time to live end within its last second",
     breaks: [held],
-    file: "libs/kv/src/LeaseTable.ts",
+    file: "libs/kv/src/lease/LeaseTable.ts",
     find: "(this.clock + seconds + 2)",
     replace: "(this.clock + seconds)"
   },
   {
     name: "leases: forget to end them",
     breaks: liveness,
-    file: "libs/kv/src/LeaseKeeper.ts",
+    file: "libs/kv/src/expiry/LeaseKeeper.ts",
     find: "      yield* endDue(reign)\n",
     replace: "      reign.takeDue(now())\n"
   },
@@ -551,14 +551,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: go on after a compaction",
     breaks: delivered,
-    file: "libs/kv/src/WatchLine.ts",
+    file: "libs/kv/src/watch/WatchStream.ts",
     find: "watch.next >= revision",
     replace: "watch.next >= 0"
   },
   {
     name: "watches: deliver a part of a revision",
     breaks: delivered,
-    file: "libs/kv/src/WatchHub.ts",
+    file: "libs/kv/src/watch/WatchHub.ts",
     find: "if (revision !== this.begun) {",
     replace: "{"
   },
@@ -601,21 +601,21 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "compaction: let compacted revisions be read",
     breaks: [shown],
-    file: "libs/kv/src/DetailedRange.ts",
+    file: "libs/kv/src/read/DetailedRange.ts",
     find: "revision === 0 || revision >= store.compactedRevision",
     replace: "revision >= 0"
   },
   {
     name: "compaction: remove changes that can still be read",
     breaks: [shown, stops, errors],
-    file: "libs/kv/src/HistoryCleaner.ts",
+    file: "libs/kv/src/apply/HistoryCleaner.ts",
     find: "if (record.previous !== undefined) remove(record.previous)",
     replace: "remove(place)"
   },
   {
     name: "compaction: remove a key that was put again",
     breaks: [answers, shown],
-    file: "libs/kv/src/HistoryCleaner.ts",
+    file: "libs/kv/src/apply/HistoryCleaner.ts",
     find: "if (isDead && AppliedBatches.find(confirmed, key) === undefined) {",
     replace: "if (isDead && confirmed !== undefined) {"
   }

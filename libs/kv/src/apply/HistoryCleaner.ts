@@ -1,0 +1,222 @@
+/**
+ * Removes old rows after a compaction, beside the load and in small steps. Only rows that no reader can reach are
+ * removed. Of the changes up to the compacted revision, the newest one of each key stays. If that is a delete before this
+ * revision, it is removed too, with the current row of the key.
+ *
+ * Each change points to the one before it (`Chain`). So one pass over the changes since the last compaction finds all
+ * that were replaced. A row in the storage tells from which revision on the next pass begins. It is written at the end of
+ * each step. After a crash the step is repeated, which does no harm.
+ */
+import type { StateMachine } from "@dkv/raft"
+import type { Storage } from "@dkv/storage"
+import { Clock, Effect, Option } from "effect"
+import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
+import { fromText, getUint64, putUint64, toText } from "../format/Bytes.ts"
+import * as CurrentRow from "../format/CurrentRow.ts"
+import { historyFrom, keyFrom, prefixes, rowWith } from "../mvcc/HistoryPages.ts"
+import * as HistoryRecord from "../format/HistoryRecord.ts"
+import * as HistoryRow from "../format/HistoryRow.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+import * as Pages from "../format/Pages.ts"
+import type { Store } from "./Store.ts"
+import { corrupt, fromStorage } from "../format/StoreFailure.ts"
+
+type Bytes = Effect.Effect<number, StateMachine.StateMachineError>
+
+/** What was removed and may still take disk space. It is forgotten at a restart. */
+interface Garbage {
+  bytes: number
+}
+
+/**
+ * Cleans up after each compaction, until it is interrupted. After a failure it tries again at the next compaction, or when
+ * the state has been replaced.
+ */
+export const run = (store: Store): Effect.Effect<never> =>
+  Effect.suspend(() => {
+    const garbage: Garbage = { bytes: 0 }
+    return Effect.forever(Effect.andThen(
+      store.compacted.wait,
+      Effect.catch(
+        rest(store, garbage),
+        ({ message }) => Effect.logWarning(`old revisions could not be removed from the disk: ${message}`)
+      )
+    ))
+  })
+
+/** Takes steps until everything up to the compacted revision is done, and gives disk space back. */
+const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage) {
+  const clock = yield* Clock.Clock
+  const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const first = yield* cleanedRevision(store)
+  while (true) {
+    const begun = now()
+    const removed = yield* store.exclusive(step(store, first))
+    if (removed === undefined) break
+    garbage.bytes += removed
+    yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, (now() - begun) * Limits.cleaningPauseFactor))
+  }
+  const end = yield* cleanedRevision(store)
+  const { reclaim, sizeBytes } = store.storage
+  if (end <= first || reclaim === undefined) return
+  // Most of the newly examined rows are gone. The older ones are rewritten only if that frees much.
+  const isWorthAll = garbage.bytes > Limits.garbageShare * (yield* fromStorage(sizeBytes))
+  if (isWorthAll) garbage.bytes = 0
+  const ranges = isWorthAll
+    ? [...prefixes, Layout.prefix.current].map((prefix) => [Uint8Array.of(prefix), Layout.endOf(prefix)] as const)
+    : prefixes.map((prefix) => [historyFrom(first, prefix), historyFrom(end, prefix)] as const)
+  for (const [from, to] of ranges) yield* fromStorage(reclaim(from, to))
+})
+
+/** Everything before this revision was examined. */
+const cleanedRevision = (store: Store) =>
+  Effect.map(
+    fromStorage(store.storage.get(Layout.cleanedKey)),
+    (found) => Option.isNone(found) ? 0 : getUint64(found.value, 0)
+  )
+
+/**
+ * Returns the bytes that it has removed from deleted keys, and from changes before the revision `first`. Undefined if
+ * everything was done before.
+ */
+const step = Effect.fnUntraced(function*(store: Store, first: number) {
+  const { compactedRevision } = store.meta
+  const begin = yield* cleanedRevision(store)
+  if (begin >= compactedRevision) return undefined
+  // The last changes before the compaction may not be stored yet.
+  yield* store.settled
+  const { dead, end, replaced } = yield* examine(store.storage, begin, compactedRevision)
+  let removed = yield* removeKeys(store, dead)
+  // What a change points to is removed before it or together with it, so that it is found again after a crash.
+  const rows = Array.from(replaced).sort(([a], [b]) => a.slice(1) < b.slice(1) ? -1 : 1)
+  for (let start = 0; start < rows.length; start += Limits.cleaningRowsMax) {
+    removed += yield* removeChanges(store, rows.slice(start, start + Limits.cleaningRowsMax), first)
+  }
+  const cursor = new Uint8Array(8)
+  putUint64(cursor, 0, end)
+  yield* store.clean([{ _tag: "Put", key: Layout.cleanedKey, value: cursor }])
+  return removed
+})
+
+/** What a step has to remove. */
+interface Found {
+  /** The places of changes in their row, by its key. */
+  readonly replaced: ReadonlyMap<string, ReadonlySet<number>>
+  /** Deleted keys, and the revisions of their deletes. */
+  readonly dead: ReadonlyMap<string, number>
+  /** All changes before this revision were examined. */
+  readonly end: number
+}
+
+const examine = Effect.fnUntraced(function*(reader: Storage.Reader, begin: number, compactedRevision: number) {
+  const replaced = new Map<string, Set<number>>()
+  const dead = new Map<string, number>()
+  const remove = (place: Layout.Place) => {
+    const key = Layout.historyKey(place)
+    const row = toText(key, 0, key.length)
+    const indexes = replaced.get(row) ?? new Set()
+    replaced.set(row, indexes.add(Layout.indexOf(place)))
+  }
+  let from = yield* rowWith(reader, begin)
+  let end = compactedRevision
+  let bytes = 0
+  while (true) {
+    const prefix = from[0]!
+    const to = keyFrom(compactedRevision + 1, 0, prefix)
+    const page = yield* Pages.read(reader, from, to, false, Limits.scanRowsMax, Limits.cleaningBytesMax)
+    bytes += page.bytes
+    for (const { key, value } of page.rows) {
+      const changes = HistoryRow.changes(key, value)
+      if (changes === undefined) return yield* corrupt("a row of the history cannot be read")
+      for (const { bytes: change, place } of changes) {
+        if (change.length === 0 || place.main > compactedRevision) continue
+        const record = HistoryRecord.decode(change)
+        if (record === undefined) return yield* corrupt(`the change at revision ${place.main} cannot be read`)
+        if (record.previous !== undefined) remove(record.previous)
+        // A watch that begins at the compacted revision still gets its deletes.
+        if (record.version !== 0 || place.main >= compactedRevision) continue
+        remove(place)
+        dead.set(toText(record.key, 0, record.key.length), place.main)
+      }
+    }
+    const last = page.rows.at(-1)
+    if (page.complete || last === undefined) {
+      if (prefix === prefixes.at(-1)) break
+      from = historyFrom(begin, prefixes.at(-1)!)
+      continue
+    }
+    // A step gets beyond the revision where it began, and examines the last one whole, or it would not be continued.
+    const reached = getUint64(last.key, 1)
+    const isLong = replaced.size >= Limits.cleaningRowsMax || bytes >= Limits.cleaningStepBytesMax
+    if (isLong && reached > begin && reached < compactedRevision) {
+      end = reached
+      break
+    }
+    from = Pages.behind(last.key)
+  }
+  const found: Found = { replaced, dead, end: Math.max(end, begin) }
+  return found
+})
+
+/**
+ * Removes changes from their rows, and returns the bytes of those before the revision `first`. Few rows are in memory at
+ * once, because each may have a large value.
+ */
+const removeChanges = Effect.fnUntraced(function*(
+  store: Store,
+  rows: ReadonlyArray<readonly [string, ReadonlySet<number>]>,
+  first: number
+) {
+  let writes: Array<Storage.Write> = []
+  let bytes = 0
+  let removed = 0
+  for (let start = 0; start < rows.length; start += Limits.largeRowsMax) {
+    const part = rows.slice(start, start + Limits.largeRowsMax)
+    const keys = part.map(([key]) => fromText(key))
+    const present = yield* fromStorage(store.storage.getMany(keys))
+    for (const [at, row] of present.entries()) {
+      if (row === undefined) continue
+      const left = HistoryRow.without(row, part[at]![1])
+      if (left === row) continue
+      if (left === undefined) writes.push({ _tag: "Delete", key: keys[at]! })
+      else writes.push({ _tag: "Put", key: keys[at]!, value: left })
+      bytes += left?.length ?? 0
+      if (getUint64(keys[at]!, 1) < first) removed += row.length - (left?.length ?? 0)
+    }
+    if (bytes < Limits.cleaningBytesMax) continue
+    yield* store.clean(writes)
+    writes = []
+    bytes = 0
+  }
+  yield* store.clean(writes)
+  return removed
+})
+
+/**
+ * Removes the rows of deleted keys, unless they were put again. No command is applied between the last look at a key and
+ * the removal of its row.
+ */
+const removeKeys = (store: Store, dead: ReadonlyMap<string, number>): Bytes => {
+  const keys = Array.from(dead.keys())
+  return store.reading(Effect.gen(function*() {
+    const { confirmed } = store
+    const writes: Array<Storage.Write> = []
+    let bytes = 0
+    const rows: Array<Uint8Array | undefined> = []
+    for (let start = 0; start < keys.length; start += Limits.bulkKeysMax) {
+      const part = keys.slice(start, start + Limits.bulkKeysMax).map(Layout.currentKey)
+      for (const row of yield* fromStorage(store.storage.getMany(part))) rows.push(row)
+    }
+    for (const [at, key] of keys.entries()) {
+      const row = rows[at] === undefined ? undefined : CurrentRow.decode(rows[at])
+      const isDead = row !== undefined && !CurrentRow.exists(row) && row.main === dead.get(key)
+      if (isDead && AppliedBatches.find(confirmed, key) === undefined) {
+        writes.push({ _tag: "Delete", key: Layout.currentKey(key) })
+        bytes += key.length + rows[at]!.length
+      }
+    }
+    yield* store.clean(writes)
+    return bytes
+  }))
+}

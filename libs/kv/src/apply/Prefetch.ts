@@ -1,0 +1,52 @@
+/**
+ * Loads the rows of keys into the cache while raft still replicates the command, or confirms the leader for the read,
+ * that needs them. Otherwise a single caller would wait for one after the other.
+ */
+import type { StateMachine } from "@dkv/raft"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
+import * as CurrentRow from "../format/CurrentRow.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+import type { Store } from "./Store.ts"
+import { corrupt, fromStorage } from "../format/StoreFailure.ts"
+
+/** Begins to load the rows of the keys, unless they are too many. */
+export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
+  let running = 0
+  const begun = Effect.sync(() => void running++)
+  const ended = Effect.sync(() => void running--)
+  return (keys) =>
+    Effect.suspend(() => {
+      if (running >= Limits.prefetchLoadsMax || keys.length > Limits.prefetchKeysMax) return Effect.void
+      const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax))
+      if (loading === undefined) return Effect.void
+      // A failure comes again when the rows are needed.
+      const counted = Effect.acquireUseRelease(begun, () => Effect.ignore(loading), () => ended)
+      return Effect.asVoid(Effect.forkIn(counted, scope, { startImmediately: true }))
+    })
+}
+
+/** Completes when the rows are loaded. Undefined if all are in memory. */
+const load = (
+  store: Store,
+  keys: ReadonlyArray<string>
+): Effect.Effect<void, StateMachine.StateMachineError> | undefined => {
+  const { confirmed, replacements } = store
+  const names = keys.filter((name) =>
+    store.cache.get(name) === undefined && AppliedBatches.find(confirmed, name) === undefined
+  )
+  if (names.length === 0 || store.replacing || store.failure !== undefined) return undefined
+  const { turns } = store.cache
+  return Effect.flatMap(fromStorage(store.storage.getMany(names.map(Layout.currentKey))), (found) => {
+    if (store.replacing || store.replacements !== replacements) return Effect.void
+    for (const [at, name] of names.entries()) {
+      const bytes = found[at]
+      const row = bytes === undefined ? CurrentRow.absent : CurrentRow.decode(bytes)
+      if (row === undefined) return Effect.fail(corrupt("a current row cannot be read"))
+      store.remember(name, row, turns, false)
+    }
+    return Effect.void
+  })
+}

@@ -1,0 +1,109 @@
+/**
+ * Checks of a transaction before it reaches the log. The rules are those of etcd: a key may be put once on each path
+ * through the transaction, and not also be deleted there, so that the order of these operations does not matter.
+ */
+import type { Operation } from "@dkv/protocol"
+import { toText } from "../format/Bytes.ts"
+import * as Checks from "./Checks.ts"
+import * as KeyScan from "../mvcc/KeyScan.ts"
+import type { Invalid } from "../Types.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+import type { Range } from "../format/KeyRange.ts"
+
+const refuse = (message: string): Invalid => ({ _tag: "Invalid", reason: "TransactionInvalid", message })
+
+/** Undefined if the transaction may be proposed. */
+export const check = (transaction: Operation.Transaction): Invalid | undefined => {
+  if (partsOf(transaction) > Limits.transactionPartsMax) {
+    return refuse(
+      `the transaction and the ones in it have more than ${Limits.transactionPartsMax} conditions and operations: divide it`
+    )
+  }
+  const fault = partsFault(transaction, Limits.transactionOperationsMax)
+  if (fault !== undefined) return fault
+  const changes = changesOf(transaction.success) ?? "twice"
+  return changes === "twice" || changesOf(transaction.failure) === undefined
+    ? refuse("the transaction puts a key twice, or puts and deletes it: write each key once")
+    : undefined
+}
+
+const partsOf = ({ conditions, failure, success }: Operation.Transaction): number => {
+  let parts = conditions.length + success.length + failure.length
+  for (const steps of [success, failure]) {
+    for (const step of steps) if (step._tag === "Transaction") parts += partsOf(step)
+  }
+  return parts
+}
+
+/** `left` is how many operations this level and the ones in it may have. */
+const partsFault = ({ conditions, failure, success }: Operation.Transaction, left: number): Invalid | undefined => {
+  const count = Math.max(conditions.length, success.length, failure.length)
+  if (count > left) {
+    return refuse(
+      `the transaction has too many operations: each list may have ${Limits.transactionOperationsMax}, and with transactions in it less`
+    )
+  }
+  for (const { end, expected, key, target } of conditions) {
+    const fault = Checks.keys(key, end) ?? (target === "value" ? undefined : Checks.revisionFault(expected as number))
+    if (fault !== undefined) return fault
+  }
+  for (const steps of [success, failure]) {
+    for (const step of steps) {
+      const fault = step._tag === "Transaction" ? partsFault(step, left - count) : stepFault(step)
+      if (fault !== undefined) return fault
+    }
+  }
+  return undefined
+}
+
+const stepFault = (step: Exclude<Operation.Step, Operation.Transaction>): Invalid | undefined => {
+  if (step._tag === "Grant") return Checks.lease(step.id) ?? Checks.leaseTime(step.ttlMillis)
+  if (step._tag === "Revoke") return Checks.lease(step.id)
+  if (step._tag === "Put") {
+    const { lease, ttl } = step
+    return Checks.write(step) ?? (lease === undefined ? undefined : Checks.lease(lease)) ??
+      (ttl === undefined ? undefined : Checks.leaseTime(ttl * 1000))
+  }
+  if (step._tag !== "Range") return Checks.write(step)
+  return Checks.range(step) ?? ((step.details?.revision ?? 0) > 0
+    ? refuse("a range in a transaction reads the present state: read an old revision in a call of its own")
+    : undefined)
+}
+
+interface Changes {
+  readonly puts: Set<string>
+  readonly deletes: Array<Range>
+}
+
+/** What the operations may change on any path. Undefined if they change a key twice. */
+const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined => {
+  const puts = new Set<string>()
+  // As in etcd, a delete without an upper bound does not count. The order of the operations then matters.
+  const deletes = steps.flatMap((step) =>
+    step._tag === "Delete" && !Layout.isUnbounded(step.end) ? [KeyScan.boundsOf(step)] : []
+  )
+  const isTaken = (key: string) => puts.has(key) || deletes.some(({ from, to }) => key >= from && key < to)
+  for (const step of steps) {
+    if (step._tag !== "Transaction") continue
+    const paths = [changesOf(step.success), changesOf(step.failure)]
+    // The two paths exclude each other, so both may change the same key.
+    const found = new Set<string>()
+    for (const path of paths) {
+      if (path === undefined) return undefined
+      for (const key of path.puts) {
+        if (isTaken(key)) return undefined
+        found.add(key)
+      }
+    }
+    for (const key of found) puts.add(key)
+    for (const path of paths) deletes.push(...path!.deletes)
+  }
+  for (const step of steps) {
+    if (step._tag !== "Put") continue
+    const key = toText(step.key, 0, step.key.length)
+    if (isTaken(key)) return undefined
+    puts.add(key)
+  }
+  return { puts, deletes }
+}

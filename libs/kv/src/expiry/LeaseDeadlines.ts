@@ -1,0 +1,166 @@
+/** What a leader knows about the time of the leases, for one term. Mutable, owned by `LeaseKeeper`. */
+import { isTimed, type LeaseTable } from "../lease/LeaseTable.ts"
+import * as Limits from "../Limits.ts"
+
+export interface Watch {
+  readonly id: number
+  /** `Terms.index` of the lease. */
+  readonly index: number
+  readonly ttlMillis: number
+  /** When the lease ends, in the leader's time. */
+  end: number
+  /** It is being ended, and cannot be renewed any more. */
+  isEnding: boolean
+  /** The number of checkpoints that the leader has proposed, and how many of them a renewal has removed. */
+  notes: number
+  cleared: number
+  slot: number
+}
+
+export class LeaseReign {
+  readonly term: number
+  readonly table: LeaseTable
+  private readonly watches = new Map<number, Watch>()
+  /** Leases by the time at which they have to be looked at. One that was renewed meanwhile is planned again then. */
+  private readonly slots = new Map<number, Set<Watch>>()
+  private nextSlot: number
+  private nextCheckpoint: number
+  /** The store's clock in milliseconds, and when it was last moved; undefined while no keys need it. */
+  private clock = 0
+  private clockSeen: number | undefined
+  /** The store's clock when the leases of keys with a time to live were last looked at. */
+  private timedSeen = -1
+
+  constructor(term: number, table: LeaseTable, now: number) {
+    this.term = term
+    this.table = table
+    this.nextSlot = slotOf(now)
+    this.nextCheckpoint = now + Limits.leaseCheckpointMillis
+  }
+
+  get(id: number): Watch | undefined {
+    const watch = this.watches.get(id)
+    return watch?.index === this.table.get(id)?.index ? watch : undefined
+  }
+
+  /** Takes note of a lease that began, ended, or is new to this leader. */
+  follow(id: number, now: number): void {
+    if (isTimed(id)) return
+    const terms = this.table.get(id)
+    const before = this.watches.get(id)
+    if (before !== undefined && before.index === terms?.index) return
+    if (before !== undefined) {
+      this.watches.delete(id)
+      this.leave(before)
+    }
+    if (terms === undefined) return
+    const { index, leftMillis, ttlMillis } = terms
+    const end = now + (leftMillis > 0 ? Math.min(leftMillis, ttlMillis) : ttlMillis)
+    const watch = { id, index, ttlMillis, end, isEnding: false, notes: 0, cleared: 0, slot: 0 }
+    this.watches.set(id, watch)
+    this.plan(watch, end)
+  }
+
+  /** After a time without leases, the slots of that time are passed over. */
+  skip(now: number): void {
+    if (this.slots.size === 0) this.nextSlot = Math.max(this.nextSlot, slotOf(now))
+  }
+
+  /** Looks at the lease after this time. */
+  plan(watch: Watch, at: number): void {
+    if (this.watches.get(watch.id) !== watch) return
+    this.leave(watch)
+    watch.slot = Math.max(slotOf(at) + 1, this.nextSlot)
+    const slot = this.slots.get(watch.slot)
+    if (slot === undefined) this.slots.set(watch.slot, new Set([watch]))
+    else slot.add(watch)
+  }
+
+  private leave(watch: Watch): void {
+    const slot = this.slots.get(watch.slot)
+    if (slot?.delete(watch) === true && slot.size === 0) this.slots.delete(watch.slot)
+  }
+
+  /** Leases whose time is over, up to a limit. */
+  takeDue(now: number): ReadonlyArray<Watch> {
+    const due: Array<Watch> = []
+    for (const last = slotOf(now); this.nextSlot <= last && due.length < Limits.leaseEndsMax;) {
+      for (const watch of this.slots.get(this.nextSlot) ?? []) {
+        if (due.length === Limits.leaseEndsMax) return due
+        if (watch.end > now) {
+          this.plan(watch, watch.end)
+          continue
+        }
+        this.leave(watch)
+        due.push(watch)
+      }
+      this.nextSlot++
+    }
+    return due
+  }
+
+  /**
+   * The next value of the store's clock, which goes on while keys need it. It moves by one second at a time. If it has
+   * fallen behind by more than a second after that (`settleClock`), that time does not count. So a key that was put in
+   * the meantime does not end early.
+   */
+  clockAt(now: number): number {
+    const { clock, timedSize } = this.table
+    if (timedSize === 0) {
+      this.clockSeen = undefined
+      return clock
+    }
+    this.clock = this.clockSeen === undefined ? clock * 1000 : this.clock + now - this.clockSeen
+    this.clockSeen = now
+    return Math.min(clock + 1, Math.floor(this.clock / 1000))
+  }
+
+  /** Call it after the clock has moved. */
+  settleClock(now: number): void {
+    this.clockAt(now)
+    this.clock = Math.min(this.clock, (this.table.clock + 1) * 1000)
+  }
+
+  stopClock(): void {
+    this.clockSeen = undefined
+  }
+
+  /** The leases of keys whose time to live is over, up to a limit. */
+  takeTimed(): ReadonlyArray<{ readonly id: number; readonly index: number }> {
+    const { table } = this
+    const due: Array<{ readonly id: number; readonly index: number }> = []
+    const isFirst = this.timedSeen < 0
+    const seconds = isFirst ? [...table.timedSeconds].filter((second) => second <= table.clock) : []
+    if (!isFirst) { for (let second = this.timedSeen + 1; second <= table.clock; second++) seconds.push(second) }
+    this.timedSeen = table.clock
+    for (const second of seconds) {
+      for (const id of table.timedAt(second)) {
+        if (due.length === Limits.leaseEndsMax) {
+          this.timedSeen = -1
+          return due
+        }
+        due.push({ id, index: table.get(id)!.index })
+      }
+    }
+    return due
+  }
+
+  /** Looks at them again, because some could not be ended. */
+  timedAgain(): void {
+    this.timedSeen = -1
+  }
+
+  /** Long leases that were not renewed for some time, each time that this time has passed. */
+  takeUnrenewed(now: number): ReadonlyArray<Watch> {
+    if (now < this.nextCheckpoint) return []
+    this.nextCheckpoint = now + Limits.leaseCheckpointMillis
+    const old: Array<Watch> = []
+    for (const watch of this.watches.values()) {
+      const renewedAt = watch.end - watch.ttlMillis
+      if (!watch.isEnding && watch.end > now && now - renewedAt >= Limits.leaseCheckpointMillis) old.push(watch)
+    }
+    return old
+  }
+}
+
+const slotOf = (millis: number): number => Math.floor(millis / Limits.leaseTickMillis)

@@ -1,0 +1,308 @@
+/**
+ * The leases and their keys. They are in memory on every member, and in the rows `L` and `T`. When a lease ends, its
+ * keys are deleted. That is decided by the leader (`LeaseKeeper`), because only its clock counts.
+ *
+ * Keys with a time to live belong to leases, too: one for all keys that end in the same second of the store's clock.
+ * The leader writes this clock to the log.
+ *
+ * Layout of the rows, big-endian: `L` and the id u64: milliseconds u64, milliseconds left at the last checkpoint u64 (0
+ * for none), log index of the command that began the lease u64. `T`, the id u64 and a key: no value.
+ */
+import { Limits as WireLimits, Signal } from "@dkv/protocol"
+import type { Storage } from "@dkv/storage"
+import { empty, getUint64, putText, putUint64, toText } from "../format/Bytes.ts"
+import { KeyTimers, type TimedPut } from "./KeyTimers.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+
+/** What a lease is, without its keys. */
+export interface Terms {
+  /** 0 for the lease of keys with a time to live. */
+  readonly ttlMillis: number
+  /** The time left at the last checkpoint; 0 if it has the full time. */
+  readonly leftMillis: number
+  /** The log index of the command that began it. It tells it from an earlier lease with the same id. */
+  readonly index: number
+}
+
+export interface Lease extends Terms {
+  readonly keys: ReadonlySet<string>
+}
+
+const firstTimed = WireLimits.leaseIdMax + 1
+/** Ids for each second, so that more keys can end in it than one lease may have. */
+const idsOfSecond = 64
+
+/** Leases of tokens, which clients can neither see nor use, have the highest ids. */
+const firstOfToken = Number.MAX_SAFE_INTEGER + 1 - 2 ** 48
+
+/** The lease of a login token with this SHA-256, which has one character per byte. */
+export const idOfToken = (digest: string): number =>
+  firstOfToken + Buffer.from(digest.padEnd(6, "\0"), "latin1").readUIntBE(0, 6)
+
+/** Whether the lease belongs to keys with a time to live. */
+export const isTimed = (id: number): boolean => id >= firstTimed && id < firstOfToken
+
+export const isOfToken = (id: number): boolean => id >= firstOfToken
+
+/** Whether clients know the lease. */
+export const isOpen = (id: number): boolean => id < firstTimed
+
+/** The second of the store's clock at which the lease with this id ends. */
+export const secondOf = (id: number): number => Math.floor((id - firstTimed) / idsOfSecond)
+
+export class LeaseTable {
+  /** Raised when there may be new leases. */
+  readonly begun = new Signal()
+  /** The store's clock, in seconds. */
+  clock = 0
+  timers = new KeyTimers()
+  private all = new Map<number, Terms & { readonly keys: Set<string> }>()
+  /** The leases of keys with a time to live, by the second at which they end. */
+  private timed = new Map<number, Set<number>>()
+  private timedCount = 0
+  /** Ids of leases that began or ended since the last `takeChanged`. */
+  private changed = new Set<number>()
+
+  get size(): number {
+    return this.all.size
+  }
+
+  get(id: number): Lease | undefined {
+    return this.all.get(id)
+  }
+
+  get ids(): Iterable<number> {
+    return this.all.keys()
+  }
+
+  /** The number of leases of keys with a time to live. */
+  get timedSize(): number {
+    return this.timedCount
+  }
+
+  /** Those that end at a second of the store's clock. */
+  timedAt(second: number): Iterable<number> {
+    return this.timed.get(second) ?? []
+  }
+
+  /** The seconds at which some end, in no order. */
+  get timedSeconds(): Iterable<number> {
+    return this.timed.keys()
+  }
+
+  takeChanged(): ReadonlySet<number> {
+    const { changed } = this
+    if (changed.size > 0) this.changed = new Set()
+    return changed
+  }
+
+  clear(): void {
+    this.clock = 0
+    this.timers = new KeyTimers()
+    this.all = new Map()
+    this.timed = new Map()
+    this.timedCount = 0
+    this.changed = new Set()
+  }
+
+  /** Adds a stored row. False if it cannot be read. */
+  addRow(key: Uint8Array, value: Uint8Array): boolean {
+    if (key.length < 9) return false
+    const id = getUint64(key, 1)
+    if (key[0] === Layout.prefix.attachments) {
+      const lease = this.all.get(id)
+      lease?.keys.add(toText(key, 9, key.length))
+      return lease !== undefined
+    }
+    if (value.length !== 24) return false
+    this.set(id, { ttlMillis: getUint64(value, 0), leftMillis: getUint64(value, 8), index: getUint64(value, 16) })
+    return true
+  }
+
+  set(id: number, terms: Terms): void {
+    const before = this.all.get(id)
+    this.all.set(id, { ...terms, keys: before?.keys ?? new Set() })
+    if (before !== undefined && before.index === terms.index) return
+    if (!isTimed(id)) {
+      this.changed.add(id)
+      return
+    }
+    const second = secondOf(id)
+    const ids = this.timed.get(second)
+    if (ids?.has(id) === true) return
+    this.timedCount++
+    if (ids === undefined) this.timed.set(second, new Set([id]))
+    else ids.add(id)
+  }
+
+  delete(id: number): void {
+    this.all.delete(id)
+    if (!isTimed(id)) {
+      this.changed.add(id)
+      return
+    }
+    const ids = this.timed.get(secondOf(id))
+    if (ids?.delete(id) !== true) return
+    this.timedCount--
+    if (ids.size === 0) this.timed.delete(secondOf(id))
+  }
+
+  attach(id: number, key: string): void {
+    this.all.get(id)?.keys.add(key)
+  }
+
+  detach(id: number, key: string): void {
+    this.all.get(id)?.keys.delete(key)
+    if (isTimed(id)) this.timers.remove(key)
+  }
+}
+
+/** What a batch of commands changes in the leases. Readers do not see it before `publish`. */
+export class LeaseDraft {
+  clock: number
+  /** The puts that get a timer. */
+  readonly timedPuts: Array<TimedPut> = []
+  private readonly table: LeaseTable
+  /** Leases that began, ended or got a checkpoint. */
+  private readonly terms = new Map<number, Terms | undefined>()
+  /** Keys that were attached or detached, for each lease. */
+  private readonly links = new Map<number, Map<string, boolean>>()
+  /** The number of keys of each lease whose keys have changed. */
+  private readonly counts = new Map<number, number>()
+  /** Is told of each lease that ends. A closure instead would keep the whole batch in memory. */
+  logins: { readonly endLease: (id: number) => void } | undefined
+  /** How many more leases there are than before, without those of keys with a time to live. */
+  private begun = 0
+
+  constructor(table: LeaseTable) {
+    this.table = table
+    this.clock = table.clock
+  }
+
+  get(id: number): Terms | undefined {
+    return this.terms.has(id) ? this.terms.get(id) : this.table.get(id)
+  }
+
+  get isFull(): boolean {
+    return this.table.size - this.table.timedSize + this.begun >= Limits.leasesMax
+  }
+
+  begin(id: number, ttlMillis: number, index: number): void {
+    if (!isTimed(id)) this.begun++
+    this.terms.set(id, { ttlMillis, leftMillis: 0, index })
+  }
+
+  end(id: number): void {
+    if (this.get(id) === undefined) return
+    this.logins?.endLease(id)
+    if (!isTimed(id)) this.begun--
+    this.terms.set(id, undefined)
+  }
+
+  /** Notes how much time a lease has left; 0 if it was renewed since. */
+  checkpoint(id: number, leftMillis: number): void {
+    const terms = this.get(id)
+    if (terms !== undefined) this.terms.set(id, { ...terms, leftMillis })
+  }
+
+  /** The keys of a lease, in order. */
+  keysOf(id: number): Array<string> {
+    const links = this.links.get(id)
+    const keys: Array<string> = []
+    for (const key of this.table.get(id)?.keys ?? []) if (links?.get(key) !== false) keys.push(key)
+    for (const [key, isAttached] of links ?? []) {
+      if (isAttached && this.table.get(id)?.keys.has(key) !== true) keys.push(key)
+    }
+    return keys.sort((one, other) => one < other ? -1 : 1)
+  }
+
+  countOf(id: number): number {
+    return this.counts.get(id) ?? this.table.get(id)?.keys.size ?? 0
+  }
+
+  /**
+   * The lease for a key that ends after these seconds, or up to two seconds later: the clock stands still for up to one
+   * second, and moves on at most one second after that (`LeaseReign.clockAt`). It begins if there is none.
+   */
+  timed(seconds: number, index: number): number {
+    let id = firstTimed + (this.clock + seconds + 2) * idsOfSecond
+    while (this.countOf(id) >= Limits.leaseKeysMax) id++
+    if (this.get(id) === undefined) this.begin(id, 0, index)
+    return id
+  }
+
+  /** A key has changed from one lease to another; 0 for none. */
+  move(key: string, from: number, to: number): void {
+    if (from !== 0) this.link(from, key, false)
+    if (to !== 0) this.link(to, key, true)
+  }
+
+  private link(id: number, key: string, isAttached: boolean): void {
+    let links = this.links.get(id)
+    if (links === undefined) this.links.set(id, links = new Map())
+    const wasAttached = links.get(key) ?? this.table.get(id)?.keys.has(key) ?? false
+    links.set(key, isAttached)
+    if (isAttached === wasAttached) return
+    const count = this.countOf(id) + (isAttached ? 1 : -1)
+    this.counts.set(id, count)
+    if (count === 0 && isTimed(id)) this.end(id)
+  }
+
+  get isEmpty(): boolean {
+    return this.terms.size === 0 && this.links.size === 0 && this.clock === this.table.clock
+  }
+
+  /** Adds the rows to write. */
+  write(writes: Array<Storage.Write>): void {
+    for (const [id, terms] of this.terms) {
+      const key = leaseKey(Layout.prefix.leases, id, "")
+      if (terms === undefined) writes.push({ _tag: "Delete", key })
+      else {
+        const value = new Uint8Array(24)
+        putUint64(value, 0, terms.ttlMillis)
+        putUint64(value, 8, terms.leftMillis)
+        putUint64(value, 16, terms.index)
+        writes.push({ _tag: "Put", key, value })
+      }
+    }
+    for (const [id, links] of this.links) {
+      for (const [text, isAttached] of links) {
+        const key = leaseKey(Layout.prefix.attachments, id, text)
+        writes.push(isAttached ? { _tag: "Put", key, value: empty } : { _tag: "Delete", key })
+      }
+    }
+    if (this.clock !== this.table.clock) {
+      const value = new Uint8Array(8)
+      putUint64(value, 0, this.clock)
+      writes.push({ _tag: "Put", key: Layout.clockKey, value })
+    }
+  }
+
+  /** Makes the changes visible. */
+  publish(): void {
+    if (this.isEmpty && this.timedPuts.length === 0) return
+    const { table } = this
+    for (const [id, terms] of this.terms) {
+      if (terms === undefined) table.delete(id)
+      else table.set(id, terms)
+    }
+    for (const [id, links] of this.links) {
+      for (const [key, isAttached] of links) {
+        if (isAttached) table.attach(id, key)
+        else table.detach(id, key)
+      }
+    }
+    table.timers.add(this.timedPuts.filter(({ key, lease }) => table.get(lease)?.keys.has(key)))
+    table.clock = this.clock
+    if (this.terms.size > 0) table.begun.raise()
+  }
+}
+
+const leaseKey = (prefix: number, id: number, key: string): Uint8Array => {
+  const bytes = new Uint8Array(9 + key.length)
+  bytes[0] = prefix
+  putUint64(bytes, 1, id)
+  putText(bytes, 9, key)
+  return bytes
+}

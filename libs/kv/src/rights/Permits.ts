@@ -1,0 +1,81 @@
+/**
+ * Whether rights are enough for an operation. Everything that it may do counts: all conditions and both branches of a
+ * transaction, those within it, previous values, and the keys of leases.
+ */
+import type { Operation } from "@dkv/protocol"
+import { toText } from "../format/Bytes.ts"
+import * as Command from "../command/Command.ts"
+import * as KeyScan from "../mvcc/KeyScan.ts"
+import type { RangeOp, WriteOp } from "../Types.ts"
+import * as Layout from "../format/Layout.ts"
+import type { Rights } from "../users/Rights.ts"
+import { endOfKeys, type Range } from "../format/KeyRange.ts"
+
+/** The keys of a lease. */
+export type KeysOf = (lease: number) => Iterable<string>
+
+export const range = (rights: Rights, op: Pick<RangeOp, "key" | "end">): boolean => rights.mayRead(KeyScan.boundsOf(op))
+
+const noEnd = new Uint8Array(0)
+
+export const write = (rights: Rights, op: WriteOp): boolean => {
+  const bounds = KeyScan.boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
+  // A comparison that fails returns the present key.
+  const reads = op._tag === "CompareAndSwap" || op._tag === "CompareAndDelete"
+  return rights.mayWrite(bounds) && (!reads || rights.mayRead(bounds))
+}
+
+const lease = (rights: Rights, id: number, keysOf: KeysOf): boolean => {
+  for (const key of keysOf(id)) if (!rights.mayWrite({ from: key, to: `${key}\0` })) return false
+  return true
+}
+
+export const transaction = (
+  rights: Rights,
+  { conditions, failure, success }: Operation.Transaction,
+  keysOf: KeysOf
+): boolean => {
+  if (rights.isRoot) return true
+  const step = (op: Operation.Step): boolean => {
+    switch (op._tag) {
+      case "Transaction":
+        return transaction(rights, op, keysOf)
+      case "Range":
+        return range(rights, op)
+      case "Grant":
+        return true
+      case "Revoke":
+        return lease(rights, op.id, keysOf)
+      default: {
+        if (!write(rights, op)) return false
+        // The key would end with those of others, or keep them.
+        if (op._tag === "Put" && op.lease !== undefined && !lease(rights, op.lease, keysOf)) return false
+        const bounds = KeyScan.boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
+        return op.previous !== true || rights.mayRead(bounds)
+      }
+    }
+  }
+  return conditions.every((condition) => range(rights, condition)) && success.every(step) && failure.every(step)
+}
+
+/** Whether the transaction begins, ends or uses leases, whose keys may change until it is applied. */
+export const usesLeases = ({ failure, success }: Operation.Transaction): boolean =>
+  [...success, ...failure].some((step) =>
+    step._tag === "Transaction"
+      ? usesLeases(step)
+      : step._tag === "Revoke" || (step._tag === "Put" && step.lease !== undefined)
+  )
+
+/** The same as `write`, for a valid command with one operation. */
+export const command = (rights: Rights, data: Uint8Array): boolean => {
+  if (rights.isRoot) return true
+  const keyEnd = Command.keyEnd(data)
+  const from = toText(data, Command.keyStart(data), keyEnd)
+  let bounds: Range = { from, to: `${from}\0` }
+  if (Command.deletesRange(data, 0)) {
+    const end = data.subarray(keyEnd)
+    bounds = { from, to: Layout.isUnbounded(end) ? endOfKeys : toText(end, 0, end.length) }
+  }
+  const reads = data[0] === Command.tag.compareAndSwap || data[0] === Command.tag.compareAndDelete
+  return rights.mayWrite(bounds) && (!reads || rights.mayRead(bounds))
+}

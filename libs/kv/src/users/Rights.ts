@@ -1,0 +1,73 @@
+/**
+ * What a user may do: the union of the permissions of his roles. They are for single keys and for ranges, as in etcd. A
+ * range is allowed if the permissions together cover all of it.
+ *
+ * Keys are strings with one character per byte.
+ */
+import { endOfKeys, type Range } from "../format/KeyRange.ts"
+
+export type PermissionKind = "read" | "write" | "readwrite"
+
+export interface Permission {
+  readonly kind: PermissionKind
+  readonly key: string
+  /** Empty for a single key, one zero byte for no upper bound. */
+  readonly end: string
+}
+
+/** The role whose users may do everything, as in etcd. */
+export const rootRole = "root"
+
+export const boundsOf = ({ end, key }: Pick<Permission, "key" | "end">): Range => ({
+  from: key,
+  to: end === "" ? `${key}\0` : end === "\0" ? endOfKeys : end
+})
+
+/** Ranges in order that neither overlap nor touch. */
+type Covered = ReadonlyArray<Range>
+
+const join = (permissions: ReadonlyArray<Permission>): Covered => {
+  const ranges = permissions.map(boundsOf).filter(({ from, to }) => from < to).sort((a, b) => a.from < b.from ? -1 : 1)
+  const joined: Array<{ from: string; to: string }> = []
+  for (const { from, to } of ranges) {
+    const last = joined.at(-1)
+    if (last === undefined || last.to < from) joined.push({ from, to })
+    else if (last.to < to) last.to = to
+  }
+  return joined
+}
+
+const covers = (covered: Covered, { from, to }: Range): boolean => {
+  let low = 0
+  let high = covered.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (covered[middle]!.from <= from) low = middle + 1
+    else high = middle
+  }
+  const found = covered[low - 1]
+  return found !== undefined && to <= found.to
+}
+
+export class Rights {
+  /** Of a user with the role `root`. */
+  readonly isRoot: boolean
+  private readonly readable: Covered
+  private readonly writable: Covered
+
+  constructor(isRoot: boolean, permissions: ReadonlyArray<Permission>) {
+    this.isRoot = isRoot
+    this.readable = join(permissions.filter(({ kind }) => kind !== "write"))
+    this.writable = join(permissions.filter(({ kind }) => kind !== "read"))
+  }
+
+  mayRead(range: Range): boolean {
+    return this.isRoot || covers(this.readable, range)
+  }
+
+  mayWrite(range: Range): boolean {
+    return this.isRoot || covers(this.writable, range)
+  }
+}
+
+export const none: Rights = new Rights(false, [])

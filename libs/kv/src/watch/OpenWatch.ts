@@ -1,0 +1,36 @@
+/** One watch of a client, and where it is. Mutable; changed by its line and the hub. */
+import type { Watch } from "@dkv/protocol"
+import { toText } from "../format/Bytes.ts"
+import type { Change } from "./Changes.ts"
+import * as Layout from "../format/Layout.ts"
+import { endOfKeys, type Range } from "../format/KeyRange.ts"
+import type { WatchLine } from "./WatchStream.ts"
+
+export class OpenWatch {
+  readonly line: WatchLine
+  readonly request: Watch.Watch
+  readonly range: Range
+  /** The next revision that it has to get. A live watch gets all after `WatchHub.begun`, too. */
+  next: number
+  isLive = false
+  /** False after it has ended. */
+  isOpen = true
+
+  constructor(line: WatchLine, request: Watch.Watch, next: number) {
+    const { end, key } = request
+    const from = toText(key, 0, key.length)
+    this.line = line
+    this.request = request
+    this.range = {
+      from,
+      to: end.length === 0 ? from + "\0" : Layout.isUnbounded(end) ? endOfKeys : toText(end, 0, end.length)
+    }
+    this.next = next
+  }
+
+  /** Whether the watch has to get a change of one of its keys. */
+  wants(change: Change): boolean {
+    const { deletes, puts } = this.request
+    return change.revision >= this.next && ((puts && deletes) || (change.kv.version === 0 ? deletes : puts))
+  }
+}

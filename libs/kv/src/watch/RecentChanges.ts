@@ -1,0 +1,120 @@
+/**
+ * The newest rows of the history, in memory while there are watches, so a watch that is a little behind catches up at once.
+ *
+ * The rows are copied into one block, which is used in a circle. If each kept its own memory for a second, the garbage
+ * collector would need as much time as the watches.
+ *
+ * Mutable; part of a `WatchHub`. Rows have numbers, which do not change when older ones leave.
+ */
+import { getUint32, getUint64 } from "../format/Bytes.ts"
+import * as Changes from "./Changes.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+
+/** A row of the history. */
+export interface Row {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/** Where a row is in the block, with its key before its value. */
+interface Kept {
+  /** The revision of its first change. */
+  readonly main: number
+  readonly sub: number
+  readonly start: number
+  readonly end: number
+}
+
+export class RecentChanges {
+  /** All changes from this revision on are here. */
+  first: number
+  private readonly block = Buffer.allocUnsafeSlow(Limits.recentChangesBytesMax)
+  /** Where the next row begins. */
+  private offset = 0
+  /** The rows from `left` on. Those before have left, and are removed together. */
+  private rows: Array<Kept> = []
+  private left = 0
+  /** The number of the first of `rows`. */
+  private start = 0
+  /** The changes of the rows that were used last: clients often need the same ones. */
+  private readonly decoded = new Map<number, ReadonlyArray<Changes.Change>>()
+
+  /** `revision` is that of the store. */
+  constructor(revision: number) {
+    this.first = revision + 1
+  }
+
+  /** The number of the next row. */
+  get end(): number {
+    return this.start + this.rows.length
+  }
+
+  add({ key, value }: Row): void {
+    const main = getUint64(key, 1)
+    const size = key.length + value.length
+    if (size > this.block.length) {
+      this.leave(this.rows.length - this.left, main + 1)
+      return
+    }
+    let count = 0
+    const { left, rows } = this
+    const isOld = (from: number, to: number): boolean => {
+      const oldest = rows[left + count]
+      return oldest !== undefined && oldest.start >= from && oldest.start < to
+    }
+    if (this.offset + size > this.block.length) {
+      while (isOld(this.offset, this.block.length)) count++
+      this.offset = 0
+    }
+    const start = this.offset
+    const end = this.offset = start + size
+    while (isOld(start, end)) count++
+    const sub = getUint32(key, 9)
+    rows.push({ main, sub, start, end })
+    this.block.set(key, start)
+    this.block.set(value, start + key.length)
+    if (count > 0) {
+      const { main, sub } = rows[left + count]!
+      // A row may go on with the revision of the row before it.
+      this.leave(count, main + (sub > 0 ? 1 : 0))
+    }
+  }
+
+  private leave(count: number, first: number): void {
+    this.first = first
+    this.left += count
+    if (this.left < 1000 && this.left < this.rows.length) return
+    this.rows = this.rows.slice(this.left)
+    this.start += this.left
+    this.left = 0
+  }
+
+  /** The changes of a row. */
+  changes(number: number): ReadonlyArray<Changes.Change> {
+    const before = this.decoded.get(number)
+    if (before !== undefined) return before
+    const { end, start } = this.rows[number - this.start]!
+    // The changes may wait for a client for longer than the row is here.
+    const row = new Uint8Array(this.block.subarray(start, end))
+    const changes = Changes.ofRow(row.subarray(0, Layout.historyKeyBytes), row.subarray(Layout.historyKeyBytes))
+    if (changes === undefined) throw new Error("a row that was just written cannot be read")
+    // A larger row has a single change, which takes no time to decode.
+    if (row.length > 2 * Limits.historyRowBytesMax) return changes
+    this.decoded.set(number, changes)
+    if (this.decoded.size > Limits.decodedRowsMax) this.decoded.delete(this.decoded.keys().next().value!)
+    return changes
+  }
+
+  /** The number of the first row that may have changes of this revision, which must not be before `first`. */
+  find(revision: number): number {
+    let low = this.left
+    let high = this.rows.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.rows[middle]!.main < revision) low = middle + 1
+      else high = middle
+    }
+    return this.start + Math.max(this.left, low - 1)
+  }
+}

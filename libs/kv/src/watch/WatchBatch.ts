@@ -1,0 +1,71 @@
+/** Changes together with the watches that get them. */
+import type { Change } from "./Changes.ts"
+import * as Limits from "../Limits.ts"
+import type { OpenWatch } from "./OpenWatch.ts"
+import { RangeIndex } from "../mvcc/RangeIndex.ts"
+
+/** A change, and the watches that get it. */
+export interface Given {
+  readonly change: Change
+  readonly watches: Array<OpenWatch>
+}
+
+/** What a change takes in memory and in a message, with the ids of its watches. */
+export const sizeOf = ({ change, watches }: Given): number => change.bytes + Limits.watchIdBytes * watches.length
+
+/** All changes of one revision for the watches of a line. */
+export class Revision {
+  readonly _tag = "Revision"
+  readonly revision: number
+  readonly given: Array<Given> = []
+  bytes = 0
+  /** The number of changes that the client has got. */
+  taken = 0
+
+  constructor(revision: number) {
+    this.revision = revision
+  }
+
+  add(change: Change, watch: OpenWatch): void {
+    const last = this.given.at(-1)
+    this.bytes += Limits.watchIdBytes
+    if (last?.change === change) last.watches.push(watch)
+    else {
+      this.given.push({ change, watches: [watch] })
+      this.bytes += change.bytes
+    }
+  }
+}
+
+/** Collects older changes for the watches that are behind. */
+export class Found {
+  readonly revisions: Array<Revision> = []
+  /** The first revision that one of the watches needs, and the last one that was looked at. */
+  first: number
+  last = 0
+  bytes = 0
+  private readonly index = new RangeIndex<OpenWatch>()
+  private readonly matching: Array<OpenWatch> = []
+
+  constructor(watches: ReadonlyArray<OpenWatch>) {
+    this.first = Number.MAX_SAFE_INTEGER
+    for (const watch of watches) {
+      this.index.add(watch.range, watch)
+      this.first = Math.min(this.first, watch.next)
+    }
+  }
+
+  look(change: Change): void {
+    this.last = change.revision
+    this.matching.length = 0
+    this.index.find(change.name, this.matching)
+    for (const watch of this.matching) {
+      if (!watch.isOpen || !watch.wants(change)) continue
+      let revision = this.revisions.at(-1)
+      if (revision?.revision !== change.revision) this.revisions.push(revision = new Revision(change.revision))
+      const before = revision!.bytes
+      revision!.add(change, watch)
+      this.bytes += revision!.bytes - before
+    }
+  }
+}

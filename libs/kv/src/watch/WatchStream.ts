@@ -1,0 +1,279 @@
+/**
+ * The watches of one client, and what waits for it. A watch is in `behind` while its next changes have to be read from
+ * the history. That is done when the client has received everything else, so a slow client costs no memory.
+ *
+ * Mutable; all on one thread.
+ */
+import { Signal } from "@dkv/protocol"
+import type { Watch } from "@dkv/protocol"
+import { StateMachine } from "@dkv/raft"
+import { Effect } from "effect"
+import * as Access from "../users/Access.ts"
+import { compare } from "../format/Bytes.ts"
+import * as Changes from "./Changes.ts"
+import * as Checks from "../command/Checks.ts"
+import * as Denial from "../rights/Denial.ts"
+import { Found, Revision } from "./WatchBatch.ts"
+import * as Layout from "../format/Layout.ts"
+import * as Limits from "../Limits.ts"
+import { OpenWatch } from "./OpenWatch.ts"
+import * as Permits from "../rights/Permits.ts"
+import type { Failure } from "../format/StoreFailure.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
+import type { StateLine } from "./Watches.ts"
+import type { Rights } from "../users/Rights.ts"
+import { type News, WatchQueue } from "./WatchQueue.ts"
+
+export class WatchLine implements StateLine {
+  /** Raised when there is something to do for `next`. */
+  readonly filled = new Signal()
+  readonly behind = new Set<OpenWatch>()
+  /** The revision whose changes are being added, and whether there is room for them. */
+  revision = 0
+  isOpen = true
+
+  private readonly watches = new Map<number, OpenWatch>()
+  private readonly store: WatchedStore
+  private readonly queue: WatchQueue
+  private present: Revision | undefined
+  private isStopped = false
+  private readonly caller: () => Access.Caller
+  /** The rights with which the watches were last checked. */
+  private checked: Rights | undefined
+  /** The watches that were denied since the last call of `denialsHold`. */
+  private readonly denied: Array<Pick<Watch.Watch, "key" | "end">> = []
+
+  constructor(store: WatchedStore, caller: () => Access.Caller = () => undefined) {
+    this.store = store
+    this.caller = caller
+    this.queue = new WatchQueue(store)
+    store.watches.open(this, store.meta.revision)
+  }
+
+  close(): void {
+    const { watches } = this.store
+    for (const id of [...this.watches.keys()]) this.end(id)
+    this.isStopped = true
+    this.queue.clear()
+    watches.close(this)
+    this.filled.raise()
+  }
+
+  begin(request: Watch.Watch): boolean {
+    const { id } = request
+    const { meta, watches } = this.store
+    if (watches.watches >= Limits.watchesMax) return false
+    const fault = this.faultOf(request)
+    const denial = fault ?? this.denialOf(request)
+    if (denial !== undefined) {
+      if (fault === undefined) this.denied.push(request)
+      this.tell({ _tag: fault === undefined ? "Denied" : "Refused", id, message: denial })
+      return true
+    }
+    const from = request.from === 0 ? meta.revision + 1 : request.from
+    const watch = new OpenWatch(this, request, from)
+    this.watches.set(id, watch)
+    watches.watches++
+    this.behind.add(watch)
+    this.tell({ _tag: "Begun", id, revision: from - 1 })
+    return true
+  }
+
+  private faultOf({ deletes, end, from, id, key, puts }: Watch.Watch): string | undefined {
+    const fault = Checks.keys(key, end) ?? Checks.revisionFault(from)
+    if (fault !== undefined) return fault.message
+    if (end.length > 0 && !Layout.isUnbounded(end) && compare(key, end) >= 0) {
+      return "no key comes before the end of this range"
+    }
+    if (!puts && !deletes) return "a watch without puts and deletes would never deliver anything"
+    if (this.watches.has(id)) return `the id ${id} is in use by another watch of this connection`
+    return this.watches.size >= Limits.lineWatchesMax
+      ? `this connection has ${Limits.lineWatchesMax} watches, as many as one may have: end some, or watch a prefix`
+      : undefined
+  }
+
+  /** Why the caller may not watch a range. */
+  private denialOf(range: Pick<Watch.Watch, "key" | "end">): string | undefined {
+    const { access } = this.store
+    const caller = this.caller()
+    return !access.isEnabled || caller === undefined || Permits.range(Access.rightsOf(access, caller), range)
+      ? undefined
+      : Denial.of(access, caller).message
+  }
+
+  /** Ends the watches that are no longer allowed. */
+  checkRights(): void {
+    const { access } = this.store
+    const caller = this.caller()
+    const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
+    if (rights === this.checked) return
+    this.checked = rights
+    for (const watch of [...this.watches.values()]) {
+      const { id } = watch.request
+      const message = this.denialOf(watch.request)
+      if (message === undefined) continue
+      this.end(id)
+      this.denied.push(watch.request)
+      this.tell({ _tag: "Denied", id, message })
+    }
+  }
+
+  denialsHold(): boolean {
+    return this.denied.splice(0).every((range) => this.denialOf(range) !== undefined)
+  }
+
+  /** Ends a watch. Nothing is delivered for it after the call. */
+  end(id: number): void {
+    const watch = this.watches.get(id)
+    if (watch === undefined) return
+    watch.isOpen = false
+    this.drop(watch)
+  }
+
+  /** Adds nothing more for the watch. The client still gets what waits. */
+  private drop(watch: OpenWatch): void {
+    const { watches } = this.store
+    this.watches.delete(watch.request.id)
+    watches.watches--
+    if (watch.isLive) watches.leave(watch)
+    this.behind.delete(watch)
+  }
+
+  /** All live watches continue from the history, from this revision on. */
+  fallBehind(revision: number): void {
+    const { watches } = this.store
+    for (const watch of this.watches.values()) {
+      if (!watch.isLive) continue
+      watches.leave(watch)
+      watch.next = Math.max(watch.next, revision)
+      this.behind.add(watch)
+    }
+    this.present = undefined
+    this.revision = 0
+    this.filled.raise()
+  }
+
+  private tell(news: News): void {
+    this.queue.tell(news)
+    this.filled.raise()
+  }
+
+  /** Adds a progress after everything that was delivered so far. */
+  noteProgress(): void {
+    this.queue.tell({
+      _tag: "Progress",
+      revision: this.store.watches.done,
+      except: Array.from(this.behind, ({ request }) => request.id)
+    })
+  }
+
+  /** Call it before the first change of a revision. */
+  beginRevision(revision: number): void {
+    const { queuedBytes } = this.store.watches
+    this.revision = revision
+    this.isOpen = this.queue.bytes < (queuedBytes < Limits.linesBytesMax ? Limits.lineBytesMax : Limits.lineFloorBytes)
+  }
+
+  add(change: Changes.Change, watch: OpenWatch): void {
+    this.present ??= new Revision(change.revision)
+    this.present.add(change, watch)
+  }
+
+  endRevision(): void {
+    if (this.present !== undefined && !this.isStopped) this.queue.push(this.present)
+    this.present = undefined
+  }
+
+  /** The state is being closed. */
+  stop(): void {
+    this.isStopped = true
+    this.filled.raise()
+  }
+
+  /** Waits until there is something for the client. */
+  readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() =>
+    this.isStopped ? Effect.fail(closed) : this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
+      ? Effect.andThen(this.catchUp, this.takeOrWait)
+      : this.takeOrWait
+  )
+
+  private readonly takeOrWait: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
+    if (!this.queue.isEmpty) {
+      return Effect.flatMap(this.queue.take, (taken) => taken.length > 0 ? Effect.succeed(taken) : this.next)
+    }
+    const wait = this.behind.size > 0 ? Effect.yieldNow : Effect.andThen(this.filled.wait, Effect.yieldNow)
+    return Effect.andThen(wait, this.next)
+  })
+
+  /** Gives the watches that are behind their next changes. Those that have all become live. */
+  private readonly catchUp: Effect.Effect<void, Failure> = Effect.suspend(() => {
+    const { begun, recent } = this.store.watches
+    const far: Array<OpenWatch> = []
+    const near: Array<OpenWatch> = []
+    for (const watch of this.behind) {
+      if (watch.next > begun) this.rejoin(watch)
+      else (watch.next >= recent!.first ? near : far).push(watch)
+    }
+    if (near.length > 0) this.catchUpFromMemory(near)
+    return far.length === 0 ? Effect.void : this.catchUpFromStorage(far)
+  })
+
+  private rejoin(watch: OpenWatch): void {
+    this.behind.delete(watch)
+    this.store.watches.join(watch)
+  }
+
+  private catchUpFromMemory(watches: ReadonlyArray<OpenWatch>): void {
+    const { begun, recent } = this.store.watches
+    const found = new Found(watches)
+    let next = begun + 1
+    let passed = 0
+    search: for (let row = recent!.find(found.first); row < recent!.end; row++) {
+      for (const change of recent!.changes(row)) {
+        if (change.revision > begun) break search
+        const isEnough = found.bytes > Limits.lineBytesMax || passed++ > Limits.watchStretchMax
+        if (isEnough && change.revision !== found.last) {
+          next = change.revision
+          break search
+        }
+        found.look(change)
+      }
+    }
+    for (const revision of found.revisions) this.queue.push(revision)
+    for (const watch of watches) {
+      watch.next = Math.max(watch.next, next)
+      if (watch.next > begun) this.rejoin(watch)
+    }
+  }
+
+  private readonly catchUpFromStorage = Effect.fnUntraced({ self: this }, function*(
+    watches: ReadonlyArray<OpenWatch>
+  ) {
+    const { store } = this
+    yield* store.readable.await
+    const { replacements } = store
+    const { begun } = store.watches
+    const first = watches.reduce((first, watch) => Math.min(first, watch.next), begun)
+    let { changes, next } = yield* Changes.read(store.storage, first)
+    if (changes.length === 0) {
+      // They may not be stored yet. A new store has a revision without changes, and a damaged one may have several.
+      yield* store.settled
+      ;({ changes, next } = yield* Changes.read(store.storage, first))
+      if (changes.length === 0) next = begun + 1
+    }
+    if (store.replacements !== replacements) return
+    const { compactedRevision: revision } = store.meta
+    const left = watches.filter((watch) => {
+      if (!watch.isOpen || watch.next >= revision) return watch.isOpen
+      this.drop(watch)
+      this.tell({ _tag: "Compacted", id: watch.request.id, revision })
+      return false
+    })
+    const found = new Found(left)
+    for (const change of changes) found.look(change)
+    for (const each of found.revisions) this.queue.push(each)
+    for (const watch of left) watch.next = Math.max(watch.next, next)
+  })
+}
+
+const closed = new StateMachine.StateMachineError({ reason: "Io", message: "the state of this member is closed" })

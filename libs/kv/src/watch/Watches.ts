@@ -1,0 +1,45 @@
+/** How the gateways of a member serve watches. */
+import type { Watch } from "@dkv/protocol"
+import type { RaftError, StateMachine } from "@dkv/raft"
+import type { Effect, Scope } from "effect"
+import type { Caller } from "../users/Access.ts"
+
+/** The watches of one client. What they deliver waits here, up to a limit, and after that in the history. */
+export interface WatchLine {
+  /**
+   * Begins watches. One from now on delivers no change that was acknowledged before the call. Fails if there is no
+   * leader to ask for that, or if this member has as many watches as it takes.
+   */
+  readonly begin: (
+    watches: ReadonlyArray<Watch.Watch>,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<void, RaftError>
+  /** Ends a watch. Nothing is delivered for it after the call. */
+  readonly end: (id: number) => void
+  /** Waits until there is something for the client. Call it again when the client has received that. */
+  readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, RaftError>
+}
+
+export interface LineOptions {
+  /** `next` fails with `NoLeader` when this member is cut off. For clients that do not notice missing progress. */
+  readonly needsLeader?: boolean
+}
+
+export interface Watches {
+  /** All its watches end with the scope. */
+  readonly open: Effect.Effect<WatchLine, RaftError, Scope.Scope>
+  /** The same for a caller, whose watches are refused, or end, if he may not read the keys. */
+  readonly openFor?: (caller: () => Caller, options?: LineOptions) => Effect.Effect<WatchLine, RaftError, Scope.Scope>
+}
+
+/** A line on the state of one member. */
+export interface StateLine {
+  /** Begins a watch at the present state. Returns false if the member has as many as it takes. */
+  readonly begin: (watch: Watch.Watch) => boolean
+  readonly end: (id: number) => void
+  readonly close: () => void
+  /** Whether the watches that were denied since the last call would still be denied. */
+  readonly denialsHold?: () => boolean
+  /** Fails when the state is closed. */
+  readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, StateMachine.StateMachineError>
+}
