@@ -10,7 +10,7 @@ import { MemoryLog, MemorySnapshot, MemoryStorage } from "@dkv/storage"
 import { PeerPortMemory } from "@dkv/transport"
 import type { MemoryNetwork } from "@dkv/transport"
 import { Effect, Layer } from "effect"
-import { MemberRecord } from "./MemberRecord.ts"
+import { MemberRecord } from "./identity/MemberRecord.ts"
 import type { Parts } from "./Parts.ts"
 
 /**

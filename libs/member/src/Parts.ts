@@ -8,7 +8,7 @@ import type { Gateways } from "@dkv/server"
 import type { LogRepair } from "@dkv/storage"
 import type { PeerPort } from "@dkv/transport"
 import type { Effect, Layer } from "effect"
-import type { MemberRecord, Record } from "./MemberRecord.ts"
+import type { MemberRecord, Record } from "./identity/MemberRecord.ts"
 
 /** `E` is the errors while the parts are built. `R` is the services that they need. */
 export interface Parts<E, R> {

@@ -2,10 +2,10 @@
  * The entry point `@dkv/member/node`: a durable member over TCP. It loads native code, which the main entry point does
  * not.
  */
-export * as Cluster from "./Cluster.ts"
-export * as DistKv from "./DistKv.ts"
-export * as DkvNode from "./DkvNode.ts"
-export * as MemberRecordFile from "./MemberRecordFile.ts"
-export * as NodeParts from "./NodeParts.ts"
-export * as NodeRestore from "./NodeRestore.ts"
-export * as NodeTakeOver from "./NodeTakeOver.ts"
+export * as Cluster from "./embed/Cluster.ts"
+export * as DistKv from "./embed/DistKv.ts"
+export * as DkvNode from "./node/DkvNode.ts"
+export * as MemberRecordFile from "./node/MemberRecordFile.ts"
+export * as NodeParts from "./node/NodeParts.ts"
+export * as NodeRestore from "./node/NodeRestore.ts"
+export * as NodeTakeOver from "./node/NodeTakeOver.ts"

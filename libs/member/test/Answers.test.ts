@@ -3,8 +3,8 @@ import { Control } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"
-import { answer } from "../src/Answers.ts"
-import * as ControlMessage from "../src/ControlMessage.ts"
+import { answer } from "../src/run/ControlHandlers.ts"
+import * as ControlMessage from "../src/control/ControlMessage.ts"
 import { FakeCluster, settled } from "./FakeCluster.ts"
 
 const { version } = ControlMessage

@@ -2,7 +2,7 @@ import { MemoryDisk } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import * as AuthorizationMark from "../src/AuthorizationMark.ts"
+import * as AuthorizationMark from "../src/node/AuthorizationMark.ts"
 import * as Limits from "../src/Limits.ts"
 
 const path = "/authorization"

@@ -3,9 +3,9 @@ import { Disk, MemoryDisk } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as BackupDirectory from "../src/BackupDirectory.ts"
+import * as BackupDirectory from "../src/backup/BackupDirectory.ts"
 import * as Limits from "../src/Limits.ts"
-import * as PeriodicBackup from "../src/PeriodicBackup.ts"
+import * as PeriodicBackup from "../src/backup/PeriodicBackup.ts"
 import { isUp, listOf, passing, services, stop, until, world } from "./Members.ts"
 
 const content = (byte: number) => Stream.make(new Uint8Array(700).fill(byte), new Uint8Array(700).fill(byte))

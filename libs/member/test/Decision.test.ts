@@ -1,10 +1,10 @@
 import { Configuration } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Option } from "effect"
-import type { Answer, Initialised } from "../src/ControlMessage.ts"
-import { decide } from "../src/Decision.ts"
-import type { Decision, Reply } from "../src/Decision.ts"
-import type { Options } from "../src/MemberIdentity.ts"
+import type { Answer, Initialised } from "../src/control/ControlMessage.ts"
+import { decide } from "../src/membership/Decision.ts"
+import type { Decision, Reply } from "../src/membership/Decision.ts"
+import type { Options } from "../src/identity/MemberIdentity.ts"
 
 const list = ["a", "b", "c"].map((name) => ({ name, peerAddress: `${name}:1` }))
 const texts = list.map(({ name, peerAddress }) => `${name}=${peerAddress}`)

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Result, Schema } from "effect"
-import * as MemberConfig from "../src/MemberConfig.ts"
+import * as MemberConfig from "../src/config/MemberConfig.ts"
 
 const decode = Schema.decodeSync(MemberConfig.schema)
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Schema } from "effect"
-import * as MemberConfig from "../src/MemberConfig.ts"
-import { keys, settings } from "../src/MemberSettings.ts"
+import * as MemberConfig from "../src/config/MemberConfig.ts"
+import { keys, settings } from "../src/config/MemberSettings.ts"
 
 const from = (env: Record<string, string>) => MemberConfig.config.parse(ConfigProvider.fromEnv({ env }))
 

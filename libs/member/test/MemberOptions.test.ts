@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Duration, Result } from "effect"
 import * as Fs from "node:fs"
-import { fill } from "../src/MemberOptions.ts"
-import type { MemberOptions } from "../src/MemberOptions.ts"
+import { fill } from "../src/config/MemberOptions.ts"
+import type { MemberOptions } from "../src/config/MemberOptions.ts"
 import { version } from "../src/Version.ts"
 
 const filled = (options: MemberOptions) => Result.getOrThrow(fill(options))

@@ -3,10 +3,10 @@ import { Disk, MemoryDisk } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option, Result } from "effect"
 import { recordBytesMax } from "../src/Limits.ts"
-import * as Records from "../src/MemberRecord.ts"
-import { MemberRecord } from "../src/MemberRecord.ts"
-import type { Record } from "../src/MemberRecord.ts"
-import * as MemberRecordFile from "../src/MemberRecordFile.ts"
+import * as Records from "../src/identity/MemberRecord.ts"
+import { MemberRecord } from "../src/identity/MemberRecord.ts"
+import type { Record } from "../src/identity/MemberRecord.ts"
+import * as MemberRecordFile from "../src/node/MemberRecordFile.ts"
 
 const fresh: Record = Records.fresh("00112233445566aa", "dkv-0", false)
 

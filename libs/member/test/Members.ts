@@ -10,12 +10,12 @@ import { Context, Effect, Exit, Fiber, Layer, Option, Result, Scope } from "effe
 import { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
 import * as Dkv from "../src/Dkv.ts"
-import { MemberRecord } from "../src/MemberRecord.ts"
-import type { Record } from "../src/MemberRecord.ts"
-import * as MemberRecordFile from "../src/MemberRecordFile.ts"
+import { MemberRecord } from "../src/identity/MemberRecord.ts"
+import type { Record } from "../src/identity/MemberRecord.ts"
+import * as MemberRecordFile from "../src/node/MemberRecordFile.ts"
 import * as MemoryParts from "../src/MemoryParts.ts"
 import type { Parts } from "../src/Parts.ts"
-import type { Options } from "../src/MemberIdentity.ts"
+import type { Options } from "../src/identity/MemberIdentity.ts"
 
 export interface Running {
   readonly name: string

@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"
 import * as Limits from "../src/Limits.ts"
-import * as Mending from "../src/Mending.ts"
+import * as Mending from "../src/repair/LogFetch.ts"
 import { FakeCluster, settled } from "./FakeCluster.ts"
 import { passing } from "./Members.ts"
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
-import * as MemberConfig from "../src/MemberConfig.ts"
-import * as MemberOptions from "../src/MemberOptions.ts"
+import * as MemberConfig from "../src/config/MemberConfig.ts"
+import * as MemberOptions from "../src/config/MemberOptions.ts"
 
 type Variables = Record<string, string>
 

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Option } from "effect"
 import { TestClock } from "effect/testing"
 import * as Limits from "../src/Limits.ts"
-import * as RemovalWatch from "../src/RemovalWatch.ts"
+import * as RemovalWatch from "../src/repair/RemovalWatch.ts"
 import { FakeCluster, settled } from "./FakeCluster.ts"
 import type { Process } from "./FakeCluster.ts"
 

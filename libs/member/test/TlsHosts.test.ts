@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as DkvNode from "../src/DkvNode.ts"
+import * as DkvNode from "../src/node/DkvNode.ts"
 
 describe("the certificates of a member", () => {
   const files = { certFile: "a.pem", keyFile: "a.key", trustedCaFile: "ca.pem" }

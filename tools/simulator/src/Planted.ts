@@ -466,7 +466,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "look for members only at their old addresses",
     breaks: liveness,
-    file: "libs/member/src/AddressBook.ts",
+    file: "libs/member/src/identity/AddressBook.ts",
     find: "if (expected === undefined || at.includes(expected)) return false",
     replace: "if (expected !== \"\") return false"
   },

@@ -1,0 +1,69 @@
+/** Saves the state of a running member at intervals, in files that `dkv restore` takes. */
+import { Kv } from "@dkv/kv"
+import type { Disk } from "@dkv/storage"
+import { Clock, Effect } from "effect"
+import { createHash } from "node:crypto"
+import * as BackupDirectory from "./BackupDirectory.ts"
+import * as Limits from "../Limits.ts"
+
+export interface Options {
+  readonly directory: BackupDirectory.BackupDirectory
+  readonly intervalMillis: number
+  readonly version: string
+}
+
+/** Runs until it is interrupted. A failed backup is logged and tried again. An unchanged state is not saved twice. */
+export const run = Effect.fnUntraced(function*(
+  { directory, intervalMillis, version }: Options
+): Effect.fn.Return<void, never, Disk.Disk | Kv.Kv> {
+  const kv = yield* Kv.Kv
+  const { backup } = kv
+  if (backup === undefined) return yield* Effect.logWarning("this member holds no data, so it saves no backups")
+  const soonMillis = Math.min(intervalMillis, Limits.backupDelayMillis)
+  const call = { timeoutMillis: Limits.backupBarrierMillis }
+  let retryMillis = soonMillis
+
+  // Each of the following effects returns the time until the next attempt.
+  const failed = ({ message }: { readonly message: string }): Effect.Effect<number> => {
+    const millis = retryMillis
+    retryMillis = Math.min(intervalMillis, 2 * retryMillis)
+    const warning = `the backup in ${directory.path} failed, and is tried again in ${millis / 1000} s: ${message}`
+    return Effect.as(Effect.logWarning(warning), millis)
+  }
+  // A restart does not begin the interval anew. Otherwise a member that restarts often would never save.
+  const resume = Effect.gen(function*() {
+    const last = (yield* BackupDirectory.list(directory)).at(-1)?.savedAtMillis ?? -Infinity
+    const ageMillis = Math.max(0, (yield* Clock.currentTimeMillis) - last)
+    return Math.max(soonMillis, intervalMillis - ageMillis)
+  })
+  const save = Effect.gen(function*() {
+    const fingerprint = yield* fingerprintOf(kv, call)
+    if ((yield* BackupDirectory.list(directory)).at(-1)?.fingerprint !== fingerprint) {
+      const content = backup({ member: directory.member, version }, call)
+      const path = yield* BackupDirectory.add(directory, fingerprint, content)
+      yield* Effect.logInfo(`the state was saved in ${path}`)
+    }
+    retryMillis = soonMillis
+    return intervalMillis
+  })
+
+  yield* Effect.sleep(yield* Effect.catch(resume, failed))
+  while (true) yield* Effect.sleep(yield* Effect.catch(save, failed))
+})
+
+/** Changes with keys, leases, users and the settings of the store. The log index would also change with each election. */
+const fingerprintOf = Effect.fnUntraced(function*(kv: Kv.Kv["Service"], call: { readonly timeoutMillis: number }) {
+  // Any key gives the revision. With a stale read, a member that is cut off would take its state for unchanged.
+  const range = { key: Uint8Array.of(0), end: new Uint8Array(0), limit: 1, reverse: false }
+  const [read] = yield* kv.read([range], { ...call, consistency: "linearizable" })
+  if (read?._tag !== "Range") return yield* Effect.fail({ message: "the revision of the store could not be read" })
+  const access = kv.accounts?.present()
+  const state = [
+    read.revision,
+    access && [access.revision, access.isEnabled],
+    kv.leases && (yield* kv.leases.list(call)),
+    kv.history && (yield* Effect.map(kv.history, ({ millis, revisions }) => [millis, revisions])),
+    kv.space && (yield* kv.space).bytesMax
+  ]
+  return createHash("sha256").update(JSON.stringify(state)).digest("hex").slice(0, 12)
+})

@@ -1,0 +1,199 @@
+/**
+ * Gets a member with a new data directory into a cluster.
+ *
+ * The member asks the other listed members in rounds and acts on their answers (`Decision`), unless one of them
+ * notifies it first. Meanwhile it answers requests itself (`Answers`). After a crash at any point the member starts
+ * here again with the same id, and the next rounds show how far it had got.
+ */
+import { MembershipError } from "@dkv/raft"
+import type { Control } from "@dkv/transport"
+import { Clock, Deferred, Effect, Option } from "effect"
+import type { Duration } from "effect"
+import * as ControlMessage from "../control/ControlMessage.ts"
+import { decide } from "./Decision.ts"
+import type { Decision, Reply } from "./Decision.ts"
+import * as Limits from "../Limits.ts"
+import * as MemberId from "../identity/MemberId.ts"
+import type { MemberRecordError, Record } from "../identity/MemberRecord.ts"
+import * as Namesake from "../identity/DuplicateMember.ts"
+import * as Peers from "../control/Peers.ts"
+import * as Retry from "../control/Retry.ts"
+import { configurationEntry, contactsOf } from "../identity/MemberIdentity.ts"
+import type { MemberIdentity } from "../identity/MemberIdentity.ts"
+
+/**
+ * Waits until the member belongs to a cluster, and returns its record. There is no time limit; the log says what the
+ * member waits for. `Answers.serve` must be running.
+ */
+export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.Return<
+  Record,
+  MemberRecordError,
+  Control.Control
+> {
+  const record = self.record()
+  if (Option.isSome(record.clusterId)) {
+    if (self.options.forceNewCluster) {
+      yield* Effect.logWarning(
+        `--force-new-cluster has no effect: this member belongs to cluster ${record.clusterId.value} already`
+      )
+    }
+    return record
+  }
+  const log = yield* makeReporter
+  const report: Report = (reason) => {
+    self.setWaiting(reason)
+    return log(reason)
+  }
+  const startedAt = yield* Clock.monotonicTimeNanos
+  const rounds = Retry.until(Effect.gen(function*() {
+    const replies = yield* probeListed(self)
+    const waitedMillis = Number((yield* Clock.monotonicTimeNanos) - startedAt) / 1e6
+    const forceNewCluster = self.options.forceNewCluster && waitedMillis >= Limits.forceAfterMillis
+    const decision = decide(record.memberId, { ...self.options, forceNewCluster }, replies)
+    return yield* act(self, decision, report)
+  }))
+  return yield* Effect.raceFirst(
+    Deferred.await(self.initialised),
+    Effect.andThen(rounds, Deferred.await(self.initialised))
+  )
+})
+
+/** The same with a time limit, if there is one. The error says what the member was waiting for. */
+export const runWithin = (
+  self: MemberIdentity,
+  duration: Duration.Input | undefined
+): Effect.Effect<Record, MemberRecordError | MembershipError, Control.Control> =>
+  duration === undefined ? run(self) : Effect.timeoutOrElse(run(self), {
+    duration,
+    orElse: () =>
+      Effect.fail(new MembershipError({
+        reason: "Timeout",
+        message: `this member has not joined a cluster within joinTimeout: ${
+          self.waiting() ?? "no member has answered yet"
+        }`
+      }))
+  })
+
+/** Asks the other listed members for their ids and their cluster. */
+export const probeListed = (self: MemberIdentity): Effect.Effect<ReadonlyArray<Reply>, never, Control.Control> => {
+  const { initialCluster, name } = self.options
+  const request = { _tag: "Probe", version: ControlMessage.version, name, memberId: self.record().memberId } as const
+  return Effect.forEach(
+    initialCluster.filter((listed) => listed.name !== name),
+    (listed) =>
+      Effect.match(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis), {
+        onSuccess: (answer): Reply => ({ listed, answer: Option.some(answer) }),
+        // A member refuses with `NotReady` for a moment while it starts: that is no reason worth a line.
+        onFailure: ({ message }): Reply => ({
+          listed,
+          answer: Option.none(),
+          ...(message.includes("NotReady") ? {} : { silence: message.replace(`${listed.peerAddress}: `, "") })
+        })
+      }),
+    { concurrency: "unbounded" }
+  )
+}
+
+export type Report = (reason: string) => Effect.Effect<void>
+
+/**
+ * Returns a function that logs what the member waits for: at each change, and every `Limits.reminderMillis` while it
+ * stays the same.
+ */
+export const makeReporter: Effect.Effect<Report> = Effect.sync(() => reporter(Effect.logInfo))
+
+/** The same with another level of the log. */
+export const reporter = (log: Report): Report => {
+  let last = ""
+  let at = -Infinity
+  return Effect.fnUntraced(function*(reason: string) {
+    const now = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    if (reason === last && now - at < Limits.reminderMillis) return
+    last = reason
+    at = now
+    yield* log(reason)
+  })
+}
+
+/** Returns true once the member belongs to a cluster. */
+const act = Effect.fnUntraced(function*(self: MemberIdentity, decision: Decision, report: Report): Effect.fn.Return<
+  boolean,
+  MemberRecordError,
+  Control.Control
+> {
+  switch (decision._tag) {
+    case "Wait":
+      yield* report(decision.reason)
+      return false
+    case "Found": {
+      const { configuration, pending } = decision
+      const clusterId = yield* MemberId.make
+      const names = configuration.members.map((member) => member.name).join(", ")
+      yield* Effect.logInfo(`all agree: founding cluster ${clusterId} of ${names}`)
+      yield* self.initialise({ clusterId, founding: Option.some(configuration), pending, contacts: [] })
+      return true
+    }
+    case "Adopt":
+      yield* self.initialise({
+        clusterId: decision.clusterId,
+        founding: decision.founding,
+        pending: [],
+        contacts: contactsOf(decision.configuration)
+      })
+      return true
+    case "Rejoin":
+      return yield* rejoin(self, decision, report)
+  }
+})
+
+const rejoin = Effect.fnUntraced(function*(
+  self: MemberIdentity,
+  rejoin: Rejoin,
+  report: Report
+): Effect.fn.Return<boolean, MemberRecordError, Control.Control> {
+  const { memberId } = self.record()
+  if (!(yield* askForPlace(self, memberId, rejoin, report))) return false
+  const { clusterId, configuration, isNew } = rejoin
+  const { name } = self.options
+  yield* Effect.logInfo(
+    (isNew
+      ? `${name} joins cluster ${clusterId}`
+      : `the data of ${name} is missing: it returns to cluster ${clusterId}`) +
+      ` as member ${memberId}, first as a learner`
+  )
+  yield* self.initialise({ clusterId, founding: Option.none(), pending: [], contacts: contactsOf(configuration) })
+  return true
+})
+
+type Rejoin = Extract<Decision, { readonly _tag: "Rejoin" }>
+
+/**
+ * Asks one member after another to add this one again, as `memberId`. If the answer is lost although the member was
+ * added, the next round finds this id in the configuration.
+ */
+export const askForPlace = Effect.fnUntraced(function*(
+  self: MemberIdentity,
+  memberId: string,
+  { clusterId, isNew, via }: Rejoin,
+  report: Report
+): Effect.fn.Return<boolean, never, Control.Control> {
+  const request = {
+    _tag: "Join",
+    version: ControlMessage.version,
+    clusterId,
+    member: configurationEntry(self, memberId, true),
+    forwarded: false,
+    isNew
+  } as const
+  let refusal = self.namesake.isOwner() ? Namesake.advice : "no member answered"
+  for (const address of self.namesake.isOwner() ? [] : via) {
+    const answer = yield* Peers.ask(address, request, Limits.joinTimeoutMillis).pipe(
+      Effect.catch((silence) => Effect.succeed(ControlMessage.refused("NotReady", silence.message)))
+    )
+    if (answer._tag === "Accepted") return true
+    yield* self.namesake.note(answer)
+    if (answer._tag === "Refused") refusal = answer.message
+  }
+  yield* report(`${self.options.name} asks cluster ${clusterId} for its place: ${refusal}`)
+  return false
+})

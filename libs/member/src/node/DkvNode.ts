@@ -1,0 +1,139 @@
+/**
+ * `Dkv.layer` on the disk and the sockets of this machine. The program `dkv` runs it, and other programs can have a
+ * durable member inside them.
+ *
+ * **Example** (A program with a member of its own)
+ *
+ * ```ts
+ * import { Client } from "dkv/client"
+ * import { DkvNode } from "dkv/member/node"
+ * import { Effect } from "effect"
+ *
+ * const program = Effect.gen(function*() {
+ *   const client = yield* Client.Client // reaches the member in memory, without a socket
+ *   yield* client.put("greeting", "hello")
+ * }).pipe(Effect.provide(DkvNode.layer({ name: "dkv-0", dataDirectory: "data" })))
+ * ```
+ */
+import { Address } from "@dkv/protocol"
+import type { PortSecurity } from "@dkv/server"
+import type { PeerTls } from "@dkv/transport/node"
+import type { PeerSsh } from "@dkv/transport/ssh"
+import { Config, Effect, Layer } from "effect"
+import * as Dkv from "../Dkv.ts"
+import * as MemberConfig from "../config/MemberConfig.ts"
+import * as MemberId from "../identity/MemberId.ts"
+import { isAlone } from "../config/MemberOptions.ts"
+import type { MemberOptions } from "../config/MemberOptions.ts"
+import * as NodeBackups from "./NodeBackups.ts"
+import type * as NodeGossip from "./NodeGossip.ts"
+import * as NodeParts from "./NodeParts.ts"
+import type { Parts } from "../Parts.ts"
+
+export interface Options extends MemberOptions, NodeBackups.Options {
+  /** Created if missing, with mode 0700, and locked: one process at a time. */
+  readonly dataDirectory: string
+  /**
+   * The address to listen on for other members, `host:port`. `localhost` means both loopback addresses, no host means
+   * every interface. Default `:2380`, and `localhost:2380` for a cluster of one.
+   */
+  readonly listenPeerAddress?: string | undefined
+  /**
+   * The address to listen on for clients, in the same form. Default `:3000`, and `localhost:3000` for a cluster of one.
+   * If it equals `listenPeerAddress`, members and clients share that port.
+   */
+  readonly listenClientAddress?: string | undefined
+  /** Further addresses to listen on for clients. Each serves all protocols. Default: none. */
+  readonly moreClientAddresses?: ReadonlyArray<string> | undefined
+  /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health` and `/version`. Default: none. */
+  readonly listenHealthAddress?: string | undefined
+  /** TLS between the members, each of which needs it. Default: none. */
+  readonly peerTls?: PeerTls.Options | undefined
+  /** SSH between the members, in place of TLS. Each of them needs it. */
+  readonly peerSsh?: PeerSsh.Options | undefined
+  /** TLS for clients. Default: none. */
+  readonly clientTls?: PortSecurity.Options | undefined
+  /** Also runs a gossip member, with its data in `gossip/` of the data directory. Default: none. */
+  readonly gossip?: NodeGossip.Options | undefined
+}
+
+/** A durable member over TCP; see `Dkv.layer`. Its ids come from the random numbers of the operating system. */
+export const layer = (options: Options): Layer.Layer<Dkv.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
+  if (options.gossip !== undefined) return layerWithGossip({ ...options, gossip: options.gossip })
+  const full = withAddresses(options)
+  return onParts(full)(NodeParts.make(full))
+}
+
+/**
+ * The same with `GossipClient` and `Members` among its services. The gossip ports serve before the layer is ready. The
+ * code of gossip is loaded only here.
+ */
+export const layerWithGossip = (
+  options: Options & { readonly gossip: NodeGossip.Options }
+): Layer.Layer<Dkv.Services | NodeGossip.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
+  const full = { ...withAddresses(options), gossip: options.gossip }
+  return Layer.unwrap(Effect.map(
+    Effect.promise(() => import("./NodeGossip.ts")),
+    ({ around }) => around(onParts(full), NodeParts.make(full), full)
+  ))
+}
+
+const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
+  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), MemberId.layerSecure)
+
+/** Converts the settings of the program `dkv` to options. */
+export const fromConfig = (config: MemberConfig.MemberConfig): Options => {
+  const { initialCluster, logLevel: _logLevel, tls: _tls, ...others } = config
+  return { ...others, initialCluster: initialCluster.map(({ address, name }) => ({ name, peerAddress: address })) }
+}
+
+/**
+ * A durable member with options from a `Config`. Without an argument, it reads the variables of the program `dkv`:
+ * `DKV_NAME`, `DKV_DATA_DIR`, `DKV_INITIAL_CLUSTER` and so on (`MemberConfig` has their schema). It ignores
+ * `DKV_LOG_LEVEL`, which is for the program.
+ *
+ * **Example** (Variables of the program's own)
+ *
+ * ```ts
+ * import { DkvNode } from "dkv/member/node"
+ * import { Config } from "effect"
+ *
+ * const layer = DkvNode.layerConfig({
+ *   name: Config.String("HOSTNAME"),
+ *   dataDirectory: Config.String("STATE_DIRECTORY")
+ * })
+ * ```
+ */
+export const layerConfig = (
+  options: Config.Wrap<Options> = Config.map(MemberConfig.config, fromConfig)
+): Layer.Layer<Dkv.Services, Config.ConfigError | Dkv.DkvError | NodeParts.NodePartsError> =>
+  Layer.unwrap(Effect.map(Config.unwrap(options), layer))
+
+/** Fills in the addresses that are missing: those to listen on, and those at which others reach the member. */
+export const withAddresses = (options: Options) => {
+  const alone = isAlone(options)
+  const host = alone ? "localhost" : ""
+  const {
+    listenClientAddress = `${host}:${MemberConfig.defaultClientPort}`,
+    listenPeerAddress = `${host}:${MemberConfig.defaultPeerPort}`
+  } = options
+  const peerAddress = options.peerAddress ??
+    (alone
+      ? MemberConfig.reachable(listenPeerAddress, "localhost")
+      : options.initialCluster?.find(({ name }) => name === options.name)?.peerAddress)
+  const peerHost = MemberConfig.hostOf(peerAddress ?? "")
+  const clientAddress = options.clientAddress ?? MemberConfig.reachable(listenClientAddress, peerHost)
+  const { clientTls, peerTls } = options
+  /** The others dial this host. No member dials one that is alone. */
+  const isDialled = ((options.initialCluster?.length ?? 0) > 1 || options.join !== undefined) && peerHost !== ""
+  return {
+    ...options,
+    ...isDialled && peerTls !== undefined && { peerTls: { host: peerHost, ...peerTls } },
+    ...clientTls !== undefined &&
+      { clientTls: { host: Address.parse(clientAddress)?.host || undefined, ...clientTls } },
+    listenClientAddress,
+    listenPeerAddress,
+    peerAddress,
+    clientAddress
+  }
+}

@@ -1,0 +1,78 @@
+/** Gossip beside Raft in one process. It starts first, and neither waits for Raft nor stops it later. */
+import { type Gossip, type Members, Replica } from "@dkv/gossip"
+import { GossipNode } from "@dkv/gossip/node"
+import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
+import { NodeDisk } from "@dkv/storage/node"
+import { Context, Effect, Layer, Option } from "effect"
+import * as AuthorizationMark from "./AuthorizationMark.ts"
+import * as Limits from "../Limits.ts"
+import type { MemberOptions } from "../config/MemberOptions.ts"
+import { MemberRecord, MemberRecordError } from "../identity/MemberRecord.ts"
+import type { Parts } from "../Parts.ts"
+
+export interface Options
+  extends Pick<GossipNode.Options, "root" | "listenAddress" | "advertiseAddress" | "join" | "keyRingFile">
+{
+  /** Default `127.0.0.1:9022`. It uses `clientTls`. Off loopback it needs that, and admits only users of the cluster. */
+  readonly controlAddress?: string | undefined
+  /** Applies that rule on loopback too, for example behind a proxy. */
+  readonly isControlOpen?: boolean | undefined
+}
+
+export type Services = Gossip.Services | Members.Members
+
+interface Member extends Pick<MemberOptions, "name" | "join" | "initialClusterState"> {
+  readonly dataDirectory: string
+  readonly clientTls?: PortSecurity.Options | undefined
+  readonly gossip: Options
+}
+
+const unstarted = (cause: GossipNode.StartError): MemberRecordError =>
+  new MemberRecordError({
+    message: cause._tag === "StorageError" || cause._tag === "DiskError"
+      ? `${cause.message}. Without --gossip, Raft can start meanwhile`
+      : cause.message,
+    cause
+  })
+
+export const around = <A, E>(
+  member: (parts: Parts<E, never>) => Layer.Layer<A, E>,
+  parts: Parts<E, never>,
+  { clientTls, dataDirectory, gossip, initialClusterState, join, name }: Member
+): Layer.Layer<A | Services, E | MemberRecordError> =>
+  Layer.unwrap(Effect.gen(function*() {
+    // This checks and locks the data directory.
+    const records = yield* Layer.build(parts.record)
+    const record = Layer.succeedContext(records)
+    const clusterId = Option.flatMap(yield* Context.get(records, MemberRecord).load, ({ clusterId }) => clusterId)
+    const filesMax = Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.gossipFilesShare)
+    let gateways: Gateways.Gateways["Service"] | undefined
+    const logins = () => gateways?.logins?.()
+    const isAuthorizationOn = yield* AuthorizationMark.make({
+      path: `${dataDirectory}/gossip/authorization`,
+      look: UserGate.isAuthorizationOn(logins),
+      confirm: UserGate.hasCaughtUp(logins),
+      // A cluster that exists already may have users.
+      isOnAtFirst: Option.isSome(clusterId) || join !== undefined || initialClusterState === "existing"
+    }).pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))
+    const services = yield* Layer.build(GossipNode.layer({
+      ...gossip,
+      directory: `${dataDirectory}/gossip`,
+      namePrefix: name,
+      openFilesMax: filesMax,
+      control: {
+        address: gossip.controlAddress,
+        isOpen: gossip.isControlOpen,
+        tls: clientTls,
+        connectionsMax: filesMax,
+        logins: (client) => UserGate.make(logins, isAuthorizationOn, client)
+      }
+    })).pipe(Effect.mapError(unstarted))
+    yield* Context.get(services, Replica.Replica).stopped.pipe(
+      Effect.catch(({ message }) => Effect.logError(`Raft goes on without gossip: ${message}`)),
+      Effect.forkScoped
+    )
+    const noted = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
+    const clientPort = Layer.provide(parts.clientPort, noted)
+    return Layer.merge(member({ ...parts, record, clientPort }), Layer.succeedContext(services))
+  }))

@@ -1,0 +1,71 @@
+/** `Restore` from a file into a data directory of this machine, for the command line. */
+import { BackupFile } from "@dkv/protocol"
+import { Disk } from "@dkv/storage"
+import { NodeDisk } from "@dkv/storage/node"
+import { Effect, Layer, Option, PlatformError } from "effect"
+import { createHash } from "node:crypto"
+import * as Fs from "node:fs/promises"
+import * as DkvNode from "./DkvNode.ts"
+import * as MemberId from "../identity/MemberId.ts"
+import { MemberRecord } from "../identity/MemberRecord.ts"
+import { fileName, restoringName } from "./MemberRecordFile.ts"
+import * as MemberOptions from "../config/MemberOptions.ts"
+import * as NodeParts from "./NodeParts.ts"
+import * as Restore from "../backup/Restore.ts"
+
+export interface Restored {
+  readonly clusterId: string
+  readonly about: BackupFile.About
+}
+
+/**
+ * Checks the whole file first, and then makes the member of these options, whose data directory must have no data. After
+ * a crash, run it again: the data of an interrupted restore is replaced.
+ */
+export const run = Effect.fnUntraced(function*(file: string, options: DkvNode.Options) {
+  const { dataDirectory } = options
+  const full = yield* Effect.fromResult(MemberOptions.fill(DkvNode.withAddresses(options)))
+  const read = <E, R>(onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
+    Effect.scoped(BackupFile.read(file, createHash("sha256"), onPart)).pipe(
+      // Effect's own message has only the kind of error.
+      Effect.catchIf(
+        (error) => error instanceof PlatformError.PlatformError,
+        ({ cause, message }) =>
+          Effect.fail(new Restore.RestoreError({ message: cause instanceof Error ? cause.message : message, cause }))
+      )
+    )
+  const isPipe = yield* Effect.match(Effect.tryPromise(() => Fs.stat(file)), {
+    onFailure: () => false,
+    onSuccess: (found) => !found.isFile() && !found.isDirectory()
+  })
+  if (isPipe) {
+    return yield* new Restore.RestoreError({
+      message: `${file} is no regular file, and a backup is read twice: write it to a file first`
+    })
+  }
+  const about = yield* read(() => Effect.void)
+  const parts = NodeParts.dataOf({ dataDirectory })
+  const restore = Effect.gen(function*() {
+    const disk = yield* Disk.Disk
+    const marker = `${dataDirectory}/${restoringName}`
+    const names = yield* disk.list(dataDirectory)
+    if (names.includes(restoringName) && !names.includes(fileName)) {
+      for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
+    }
+    // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
+    if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* Restore.run(parts, full, read)
+    yield* Effect.scoped(Effect.acquireRelease(
+      disk.open(marker, { access: "write", create: "missing" }),
+      (file) => Effect.orDie(file.close)
+    ))
+    yield* disk.syncDirectory(dataDirectory)
+    const clusterId = yield* Restore.run(parts, full, read)
+    yield* disk.remove(marker)
+    return clusterId
+  })
+  const clusterId = yield* restore.pipe(
+    Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
+    Effect.scoped
+  )
+  return { about, clusterId } satisfies Restored
+})

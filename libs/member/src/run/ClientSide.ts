@@ -1,0 +1,93 @@
+/** The parts of a member that clients use: the gateways, their common port, and the client within the process. */
+import { Client, ClientError } from "@dkv/client"
+import type { Kv } from "@dkv/kv"
+import { Loopback } from "@dkv/protocol"
+import { RaftNode } from "@dkv/raft"
+import {
+  Apis,
+  BatchGateway,
+  ClientPort,
+  Gateways,
+  HttpGateway,
+  Leadership,
+  Logins,
+  MemberInfo,
+  RpcGateway,
+  WatchGateway
+} from "@dkv/server"
+import type { Control } from "@dkv/transport"
+import { Context, Effect, Exit, Layer, Option, Scope } from "effect"
+import * as Admission from "../membership/Admission.ts"
+import type { Options, MemberIdentity } from "../identity/MemberIdentity.ts"
+import type { FullOptions } from "../config/MemberOptions.ts"
+
+/**
+ * Opens the client port once all gateways are registered. The client within the process uses the same gateways, in
+ * memory.
+ */
+export const layer = <E, R>(
+  options: Options & Pick<FullOptions, "version" | "allowOrigins">,
+  self: MemberIdentity,
+  clientPort: Layer.Layer<never, E, R | Gateways.Gateways>
+): Layer.Layer<Client.Client, E, Exclude<R, Gateways.Gateways> | Kv.Kv | RaftNode.RaftNode | Control.Control> => {
+  const info = Layer.succeed(MemberInfo.MemberInfo, {
+    name: options.name,
+    version: options.version,
+    clientAddress: options.clientAddress,
+    peerAddress: options.peerAddress,
+    fenced: Effect.sync(() => Option.fromUndefinedOr(self.fenced())),
+    cluster: Effect.sync(() => self.record().clusterId),
+    differing: Effect.sync(self.differing)
+  })
+  const gateways = Layer.mergeAll(
+    Apis.layer,
+    BatchGateway.layer,
+    HttpGateway.layer,
+    RpcGateway.layer,
+    WatchGateway.layer,
+    Logins.layer
+  ).pipe(
+    Layer.provide([info, layerOrigins(options), Leadership.layer, Admission.layer(self)]),
+    Layer.provideMerge(Gateways.Gateways.layer)
+  )
+  return Layer.provide(Layer.mergeAll(clientPort, client), gateways)
+}
+
+/** The sites whose pages may call this member. */
+export const layerOrigins = (
+  { allowOrigins = [], clientAddress, peerAddress }: Pick<FullOptions, "allowOrigins" | "clientAddress" | "peerAddress">
+): Layer.Layer<never> =>
+  Layer.succeed(Apis.AllowedOrigins, { origins: allowOrigins, addresses: [clientAddress, peerAddress] })
+
+const name = "this member"
+
+/**
+ * Each member has its own `Loopback`, so that the clients of several members in one program each reach their own
+ * member.
+ */
+const privatePort: Layer.Layer<Loopback.Loopback, never, Gateways.Gateways> = Layer.effectDiscard(ClientPort.ClientPort)
+  .pipe(
+    Layer.provide(ClientPort.layerLoopback({ address: name })),
+    Layer.provideMerge(Layer.sync(Loopback.Loopback, Loopback.make))
+  )
+
+/**
+ * The client within the process. It has only this member to call, so once the member has stopped, reads and writes fail
+ * at once with the reason. Status and the list of members still work.
+ */
+const client: Layer.Layer<Client.Client, never, Gateways.Gateways | RaftNode.RaftNode> = Layer.effect(
+  Client.Client,
+  Effect.gen(function*() {
+    const node = yield* RaftNode.RaftNode
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const context = yield* Layer.buildWithScope(Layer.orDie(Client.layerLoopback({ endpoints: [name] })), scope)
+    yield* Effect.flip(node.stopped).pipe(
+      Effect.flatMap(({ message }) => {
+        const reason = new ClientError({ reason: "Unavailable", message: `this member has stopped: ${message}` })
+        return Scope.close(scope, Exit.fail(reason))
+      }),
+      Effect.forkScoped
+    )
+    return Context.get(context, Client.Client)
+  })
+).pipe(Layer.provide(privatePort))
