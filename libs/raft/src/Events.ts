@@ -10,7 +10,7 @@ import type { Configuration } from "./core/Configuration.ts"
 import type { RoleName } from "./core/Core.ts"
 import type { LogIndex, MemberId, Term } from "./core/Entry.ts"
 import * as Limits from "./Limits.ts"
-import * as Wakeup from "./Wakeup.ts"
+import * as Wakeup from "./actor/Wakeup.ts"
 
 /**
  * - `Role`: this member has another role, or the same one in another term.

@@ -17,7 +17,7 @@ import * as Entry from "./Entry.ts"
 import type { LogStoreError } from "./LogStore.ts"
 import { LogStore } from "./LogStore.ts"
 import { MembershipError } from "./RaftError.ts"
-import * as Recovery from "./Recovery.ts"
+import * as Recovery from "./node/Recovery.ts"
 import type { Applied, StateMachineError } from "./StateMachine.ts"
 import { StateMachine } from "./StateMachine.ts"
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { EntryKind } from "../src/core/Entry.ts"
 import * as Entry from "../src/Entry.ts"
-import { EntryCache } from "../src/EntryCache.ts"
+import { EntryCache } from "../src/log/EntryCache.ts"
 
 const entry = (index: number, term: number, bytes: number) =>
   Entry.make(index, term, EntryKind.Command, new Uint8Array(bytes))

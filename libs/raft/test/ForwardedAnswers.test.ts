@@ -1,6 +1,6 @@
 import { assert, describe, it } from "vitest"
 import * as Codec from "../src/codec/PeerMessageCodec.ts"
-import * as ForwardedAnswers from "../src/ForwardedAnswers.ts"
+import * as ForwardedAnswers from "../src/peer/ForwardedAnswers.ts"
 import * as Limits from "../src/Limits.ts"
 import type { Answer } from "../src/PeerMessage.ts"
 import { RaftError } from "../src/RaftError.ts"

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import * as Limits from "../src/Limits.ts"
-import * as Mailbox from "../src/Mailbox.ts"
+import * as Mailbox from "../src/actor/Mailbox.ts"
 
 const frame = new Uint8Array(10)
 

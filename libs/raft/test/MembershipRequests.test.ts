@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { MembershipRequests } from "../src/MembershipRequests.ts"
+import { MembershipRequests } from "../src/request/MembershipRequests.ts"
 import * as Limits from "../src/Limits.ts"
-import * as Wakeup from "../src/Wakeup.ts"
+import * as Wakeup from "../src/actor/Wakeup.ts"
 
 const make = Effect.map(Wakeup.make, (bell) => {
   const changes = new MembershipRequests(bell, 1)

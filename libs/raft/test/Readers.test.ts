@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Limits from "../src/Limits.ts"
-import { Readers } from "../src/Readers.ts"
-import * as Wakeup from "../src/Wakeup.ts"
+import { Readers } from "../src/request/Readers.ts"
+import * as Wakeup from "../src/actor/Wakeup.ts"
 
 const make = Effect.map(Wakeup.make, (bell) => {
   const readers = new Readers(bell, 1)

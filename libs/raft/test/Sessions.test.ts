@@ -6,7 +6,7 @@ import type { LogIndex, Term } from "../src/core/Entry.ts"
 import * as Entry from "../src/Entry.ts"
 import * as Limits from "../src/Limits.ts"
 import type { Run, SessionId, Stamp } from "../src/Session.ts"
-import { Sessions } from "../src/Sessions.ts"
+import { Sessions } from "../src/session/Sessions.ts"
 import { bytes, text } from "./support/Register.ts"
 
 type Kept = ReadonlyArray<readonly [key: Uint8Array, value: Uint8Array]>

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import * as Codec from "../src/codec/PeerMessageCodec.ts"
 import * as Limits from "../src/Limits.ts"
 import type { PeerMessage } from "../src/PeerMessage.ts"
-import * as SnapshotSender from "../src/SnapshotSender.ts"
+import * as SnapshotSender from "../src/peer/SnapshotSender.ts"
 import { bytes } from "./support/Register.ts"
 
 const transferred = {

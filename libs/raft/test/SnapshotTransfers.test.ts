@@ -2,9 +2,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as Limits from "../src/Limits.ts"
-import type { NodeContext } from "../src/NodeContext.ts"
-import * as SnapshotTransfers from "../src/SnapshotTransfers.ts"
-import * as Wakeup from "../src/Wakeup.ts"
+import type { NodeContext } from "../src/loop/NodeContext.ts"
+import * as SnapshotTransfers from "../src/tasks/SnapshotTransfers.ts"
+import * as Wakeup from "../src/actor/Wakeup.ts"
 
 describe("SnapshotTransfers", () => {
   it.effect("a peer gets one snapshot at a time, also while the first is still being created", () =>

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as Wakeup from "../src/Wakeup.ts"
+import * as Wakeup from "../src/actor/Wakeup.ts"
 
 describe("wake-up", () => {
   it.effect("a ring before the wait is not lost, and several count as one", () =>

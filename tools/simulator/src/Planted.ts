@@ -102,14 +102,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "lose the sessions on snapshot",
     breaks: [answers, "state machine safety"],
-    file: "libs/raft/src/SnapshotReceiver.ts",
+    file: "libs/raft/src/peer/SnapshotReceiver.ts",
     find: "new Sessions(meta.records, replaced.group)",
     replace: "new Sessions([], replaced.group)"
   },
   {
     name: "forget the sessions on restart",
     breaks: [answers, "state machine safety"],
-    file: "libs/raft/src/Recovery.ts",
+    file: "libs/raft/src/node/Recovery.ts",
     find: "new Sessions(records, group)",
     replace: "new Sessions([], group)"
   },
@@ -151,18 +151,18 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "forget the vote on restart",
     breaks: votes,
-    file: "libs/raft/src/Node.ts",
+    file: "libs/raft/src/node/Node.ts",
     find: "hardState: log.hardState,",
     replace: "hardState: { term: log.hardState.term, vote: \"\" },"
   },
   {
     name: "two writes for term and vote",
     breaks: [...votes, "term and vote survive a restart"],
-    file: "libs/raft/src/LogWriter.ts",
+    file: "libs/raft/src/log/LogWriter.ts",
     find: "let ordered = 0\n",
     replace: "let ordered = 0\n  let term = 0\n",
     and: [{
-      file: "libs/raft/src/LogWriter.ts",
+      file: "libs/raft/src/log/LogWriter.ts",
       find: "Effect.map(logStore.write(writes), () => mailbox",
       replace: "Effect.map(\n        Effect.andThen(\n" +
         "          Effect.forEach(writes, (write) => {\n" +
@@ -183,7 +183,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "apply twice",
     breaks: [answers, "state machine safety", "applied indexes grow", stops],
-    file: "libs/raft/src/Applier.ts",
+    file: "libs/raft/src/apply/Applier.ts",
     find: "new Meta(next, plan.changes)",
     replace: "new Meta(head, plan.changes)"
   },
@@ -314,7 +314,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "match completions to the last write",
     breaks: [...syncs, ...logs],
-    file: "libs/raft/src/LogWriter.ts",
+    file: "libs/raft/src/log/LogWriter.ts",
     find: "mailbox.complete({ _tag: \"Written\", number }))",
     replace: "mailbox.complete({ _tag: \"Written\", number: ordered }))"
   },
@@ -334,14 +334,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "ignore a failed sync",
     breaks: [...syncs, ...votes, ...restarts, ...logs],
-    file: "libs/raft/src/LogWriter.ts",
+    file: "libs/raft/src/log/LogWriter.ts",
     find: "Effect.map(logStore.write(writes), ",
     replace: "Effect.map(Effect.ignore(logStore.write(writes)), "
   },
   {
     name: "compact the log by a state that was not flushed",
     breaks: [...liveness, stops],
-    file: "libs/raft/src/Compactor.ts",
+    file: "libs/raft/src/tasks/Compactor.ts",
     find: "let flushedIndex = 0",
     replace: "let flushedIndex = applier.head().index"
   },
@@ -355,14 +355,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "apply a repeated forward",
     breaks: [answers],
-    file: "libs/raft/src/Receiving.ts",
+    file: "libs/raft/src/loop/Receiving.ts",
     find: "if (!member.forwards.isNew(from, id)) return",
     replace: "member.forwards.isNew(from, id)"
   },
   {
     name: "refuse a proposal that was replaced in one log",
     breaks: [turnedDown, answers],
-    file: "libs/raft/src/LoggedProposals.ts",
+    file: "libs/raft/src/proposal/LoggedProposals.ts",
     find: "this.displaced = [...this.displaced, ...this.appended.slice(kept)].filter(({ done }) => !done)",
     replace: "for (const group of this.appended.slice(kept)) this.fail(group, \"Lost\", \"Replaced.\")"
   },
@@ -430,14 +430,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "accept proposals without limit",
     breaks: ["queues stay within their limits"],
-    file: "libs/raft/src/Proposals.ts",
+    file: "libs/raft/src/proposal/Proposals.ts",
     find: "this.groups.size >= this.groupsMax || ",
     replace: ""
   },
   {
     name: "accept reads without limit",
     breaks: ["queues stay within their limits"],
-    file: "libs/raft/src/Readers.ts",
+    file: "libs/raft/src/request/Readers.ts",
     find: "if (this.count >= this.readsMax) {",
     replace: "if (this.count > this.nextId) {"
   },
@@ -459,7 +459,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "treat a truncated log as an interrupted snapshot",
     breaks: ["a member whose log lost its end is fenced", ...logs, answers, stops],
-    file: "libs/raft/src/Recovery.ts",
+    file: "libs/raft/src/node/Recovery.ts",
     find: "return end !== undefined && end.index === index",
     replace: "return end === undefined || end.index === index"
   },

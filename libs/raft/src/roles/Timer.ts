@@ -6,9 +6,9 @@ import { Effect } from "effect"
 import type { Scope } from "effect"
 import type { RoleName } from "../core/Core.ts"
 import type { Input } from "../core/Input.ts"
-import type { NodeContext } from "../NodeContext.ts"
-import { now } from "../NodeContext.ts"
-import { serve } from "../EventLoop.ts"
+import type { NodeContext } from "../loop/NodeContext.ts"
+import { now } from "../loop/NodeContext.ts"
+import { serve } from "../loop/EventLoop.ts"
 
 /** Time between a report and the next check, in which the event loop moves the deadline. */
 const lookAgainMillis = 1

@@ -6,10 +6,10 @@ import * as SessionCodec from "../../src/codec/SessionCodec.ts"
 import * as Configuration from "../../src/core/Configuration.ts"
 import { EntryKind } from "../../src/core/Entry.ts"
 import * as Entry from "../../src/Entry.ts"
-import { Proposals } from "../../src/Proposals.ts"
+import { Proposals } from "../../src/proposal/Proposals.ts"
 import * as Session from "../../src/Session.ts"
-import { Sessions } from "../../src/Sessions.ts"
-import * as Wakeup from "../../src/Wakeup.ts"
+import { Sessions } from "../../src/session/Sessions.ts"
+import * as Wakeup from "../../src/actor/Wakeup.ts"
 
 const largest = Number.MAX_SAFE_INTEGER
 const command = Uint8Array.of(1)

@@ -1,7 +1,7 @@
 /** A state machine for tests: remembers every command in order, and answers each with its position. */
 import { Effect, Option } from "effect"
 import * as MetaCodec from "../../src/codec/MetaCodec.ts"
-import { VolatileMeta } from "../../src/VolatileMeta.ts"
+import { VolatileMeta } from "../../src/volatile/VolatileMeta.ts"
 import type { StateMachine } from "../../src/index.ts"
 import type { StateMachineError } from "../../src/StateMachine.ts"
 
