@@ -23,28 +23,28 @@
 import type { Loopback, Operation } from "@dkv/protocol"
 import { Bytes as WireBytes, Limits as WireLimits } from "@dkv/protocol"
 import { Clock, Config, Effect, Exit, Layer, Option, Stream } from "effect"
-import * as AccessCalls from "./AccessCalls.ts"
-import * as AdminCalls from "./AdminCalls.ts"
-import type { Read } from "./Call.ts"
-import type { CallOptions, Consistency, PutOptions, ReadOptions } from "./CallOptions.ts"
-import { millisOf, timeoutOf } from "./CallOptions.ts"
-import { invalidTimeout, isTimeout } from "./CallOptions.ts"
-import * as ClientArguments from "./ClientArguments.ts"
+import * as AccessCalls from "./calls/AccessCalls.ts"
+import * as AdminCalls from "./admin/AdminCalls.ts"
+import type { Read } from "./batch/Call.ts"
+import type { CallOptions, Consistency, PutOptions, ReadOptions } from "./arguments/CallOptions.ts"
+import { millisOf, timeoutOf } from "./arguments/CallOptions.ts"
+import { invalidTimeout, isTimeout } from "./arguments/CallOptions.ts"
+import * as ClientArguments from "./calls/ClientArguments.ts"
 import * as ClientConfig from "./ClientConfig.ts"
 import { ClientError } from "./ClientError.ts"
 import { Client, type Options } from "./ClientService.ts"
-import { Connector } from "./Connector.ts"
-import type { TlsFiles } from "./Connector.ts"
-import * as Dispatcher from "./Dispatcher.ts"
-import { Greeter } from "./Greeter.ts"
-import * as KeyText from "./KeyText.ts"
-import * as LeaseCalls from "./LeaseCalls.ts"
+import { Connector } from "./connection/Connector.ts"
+import type { TlsFiles } from "./connection/Connector.ts"
+import * as Dispatcher from "./batch/Dispatcher.ts"
+import { Greeter } from "./connection/Greeter.ts"
+import * as KeyText from "./arguments/KeyText.ts"
+import * as LeaseCalls from "./calls/LeaseCalls.ts"
 import * as Limits from "./Limits.ts"
-import * as LoginOptions from "./LoginOptions.ts"
-import * as MemberCalls from "./MemberCalls.ts"
-import * as Range from "./Range.ts"
-import * as Transaction from "./Transaction.ts"
-import * as WatchCalls from "./WatchCalls.ts"
+import * as LoginOptions from "./connection/LoginOptions.ts"
+import * as MemberCalls from "./calls/MemberCalls.ts"
+import * as Range from "./keys/Range.ts"
+import * as Transaction from "./keys/Transaction.ts"
+import * as WatchCalls from "./calls/WatchCalls.ts"
 import type {
   Bytes,
   CountOptions,
@@ -53,7 +53,7 @@ import type {
   PageOptions,
   RangeOptions,
   StreamOptions
-} from "./Range.ts"
+} from "./keys/Range.ts"
 
 export {
   type ChangeOptions,

@@ -2,8 +2,8 @@
 import { TimeText } from "@dkv/protocol"
 import { Config, Effect, Option, Redacted, Schema, SchemaIssue } from "effect"
 import type { Options } from "./ClientService.ts"
-import { tokenOf } from "./LoginOptions.ts"
-import type { LoginOptions } from "./LoginOptions.ts"
+import { tokenOf } from "./connection/LoginOptions.ts"
+import type { LoginOptions } from "./connection/LoginOptions.ts"
 
 const wrong = (message: string): Effect.Effect<never, Config.ConfigError> =>
   Effect.fail(new Config.ConfigError(new Schema.SchemaError(new SchemaIssue.InvalidValue({ message }))))

@@ -2,13 +2,13 @@
 import type { Admin, Operation } from "@dkv/protocol"
 import { Context } from "effect"
 import type { Duration, Effect, Option, Redacted, Stream } from "effect"
-import type { CallOptions, PutOptions, ReadOptions } from "./CallOptions.ts"
+import type { CallOptions, PutOptions, ReadOptions } from "./arguments/CallOptions.ts"
 import type { ClientError } from "./ClientError.ts"
-import type { TlsFiles } from "./Connector.ts"
-import type * as LoginOptions from "./LoginOptions.ts"
-import type * as Transaction from "./Transaction.ts"
-import type * as Watch from "./Watch.ts"
-import type { Bytes, CountOptions, DeleteRangeOptions, PageOptions, RangeOptions, StreamOptions } from "./Range.ts"
+import type { TlsFiles } from "./connection/Connector.ts"
+import type * as LoginOptions from "./connection/LoginOptions.ts"
+import type * as Transaction from "./keys/Transaction.ts"
+import type * as Watch from "./watch/Watch.ts"
+import type { Bytes, CountOptions, DeleteRangeOptions, PageOptions, RangeOptions, StreamOptions } from "./keys/Range.ts"
 
 /**
  * A key with its value and revisions. Key and value are bytes, and views of the received frame: copy what you keep for

@@ -2,4 +2,4 @@
  * The entry point `@dkv/client/persistence`: layers for the services of `effect/persistence`, which the main entry
  * point does not load.
  */
-export * as DkvKeyValueStore from "./DkvKeyValueStore.ts"
+export * as DkvKeyValueStore from "./recipes/DkvKeyValueStore.ts"

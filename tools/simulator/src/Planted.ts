@@ -369,14 +369,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client: repeat a write with a new number",
     breaks: [answers],
-    file: "libs/client/src/WriteSession.ts",
+    file: "libs/client/src/batch/WriteSession.ts",
     find: "    if (call.session === this.id) return true\n    if (call.isDoubtful) return false\n",
     replace: ""
   },
   {
     name: "client: report all replies as received",
     breaks: [answers, ...liveness, "a call fails only with documented errors"],
-    file: "libs/client/src/WriteSession.ts",
+    file: "libs/client/src/batch/WriteSession.ts",
     find: "lowestUnanswered: this.lowestUnanswered, runs }",
     replace: "lowestUnanswered: this.nextSequence, runs }"
   },
@@ -390,11 +390,11 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client: report a sent write as unavailable",
     breaks: [answers],
-    file: "libs/client/src/Calls.ts",
+    file: "libs/client/src/batch/Calls.ts",
     find: "else if (call.state === \"out\" || call.isDoubtful) this.fail(call, \"Unknown\", late)\n    ",
     replace: "",
     and: [{
-      file: "libs/client/src/Calls.ts",
+      file: "libs/client/src/batch/Calls.ts",
       find: "const error = reason === \"Unknown\" || call.isDoubtful\n",
       replace: "const error = reason === \"Unknown\"\n"
     }]
@@ -402,14 +402,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client: ignore the deadline of sent calls",
     breaks: ["a call ends by its deadline", ...liveness],
-    file: "libs/client/src/Calls.ts",
+    file: "libs/client/src/batch/Calls.ts",
     find: "if (call.state !== \"done\" && call.deadline <= now) this.expire(call)\n    }\n    for",
     replace: "if (call.state === \"queued\" && call.deadline <= now) this.expire(call)\n    }\n    for"
   },
   {
     name: "client: ask for stale reads",
     breaks: [answers],
-    file: "libs/client/src/BatchSession.ts",
+    file: "libs/client/src/batch/BatchSession.ts",
     find: "consistency: consistencyOf(calls),",
     replace: "consistency: \"stale\","
   },
@@ -530,21 +530,21 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: believe a progress that was sent before the watch began",
     breaks: delivered,
-    file: "libs/client/src/Watches.ts",
+    file: "libs/client/src/watch/Watches.ts",
     find: "if (watch.isServed && !except.has(id))",
     replace: "if (watch.next > 0 && !except.has(id))"
   },
   {
     name: "watches: leave out a change after a reconnect",
     breaks: delivered,
-    file: "libs/client/src/OpenWatch.ts",
+    file: "libs/client/src/watch/OpenWatch.ts",
     find: "from: this.next }",
     replace: "from: this.next === 0 ? 0 : this.next + 1 }"
   },
   {
     name: "watches: repeat a change after a reconnect",
     breaks: delivered,
-    file: "libs/client/src/OpenWatch.ts",
+    file: "libs/client/src/watch/OpenWatch.ts",
     find: "from: this.next }",
     replace: "from: Math.max(0, this.next - 1) }"
   },
@@ -568,12 +568,16 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/server/src/NotReadyGateway.ts",
     find: "of [\"batch\", \"watch\"] as const",
     replace: "of [\"batch\"] as const",
-    and: [{ file: "libs/client/src/Watches.ts", find: "if (detail !== undefined || !watch.hasBegun) ", replace: "" }]
+    and: [{
+      file: "libs/client/src/watch/Watches.ts",
+      find: "if (detail !== undefined || !watch.hasBegun) ",
+      replace: ""
+    }]
   },
   {
     name: "users: report a denial after an attempt without an answer",
     breaks: ["a write that is refused has no effect"],
-    file: "libs/client/src/Calls.ts",
+    file: "libs/client/src/batch/Calls.ts",
     find: "PermissionDenied: false",
     replace: "PermissionDenied: true"
   },
@@ -587,14 +591,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "locks: take one without waiting",
     breaks: [turns],
-    file: "libs/client/src/Turn.ts",
+    file: "libs/client/src/recipes/LockQueue.ts",
     find: "return isAlone\n",
     replace: "return token > 0\n"
   },
   {
     name: "locks: wait only for the last in line",
     breaks: [turns],
-    file: "libs/client/src/Turn.ts",
+    file: "libs/client/src/recipes/LockQueue.ts",
     find: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n",
     replace: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n    return revision\n"
   },

@@ -3,7 +3,7 @@ import { Context, Deferred, Effect, Exit, Layer, Predicate, Scope } from "effect
 import * as Effects from "../Client.ts"
 import * as ClientConfig from "../ClientConfig.ts"
 import { ClientError } from "../ClientError.ts"
-import { type LoginOptions, tokenOf } from "../LoginOptions.ts"
+import { type LoginOptions, tokenOf } from "../connection/LoginOptions.ts"
 import * as Client from "./Client.ts"
 import * as Run from "./Run.ts"
 import { only } from "./Strictness.ts"

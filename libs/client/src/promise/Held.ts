@@ -1,13 +1,13 @@
 /** Leases, locks and leaderships as objects. Each has a scope, which `release` closes. */
 import { Effect, Exit, Option, Scope } from "effect"
-import * as Is from "../Arguments.ts"
+import * as Is from "../arguments/Arguments.ts"
 import { Client } from "../Client.ts"
 import type { Bytes } from "../Client.ts"
 import { ClientError } from "../ClientError.ts"
-import * as Election from "../Election.ts"
-import * as Leases from "../Lease.ts"
-import * as Locks from "../Lock.ts"
-import type * as Transaction from "../Transaction.ts"
+import * as Election from "../recipes/Election.ts"
+import * as Leases from "../recipes/Lease.ts"
+import * as Locks from "../recipes/Lock.ts"
+import type * as Transaction from "../keys/Transaction.ts"
 import * as Run from "./Run.ts"
 
 export interface LeaseOptions extends Pick<Leases.Options, "ttl" | "grace">, Run.Abortable {

@@ -1,6 +1,6 @@
 /** Runs effects as promises, and streams as async iterables. */
 import { Cause, Context, Effect, Exit, Predicate, Stream } from "effect"
-import * as Is from "../Arguments.ts"
+import * as Is from "../arguments/Arguments.ts"
 import { ClientError } from "../ClientError.ts"
 import { type Plain, plain } from "./Plain.ts"
 

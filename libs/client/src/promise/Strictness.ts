@@ -3,7 +3,7 @@
  * that is left out in silence can turn a conditional write into a plain one, or a range into all keys.
  */
 import { Effect, Predicate, Record, Stream } from "effect"
-import * as Is from "../Arguments.ts"
+import * as Is from "../arguments/Arguments.ts"
 import type { KeyRange } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
 import type { Client } from "./Client.ts"

@@ -1,11 +1,11 @@
 /** The conditions and operations of the Effect client, with the checks of `Strictness` where a caller may expect options. */
 import { Effect, Option } from "effect"
-import * as Is from "../Arguments.ts"
-import type { PageOptions } from "../Range.ts"
-import * as Effects from "../Transaction.ts"
+import * as Is from "../arguments/Arguments.ts"
+import type { PageOptions } from "../keys/Range.ts"
+import * as Effects from "../keys/Transaction.ts"
 import { bounded, bounds, lasting, only, paged, surplus } from "./Strictness.ts"
 
-export * from "../Transaction.ts"
+export * from "../keys/Transaction.ts"
 
 /** `keys.map(Transaction.get)` passes an index too. */
 const surplusOrIndex: Is.Check = (value) => typeof value === "number" ? undefined : surplus(value)

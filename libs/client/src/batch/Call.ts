@@ -1,0 +1,94 @@
+/** One call that waits for an answer, from the caller's fiber to the batch that carries it. */
+import { BatchRequest } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { Exit } from "effect"
+import type { ClientError } from "../ClientError.ts"
+
+/**
+ * Calls of one lane can share a batch. Reads have their own lanes, so that their batches can complete while a write
+ * still waits.
+ */
+export const lanes = ["write", "linearizable", "bounded", "stale"] as const
+export type Lane = (typeof lanes)[number]
+
+/** `out`: in a batch that was sent and has no reply. `parked`: refused, and to be sent again. */
+type State = "queued" | "out" | "parked" | "done"
+
+/** Turns the answer of the member into the result of the call, and an answer of the wrong kind into an error. */
+export type Read<A> = (result: Operation.Result) => Exit.Exit<A, ClientError>
+
+/** Mutable; owned by `Calls`. */
+export class Call {
+  state: State = "queued"
+  /** Its answer was too large together with others, so it gets its own batch. */
+  isAlone = false
+  retryAt = 0
+  /** Of a write that was sent: its place in the client's session. */
+  session: Operation.SessionId | undefined
+  sequence = 0
+  /** A write that was sent without a reply, and may have taken effect. */
+  isDoubtful = false
+  /** How often members have refused it. */
+  refusals = 0
+  /** Why the last attempt failed. */
+  lastFailure = ""
+  readonly operation: Operation.Operation
+  readonly lane: Lane
+  /** The limit of a read with the consistency `bounded`. */
+  readonly maxStalenessMillis: number
+  readonly bytes: number
+  /** A batch with transactions has no other writes. */
+  readonly isTransaction: boolean
+  /** The version of the protocol that it needs. */
+  readonly version: number
+  readonly timeoutMillis: number
+  readonly deadline: number
+  private readonly read: Read<unknown>
+  private readonly resume: (exit: Exit.Exit<never, ClientError>) => void
+
+  constructor(
+    operation: Operation.Operation,
+    lane: Lane,
+    maxStalenessMillis: number,
+    timeoutMillis: number,
+    deadline: number,
+    read: Read<unknown>,
+    resume: (exit: Exit.Exit<never, ClientError>) => void
+  ) {
+    this.operation = operation
+    this.lane = lane
+    this.maxStalenessMillis = maxStalenessMillis
+    this.bytes = BatchRequest.operationBytes(operation)
+    this.isTransaction = operation._tag === "Transaction"
+    this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
+    this.timeoutMillis = timeoutMillis
+    this.deadline = deadline
+    this.read = read
+    this.resume = resume
+  }
+
+  get isWrite(): boolean {
+    return this.lane === "write"
+  }
+
+  get isScan(): boolean {
+    return this.operation._tag === "Range" && this.operation.end.length > 0
+  }
+
+  /** Gives the answer to the caller. Its fiber continues at once, on this stack. */
+  succeed(result: Operation.Result): void {
+    let exit: Exit.Exit<unknown, ClientError>
+    try {
+      exit = this.read(result)
+    } catch (defect) {
+      // A step of a transaction may come from the caller. Its defect must not end the connection of all.
+      exit = Exit.die(defect)
+    }
+    // the type of the result is known where the call was made
+    this.resume(exit as Exit.Exit<never, ClientError>)
+  }
+
+  fail(exit: Exit.Exit<never, ClientError>): void {
+    this.resume(exit)
+  }
+}

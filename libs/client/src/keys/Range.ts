@@ -1,0 +1,197 @@
+/** Ranges of keys as callers write them, and how a long one is read page by page. */
+import { Bytes as WireBytes } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { Effect, Option, Stream, Struct } from "effect"
+import type { CallOptions, ReadOptions } from "../arguments/CallOptions.ts"
+import { ClientError } from "../ClientError.ts"
+import * as KeyText from "../arguments/KeyText.ts"
+import * as Limits from "../Limits.ts"
+
+/** Text is encoded as UTF-8. Bytes are read when the call is sent: do not change them before the call has completed. */
+export type Bytes = Uint8Array | string
+
+/** Which keys: all with a prefix, or all between two keys. All keys of the store if nothing is given. */
+export interface KeyRange {
+  /** All keys that begin with this; or give `from` and `to`. */
+  readonly prefix?: Bytes | undefined
+  /** First key; default: the first in the store. */
+  readonly from?: Bytes | undefined
+  /** End, exclusive; default: after the last key of the store. */
+  readonly to?: Bytes | undefined
+}
+
+export interface RangeOptions extends KeyRange, ReadOptions {
+  /** At most this many keys. The default is 0: no limit for a stream, and as many as one reply may hold for a page. */
+  readonly limit?: number | undefined
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined
+  /** Leave out the values. They are empty in the result. */
+  readonly keysOnly?: boolean | undefined
+  /** Only keys that were last changed, or created, between these revisions, both inclusive. */
+  readonly minModRevision?: number | undefined
+  readonly maxModRevision?: number | undefined
+  readonly minCreateRevision?: number | undefined
+  readonly maxCreateRevision?: number | undefined
+}
+
+export interface PageOptions extends RangeOptions {
+  /**
+   * Order the keys by this instead of by key. Then `more` means that the last keys of that order were left out, and
+   * there is no way to read on after them.
+   */
+  readonly sortBy?: Operation.SortKey | undefined
+  /** Also return the number of all keys between the bounds, whatever `limit` and the revisions above say. */
+  readonly count?: boolean | undefined
+}
+
+export interface StreamOptions extends RangeOptions {
+  /**
+   * The most keys that one call of the stream reads. Default `Limits.pageKeysMax`. A page is shorter if it reaches 4
+   * MiB.
+   */
+  readonly pageSize?: number | undefined
+}
+
+export interface CountOptions extends KeyRange, ReadOptions {}
+
+export interface DeleteRangeOptions extends KeyRange, CallOptions {}
+
+/** Keys and bounds in the form of the client protocol. */
+export interface Bounds {
+  readonly key: Uint8Array
+  readonly end: Uint8Array
+}
+
+const encoder = new TextEncoder()
+export const bytesOf = (value: Bytes): Uint8Array => typeof value === "string" ? encoder.encode(value) : value
+
+/** A byte-order mark is kept as part of the text, so that a string is read as it was written. */
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
+export const textOf = (bytes: Uint8Array): string => decoder.decode(bytes)
+
+/** As an end: no upper bound. As a key: the smallest possible key. */
+const zero = new Uint8Array(1)
+
+const invalid = (message: string): Effect.Effect<never, ClientError> =>
+  Effect.fail(new ClientError({ reason: "Invalid", message }))
+
+export const boundsOf = ({ from, prefix, to }: KeyRange): Effect.Effect<Bounds, ClientError> => {
+  if (prefix !== undefined) {
+    if (from !== undefined || to !== undefined) return invalid("give a prefix, or from and to, not both")
+    const bytes = KeyText.bytesOf(prefix)
+    const end = WireBytes.prefixEnd(bytes)
+    return Effect.succeed({ key: bytes.length === 0 ? zero : bytes, end: end.length === 0 ? zero : end })
+  }
+  const key = from === undefined ? zero : KeyText.bytesOf(from)
+  const end = to === undefined ? zero : KeyText.bytesOf(to)
+  const isBelowAll = end.length === 0 || (to !== undefined && end.length === 1 && end[0] === 0)
+  return isBelowAll
+    ? invalid("no key comes before the end of this range: leave \"to\" out for all keys from \"from\" on")
+    : Effect.succeed({ key, end })
+}
+
+const limitMax = 0xffff_ffff
+
+/** Fails for a limit that no request can carry. */
+export const checkLimit = (limit: number): Effect.Effect<void, ClientError> =>
+  isCount(limit, limitMax)
+    ? Effect.void
+    : invalid(`${limit} is not a valid limit: it must be an integer from 0 to ${limitMax}`)
+
+/** Whether a request can carry the number. */
+export const isCount = (value: number, max: number = Number.MAX_SAFE_INTEGER): boolean =>
+  Number.isInteger(value) && value >= 0 && value <= max
+
+export const revisionFault = (revision: number): string =>
+  `${revision} is not a valid revision: it must be an integer from 0`
+
+/** Fails if one of the revisions is none. A member would close the connection, with all other calls on it. */
+export const checkDetails = (details: Operation.RangeDetails): Effect.Effect<void, ClientError> => {
+  const { maxCreateRevision, maxModRevision, minCreateRevision, minModRevision, revision } = details
+  for (const each of [revision, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision]) {
+    if (each !== undefined && !isCount(each)) return invalid(revisionFault(each))
+  }
+  return Effect.void
+}
+
+/** The operation that reads the first keys of a range. */
+export const operationOf = (
+  options: PageOptions & { readonly countOnly?: boolean },
+  { end, key }: Bounds,
+  limit: number
+): Operation.Range => {
+  const { limit: _, reverse = false, ...others } = options
+  const details = detailsOf(others)
+  return { _tag: "Range", key, end, limit, reverse, ...details === undefined ? {} : { details } }
+}
+
+const detailNames = [
+  "count",
+  "countOnly",
+  "keysOnly",
+  "maxCreateRevision",
+  "maxModRevision",
+  "minCreateRevision",
+  "minModRevision",
+  "revision",
+  "sortBy"
+] as const
+
+/** Undefined if the range needs no newer member. */
+const detailsOf = (options: PageOptions & { readonly countOnly?: boolean }): Operation.RangeDetails | undefined => {
+  const details: Operation.RangeDetails = Struct.pick(options, detailNames)
+  return Object.values(details).some((value) => value !== undefined) ? details : undefined
+}
+
+/** The part of a range that is still to be read. */
+interface Rest extends Bounds {
+  /** Keys that the caller still wants; 0 for all. */
+  readonly limit: number
+  /** The revision of the first page. */
+  readonly revision: number | undefined
+}
+
+/**
+ * Reads a range with as many calls of `read` as it takes, all at the revision of the first one. Each page begins after
+ * the last key of the one before. Members of version 0.1 cannot read old revisions: there each page is read at its own.
+ */
+export const pages = (
+  options: StreamOptions,
+  read: (range: Operation.Range) => Effect.Effect<Operation.RangeResult, ClientError>
+): Stream.Stream<Operation.RangeResult, ClientError> => {
+  const { limit = 0, pageSize = Limits.pageKeysMax, reverse = false } = options
+  const start = Effect.gen(function*() {
+    yield* checkLimit(limit)
+    if (pageSize === 0) return yield* invalid("0 is not a valid page size: a page has at least one key")
+    yield* checkLimit(pageSize)
+    return { ...(yield* boundsOf(options)), limit, revision: undefined }
+  })
+  const readAt = (rest: Rest, limit: number) => {
+    const newest = read(operationOf(options, rest, limit))
+    return rest.revision === undefined || options.revision !== undefined ? newest : Effect.catchIf(
+      read(operationOf({ ...options, revision: rest.revision }, rest, limit)),
+      ({ reason }) => reason === "Incompatible",
+      () => newest
+    )
+  }
+  const next = Effect.fnUntraced(function*(rest: Rest) {
+    const { end, key, limit } = rest
+    const page = yield* readAt(rest, limit === 0 ? pageSize : Math.min(limit, pageSize))
+    const { kvs, more, revision } = page
+    const last = kvs.at(-1)?.key
+    if (!more || last === undefined || kvs.length === limit) return [[page], Option.none<Rest>()] as const
+    const bounds = reverse ? { key, end: last } : { key: keyAfter(last), end }
+    if (bounds.key.length === 0) return [[page], Option.none<Rest>()] as const
+    const left = limit === 0 ? 0 : limit - kvs.length
+    return [[page], Option.some<Rest>({ ...bounds, limit: left, revision: rest.revision ?? revision })] as const
+  })
+  return Stream.unwrap(Effect.map(start, (rest: Rest) => Stream.paginate(rest, next)))
+}
+
+/** The next possible key that is not too long for a request; empty if there is none. */
+const keyAfter = (key: Uint8Array): Uint8Array => {
+  if (key.length >= Limits.keyBytesMax) return WireBytes.prefixEnd(key)
+  const next = new Uint8Array(key.length + 1)
+  next.set(key)
+  return next
+}

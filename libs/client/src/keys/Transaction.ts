@@ -1,0 +1,333 @@
+/**
+ * Transactions: several reads and writes in one revision, depending on conditions. Each operation knows the type of its
+ * result, and the results have the names that the operations were given.
+ *
+ * **Example** (Move a value, unless the target exists)
+ *
+ * ```ts
+ * import { Client, Transaction } from "dkv/client"
+ * import { Effect } from "effect"
+ *
+ * const move = Effect.gen(function*() {
+ *   const client = yield* Client.Client
+ *   const outcome = yield* client.transact({
+ *     if: [Transaction.exists("old"), Transaction.isMissing("new")],
+ *     then: { moved: Transaction.put("new", "value"), gone: Transaction.remove("old") },
+ *     else: { present: Transaction.get("new") }
+ *   })
+ *   return outcome.succeeded ? outcome.results.gone.deleted : outcome.results.present // a number, or an Option
+ * })
+ * ```
+ */
+import { Bytes as WireBytes, Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Effect, Option } from "effect"
+import type { Duration } from "effect"
+import * as Is from "../arguments/Arguments.ts"
+import type { CallOptions, PutOptions } from "../arguments/CallOptions.ts"
+import { millisOf } from "../arguments/CallOptions.ts"
+import { ClientError } from "../ClientError.ts"
+import * as KeyText from "../arguments/KeyText.ts"
+import * as Known from "../arguments/Known.ts"
+import type { Bytes, KeyRange, PageOptions } from "./Range.ts"
+import { boundsOf, bytesOf, checkDetails, checkLimit, isCount, operationOf } from "./Range.ts"
+import * as TransactionArguments from "./TransactionArguments.ts"
+
+/** A condition on a key, or on every key of a range. */
+export interface Condition {
+  readonly condition: Effect.Effect<Operation.Condition, ClientError>
+}
+
+/** An operation with a result of type `A`. */
+export interface Step<out A> {
+  readonly operation: Effect.Effect<Operation.Step, ClientError>
+  /** None if the result is of another kind. */
+  readonly read: (result: Operation.StepResult) => Option.Option<A>
+}
+
+/**
+ * Operations with names. They are carried out in the order in which they are written. A name must not be a whole
+ * number, because JavaScript puts those first, unless the names are 0, 1, 2 and so on.
+ */
+export type Steps = { readonly [name: string]: Step<unknown> }
+
+export type Results<Of extends Steps> = {
+  readonly [Name in keyof Of]: Of[Name] extends Step<infer A> ? A : never
+}
+
+export interface Transaction<Then extends Steps, Else extends Steps> {
+  /** All have to be met. They are checked before the first change. */
+  readonly if?: ReadonlyArray<Condition> | undefined
+  /** What is done if they are. Each key may be written once. */
+  readonly then?: Then | undefined
+  /** What is done if they are not. */
+  readonly else?: Else | undefined
+}
+
+export type Outcome<Then extends Steps, Else extends Steps> =
+  & { readonly revision: number }
+  & (
+    | { readonly succeeded: true; readonly results: Results<Then> }
+    | { readonly succeeded: false; readonly results: Results<Else> }
+  )
+
+const invalid = (message: string): Effect.Effect<never, ClientError> =>
+  Effect.fail(new ClientError({ reason: "Invalid", message }))
+
+/** With a wrong argument, the transaction that has this condition or operation fails. */
+const asCondition = <F extends (...given: never) => Condition>(name: string, parameters: Is.Checks, f: F): F =>
+  Is.guard(`Transaction.${name}`, parameters, (error): Condition => ({ condition: Effect.fail(error) }), f)
+
+const asStep = <F extends (...given: never) => Step<unknown>>(name: string, parameters: Is.Checks, f: F): F =>
+  Is.guard(
+    `Transaction.${name}`,
+    parameters,
+    (error): Step<never> => ({ operation: Effect.fail(error), read: Option.none }),
+    f
+  )
+
+const ofKey = { key: Is.key }
+const ofComparison = { key: Is.key, relation: Is.oneOf(Operation.relations) }
+const ofPut = { key: Is.key, value: Is.value, options: Is.putOptions }
+
+type Target = Exclude<Operation.ConditionTarget, "value">
+
+const onKey = (
+  key: Bytes,
+  target: Operation.ConditionTarget,
+  relation: Operation.Relation,
+  expected: Uint8Array | number
+): Condition => ({
+  condition: Effect.succeed({ key: KeyText.bytesOf(key), end: WireBytes.empty, target, relation, expected })
+})
+
+/** Compares the key's revision, version or lease. A key that does not exist has 0 for each. */
+const onNumber = (target: Target) =>
+  asCondition(
+    target,
+    { ...ofComparison, expected: Is.number },
+    (key: Bytes, relation: Operation.Relation, expected: number): Condition =>
+      isCount(expected)
+        ? onKey(key, target, relation, expected)
+        : { condition: invalid(`${expected} cannot be compared with: it must be an integer from 0`) }
+  )
+
+export const modRevision = onNumber("modRevision")
+export const createRevision = onNumber("createRevision")
+export const version = onNumber("version")
+export const lease = onNumber("lease")
+
+/** Compares the value byte by byte. A key that does not exist meets no such condition. */
+export const value = asCondition(
+  "value",
+  { ...ofComparison, expected: Is.value },
+  (key: Bytes, relation: Operation.Relation, expected: Bytes): Condition =>
+    onKey(key, "value", relation, bytesOf(expected))
+)
+
+export const exists = asCondition("exists", ofKey, (key: Bytes): Condition => onKey(key, "version", ">", 0))
+
+export const isMissing = asCondition("isMissing", ofKey, (key: Bytes): Condition => onKey(key, "version", "=", 0))
+
+/** The same condition on every key of a range. A range without keys is like a key that does not exist. */
+export const every = asCondition(
+  "every",
+  { range: Is.range, condition: TransactionArguments.condition },
+  (range: KeyRange, { condition }: Condition): Condition => ({
+    condition: Effect.flatMap(condition, (one) => Known.map(boundsOf(range), (bounds) => ({ ...one, ...bounds })))
+  })
+)
+
+const step = <Tag extends Operation.StepResult["_tag"], A>(
+  tag: Tag,
+  operation: Step<A>["operation"],
+  read: (result: Extract<Operation.StepResult, { readonly _tag: Tag }>) => A
+): Step<A> => ({
+  operation,
+  read: (result) => isOf(result, tag) ? Option.some(read(result)) : Option.none()
+})
+
+const isOf = <Tag extends Operation.StepResult["_tag"]>(
+  result: Operation.StepResult,
+  tag: Tag
+): result is Extract<Operation.StepResult, { readonly _tag: Tag }> => result._tag === tag
+
+const isLease = (id: number): boolean => isCount(id) && id >= 1 && id <= WireLimits.leaseIdMax
+
+const invalidLease = (id: number) =>
+  invalid(`${id} is not a valid id of a lease: it must be an integer from 1 to ${WireLimits.leaseIdMax}`)
+
+/** How long a key stays; without either, for good. */
+export type Lasting = Pick<PutOptions, "lease" | "ttl">
+
+const putting = (key: Bytes, value: Bytes, { lease, ttl }: Lasting) => {
+  const put = { _tag: "Put", key: KeyText.bytesOf(key), value: bytesOf(value) } as const
+  if (lease !== undefined && !isLease(lease)) return invalidLease(lease)
+  if (ttl === undefined) return Effect.succeed(lease === undefined ? put : { ...put, lease })
+  const seconds = Math.ceil(millisOf(ttl) / 1000)
+  if (lease !== undefined) return invalid("a key has a lease or a time to live, but not both")
+  return isCount(seconds) && seconds > 0
+    ? Effect.succeed({ ...put, ttl: seconds })
+    : invalid("ttl is no time to live: write for example \"30 seconds\"")
+}
+
+/** Creates or overwrites a key. */
+export const put = asStep(
+  "put",
+  ofPut,
+  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<void> => step("Put", putting(key, value, lasting), () => {})
+)
+
+/** Creates or overwrites a key, and returns what was there before. */
+export const replace = asStep(
+  "replace",
+  ofPut,
+  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<Option.Option<Operation.KeyValue>> =>
+    step(
+      "Put",
+      Effect.map(putting(key, value, lasting), (put) => ({ ...put, previous: true })),
+      ({ previous = Option.none() }) => previous
+    )
+)
+
+/** Begins a lease. Returns its time in milliseconds, which is at least 2 seconds. */
+export const grant = asStep(
+  "grant",
+  { id: Is.number, ttl: Is.time },
+  (id: number, ttl: Duration.Input): Step<number> => {
+    const ttlMillis = Math.ceil(millisOf(ttl))
+    return step(
+      "Grant",
+      !isLease(id)
+        ? invalidLease(id)
+        : isCount(ttlMillis) && ttlMillis > 0
+        ? Effect.succeed({ _tag: "Grant", id, ttlMillis })
+        : invalid("the time of a lease must be above 0, and at most 9 000 000 000 s: write for example \"30 seconds\""),
+      ({ ttlMillis }) => ttlMillis
+    )
+  }
+)
+
+/** Ends a lease, and deletes its keys. */
+export const revoke = asStep("revoke", { id: Is.number }, (id: number): Step<Removed> =>
+  step(
+    "Delete",
+    isLease(id) ? Effect.succeed({ _tag: "Revoke", id }) : invalidLease(id),
+    ({ deleted }) => ({ deleted })
+  ))
+
+export interface Removed {
+  readonly deleted: number
+}
+
+/** Deletes a key. */
+export const remove = asStep("remove", ofKey, (key: Bytes): Step<Removed> =>
+  step(
+    "Delete",
+    Effect.succeed({ _tag: "Delete", key: KeyText.bytesOf(key), end: WireBytes.empty }),
+    ({ deleted }) => ({ deleted })
+  ))
+
+/** Deletes a range of keys. */
+export const removeRange = asStep("removeRange", { range: Is.rangeToDelete }, (range: KeyRange): Step<Removed> =>
+  step(
+    "Delete",
+    Known.map(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds })),
+    ({ deleted }) => ({ deleted })
+  ))
+
+/** Deletes a range of keys, and returns them. */
+export const take = asStep(
+  "take",
+  { range: Is.rangeToDelete },
+  (range: KeyRange): Step<ReadonlyArray<Operation.KeyValue>> =>
+    step(
+      "Delete",
+      Known.map(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds, previous: true })),
+      ({ previous = [] }) => previous
+    )
+)
+
+/** Reads a key, with the writes before it in the transaction. */
+export const get = asStep("get", ofKey, (key: Bytes): Step<Option.Option<Operation.KeyValue>> =>
+  step(
+    "Range",
+    Effect.succeed({ _tag: "Range", key: KeyText.bytesOf(key), end: WireBytes.empty, limit: 1, reverse: false }),
+    ({ kvs }) => Option.fromNullishOr(kvs[0])
+  ))
+
+/** Reads the first keys of a range, as `page` of the client does. */
+export const page = asStep(
+  "page",
+  { range: Is.range },
+  (range: Omit<PageOptions, "revision" | keyof CallOptions>): Step<Operation.RangeResult> =>
+    step(
+      "Range",
+      Effect.andThen(
+        checkLimit(range.limit ?? 0),
+        Known.map(boundsOf(range), (bounds) => operationOf(range, bounds, range.limit ?? 0))
+      ).pipe(Effect.tap(({ details = {} }) => checkDetails(details))),
+      (result) => result
+    )
+)
+
+export const count = asStep("count", { range: Is.optional(Is.range) }, (range: KeyRange = {}): Step<number> =>
+  step(
+    "Range",
+    Known.map(boundsOf(range), (bounds) => operationOf({ countOnly: true }, bounds, 0)),
+    ({ count = 0 }) => count
+  ))
+
+/** A transaction within the transaction. Its conditions are checked together with those of the outer one. */
+export const nested = asStep(
+  "nested",
+  { transaction: TransactionArguments.transaction },
+  <Then extends Steps, Else extends Steps>(
+    transaction: Transaction<Then, Else>
+  ): Step<Outcome<Then, Else>> => ({
+    operation: encode(transaction),
+    read: (result) => result._tag === "Transaction" ? decode(transaction, result) : Option.none()
+  })
+)
+
+const operationsOf = (steps: Steps): Effect.Effect<ReadonlyArray<Operation.Step>, ClientError> => {
+  const names = Object.keys(steps)
+  const misplaced = names.find((name) => /^\d+$/.test(name) && String(Number(name)) === name)
+  return misplaced === undefined || names.every((name, position) => name === String(position))
+    ? Known.all(Object.values(steps).map(({ operation }) => operation))
+    : invalid(`an operation is called ${misplaced}, and JavaScript puts whole numbers first: give it another name`)
+}
+
+/** The transaction in the form of the client protocol. */
+export const encode = (
+  { else: otherwise = {}, if: conditions = [], then = {} }: Transaction<Steps, Steps>
+): Effect.Effect<Operation.Transaction, ClientError> => {
+  const steps = Known.all([operationsOf(then), operationsOf(otherwise)])
+  const checked = Known.all(conditions.map(({ condition }) => condition))
+  return Effect.flatMap(
+    checked,
+    (conditions) =>
+      Effect.map(steps, ([success, failure]) => ({
+        _tag: "Transaction",
+        conditions,
+        success: success!,
+        failure: failure!
+      }))
+  )
+}
+
+/** The results with their names. None if one is of another kind than its operation. */
+export const decode = <Then extends Steps, Else extends Steps>(
+  transaction: Transaction<Then, Else>,
+  { results, revision, succeeded }: Operation.TransactionResult
+): Option.Option<Outcome<Then, Else>> => {
+  const steps = Object.entries((succeeded ? transaction.then : transaction.else) ?? {})
+  if (steps.length !== results.length) return Option.none()
+  const named: Array<readonly [string, unknown]> = []
+  for (const [position, [name, { read }]] of steps.entries()) {
+    const result = read(results[position]!)
+    if (Option.isNone(result)) return Option.none()
+    named.push([name, result.value])
+  }
+  // The names and results are those of the steps.
+  return Option.some({ revision, succeeded, results: Object.fromEntries(named) } as Outcome<Then, Else>)
+}

@@ -1,0 +1,101 @@
+/** The calls of a `Store` that write. The state machine makes each comparison, in the order of the log. */
+import { Effect, Option } from "effect"
+import { millisOf } from "../arguments/CallOptions.ts"
+import type { Bytes, Client } from "../Client.ts"
+import type { ClientError } from "../ClientError.ts"
+import { deleteAll } from "../recipes/DeleteAll.ts"
+import { bytesOf } from "../keys/Range.ts"
+import type { Pair, Previous, WriteOptions } from "./Store.ts"
+import { StoreError } from "./StoreError.ts"
+import { keyOf, prefixOf } from "./StorePath.ts"
+import { directoryNotFound, keyNotFound } from "./StoreReads.ts"
+import * as Transaction from "../keys/Transaction.ts"
+
+type Failure = ClientError | StoreError
+
+export const put = (
+  client: Client["Service"],
+  path: string,
+  value: Bytes,
+  options: WriteOptions | undefined
+): Effect.Effect<void, Failure> => Effect.asVoid(client.put(keyOf(path), value, lastingOf(options)))
+
+export const remove: (client: Client["Service"], path: string) => Effect.Effect<void, Failure> = Effect.fnUntraced(
+  function*(client, path) {
+    const { deleted } = yield* client.delete(keyOf(path))
+    if (deleted === 0) return yield* keyNotFound(path)
+  }
+)
+
+export const removeTree: (
+  client: Client["Service"],
+  directory: string
+) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(client, directory) {
+  const key = keyOf(directory)
+  const range = { prefix: prefixOf(directory) }
+  const steps = { below: Transaction.removeRange(range), ...key !== "" && { own: Transaction.remove(key) } }
+  const atOnce = Effect.map(
+    client.transact({ then: steps }),
+    (outcome) => outcome.succeeded && Object.values(outcome.results).some(({ deleted }) => deleted > 0)
+  )
+  const inSteps = deleteAll(client, range).pipe(
+    Effect.andThen(atOnce),
+    Effect.as(true),
+    Effect.mapError((cause) =>
+      new StoreError({
+        reason: "Unknown",
+        message: `the directory "${directory}" may be deleted in part (${cause.message}): delete it again`,
+        cause
+      })
+    )
+  )
+  const wasThere = yield* Effect.catchIf(atOnce, ({ detail }) => detail === "RangeTooLarge", () => inSteps)
+  if (!wasThere) return yield* directoryNotFound(directory)
+})
+
+export const atomicPut: (
+  client: Client["Service"],
+  path: string,
+  value: Bytes,
+  previous: Previous | undefined,
+  options: WriteOptions | undefined
+) => Effect.Effect<Pair, Failure> = Effect.fnUntraced(function*(client, path, value, previous, options) {
+  const key = keyOf(path)
+  const { revision, succeeded } = yield* client.transact({
+    if: previous === undefined
+      ? [Transaction.isMissing(key)]
+      : [Transaction.exists(key), Transaction.modRevision(key, "=", previous.lastIndex)],
+    then: { put: Transaction.put(key, value, lastingOf(options)) }
+  })
+  if (succeeded) return { key: path, value: bytesOf(value), lastIndex: revision }
+  return yield* previous !== undefined ? keyModified(path, previous) : new StoreError({
+    reason: "KeyExists",
+    message: `the key "${path}" was not created, because it exists: read it, and pass the pair as previous`
+  })
+})
+
+export const atomicDelete: (
+  client: Client["Service"],
+  path: string,
+  previous: Previous | undefined
+) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(client, path, previous) {
+  if (previous === undefined) {
+    return yield* new StoreError({
+      reason: "PreviousNotSpecified",
+      message: `the key "${path}" was not deleted, because no previous pair was given: read it, and pass the pair`
+    })
+  }
+  const { current, succeeded } = yield* client.compareAndDelete(keyOf(path), previous.lastIndex)
+  // The index 0 matches a key that does not exist.
+  if (succeeded && previous.lastIndex > 0) return
+  return yield* Option.isNone(current) ? keyNotFound(path) : keyModified(path, previous)
+})
+
+/** In libkv, a time to live of 0 is none. */
+const lastingOf = ({ ttl = 0 }: WriteOptions = {}): Transaction.Lasting => millisOf(ttl) === 0 ? {} : { ttl }
+
+const keyModified = (path: string, { lastIndex }: Previous): StoreError =>
+  new StoreError({
+    reason: "KeyModified",
+    message: `the key "${path}" was not changed, because its last index is not ${lastIndex}: read it again`
+  })

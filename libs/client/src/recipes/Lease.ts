@@ -1,0 +1,162 @@
+/**
+ * A lease that renews itself. When it ends, the cluster deletes its keys: so a service that registers itself with a
+ * lease disappears when its process does.
+ *
+ * **Example** (A service that is registered while it runs)
+ *
+ * ```ts
+ * import { Client, Lease } from "dkv/client"
+ * import { Effect } from "effect"
+ *
+ * const serve = Effect.gen(function*() {
+ *   const client = yield* Client.Client
+ *   const lease = yield* Lease.make({ ttl: "10 seconds" })
+ *   yield* client.put("service/api/1", "10.0.0.7:8080", { lease: lease.id })
+ *   yield* lease.whileHeld(Effect.never) // the work; it is interrupted when the lease is lost
+ * }).pipe(Effect.scoped)
+ * ```
+ */
+import { Limits as WireLimits } from "@dkv/protocol"
+import { Clock, Deferred, Effect, Random, Schema } from "effect"
+import type { Duration, Fiber, Scope } from "effect"
+import * as Is from "../arguments/Arguments.ts"
+import { millisOf } from "../arguments/CallOptions.ts"
+import { Client } from "../Client.ts"
+import type { ClientError } from "../ClientError.ts"
+import * as Limits from "../Limits.ts"
+
+/**
+ * The lease has ended, or could not be renewed in time. Its keys are deleted, or will be soon, and others may take its
+ * place.
+ */
+export class LeaseLost extends Schema.TaggedError<LeaseLost>()("LeaseLost", { message: Schema.String }) {}
+
+export interface Lease {
+  readonly id: number
+  /** The time that the cluster has granted. */
+  readonly ttlMillis?: number
+  /** Never succeeds. Fails when the lease is lost, at the latest when its time is over. */
+  readonly lost: Effect.Effect<never, LeaseLost>
+  /** Runs an effect, and interrupts it when the lease is lost. */
+  readonly whileHeld: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | LeaseLost, R>
+  /** Runs an effect as long as the lease is kept. */
+  readonly background: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<Fiber.Fiber<A, E>>
+}
+
+export interface Options {
+  /** How long the keys stay after the program has died. At least 2 seconds. Default 10 seconds. */
+  readonly ttl?: Duration.Input | undefined
+  /**
+   * The lease counts as lost this long before its time is over, so that the work has ended by then. Less than half of `ttl`.
+   * Default 0.
+   */
+  readonly grace?: Duration.Input | undefined
+  /** Renewal stops when this effect completes, and the lease is lost within `ttl`. */
+  readonly renewUntil?: Effect.Effect<unknown> | undefined
+}
+
+/** Begins a lease and renews it until the scope closes. Then it ends, with its keys. */
+export const make: (options?: Options) => Effect.Effect<Lease, ClientError, Client | Scope.Scope> = Is.checked(
+  "Lease.make",
+  { options: Is.leaseOptions },
+  (options) => keep(options)
+)
+
+const keep = Effect.fnUntraced(
+  function*({ grace = 0, renewUntil, ttl = Limits.leaseMillis }: Options = {}): Effect.fn.Return<
+    Lease,
+    ClientError,
+    Client | Scope.Scope
+  > {
+    const client = yield* Client
+    const scope = yield* Effect.scope
+    const clock = yield* Clock.Clock
+    const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const state: State = { now: "asked" }
+    const { begun: grantedAt, id, ttlMillis } = yield* grant(client, ttl, now, state)
+    let begun = grantedAt
+
+    const graceMillis = Math.min(ttlMillis / 2, millisOf(grace))
+    const left = () => begun + ttlMillis - graceMillis - now()
+    let trouble = "no member answers"
+    const tooLate = () =>
+      new LeaseLost({ message: `lease ${id} could not be renewed for ${ttlMillis - graceMillis} ms: ${trouble}` })
+    const renewing = Effect.gen(function*() {
+      while (true) {
+        yield* Effect.sleep(Math.max(0, left() + graceMillis - ttlMillis * 2 / 3))
+        while (true) {
+          const at = now()
+          if (left() <= 0) return yield* tooLate()
+          // A member that does not answer must not take all of the time.
+          const timeout = Math.ceil(Math.max(Limits.renewalMillisMin, ttlMillis / 6))
+          const renewal = Effect.timeoutOption(client.renewLease(id, { timeout }), Math.ceil(Math.min(left(), timeout)))
+          const renewed = yield* Effect.result(renewal)
+          if (renewed._tag === "Success" && renewed.success._tag === "Some") {
+            if (renewed.success.value === 0) return yield* new LeaseLost({ message: `lease ${id} has ended` })
+            begun = at
+            break
+          }
+          if (renewed._tag === "Failure") trouble = renewed.failure.message
+          yield* Effect.sleep(Math.max(0, Math.min(Limits.renewalRetryMillis, left())))
+        }
+      }
+    })
+    const keeping = renewUntil === undefined ? renewing : Effect.gen(function*() {
+      yield* Effect.raceFirst(renewing, Effect.catchCause(renewUntil, Effect.logWarning))
+      yield* Effect.sleep(Math.max(0, left()))
+      return yield* new LeaseLost({ message: `lease ${id} has ended, because its renewal was stopped` })
+    })
+    // It is not completed when the scope closes, which must not interrupt the work.
+    const end = yield* Deferred.make<never, LeaseLost>()
+    yield* keeping.pipe(
+      Effect.catchDefect((defect) =>
+        Effect.fail(new LeaseLost({ message: `lease ${id} is not renewed any more: ${String(defect)}` }))
+      ),
+      Effect.catch((error) => {
+        state.now = "lost"
+        return Deferred.fail(end, error)
+      }),
+      Effect.forkScoped
+    )
+    const lost = Deferred.await(end)
+    return {
+      id,
+      ttlMillis,
+      lost,
+      whileHeld: (effect) => Effect.raceFirst(effect, lost),
+      background: (effect) => Effect.forkIn(effect, scope)
+    }
+  }
+)
+
+interface State {
+  now: "asked" | "granted" | "lost"
+}
+
+/** Grants a lease, and revokes it when the scope closes. Nobody waits for that if it was interrupted, or is lost. */
+const grant = Effect.fnUntraced(function*(
+  client: Client["Service"],
+  ttl: Duration.Input,
+  now: () => number,
+  state: State
+) {
+  while (true) {
+    const id = yield* Random.nextIntBetween(1, WireLimits.leaseIdMax)
+    let isForeign = false
+    yield* Effect.addFinalizer(() => {
+      if (isForeign) return Effect.void
+      // Without an answer it ends by itself.
+      const revoked = Effect.ignore(client.revokeLease(id))
+      return state.now === "granted" ? revoked : Effect.forkDetach(revoked)
+    })
+    // The cluster counts from a later time, so the lease never ends there first.
+    const begun = now()
+    const granted = yield* Effect.result(client.grantLease(ttl, { id }))
+    if (granted._tag === "Success") {
+      state.now = "granted"
+      return { id, ttlMillis: granted.success.ttlMillis, begun }
+    }
+    if (granted.failure.detail !== "LeaseExists") return yield* granted.failure
+    isForeign = true
+  }
+})

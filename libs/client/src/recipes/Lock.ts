@@ -1,0 +1,65 @@
+/**
+ * One holder at a time, and the others wait in line. A lock is lost when the cluster has not heard of its holder for the
+ * time of its lease. The holder gets to know that by its own clock, but a process that was frozen may still do something
+ * before it notices. So what the lock protects should check the `token`: it refuses a token below the highest that it has
+ * seen. Keys in the same cluster can be protected with `isHeld` as a condition.
+ *
+ * **Example** (One worker at a time)
+ *
+ * ```ts
+ * import { Client, Lock, Transaction } from "dkv/client"
+ * import { Effect } from "effect"
+ *
+ * const work = Lock.withLock("jobs/nightly", (lock) =>
+ *   Effect.gen(function*() {
+ *     const client = yield* Client.Client
+ *     const report = "all done"
+ *     const { succeeded } = yield* client.transact({
+ *       if: [lock.isHeld],
+ *       then: { put: Transaction.put("reports/nightly", report) }
+ *     })
+ *     if (!succeeded) yield* Effect.logWarning("somebody else has the lock now")
+ *   })
+ * )
+ * ```
+ */
+import { Effect, Option } from "effect"
+import type { Scope } from "effect"
+import type { Client } from "../Client.ts"
+import type { ClientError } from "../ClientError.ts"
+import type { LeaseLost } from "./Lease.ts"
+import * as Turn from "./LockQueue.ts"
+
+export type Options = Turn.Options
+
+/** A lock that is held. */
+export type Lock = Turn.Turn
+
+/**
+ * Waits for the lock and holds it until the scope closes. `Effect.timeout` limits the wait, and leaves nothing behind.
+ */
+export const make = (
+  name: string,
+  options: Options = {}
+): Effect.Effect<Lock, ClientError | LeaseLost, Client | Scope.Scope> => Turn.take(name, "", options)
+
+/**
+ * Takes the lock if it is free, and holds it until the scope closes. Returns none if another program has it, and leaves no place
+ * in the line. Fails with `Unavailable` if the cluster does not answer.
+ */
+export const tryMake = (
+  name: string,
+  options: Options = {}
+): Effect.Effect<Option.Option<Lock>, ClientError | LeaseLost, Client | Scope.Scope> =>
+  Effect.map(Turn.tryTake(name, "", options), Option.map(([lock]) => lock))
+
+/** Runs an effect while the lock is held, and interrupts it when the lock is lost. */
+export const withLock = <A, E, R>(
+  name: string,
+  use: Effect.Effect<A, E, R> | ((lock: Lock) => Effect.Effect<A, E, R>),
+  options: Options = {}
+): Effect.Effect<A, E | ClientError | LeaseLost, Exclude<R, Scope.Scope> | Client> =>
+  Effect.scoped(Effect.flatMap(
+    make(name, options),
+    (lock) => lock.whileHeld(typeof use === "function" ? use(lock) : use)
+  ))
