@@ -4,11 +4,11 @@ import type { Admin, BackupFile, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
-import { Screen } from "./Screen.ts"
-import type { ScreenError } from "./Screen.ts"
+import { Screen } from "./terminal/Screen.ts"
+import type { ScreenError } from "./terminal/Screen.ts"
 import type { Format } from "./Settings.ts"
-import * as Table from "./Table.ts"
-import * as Text from "./Text.ts"
+import * as Table from "./terminal/Table.ts"
+import * as Text from "./terminal/Text.ts"
 
 export interface Answer {
   /** Exact bytes, or lines of text. */

@@ -1,6 +1,6 @@
 /** Asks for a password: at a terminal without showing it, else the first line of the input. */
 import { Effect, Redacted } from "effect"
-import { Screen } from "./Screen.ts"
+import { Screen } from "./terminal/Screen.ts"
 import { UsageError } from "./Settings.ts"
 
 const noPassword = new UsageError({ message: "no password was given" })

@@ -2,10 +2,10 @@
 import { Environment, Main } from "@dkv/cli"
 import { NodeServices } from "@effect/platform-node"
 import { Effect, Layer } from "effect"
-import * as ClusterClient from "./ClusterClient.ts"
+import * as ClusterClient from "./cluster/ClusterClient.ts"
 import * as Log from "./Log.ts"
 import { run } from "./Program.ts"
-import { Screen } from "./Screen.ts"
+import { Screen } from "./terminal/Screen.ts"
 import { Reach } from "./Session.ts"
 
 const layer = Layer.mergeAll(Environment.layer, Log.layer, Screen.layer, Layer.succeed(Reach, ClusterClient.layer))

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { ClusterError } from "../src/Cluster.ts"
+import { ClusterError } from "../src/cluster/Cluster.ts"
 import * as Limits from "../src/Limits.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Limits from "../src/Limits.ts"
-import * as Text from "../src/Text.ts"
+import * as Text from "../src/terminal/Text.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 import { dkvctl, member } from "./Programs.ts"
 

@@ -4,8 +4,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
 import { TestClock } from "effect/testing"
 import * as Crypto from "node:crypto"
-import * as CertFiles from "../src/CertFiles.ts"
-import * as CertRevocation from "../src/CertRevocation.ts"
+import * as CertFiles from "../src/cert/CertFiles.ts"
+import * as CertRevocation from "../src/cert/CertRevocation.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 
 /** A directory with both authorities, the member `a` and the user `shop`. */

@@ -1,7 +1,7 @@
 import type { Operation } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { ClusterError } from "../src/Cluster.ts"
+import { ClusterError } from "../src/cluster/Cluster.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 
 const bytes = (...values: ReadonlyArray<number>) => Uint8Array.from(values)

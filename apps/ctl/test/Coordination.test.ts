@@ -2,7 +2,7 @@
 import type { Watch } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { ClusterError } from "../src/Cluster.ts"
+import { ClusterError } from "../src/cluster/Cluster.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 
 const bytes = (text: string) => new TextEncoder().encode(text)

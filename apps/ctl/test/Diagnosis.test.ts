@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Admin, Hello } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import * as Net from "node:net"
-import * as Diagnosis from "../src/Diagnosis.ts"
+import * as Diagnosis from "../src/cluster/Diagnosis.ts"
 import { statusView } from "./FakeCluster.ts"
 
 /** A port on which `answer` serves each connection, or on which nothing listens if it is left out. */

@@ -100,7 +100,7 @@ describe("dkvctl and a real member", () => {
         const cwd = yield* directory
         const script = `
           import { Effect } from "effect"
-          import { Screen } from ${JSON.stringify(new URL("../src/Screen.ts", import.meta.url).href)}
+          import { Screen } from ${JSON.stringify(new URL("../src/terminal/Screen.ts", import.meta.url).href)}
           const write = Effect.flatMap(Screen, (screen) => screen.write(new Uint8Array(200_000)))
           const message = await Effect.runPromise(Effect.flip(Effect.provide(write, Screen.layer)))
           await Effect.runPromise(Effect.sleep("100 millis"))

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { render } from "../src/Table.ts"
+import { render } from "../src/terminal/Table.ts"
 
 describe("a table", () => {
   it("is as wide as its widest cells, of which the last may be missing", () => {

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import * as Fs from "node:fs"
-import * as ProcessTable from "../src/ProcessTable.ts"
+import * as ProcessTable from "../src/child/ProcessTable.ts"
 import { dkvctl, env, member, program } from "./Programs.ts"
 
 const isLinux = process.platform === "linux"

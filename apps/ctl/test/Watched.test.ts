@@ -3,8 +3,8 @@ import { ClientError } from "@dkv/client"
 import { Duration, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as Net from "node:net"
-import { ClusterError } from "../src/Cluster.ts"
-import * as Watched from "../src/Watched.ts"
+import { ClusterError } from "../src/cluster/Cluster.ts"
+import * as Watched from "../src/cluster/CallDeadline.ts"
 
 /** Runs a call that always fails with `reason`, and returns its deadlines and the error. */
 const tried = (reason: ClientError["reason"], settings: { readonly isPatient: boolean }) =>

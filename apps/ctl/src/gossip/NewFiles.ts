@@ -2,7 +2,7 @@
 import { Effect, Exit, FileSystem } from "effect"
 import { dirname } from "node:path"
 import type { Failure } from "../Failure.ts"
-import * as FileTrouble from "../FileTrouble.ts"
+import * as FileTrouble from "../terminal/FileTrouble.ts"
 import { failed } from "./Output.ts"
 
 export interface NewFile {

@@ -4,7 +4,7 @@ import { DateTime } from "effect"
 import type { Answer } from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as Text from "../Text.ts"
+import * as Text from "../terminal/Text.ts"
 
 /** Members and writers are not trusted, so their control characters must not reach a terminal. */
 export const printable = (text: string): string => text.replace(/\p{Cc}/gu, (found) => Text.oneLine(Text.encode(found)))

@@ -1,7 +1,7 @@
 /** Patterns in arguments. Without quotes, a shell replaces them by the names of files. */
 import { Effect } from "effect"
 import type { Failure } from "../Failure.ts"
-import * as Text from "../Text.ts"
+import * as Text from "../terminal/Text.ts"
 import { exists } from "./KeyPairs.ts"
 import { wrong } from "./Output.ts"
 

@@ -1,0 +1,109 @@
+/** The command for the settings of the whole cluster. */
+import { SizeText, TimeText } from "@dkv/protocol"
+import { Effect, Option } from "effect"
+import { Command, Flag } from "effect/cli"
+import * as Answer from "../Answer.ts"
+import * as Limits from "../Limits.ts"
+import { warn } from "../Log.ts"
+import * as Session from "../Session.ts"
+import { UsageError } from "../Settings.ts"
+
+/** The size of the flag. Warns if the unit seems to be missing. */
+const spaceOf = Effect.fnUntraced(function*(text: string) {
+  const bytes = SizeText.parse(text)
+  if (bytes === undefined) {
+    return yield* new UsageError({ message: `--space-limit "${text}" is no size: write for example 500MB or 16GB` })
+  }
+  if (bytes > 0 && bytes < Limits.doubtfulBytes && Number(text) === bytes) {
+    yield* warn(`--space-limit ${bytes} means ${bytes} bytes; write ${bytes}GB for gigabytes`)
+  }
+  return bytes
+})
+
+export const settings = Command.make(
+  "cluster-settings",
+  {
+    leaderLeases: Flag.Literals("leader-leases", ["on", "off"]).pipe(
+      Flag.withMetavar("on|off"),
+      Flag.withDescription(
+        "Whether the leader answers reads without asking the others, while a quorum has promised to elect no other leader. Needs the same election timeout on all members, and clocks that run equally fast. Leave this off where a machine can be paused without its own clock noticing (a virtual machine that is suspended or moved): a leader on it may answer reads with old values until it receives a message of its successor"
+      ),
+      Flag.optional
+    ),
+    deadMembers: Flag.Literals("dead-members", ["off", "warn", "replace"]).pipe(
+      Flag.withMetavar("off|warn|replace"),
+      Flag.withDescription(
+        "What the leader does about a voter that has not answered for too long: nothing, a warning in its log, or also give its place to a spare learner (member-join --learner)"
+      ),
+      Flag.optional
+    ),
+    deadMemberMillis: Flag.String("dead-member-millis").pipe(
+      Flag.withAlias("dead-member-time"),
+      Flag.withMetavar("TIME"),
+      Flag.withDescription("How long that is: 90s, 10m; at least 10 election timeouts"),
+      Flag.optional
+    ),
+    historyMillis: Flag.String("history-millis").pipe(
+      Flag.withAlias("history-time"),
+      Flag.withMetavar("TIME"),
+      Flag.withDescription(
+        "How long old revisions can be read: 30m, 24h. Then they are removed. Default: 1h; 0 for no limit"
+      ),
+      Flag.optional
+    ),
+    historyRevisions: Flag.Int("history-revisions").pipe(
+      Flag.withMetavar("COUNT"),
+      Flag.withDescription("How many old revisions can be read; 0, the default, for no limit"),
+      Flag.optional
+    ),
+    spaceLimit: Flag.String("space-limit").pipe(
+      Flag.withMetavar("SIZE"),
+      Flag.withDescription(
+        "The most that keys, values and old revisions may take: 500MB, 16GB. Then writes are refused, but not deletes. Default: 8GiB; 0 for no limit"
+      ),
+      Flag.optional
+    )
+  },
+  ({ deadMemberMillis, deadMembers, historyMillis, historyRevisions, leaderLeases, spaceLimit }) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const changes = {
+        ...Option.isSome(leaderLeases) && { leaderLeases: leaderLeases.value === "on" },
+        ...Option.isSome(deadMembers) && { deadMembers: deadMembers.value },
+        ...Option.isSome(deadMemberMillis) && {
+          deadMemberMillis: yield* Session.millisOf(
+            { text: deadMemberMillis.value, from: "--dead-member-millis" },
+            Infinity,
+            Limits.doubtfulSilenceMillis
+          )
+        }
+      }
+      const isForever = Option.isSome(historyMillis) && TimeText.parse(historyMillis.value)?.millis === 0
+      const history = {
+        ...Option.isSome(historyMillis) && {
+          historyMillis: isForever ? 0 : yield* Session.millisOf(
+            { text: historyMillis.value, from: "--history-time" },
+            Infinity
+          )
+        },
+        ...Option.isSome(historyRevisions) && { historyRevisions: historyRevisions.value },
+        ...Option.isSome(spaceLimit) && { spaceBytesMax: yield* spaceOf(spaceLimit.value) }
+      }
+      const answer = Answer.settings(yield* cluster.settings({ ...changes, ...history }))
+      yield* Object.keys({ ...changes, ...history }).length > 0
+        ? Answer.printChange(format, answer)
+        : Answer.print(format, answer)
+    }))
+).pipe(
+  Command.withDescription(
+    "Changes the given settings, and prints all settings. They are replicated, and the same on every member."
+  ),
+  Command.withShortDescription("Show or change the settings of the cluster"),
+  Command.withExamples([
+    { command: "dkvctl cluster-settings", description: "Show them" },
+    { command: "dkvctl cluster-settings --leader-leases on", description: "The leader answers reads alone" },
+    {
+      command: "dkvctl cluster-settings --dead-members replace",
+      description: "A spare learner replaces a dead voter"
+    }
+  ])
+)

@@ -1,0 +1,229 @@
+/** The commands that read and write keys. */
+import { Arguments, TextFile } from "@dkv/cli"
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import * as Answer from "../Answer.ts"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
+import * as Habits from "../Habits.ts"
+import { prefixBounds } from "../cluster/KeyBounds.ts"
+import { warn } from "../Log.ts"
+import * as Notation from "./Notation.ts"
+import * as ReadFlags from "./ReadFlags.ts"
+import { Screen } from "../terminal/Screen.ts"
+import * as Session from "../Session.ts"
+import { lifeOf } from "../leases/LeaseCommands.ts"
+import { UsageError } from "../Settings.ts"
+import * as Text from "../terminal/Text.ts"
+
+const none = new Uint8Array(0)
+
+const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
+
+const ifRevision = Flag.Int("if-revision").pipe(
+  Flag.withMetavar("REVISION"),
+  Flag.withDescription(
+    "Only if the key still has this mod revision, which get -w json shows; 0: only if there is no such key. Otherwise nothing changes, and the exit code is 1, or 3 if the key is gone"
+  ),
+  Flag.optional
+)
+
+/** The revision that the key must have, if any. */
+const expectedOf = (given: Option.Option<number>): Effect.Effect<number | undefined, UsageError> =>
+  Option.isSome(given) && (given.value < 0 || !Number.isSafeInteger(given.value))
+    ? wrong(`--if-revision ${given.value} is not a revision: give a number from 0 up`)
+    : Effect.succeed(Option.getOrUndefined(given))
+
+const key = (description: string) => Argument.String("key").pipe(Argument.withDescription(description))
+
+export const get = Command.make(
+  "get",
+  { key: key("The key"), ...ReadFlags.flags, ...Notation.flags },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const notation = yield* Notation.notationOf(given)
+      const bytes = yield* keyBytes(given.key, notation)
+      const { kvs } = yield* cluster.range(
+        { key: bytes, end: none, limit: 1, reverse: false, details: { revision: yield* ReadFlags.revisionOf(given) } },
+        yield* ReadFlags.consistencyOf(given)
+      )
+      const found = kvs[0]
+      if (found === undefined) {
+        return yield* Failure.of(
+          ExitCode.notFound,
+          `there is no key ${given.key}${Habits.ifPattern(given.key, "range")}`
+        )
+      }
+      yield* Answer.print(format, Answer.keyValue(found, notation))
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Prints the value of a key: its exact bytes, so that you can pipe it into a file. Exit code 3 if there is no such key."
+  ),
+  Command.withShortDescription("Get the value of a key"),
+  Command.withExamples([
+    { command: "dkvctl get greeting", description: "The value" },
+    {
+      command: "dkvctl get -w json greeting",
+      description: "With revisions; a value that is not UTF-8 is in valueBase64"
+    },
+    { command: "dkvctl get --escaped 'two\\nlines'", description: "A key as range prints it" },
+    { command: "dkvctl get greeting --revision=7", description: "The value that the key had at revision 7" }
+  ])
+)
+
+/** The exact bytes of the input, or, with `--text`, its text in UTF-8. */
+export const valueFromInput = Effect.fnUntraced(function*(isText: boolean) {
+  const { readAll } = yield* Screen
+  const bytes = yield* readAll
+  const isMarked = TextFile.isMarked(bytes)
+  if (!isText) {
+    if (isMarked) {
+      yield* warn("the input begins with a byte-order mark, which is stored too; --text stores plain UTF-8")
+    }
+    return bytes
+  }
+  const text = TextFile.decode(bytes)
+  if (text === undefined) {
+    return yield* wrong("the input is not text in UTF-8 or UTF-16: leave out --text to store its bytes")
+  }
+  return Text.encode(text.replaceAll(/\r\n?/g, "\n").replace(/\n$/, ""))
+})
+
+/** When the key is deleted by itself, if ever. */
+const lastingOf = Effect.fnUntraced(function*(
+  { lease, ttl }: { readonly lease: Option.Option<number>; readonly ttl: Option.Option<string> }
+) {
+  if (Option.isSome(lease) && Option.isSome(ttl)) return yield* wrong("--ttl and --lease exclude each other: give one")
+  if (Option.isSome(lease)) return { lease: lease.value }
+  if (Option.isNone(ttl)) return {}
+  return { ttlMillis: yield* lifeOf(ttl.value, "--ttl") }
+})
+
+export const set = Command.make(
+  "set",
+  {
+    key: key("The key"),
+    value: Argument.String("value").pipe(
+      Argument.withDescription(
+        "The value, which may be empty (\"\"); - reads its exact bytes from the input. Put -- before a value that begins with -"
+      )
+    ),
+    ifRevision,
+    ttl: Flag.String("ttl").pipe(
+      Flag.withMetavar("TIME"),
+      Flag.withDescription(
+        "Delete the key after this time (30s, 5m), unless it is set again. Parts of a second are rounded up"
+      ),
+      Flag.optional
+    ),
+    lease: Flag.Int("lease").pipe(
+      Flag.withMetavar("ID"),
+      Flag.withDescription("Delete the key when this lease ends"),
+      Flag.optional
+    ),
+    text: Flag.Boolean("text").pipe(
+      Flag.withDescription(
+        "With -: the input is text. Store it as UTF-8, without byte-order mark, carriage returns and the last line end"
+      ),
+      Flag.withDefault(false)
+    ),
+    ...Notation.flags
+  },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const notation = yield* Notation.notationOf(given)
+      const bytes = yield* keyBytes(given.key, notation)
+      const expected = yield* expectedOf(given.ifRevision)
+      // A value after -- is taken literally.
+      const isInput = given.value === "-" && (yield* Arguments.Literals) === 0
+      if (given.text && !isInput) return yield* wrong("--text is for a value from the input: write - as the value")
+      const value = isInput
+        ? yield* valueFromInput(given.text)
+        : yield* Notation.bytesOf("the value", given.value, notation, ", or write - and send the bytes to the input")
+      const lasting = yield* lastingOf(given)
+      const { revision } = yield* cluster.put(bytes, value, {
+        ...lasting,
+        ...expected !== undefined && { ifRevision: expected }
+      })
+      yield* Answer.printChange(format, Answer.changed(revision, Option.none()))
+    }))
+  })
+).pipe(
+  Command.withAlias("put"),
+  Command.withDescription(
+    "Sets the value of a key, and succeeds once a majority has it on disk. Exit code 4 if it is not known whether it was set."
+  ),
+  Command.withShortDescription("Set the value of a key"),
+  Command.withExamples([
+    { command: "dkvctl set greeting hello", description: "A text" },
+    { command: "dkvctl set temperature -- -5C", description: "A value that begins with -" },
+    { command: "dkvctl set logo - < logo.png", description: "Any bytes, from a file" },
+    { command: "dkvctl set greeting \"\"", description: "The empty value" },
+    { command: "dkvctl set token abc --ttl 15m", description: "A key that is deleted after 15 minutes" },
+    { command: "dkvctl set leader me --if-revision 0", description: "Only if there is no such key yet" },
+    { command: "dkvctl set greeting hi --if-revision 7", description: "Only if its mod revision is still 7" }
+  ])
+)
+
+const deleteKey = Command.make(
+  "delete",
+  {
+    key: key("The key").pipe(Argument.optional),
+    prefix: Flag.String("prefix").pipe(
+      Flag.withMetavar("TEXT"),
+      Flag.withDescription("All keys that begin with this, instead of one key"),
+      Flag.optional
+    ),
+    all: Flag.Boolean("all").pipe(Flag.withDescription("All keys of the store"), Flag.withDefault(false)),
+    ifRevision,
+    ...Notation.flags
+  },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const notation = yield* Notation.notationOf(given)
+      const expected = yield* expectedOf(given.ifRevision)
+      const count = Number(Option.isSome(given.key)) + Number(Option.isSome(given.prefix)) + Number(given.all)
+      if (count === 0) return yield* wrong("there is nothing to delete: give a KEY, --prefix or --all")
+      if (count > 1) return yield* wrong("KEY, --prefix and --all exclude each other: give one of them")
+      if (expected === 0) {
+        return yield* wrong("--if-revision 0 means that there is no such key, so there is nothing to delete")
+      }
+      if (expected !== undefined && Option.isNone(given.key)) {
+        return yield* wrong("--if-revision is for one key: use it with a KEY")
+      }
+      // A script with an unset variable must not delete everything.
+      if (Option.isSome(given.prefix) && given.prefix.value === "") {
+        return yield* wrong("--prefix is empty, which would delete all keys: to do that, use --all")
+      }
+      const { end, key } = Option.isSome(given.key)
+        ? { key: yield* keyBytes(given.key.value, notation), end: undefined }
+        : prefixBounds(yield* Notation.bytesOf("--prefix", Option.getOrElse(given.prefix, () => ""), notation))
+      const { deleted, revision } = yield* cluster.delete(key, {
+        ...end !== undefined && { end },
+        ...expected !== undefined && { ifRevision: expected }
+      })
+      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
+      const advice = deleted === 0 && Option.isSome(given.key) ? Habits.ifPattern(given.key.value, "delete") : ""
+      if (advice !== "") yield* warn(`there is no such key${advice}`)
+    }))
+  })
+).pipe(
+  Command.withAlias("del"),
+  Command.withDescription(
+    "Deletes a key, or all keys with a prefix, and prints the number of deleted keys. Up to 100 000 keys are deleted in one step, more in several. It succeeds even if there is no such key. Exit code 4 if the outcome is not known."
+  ),
+  Command.withShortDescription("Delete a key, or all keys with a prefix"),
+  Command.withExamples([
+    { command: "dkvctl delete greeting", description: "One key" },
+    { command: "dkvctl delete --prefix=user/", description: "All keys below user/" }
+  ])
+)
+
+export { deleteKey as delete }
+
+const keyBytes = (text: string, notation: Text.Notation): Effect.Effect<Uint8Array, UsageError> =>
+  text === ""
+    ? wrong("the key is empty: give one with at least one character")
+    : Notation.bytesOf("the key", text, notation)

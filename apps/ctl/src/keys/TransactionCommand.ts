@@ -1,0 +1,38 @@
+/** The command that reads and writes several keys at once. */
+import { TextFile } from "@dkv/cli"
+import { Effect, Result } from "effect"
+import { Command } from "effect/cli"
+import * as Answer from "../Answer.ts"
+import { Screen } from "../terminal/Screen.ts"
+import * as Session from "../Session.ts"
+import { UsageError } from "../Settings.ts"
+import * as TransactionText from "./TransactionText.ts"
+
+export const transaction = Command.make(
+  "txn",
+  {},
+  Effect.fnUntraced(function*() {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const { readAll } = yield* Screen
+      const text = TextFile.decode(yield* readAll)
+      if (text === undefined) return yield* new UsageError({ message: "the input is not text in UTF-8 or UTF-16" })
+      const parsed = TransactionText.parse(text)
+      if (Result.isFailure(parsed)) return yield* new UsageError({ message: parsed.failure })
+      const result = yield* cluster.transact(parsed.success)
+      yield* Answer.printChange(format, Answer.transaction(result))
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Reads and writes several keys in one revision, depending on conditions. The input has the conditions, an empty line, the operations if all are met, an empty line, and the operations if not. " +
+      "Conditions: value(\"key\") = \"text\", and mod, create, version and lease with =, !=, < or > and a number. Operations: put KEY VALUE, get KEY, del KEY, and get and del with --prefix. " +
+      "The output begins with SUCCESS or FAILURE; the exit code is 0 for both."
+  ),
+  Command.withShortDescription("Read and write several keys at once, on conditions"),
+  Command.withExamples([
+    {
+      command: "printf 'version(\"lock\") = 0\\n\\nput lock me\\n\\nget lock\\n' | dkvctl txn",
+      description: "Take the lock if it is free, or show its holder"
+    }
+  ])
+)

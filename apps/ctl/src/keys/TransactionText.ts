@@ -1,0 +1,125 @@
+/**
+ * Reads a transaction as people write it, in the form that etcdctl takes: lines with conditions, an empty line, lines
+ * with the operations for success, an empty line, and lines with the operations for failure.
+ *
+ *     mod("leader") = 7
+ *
+ *     put leader me
+ *     get --prefix config/
+ *
+ *     get leader
+ */
+import type { Operation } from "@dkv/protocol"
+import { Result } from "effect"
+import { prefixBounds } from "../cluster/KeyBounds.ts"
+import * as Text from "../terminal/Text.ts"
+
+type Parsed<A> = Result.Result<A, string>
+
+const none = new Uint8Array(0)
+
+const targets: Record<string, Operation.ConditionTarget> = {
+  c: "createRevision",
+  create: "createRevision",
+  m: "modRevision",
+  mod: "modRevision",
+  ver: "version",
+  version: "version",
+  lease: "lease",
+  val: "value",
+  value: "value"
+}
+
+/** The transaction, or a message that names the line at fault. */
+export const parse = (text: string): Parsed<Operation.Transaction> => {
+  const conditions: Array<Operation.Condition> = []
+  const steps: [Array<Operation.Step>, Array<Operation.Step>] = [[], []]
+  let section = 0
+  for (const [index, line] of text.replace(/\s+$/, "").split(/\r\n?|\n/).entries()) {
+    if (line.trim() === "") {
+      section++
+      continue
+    }
+    if (section > 2) {
+      return Result.fail(
+        `line ${index + 1} comes after the operations for failure: only two empty lines may be between`
+      )
+    }
+    const parsed: Parsed<Operation.Condition | Operation.Step> = section === 0
+      ? conditionOf(line.trim())
+      : stepOf(line.trim())
+    if (Result.isFailure(parsed)) return Result.fail(`line ${index + 1}: ${parsed.failure}`)
+    if ("target" in parsed.success) conditions.push(parsed.success)
+    else steps[section - 1]!.push(parsed.success)
+  }
+  return Result.succeed({ _tag: "Transaction", conditions, success: steps[0], failure: steps[1] })
+}
+
+/** The key ends at the first closing bracket outside of quotes that an operator follows. The value may have the same. */
+const conditionForm = /^(\w+)\(\s*("(?:[^"\\]|\\.)*"|'[^']*'|[^\s"'].*?)\s*\)\s*(==?|!=|<|>)\s*(.+)$/
+
+const conditionOf = (line: string): Parsed<Operation.Condition> => {
+  const found = conditionForm.exec(line)
+  const target = targets[found?.[1]?.toLowerCase() ?? ""]
+  if (found === null || target === undefined) {
+    return Result.fail(
+      `${line} is no condition: write for example mod("key") = 7, value("key") = "text" or version("key") > 0. Without conditions, the first line is empty`
+    )
+  }
+  if (/^[<>]$/.test(found[3]!) && /^=\s*\S/.test(found[4]!) && target !== "value") {
+    return Result.fail(`${found[3]}= is no relation: there are =, !=, < and >`)
+  }
+  return Result.flatMap(wordsOf(found[2]!), ([key = none, ...more]) => {
+    if (key.length === 0 || more.length > 0) return Result.fail(`${found[2]} is no key: put it in quotes`)
+    return Result.flatMap(wordsOf(found[4]!), ([expected = none, ...others]) => {
+      if (others.length > 0) return Result.fail(`${found[4]} is more than one word: put it in quotes`)
+      const number = Number(new TextDecoder().decode(expected))
+      if (target !== "value" && !(Number.isSafeInteger(number) && number >= 0 && expected.length > 0)) {
+        return Result.fail(`${found[4]} is no number from 0 up`)
+      }
+      const relation = found[3] === "==" ? "=" : found[3] as Operation.Relation
+      return Result.succeed({ key, end: none, target, relation, expected: target === "value" ? expected : number })
+    })
+  })
+}
+
+const stepOf = (line: string): Parsed<Operation.Step> =>
+  Result.flatMap(wordsOf(line), ([command = none, ...given]): Parsed<Operation.Step> => {
+    const name = new TextDecoder().decode(command).toLowerCase()
+    const isPrefix = given[0] !== undefined && new TextDecoder().decode(given[0]) === "--prefix"
+    const [key = none, value, ...more] = isPrefix ? given.slice(1) : given
+    if (key.length === 0) return Result.fail(`${line}: the key is missing`)
+    const range = isPrefix ? prefixBounds(key) : { key, end: none }
+    if (name === "put" && !isPrefix && value !== undefined && more.length === 0) {
+      return Result.succeed({ _tag: "Put", key, value })
+    }
+    if (value === undefined && name === "get") {
+      return Result.succeed({ _tag: "Range", ...range, limit: 0, reverse: false })
+    }
+    if (value === undefined && (name === "del" || name === "delete")) {
+      return Result.succeed({ _tag: "Delete", ...range })
+    }
+    return Result.fail(
+      `${line} is no operation: write put KEY VALUE, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
+    )
+  })
+
+/** Words at blanks. Quotes keep blanks together, and double quotes have the escapes of `range`, and `\\"`. */
+const wordsOf = (line: string): Parsed<ReadonlyArray<Uint8Array>> => {
+  const words: Array<Uint8Array> = []
+  let rest = line.trim()
+  while (rest !== "") {
+    const found = /^"((?:[^"\\]|\\.)*)"(?=\s|$)|^'([^']*)'(?=\s|$)|^([^\s"']\S*)/.exec(rest)
+    if (found === null) return Result.fail(`${rest}: a quote is not closed, or text follows it`)
+    const [whole, escaped, quoted, bare] = found
+    const bytes = escaped === undefined
+      ? Text.encode(quoted ?? bare ?? "")
+      : Text.fromOneLine(escaped.replaceAll("\\\"", "\""))
+    if (!(bytes instanceof Uint8Array)) {
+      return Result.fail(`${bytes.unknown} is an unknown escape: write \\\\ for a backslash`)
+    }
+    words.push(bytes)
+    rest = rest.slice(whole.length).trim()
+  }
+  return Result.succeed(words)
+}

@@ -1,0 +1,146 @@
+/** The commands about leases. */
+import { Effect, Option, Schedule } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import * as Answer from "../Answer.ts"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
+import * as Limits from "../Limits.ts"
+import { warn } from "../Log.ts"
+import * as Session from "../Session.ts"
+import { UsageError } from "../Settings.ts"
+
+const id = Argument.Int("id").pipe(Argument.withDescription("The id of the lease, as lease-grant prints it"))
+
+const ended = (id: number) => Failure.of(ExitCode.notFound, `there is no lease ${id}: it has ended, or never began`)
+
+/**
+ * The time of a lease or of a key, in milliseconds. Elsewhere a number alone means milliseconds. Here it is refused,
+ * because the user probably means seconds.
+ */
+export const lifeOf = Effect.fnUntraced(function*(text: string, from: string) {
+  if (/^\s*\d+\s*$/.test(text)) {
+    return yield* new UsageError({ message: `${from} ${text} has no unit: write ${text.trim()}s for seconds` })
+  }
+  return yield* Session.millisOf({ text, from }, Infinity)
+})
+
+/** The time of a lease. If it is too short, the user gets a warning, and the lease gets the shortest time there is. */
+export const leaseTimeOf = Effect.fnUntraced(function*(text: string, from: string) {
+  const millis = yield* lifeOf(text, from)
+  if (millis >= Limits.leaseMillisMin) return millis
+  yield* warn(`${from} ${text} is too short for a lease: it lasts ${Limits.leaseMillisMin / 1000}s`)
+  return Limits.leaseMillisMin
+})
+
+export const grant = Command.make(
+  "lease-grant",
+  {
+    time: Argument.String("time").pipe(
+      Argument.withDescription("How long the lease lasts unless it is renewed: 30s, 5m; at least 2s")
+    ),
+    id: Flag.Int("id").pipe(
+      Flag.withMetavar("ID"),
+      Flag.withDescription("An id of your choice, from 1 up (default: a random one)"),
+      Flag.optional
+    )
+  },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const ttlMillis = yield* leaseTimeOf(given.time, "lease-grant")
+      yield* Answer.printChange(
+        format,
+        Answer.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
+      )
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Begins a lease, and prints its id. Keys that are set with --lease ID are deleted when the lease ends."
+  ),
+  Command.withShortDescription("Begin a lease"),
+  Command.withExamples([
+    { command: "id=$(dkvctl lease-grant 30s)", description: "A lease that ends after 30 seconds without a renewal" },
+    { command: "dkvctl set service/api 10.0.0.7 --lease \"$id\"", description: "A key that ends with it" }
+  ])
+)
+
+export const revoke = Command.make(
+  "lease-revoke",
+  { id },
+  Effect.fnUntraced(function*({ id }) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const { deleted, revision } = yield* cluster.revokeLease(id)
+      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Ends a lease, deletes its keys, and prints their number. Exit code 3 if there is no such lease."
+  ),
+  Command.withShortDescription("End a lease and delete its keys")
+)
+
+export const keepAlive = Command.make(
+  "lease-keep-alive",
+  {
+    id,
+    once: Flag.Boolean("once").pipe(
+      Flag.withDescription("Renew it once, instead of until Ctrl-C"),
+      Flag.withDefault(false)
+    )
+  },
+  Effect.fnUntraced(function*({ id, once }) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      let lastMillis = 0
+      while (true) {
+        const renewed = cluster.renewLease(id)
+        // A member that restarts must not end the lease.
+        const ttlMillis = yield* lastMillis === 0 ? renewed : Effect.retry(
+          renewed,
+          Schedule.spaced("500 millis").pipe(Schedule.upTo({ duration: lastMillis }))
+        )
+        if (ttlMillis === 0) return yield* ended(id)
+        yield* Answer.print(format, Answer.granted({ id, ttlMillis }))
+        if (once) return
+        lastMillis = ttlMillis
+        yield* Effect.sleep(ttlMillis / 3)
+      }
+    }))
+  })
+).pipe(
+  Command.withDescription("Renews a lease again and again, until Ctrl-C. Exit code 3 when it has ended."),
+  Command.withShortDescription("Renew a lease"),
+  Command.withExamples([
+    { command: "dkvctl lease-keep-alive 4711", description: "As long as the command runs" },
+    { command: "dkvctl lease-keep-alive 4711 --once", description: "Once" }
+  ])
+)
+
+export const show = Command.make(
+  "lease-show",
+  { id },
+  Effect.fnUntraced(function*({ id }) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const lease = yield* cluster.lease(id)
+      if (Option.isNone(lease)) return yield* ended(id)
+      yield* Answer.print(format, Answer.lease(id, lease.value))
+      if (lease.value.more) {
+        yield* warn("these are only the first keys of the lease, as many as one reply holds")
+      }
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Prints the time that a lease has left, and its keys. Exit code 3 if there is no such lease."
+  ),
+  Command.withShortDescription("Show a lease and its keys")
+)
+
+export const list = Command.make(
+  "lease-list",
+  {},
+  () =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      yield* Answer.print(format, Answer.leases(yield* cluster.leases))
+    }))
+).pipe(Command.withDescription("Prints the ids of all leases."), Command.withShortDescription("List the leases"))

@@ -1,0 +1,74 @@
+/** Writes a file whole or not at all. A former file of that name stays until the new one is whole. */
+import { Clock, Effect, FileSystem, Option, Path, Stream } from "effect"
+import type { PlatformError } from "effect"
+import { randomBytes } from "node:crypto"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
+import * as FileTrouble from "./FileTrouble.ts"
+import * as Limits from "../Limits.ts"
+
+const refuse = (path: string, why: string) => Failure.of(ExitCode.failed, `${path} cannot be written: ${why}`)
+
+/** Others cannot read a new file, because it may have secrets. */
+const newMode = 0o600
+
+/**
+ * The file that gets the content, and its mode: the target of a link, so that the link stays. A device or a pipe is
+ * refused, because the new file would take its place.
+ */
+const targetOf = Effect.fnUntraced(function*(path: string) {
+  const fileSystem = yield* FileSystem.FileSystem
+  const { mode, type } = yield* Effect.catchIf(
+    fileSystem.stat(path),
+    ({ reason }) => reason._tag === "NotFound",
+    () => Effect.succeed({ type: "Missing", mode: newMode } as const)
+  )
+  if (type === "Missing") return { target: path, mode }
+  if (type === "File") return { target: yield* fileSystem.realPath(path), mode: mode & 0o777 }
+  return yield* refuse(path, type === "Directory" ? "it is a directory: name a file in it" : "it is not a regular file")
+})
+
+/** Removes temporary files of commands that were killed. One that is being written has changed lately. */
+const removeOldParts = Effect.fnUntraced(function*(target: string, parent: string) {
+  const fileSystem = yield* FileSystem.FileSystem
+  const now = yield* Clock.currentTimeMillis
+  const start = `${target.slice(target.lastIndexOf("/") + 1)}.`
+  for (const name of yield* fileSystem.readDirectory(parent)) {
+    if (!name.startsWith(start) || !/^[0-9a-f]{8}\.part$/.test(name.slice(start.length))) continue
+    const path = `${parent}/${name}`
+    const { mtime } = yield* fileSystem.stat(path)
+    const changed = Option.match(mtime, { onNone: () => now, onSome: (date) => date.getTime() })
+    if (now - changed > Limits.oldPartMillis) yield* fileSystem.remove(path)
+  }
+})
+
+/**
+ * Writes the stream to a temporary file, passes its name to `check`, and then renames it. Returns the result of `check`.
+ */
+export const write = Effect.fnUntraced(function*<E, R, A, E2, R2>(
+  path: string,
+  content: Stream.Stream<Uint8Array, E, R>,
+  check: (path: string) => Effect.Effect<A, E2, R2>
+): Effect.fn.Return<A, Failure | E | E2, FileSystem.FileSystem | Path.Path | R | R2> {
+  const fileSystem = yield* FileSystem.FileSystem
+  const onDisk = Effect.mapError((error: Failure | PlatformError.PlatformError) =>
+    error._tag === "Failure" ? error : refuse(path, FileTrouble.describe(error))
+  )
+  const { mode, target } = yield* onDisk(targetOf(path))
+  const parent = (yield* Path.Path).dirname(target)
+  // Two commands may write the same file at once.
+  const temporary = `${target}.${randomBytes(4).toString("hex")}.part`
+  yield* Effect.ignore(removeOldParts(target, parent))
+  const fill = Effect.gen(function*() {
+    const file = yield* onDisk(fileSystem.open(temporary, { flag: "w", mode: newMode }))
+    yield* Stream.runForEach(content, (chunk) => onDisk(file.writeAll(chunk)))
+    yield* onDisk(file.sync)
+    if (mode !== newMode) yield* onDisk(fileSystem.chmod(temporary, mode))
+  })
+  const syncParent = Effect.flatMap(fileSystem.open(parent, { flag: "r" }), (directory) => directory.sync)
+  return yield* Effect.scoped(fill).pipe(
+    Effect.andThen(check(temporary)),
+    Effect.tap(onDisk(Effect.andThen(fileSystem.rename(temporary, target), Effect.scoped(syncParent)))),
+    Effect.onError(() => Effect.ignore(fileSystem.remove(temporary, { force: true })))
+  )
+})
