@@ -6,8 +6,8 @@ import { Context, Effect, Layer } from "effect"
 import type { Option, Scope } from "effect"
 import type { Socket } from "effect/socket"
 import type { Socket as NetSocket } from "node:net"
-import type { Identity } from "./Identity.ts"
-import type { Logins } from "./Logins.ts"
+import type { Identity } from "./auth/Identity.ts"
+import type { Logins } from "./auth/Logins.ts"
 import type { Protocol } from "./Sniff.ts"
 
 /** An accepted connection whose first bytes have not been read. */

@@ -7,8 +7,8 @@ import { Deferred, Effect, Queue } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
-import { BatchConnection } from "../src/BatchConnection.ts"
-import { Account, MemoryBudget } from "../src/MemoryBudget.ts"
+import { BatchConnection } from "../src/native/BatchConnection.ts"
+import { Account, MemoryBudget } from "../src/backend/MemoryBudget.ts"
 import * as Limits from "../src/Limits.ts"
 
 const mebi = 1024 * 1024

@@ -4,7 +4,7 @@ import { Kv } from "@dkv/kv"
 import { RaftError } from "@dkv/raft"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
-import * as KeyCalls from "../src/api/KeyCalls.ts"
+import * as KeyCalls from "../src/backend/KeyCalls.ts"
 import * as Limits from "../src/Limits.ts"
 
 /** The first groups fail with these reasons, or get no answer. `groups` has the user and the size of each. */

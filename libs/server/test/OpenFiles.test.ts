@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Limits from "../src/Limits.ts"
-import * as OpenFiles from "../src/OpenFiles.ts"
+import * as OpenFiles from "../src/port/OpenFiles.ts"
 
 describe("OpenFiles", () => {
   it("reserves the open files of the member, and three quarters of a low limit", () => {

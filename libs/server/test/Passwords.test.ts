@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import * as Limits from "../src/Limits.ts"
-import * as Passwords from "../src/Passwords.ts"
+import * as Passwords from "../src/auth/Passwords.ts"
 
 const attempt = (password: string, hash: string, user = "ann", address = "10.0.0.1") => ({
   user,

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { Identity } from "../src/Identity.ts"
-import { callerOf } from "../src/RpcCallers.ts"
+import { Identity } from "../src/auth/Identity.ts"
+import { callerOf } from "../src/native/RpcCallers.ts"
 
 it("an admin call of a connection that has ended is from nobody, and not from the program", () => {
   const ann = new Identity("ann", () => undefined, "")

@@ -2,8 +2,8 @@ import { Access } from "@dkv/kv"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Limits from "../src/Limits.ts"
-import * as Logins from "../src/Logins.ts"
-import { hasRoomForTicket, ticketDigestOf } from "../src/Tickets.ts"
+import * as Logins from "../src/auth/Logins.ts"
+import { hasRoomForTicket, ticketDigestOf } from "../src/auth/Tickets.ts"
 
 const ticket = new Uint8Array(32).fill(7)
 

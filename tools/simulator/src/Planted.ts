@@ -383,7 +383,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client port: drop the session of writes",
     breaks: [answers],
-    file: "libs/server/src/GroupRunner.ts",
+    file: "libs/server/src/native/GroupRunner.ts",
     find: "...stamp === undefined ? {} : { session: stamp }",
     replace: "...stamp === undefined ? {} : {}"
   },
@@ -416,7 +416,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client port: report an unknown outcome as a refusal",
     breaks: [answers, "a call fails only with documented errors"],
-    file: "libs/server/src/GroupRunner.ts",
+    file: "libs/server/src/native/GroupRunner.ts",
     find: "return { _tag: \"Failed\", reason: error.reason,",
     replace: "return { _tag: \"Failed\", reason: error.reason === \"Unknown\" ? \"Lost\" : error.reason,"
   },
@@ -565,7 +565,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: end when a member waits without data",
     breaks: ["a watch ends only after a compaction"],
-    file: "libs/server/src/NotReadyGateway.ts",
+    file: "libs/server/src/native/NotReadyGateway.ts",
     find: "of [\"batch\", \"watch\"] as const",
     replace: "of [\"batch\"] as const",
     and: [{
@@ -584,7 +584,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "users: take a login that cannot be checked for none",
     breaks: ["a user who has the right is never denied"],
-    file: "libs/server/src/Identity.ts",
+    file: "libs/server/src/auth/Identity.ts",
     find: "{ caller: () => Access.unchecked, isToken",
     replace: "{ caller: () => \"\", isToken"
   },

@@ -2,8 +2,8 @@
 import type { Status } from "@dkv/http2"
 import { Predicate, Result } from "effect"
 import { isUtf8 } from "node:buffer"
-import { invalid } from "../api/Failures.ts"
-import * as Target from "../api/Target.ts"
+import { invalid } from "../http/Failures.ts"
+import * as Target from "../http/Target.ts"
 
 /** Deletes each field that is `null`. Many languages write an optional field so. */
 export const dropNulls = (json: unknown): void => {

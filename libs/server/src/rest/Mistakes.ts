@@ -2,7 +2,7 @@
 import type { Status } from "@dkv/http2"
 import { Effect, Predicate } from "effect"
 import type { SchemaIssue } from "effect"
-import { invalid } from "../api/Failures.ts"
+import { invalid } from "../http/Failures.ts"
 import { type Endpoint, operationOf, type Parameter, type Shape } from "./Description.ts"
 
 /** From the body to one of its parts, such as `["then", 0, "put"]`. */

@@ -1,7 +1,7 @@
 /** Converts between the responses of Effect's router and the replies of the gateway. */
 import { HttpServerResponse } from "effect/http"
-import type { Reply } from "../api/RestCall.ts"
-import type { Answer } from "../HttpRoutes.ts"
+import type { Reply } from "../http/RestCall.ts"
+import type { Answer } from "../http/HttpRoutes.ts"
 
 const json = "application/json"
 const newline = Buffer.from("\n")

@@ -3,7 +3,7 @@ import { Status } from "@dkv/http2"
 import { Limits as WireLimits, TimeText } from "@dkv/protocol"
 import { Schema } from "effect"
 import { HttpApiSchema, OpenApi } from "effect/http-api"
-import { fromBase64 } from "../api/Target.ts"
+import { fromBase64 } from "../http/Target.ts"
 import * as Limits from "../Limits.ts"
 
 /** An optional field with its description. */

@@ -1,0 +1,71 @@
+/** Sends a backup to a client in small messages. It ends when the client stops reading. */
+import type { Kv } from "@dkv/kv"
+import { Admin, Limits as WireLimits } from "@dkv/protocol"
+import type { RaftError } from "@dkv/raft"
+import { Clock, Effect, Exit, Scope, Stream } from "effect"
+import type { Pull } from "effect"
+import type { NonEmptyReadonlyArray } from "effect/Array"
+import * as Limits from "../Limits.ts"
+
+const refuse = (message: string, reason: Admin.AdminReason = "Busy") => new Admin.AdminError({ reason, message })
+
+const tooSlow = refuse(`the client has read nothing for ${Limits.backupIdleMillis / 1000} s, so the backup was ended`)
+
+const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
+
+type Make = (
+  backup: Kv.Kv["Service"]["backup"],
+  about: { readonly member: string; readonly version: string },
+  timeoutMillis: number
+) => Stream.Stream<Uint8Array, Admin.AdminError | RaftError>
+
+/** Returns a function that makes the stream of one backup. It limits the number of backups at a time. */
+export const sender = (): Make => {
+  let running = 0
+  const begin = Effect.acquireRelease(
+    Effect.sync(() => ++running),
+    () => Effect.sync(() => running--)
+  )
+  return (backup, about, timeoutMillis) =>
+    backup === undefined
+      ? Stream.fail(refuse("this member holds no data: make the backup on another one", "Refused"))
+      : whileRead(Stream.unwrap(Effect.map(begin, (number): ReturnType<Make> =>
+        number > Limits.backupsMax
+          ? Stream.fail(refuse("this member sends other backups already: try again later, or use another one"))
+          : backup(about, { timeoutMillis }).pipe(Stream.flatMap(piecesOf), Stream.rechunk(1)))))
+}
+
+const piecesOf = (bytes: Uint8Array): Stream.Stream<Uint8Array> => {
+  const pieces: Array<Uint8Array> = []
+  for (let start = 0; start < bytes.length; start += WireLimits.backupMessageBytes) {
+    pieces.push(bytes.subarray(start, start + WireLimits.backupMessageBytes))
+  }
+  return Stream.fromIterable(pieces)
+}
+
+/**
+ * Closes the source when nothing was taken from the stream for too long. A client that has stopped may never ask for the
+ * next bytes, so this does not wait for it. If it does ask, the stream fails.
+ */
+const whileRead = <E>(source: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E | Admin.AdminError> =>
+  Stream.unwrap(Effect.gen(function*() {
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const pull: Pull.Pull<NonEmptyReadonlyArray<Uint8Array>, E | Admin.AdminError> = yield* Scope.provide(
+      Stream.toPull(source),
+      scope
+    )
+    let takenAt = yield* now
+    let isOver = false
+    yield* Effect.forkScoped(Effect.gen(function*() {
+      while ((yield* now) - takenAt < Limits.backupIdleMillis) yield* Effect.sleep(Limits.backupIdleMillis / 4)
+      isOver = true
+      yield* Scope.close(scope, Exit.void)
+    }))
+    const next = Effect.suspend((): typeof pull => {
+      if (isOver) return Effect.fail(tooSlow)
+      // While the member reads, the client has to wait.
+      takenAt = Infinity
+      return Effect.ensuring(pull, Effect.map(now, (at) => void (takenAt = at)))
+    })
+    return Stream.fromPull(Effect.succeed(next))
+  }))

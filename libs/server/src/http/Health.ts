@@ -1,0 +1,112 @@
+/**
+ * Health and version over HTTP, in the format of etcd (`etcdhttp/health.go`, `etcdhttp/version.go`), so that probes for
+ * etcd work. `/livez` checks this member only. `/readyz` and `/health` check whether it can serve a linearizable read.
+ * A witness has no data to serve, so it is never ready. It is healthy if it is connected to a leader.
+ */
+import { RaftNode } from "@dkv/raft"
+import type { RaftError } from "@dkv/raft"
+import { Effect, Layer, Option } from "effect"
+import { HttpRoutes, json, text } from "./HttpRoutes.ts"
+import type { Answer, Handler, Request } from "./HttpRoutes.ts"
+import * as Limits from "../Limits.ts"
+import { MemberInfo } from "../backend/MemberInfo.ts"
+
+/** `run` returns what is wrong, or none. */
+interface Check {
+  readonly name: "data_corruption" | "serializable_read" | "linearizable_read" | "non_learner"
+  readonly run: Effect.Effect<Option.Option<string>>
+}
+
+/** Adds `/health`, `/livez`, `/readyz` and `/version`. */
+export const layer: Layer.Layer<never, never, HttpRoutes | RaftNode.RaftNode | MemberInfo> = Layer.effectDiscard(
+  Effect.gen(function*() {
+    const node = yield* RaftNode.RaftNode
+    const info = yield* MemberInfo
+    const routes = yield* HttpRoutes
+    // A leader with a damaged state leads because no other member can, so clients need it for what it can read.
+    const damaged = Effect.map(
+      node.status,
+      ({ damage, role }) => role === "Leader" ? Option.none() : Option.fromUndefinedOr(damage)
+    )
+    const differing = Effect.map(
+      info.differing ?? Effect.succeed([]),
+      (names) => names.length === 0 ? Option.none() : Option.some(`the data of ${names.join(", ")} differs`)
+    )
+    const sound: Check = {
+      name: "data_corruption",
+      run: Effect.map(
+        Effect.all([info.fenced, damaged, differing]),
+        (found) => Option.firstSomeOf(found)
+      )
+    }
+    const serving: Check = { name: "serializable_read", run: info.fenced }
+    const linearizable = confirmed(node.readBarrier({ timeoutMillis: Limits.healthMillis }))
+    const following = confirmed(node.configuration({ timeoutMillis: Limits.healthMillis }))
+    const nonLearner: Check = {
+      name: "non_learner",
+      run: Effect.map(
+        node.status,
+        (status) => status.role === "Learner" ? Option.some("this member is a learner") : Option.none()
+      )
+    }
+    yield* routes.add("health", onlyGet(whole(({ url }) => health(url, serving, following))))
+    yield* routes.add("livez", onlyGet(checks("livez", [serving])))
+    yield* routes.add("readyz", onlyGet(checks("readyz", [sound, serving, linearizable, nonLearner])))
+    yield* routes.add("version", onlyGet(whole(() => Effect.succeed(json(200, versionOf(info))))))
+  })
+)
+
+const confirmed = (barrier: Effect.Effect<unknown, RaftError>): Check => ({
+  name: "linearizable_read",
+  run: Effect.match(barrier, { onFailure: (error) => Option.some(error.message), onSuccess: () => Option.none() })
+})
+
+const versionOf = ({ name, version }: MemberInfo["Service"]) => {
+  const compatible = version.replace(/^(\d+\.\d+).*$/, "$1.0")
+  return { etcdserver: version, etcdcluster: compatible, storage: compatible, dkv: version, name }
+}
+
+const onlyGet = (handler: Handler): Handler => (request) =>
+  request.method === "GET" || request.method === "HEAD"
+    ? handler(request)
+    : Effect.succeed(text(405, "use GET\n", { allow: "GET, HEAD" }))
+
+const whole = (handler: Handler): Handler => (request) => request.rest.length > 0 ? notFound : handler(request)
+
+const notFound: Effect.Effect<Answer> = Effect.succeed(text(404, "not found\n"))
+
+const health = (url: URL, serving: Check, following: Check): Effect.Effect<Answer> => {
+  const asked = url.searchParams.get("serializable") === "true" ? [serving] : [serving, following]
+  return Effect.map(failures(asked, new Set()), (failed) => {
+    const reason = failed.map(({ reason }) => reason).join("; ")
+    return json(failed.length === 0 ? 200 : 503, { health: String(failed.length === 0), reason })
+  })
+}
+
+/** Runs all checks, or the one in the path, without those that the query excludes. */
+const checks = (name: string, all: ReadonlyArray<Check>) => ({ rest, url }: Request): Effect.Effect<Answer> => {
+  const chosen = rest.length === 0 ? all : all.filter((check) => check.name === rest[0])
+  if (chosen.length === 0 || rest.length > 1) return notFound
+  const excluded = new Set(url.searchParams.getAll("exclude"))
+  return Effect.map(failures(chosen, excluded), (failed) => {
+    if (failed.length === 0 && !url.searchParams.has("verbose")) return text(200, "ok\n")
+    const lines = chosen.map((check) => {
+      if (excluded.has(check.name)) return `[+]${check.name} excluded: ok\n`
+      const failure = failed.find((each) => each.name === check.name)
+      return failure === undefined ? `[+]${check.name} ok\n` : `[-]${check.name} failed: ${failure.reason}\n`
+    })
+    return failed.length === 0
+      ? text(200, `${lines.join("")}ok\n`)
+      : text(503, `${lines.join("")}${name} check failed\n`)
+  })
+}
+
+const failures = (all: ReadonlyArray<Check>, excluded: ReadonlySet<string>) =>
+  Effect.map(
+    Effect.forEach(
+      all.filter((check) => !excluded.has(check.name)),
+      (check) => Effect.map(check.run, (reason) => ({ name: check.name, reason })),
+      { concurrency: "unbounded" }
+    ),
+    (found) => found.flatMap(({ name, reason }) => Option.isSome(reason) ? [{ name, reason: reason.value }] : [])
+  )

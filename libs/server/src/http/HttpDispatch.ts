@@ -1,0 +1,92 @@
+/** Chooses what serves an HTTP request: a gRPC method, a REST route, or one of `HttpRoutes`. */
+import { type Exchange, GrpcServer } from "@dkv/http2"
+import { Effect, FiberSet, Option } from "effect"
+import type { Fiber, Scope } from "effect"
+import { IncomingMessage } from "node:http"
+import { Endpoints } from "./Endpoints.ts"
+import type { HttpPeer } from "./HttpPeer.ts"
+import * as Origins from "./Origins.ts"
+import * as Preconditions from "./Preconditions.ts"
+import { RestCall } from "./RestCall.ts"
+import * as Target from "./Target.ts"
+import { type Answer, HttpRoutes, text } from "./HttpRoutes.ts"
+
+export interface HttpDispatch {
+  /** Whether a request is for `Endpoints`. */
+  readonly isApi: (headers: Exchange.Headers, peer: HttpPeer) => boolean
+  /** Serves any request. */
+  readonly handle: (exchange: Exchange.Exchange, peer: HttpPeer) => Exchange.Listener
+  /** Answers from `HttpRoutes`, whose handlers read the body themselves. */
+  readonly answer: (incoming: IncomingMessage, peer: HttpPeer) => Effect.Effect<Answer>
+  readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+}
+
+const forProbes: ReadonlyArray<string> = ["health", "livez", "readyz", "version"]
+const probeMethods: ReadonlyArray<string> = ["/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List"]
+
+export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | Scope.Scope> = Effect.gen(function*() {
+  const routes = yield* HttpRoutes
+  const { grpc, rest } = yield* Endpoints
+  const guard = Origins.guard(yield* Origins.Allowed)
+  const fork = yield* FiberSet.makeRuntime()
+
+  const isApi: HttpDispatch["isApi"] = (headers, { connection }) => {
+    if (connection.onlyHealth === true) {
+      return probeMethods.includes(headers.get(":path")!) && grpc.takes(headers)
+    }
+    if (grpc.takes(headers)) return true
+    const { segment } = Target.of(headers)
+    // The routes of a program come first.
+    return rest.has(segment) && routes.find(segment) === undefined
+  }
+
+  const answer: HttpDispatch["answer"] = (incoming, { connection }) =>
+    Effect.suspend(() => {
+      const target = incoming.url ?? ""
+      const url = URL.parse(target.startsWith("/") ? `http://member${target}` : target)
+      if (url === null) return Effect.succeed(text(400, "the request target is not a valid path or URL\n"))
+      const [segment = "", ...after] = url.pathname.slice(1).split("/")
+      const served = connection.onlyHealth === true ? forProbes : [...routes.segments(), ...rest.keys()]
+      const handler = served.includes(segment) ? routes.find(segment) : undefined
+      return handler === undefined
+        ? Effect.succeed(text(404, `not found: try ${served.map((each) => `/${each}`).join(" ")}\n`))
+        : handler({ method: incoming.method ?? "", url, rest: after, incoming })
+    }).pipe(Effect.catchDefect((defect) =>
+      Effect.as(
+        Effect.logWarning(`${incoming.method} ${incoming.url} broke off`, defect),
+        text(500, "this member broke off while it worked on this\n")
+      )
+    ))
+
+  const handle: HttpDispatch["handle"] = (exchange, peer) => {
+    const { headers } = exchange
+    if (!isApi(headers, peer)) return new RestCall(exchange, peer, (call) => answer(incomingOf(call), peer), fork)
+    const guarded = guard(exchange, peer.isSecure)
+    if (guarded !== undefined) return guarded
+    if (!grpc.takes(headers)) {
+      return new RestCall(exchange, peer, Preconditions.checkingReads(rest.get(Target.of(headers).segment)!), fork)
+    }
+    return Preconditions.areGiven(headers)
+      ? GrpcServer.refuse(exchange, Preconditions.unsupported)
+      : grpc.handle(exchange, peer)
+  }
+
+  return { answer, fork, handle, isApi }
+})
+
+/** A complete request of HTTP/2, as handlers of `HttpRoutes` take it. */
+const incomingOf = ({ body, exchange: { headers }, peer }: RestCall): IncomingMessage => {
+  const incoming = new IncomingMessage(Option.getOrThrow(peer.connection.raw))
+  incoming.push(body)
+  incoming.push(null)
+  return Object.assign(incoming, {
+    method: headers.get(":method"),
+    url: headers.get(":path"),
+    headers: {
+      host: headers.get(":authority"),
+      ...Object.fromEntries([...headers].filter(([name]) => name[0] !== ":"))
+    },
+    httpVersion: "2.0",
+    complete: true
+  })
+}

@@ -1,0 +1,46 @@
+/** The gateways for HTTP/1.1 and HTTP/2. Both serve the same routes and methods, with health and version among them. */
+import { Http2Server } from "@dkv/http2"
+import type { RaftNode } from "@dkv/raft"
+import { Effect, Layer, Option } from "effect"
+import type { Socket } from "node:net"
+import { Endpoints } from "./Endpoints.ts"
+import { HttpPeer } from "./HttpPeer.ts"
+import * as Origins from "./Origins.ts"
+import { Gateways, type Handler } from "../Gateways.ts"
+import * as Health from "./Health.ts"
+import * as Http1Server from "./Http1Server.ts"
+import * as HttpDispatch from "./HttpDispatch.ts"
+import { HttpRoutes } from "./HttpRoutes.ts"
+import type { MemberInfo } from "../backend/MemberInfo.ts"
+
+/**
+ * Serves the routes in `HttpRoutes`, and what `Apis.layer` adds. It passes the allowed origins on to the port, which
+ * answers the preflights of clients without a certificate.
+ */
+export const layerRoutes: Layer.Layer<never, never, Gateways | HttpRoutes> = Layer.effect(
+  Origins.Allowed,
+  Effect.gen(function*() {
+    const gateways = yield* Gateways
+    const dispatch = yield* HttpDispatch.make
+    const http2 = yield* Http2Server.make
+    const logins = () => gateways.logins?.()
+    const handlerOf = (serve: (raw: Socket, peer: HttpPeer) => Effect.Effect<void>): Handler => (connection) =>
+      Option.isNone(connection.raw) ? Effect.void : serve(connection.raw.value, new HttpPeer(connection, logins))
+    yield* gateways.register("http1", handlerOf(yield* Http1Server.make(dispatch, http2.memory)))
+    // A program may have a gateway of its own for HTTP/2.
+    yield* gateways.register(
+      "http2",
+      handlerOf((raw, peer) =>
+        http2.serve(raw, (exchange) => dispatch.handle(exchange, peer), peer.connection.closing)
+      ),
+      { isDefault: true }
+    )
+    return yield* Origins.Allowed
+  })
+).pipe(Layer.provide(Endpoints.layer))
+
+/** Serves health and version, and the routes that other layers add to `HttpRoutes.layer`. */
+export const layer: Layer.Layer<never, never, Gateways | RaftNode.RaftNode | MemberInfo> = Layer.mergeAll(
+  layerRoutes,
+  Health.layer
+).pipe(Layer.provide(HttpRoutes.layer))

@@ -1,0 +1,213 @@
+/**
+ * One batch connection from its first batch to its end. It reads frames as long as there is room for them
+ * (`ConnectionLoad`), runs the batches (`GroupRunner`) and sends the replies (`BatchOutbox`).
+ *
+ * Only its own fibers and the completions of its groups change it, all on one thread.
+ */
+import type { Kv } from "@dkv/kv"
+import { BatchReply, BatchRequest, Frame, Hello, Limits as WireLimits, Signal } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { Effect } from "effect"
+import type { Context, Scope } from "effect"
+import type { NonEmptyReadonlyArray } from "effect/Array"
+import type { Socket } from "effect/socket"
+import { largeOf, type Pending } from "./BatchGroup.ts"
+import { BatchOutbox } from "./BatchOutbox.ts"
+import { ConnectionLoad } from "./ConnectionLoad.ts"
+import { GroupRunner } from "./GroupRunner.ts"
+import * as Limits from "../Limits.ts"
+import type { Caller } from "../auth/Logins.ts"
+import type { MemoryBudget } from "../backend/MemoryBudget.ts"
+
+export class BatchConnection {
+  private readonly decoder = new Frame.Decoder(WireLimits.requestBytesMax)
+  private violation: Frame.Violation | undefined
+  private readonly load: ConnectionLoad
+  private readonly runner: GroupRunner
+  private readonly outbox: BatchOutbox
+  private readonly idled = new Signal()
+  private isClosing = false
+  /** The client sends nothing more. */
+  private isEnding = false
+  /**
+   * The connection waits for bytes from the client. If false, it waits for room, and the client cannot finish its
+   * frame.
+   */
+  private isRead = false
+  private framesRead = 0
+  private seen = { framesRead: 0, writesDone: 0, idleChecks: 0 }
+
+  private readonly version: number
+
+  /** `version` is that of the protocol. Without `caller`, the program itself calls. */
+  constructor(
+    kv: Kv.Kv["Service"],
+    budget: MemoryBudget,
+    context: Context.Context<never>,
+    scope: Scope.Scope,
+    version: number = Hello.versionMax,
+    caller?: Caller
+  ) {
+    this.version = version
+    const load = this.load = new ConnectionLoad(budget)
+    const outbox = this.outbox = new BatchOutbox((operations, bytes) => {
+      load.taken(operations, bytes)
+      this.report()
+      load.answered()
+    })
+    const completed = () => {
+      this.report()
+      outbox.filled.raise()
+    }
+    this.runner = new GroupRunner({ kv, load, context, scope, caller, reply: this.reply, completed })
+  }
+
+  /** Serves until the client disconnects or breaks the protocol. Call it once. */
+  run(
+    pull: Effect.Effect<NonEmptyReadonlyArray<Uint8Array>, Socket.SocketError>,
+    writer: Socket.Writer
+  ): Effect.Effect<void, Socket.SocketError> {
+    const untilRoom: Effect.Effect<void> = Effect.suspend(() =>
+      this.decidesToRead() ? Effect.void : Effect.andThen(this.load.untilRoom, untilRoom)
+    )
+    const read = Effect.whileLoop({
+      while: () => this.violation === undefined,
+      body: () => this.decidesToRead() ? pull : Effect.andThen(untilRoom, pull),
+      step: (chunks) => this.receive(chunks)
+    })
+    const write = Effect.whileLoop({
+      while: () => true,
+      body: () => Effect.andThen(this.outbox.filled.wait, Effect.andThen(Effect.yieldNow, this.outbox.flush(writer))),
+      step: () => {
+        if (this.isClosing || this.isEnding) this.idled.raise()
+      }
+    })
+    const farewell = Effect.suspend(() => {
+      const violation = this.violation
+      return violation === undefined ? Effect.void : this.notify(writer, violation.code, violation.message)
+    })
+    return Effect.andThen(Effect.raceFirst(read, write), farewell)
+  }
+
+  /** From now on, replies to new batches are `Stopped`, and the client is asked to use another member. */
+  close(): void {
+    this.isClosing = true
+    this.outbox.tell("ShuttingDown", "this member is shutting down: go on with another one")
+  }
+
+  /** Notifies the client whether this member leads. */
+  leads(isLeading: boolean): void {
+    this.outbox.tell(isLeading ? "Leading" : "NotLeading", "")
+  }
+
+  /** Waits until no request is in progress and all replies have been sent. Call it after `close`, from one fiber. */
+  readonly idle: Effect.Effect<void> = Effect.suspend(() =>
+    this.load.operations === 0 && this.outbox.isEmpty && !this.decoder.isMidFrame
+      ? Effect.void
+      : Effect.andThen(this.idled.wait, this.idle)
+  )
+
+  /** Waits until all complete batches have their replies sent. For a client that sends nothing more. */
+  readonly answered: Effect.Effect<void> = Effect.suspend(() => {
+    this.isEnding = true
+    return this.load.operations === 0 && this.outbox.isEmpty
+      ? Effect.void
+      : Effect.andThen(this.idled.wait, this.answered)
+  })
+
+  /** Releases its memory budget. Nothing is received or sent any more. */
+  end(): void {
+    this.load.end()
+  }
+
+  /** Call it at a steady interval. True if there was no progress for too many calls while some was due. */
+  isStalled(): boolean {
+    const { framesRead, outbox, seen } = this
+    const { writesDone } = outbox
+    const waits = outbox.isWriting || (this.decoder.isMidFrame && this.isRead)
+    const moved = seen.framesRead !== framesRead || seen.writesDone !== writesDone
+    this.seen = { framesRead, writesDone, idleChecks: waits && !moved ? seen.idleChecks + 1 : 0 }
+    return this.seen.idleChecks >= Limits.stallChecksMax
+  }
+
+  /** Sends the reason why the connection ends, after the frame that is being written. */
+  notify(
+    writer: Socket.Writer,
+    code: BatchReply.Notice["code"],
+    message: string
+  ): Effect.Effect<void, Socket.SocketError> {
+    return this.outbox.notify(writer, code, message)
+  }
+
+  private decidesToRead(): boolean {
+    return this.isRead = this.load.mayRead
+  }
+
+  private receive(chunks: ReadonlyArray<Uint8Array>): void {
+    for (let i = 0; i < chunks.length && this.violation === undefined; i++) {
+      this.violation = this.decoder.push(chunks[i]!, this.onFrame) ?? this.violation
+    }
+    this.runner.startAll()
+    this.report()
+  }
+
+  private readonly onFrame = (frame: Uint8Array): void => {
+    if (this.violation !== undefined) return
+    this.framesRead++
+    const batch = BatchRequest.decode(frame)
+    if ("code" in batch) this.violation = batch
+    else this.admit(batch, frame.length)
+  }
+
+  private admit(batch: BatchRequest.Batch, frameBytes: number): void {
+    const { consistency, id, operations, stamp, timeoutMillis } = batch
+    let writes = 0
+    let hasScans = false
+    for (let i = 0; i < operations.length; i++) {
+      const operation = operations[i]!
+      if (operation._tag !== "Range") writes++
+      else if (operation.end.length > 0) hasScans = true
+    }
+    const bytes = frameBytes + operations.length * Limits.operationOverheadBytes
+    const groups = (writes > 0 ? 1 : 0) + (operations.length > writes ? 1 : 0)
+    const pending: Pending = { id, operations, consistency, stamp, bytes, writes, results: [], groups }
+    this.load.requested(operations.length, bytes)
+    if (writes > 0 && largeOf(pending) > Limits.rangeTransactionsMax) return this.refuse(pending, tooManyAnswers)
+    if (!this.isClosing && groups > 0) return this.runner.add(pending, hasScans, timeoutMillis)
+    this.refuse(pending, stopped)
+  }
+
+  private refuse(pending: Pending, why: Operation.Failed): void {
+    const { operations, results } = pending
+    this.reply(pending, operations.length === 0 ? results : new Array<Operation.Result>(operations.length).fill(why))
+    this.outbox.filled.raise()
+  }
+
+  private readonly reply = (pending: Pending, results: ReadonlyArray<Operation.Result>): void => {
+    const bytes = BatchReply.encode(pending.id, this.version > 1 ? results : results.map(asFirstVersion))
+    this.load.replied(pending.bytes, bytes.length)
+    this.outbox.add(bytes, pending.operations.length)
+  }
+
+  private report(): void {
+    this.load.report(this.decoder.heldBytes)
+  }
+}
+
+/** What a client of the first version does not know. It shows the message, and does not repeat the operation. */
+const newReasons: ReadonlySet<string> = new Set<Operation.InvalidReason>(["NoSpace", "PermissionDenied"])
+
+const asFirstVersion = (result: Operation.Result): Operation.Result =>
+  result._tag === "Invalid" && newReasons.has(result.reason) ? { ...result, reason: "ValueTooLarge" } : result
+
+const tooManyAnswers: Operation.Failed = {
+  _tag: "Failed",
+  reason: "AnswerTooLarge",
+  message: `a batch may have at most ${Limits.rangeTransactionsMax} transactions that return keys: send fewer at a time`
+}
+
+const stopped: Operation.Failed = {
+  _tag: "Failed",
+  reason: "Stopped",
+  message: "this member is shutting down and has not carried this out: go on with another one"
+}

@@ -1,0 +1,85 @@
+/** The gateway for batches: the hello, then a `BatchConnection`. It closes connections that make no progress. */
+import { Kv } from "@dkv/kv"
+import { Effect, Layer, Stream } from "effect"
+import { BatchConnection } from "./BatchConnection.ts"
+import { Gateways } from "../Gateways.ts"
+import type { Connection } from "../Gateways.ts"
+import { answering } from "./HalfClose.ts"
+import * as Handshake from "./Handshake.ts"
+import { MemoryBudget } from "../backend/MemoryBudget.ts"
+import { Leadership } from "../backend/Leadership.ts"
+import * as Limits from "../Limits.ts"
+
+/** Serves reads and writes of keys from `Kv`, and notifies clients whether this member leads. */
+export const layer: Layer.Layer<never, never, Gateways | Kv.Kv> = Layer.effectDiscard(
+  Effect.gen(function*() {
+    const kv = yield* Kv.Kv
+    const gateways = yield* Gateways
+    const budget = new MemoryBudget()
+    const watched = new Map<BatchConnection, () => void>()
+    let isLeading = false
+
+    const serve = Effect.fnUntraced(function*(connection: Connection) {
+      const { pull, version, writer } = yield* Handshake.accept(connection, "batch")
+      const scope = yield* Effect.scope
+      const context = yield* Effect.context<never>()
+      const batches = new BatchConnection(kv, budget, context, scope, version, connection.identity?.caller)
+      batches.leads(isLeading)
+      const stalled = Effect.callback<void>((resume) => {
+        watched.set(batches, () => resume(Effect.void))
+      })
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => {
+          watched.delete(batches)
+          batches.end()
+        })
+      )
+      const closed = Effect.gen(function*() {
+        yield* connection.closing
+        batches.close()
+        yield* Effect.sleep(Limits.farewellMillis)
+        yield* batches.idle
+      })
+      // A client that has disconnected looks like one that waits for its replies, until the second notice to it fails.
+      const probe = Effect.andThen(
+        Effect.sync(() => batches.leads(isLeading)),
+        Effect.sleep(Limits.halfClosedCheckMillis)
+      )
+      const answered = Effect.raceFirst(batches.answered, Effect.forever(probe))
+      yield* Effect.raceAllFirst([
+        batches.run(answering(connection, pull, answered), writer),
+        Effect.andThen(stalled, batches.notify(writer, "Stalled", "no progress for too long")),
+        closed
+      ])
+    })
+
+    yield* Effect.forkScoped(
+      Effect.forever(
+        Effect.andThen(
+          Effect.sleep(Limits.stallCheckMillis),
+          Effect.sync(() => {
+            for (const [batches, cut] of watched) if (batches.isStalled()) cut()
+          })
+        )
+      )
+    )
+    yield* Leadership.pipe(
+      Effect.flatMap(Stream.runForEach((leads) =>
+        Effect.sync(() => {
+          isLeading = leads
+          for (const batches of watched.keys()) batches.leads(leads)
+        })
+      )),
+      Effect.forkScoped
+    )
+    yield* gateways.register(
+      "batch",
+      (connection) =>
+        Effect.catchTag(
+          serve(connection),
+          "SocketError",
+          (error) => Effect.logDebug(`batch connection from ${connection.remote} ended: ${error.message}`)
+        )
+    )
+  })
+)

@@ -1,0 +1,188 @@
+/**
+ * Operations of several batches that go to the key-value service in one call, and how their results get back to the
+ * batches. A batch with writes and reads is part of two groups.
+ */
+import { Operation } from "@dkv/protocol"
+import { Limits as RaftLimits } from "@dkv/raft"
+import * as Limits from "../Limits.ts"
+
+/** A batch in progress. */
+export interface Pending {
+  readonly id: number
+  readonly operations: ReadonlyArray<Operation.Operation>
+  readonly consistency: Operation.Consistency
+  readonly stamp: Operation.Stamp | undefined
+  /** Its memory, which is more than its commands take in the log. */
+  readonly bytes: number
+  readonly writes: number
+  readonly results: Array<Operation.Result>
+  /** Groups that have not returned their results yet. */
+  groups: number
+}
+
+/** The kind of a read is how stale its result may be: not at all, up to a bound, or any. */
+export type ReadKind = "linearizable" | "bounded" | "stale"
+export type ChangeKind = "write" | "transaction"
+export type Kind = ChangeKind | ReadKind
+
+export const changeKindOf = (operations: ReadonlyArray<Operation.Operation>): ChangeKind =>
+  operations.some(({ _tag }) => _tag === "Transaction") ? "transaction" : "write"
+
+export const kindOf = (consistency: Operation.Consistency): ReadKind =>
+  typeof consistency === "string" ? consistency : "bounded"
+
+/** The number of transactions whose results may be large. */
+export const largeOf = ({ operations }: Pick<Pending, "operations">): number => {
+  let large = 0
+  for (let i = 0; i < operations.length; i++) {
+    const operation = operations[i]!
+    if (operation._tag === "Transaction" && Operation.returnsKeys(operation)) large++
+  }
+  return large
+}
+
+/** Mutable until it starts. */
+export class Group {
+  readonly kind: Kind
+  readonly batches: Array<Pending> = []
+  operations = 0
+  timeoutMillis = 0
+  /** The reply may be large, so the group waits until there is room for one. */
+  isHeavy = false
+  /** Transactions whose results may be large. */
+  private large = 0
+  /** Bytes reserved for the reply, if the group did not wait. */
+  allowance = 0
+  private bytes = 0
+  private readonly runs: Array<Operation.Run> = []
+  private maxStalenessMillis = Infinity
+
+  constructor(kind: Kind) {
+    this.kind = kind
+  }
+
+  private largeIn(pending: Pending): number {
+    return this.kind === "transaction" ? largeOf(pending) : 0
+  }
+
+  private get isChange(): boolean {
+    return this.kind === "write" || this.kind === "transaction"
+  }
+
+  /**
+   * Whether the group stays within the limits of a raft group after `count` operations of `pending`. A single batch
+   * always fits.
+   */
+  fits(pending: Pending, count: number): boolean {
+    const large = this.largeIn(pending)
+    return (!this.isChange || isOfOne(this.batches[0]?.stamp, pending.stamp)) &&
+      (large > 0) === (this.large > 0) && this.large + large <= Limits.rangeTransactionsMax &&
+      this.operations + count <= RaftLimits.groupCommandsMax &&
+      this.bytes + pending.bytes <= RaftLimits.groupBytesMax
+  }
+
+  join(pending: Pending, count: number, wantedMillis: number): void {
+    const timeoutMillis = Math.min(wantedMillis, Limits.batchTimeoutMillisMax)
+    this.batches.push(pending)
+    this.operations += count
+    this.bytes += pending.bytes
+    if (timeoutMillis > this.timeoutMillis) this.timeoutMillis = timeoutMillis
+    this.large += this.largeIn(pending)
+    if (this.large > 0) this.isHeavy = true
+    if (this.isChange) { for (const run of pending.stamp?.runs ?? []) this.runs.push(run) }
+    else if (typeof pending.consistency !== "string") {
+      this.maxStalenessMillis = Math.min(this.maxStalenessMillis, pending.consistency.maxStalenessMillis)
+    }
+  }
+
+  /** The stamp of the writes. If one batch reports replies as received, this also holds for the batches after it. */
+  get stamp(): Operation.Stamp | undefined {
+    const stamp = this.batches[0]?.stamp
+    return stamp === undefined ? undefined : { ...stamp, runs: this.runs }
+  }
+
+  /** The consistency that is strict enough for all reads of the group. */
+  get consistency(): Operation.Consistency {
+    return this.kind === "stale" || this.kind === "linearizable"
+      ? this.kind
+      : { maxStalenessMillis: this.maxStalenessMillis }
+  }
+
+  get writes(): Array<Operation.Write> {
+    const writes: Array<Operation.Write> = []
+    for (const { operations } of this.batches) {
+      for (let i = 0; i < operations.length; i++) {
+        const operation = operations[i]!
+        if (operation._tag !== "Range" && operation._tag !== "Transaction") writes.push(operation)
+      }
+    }
+    return writes
+  }
+
+  get transactions(): Array<Operation.Transaction> {
+    return this.batches.flatMap(({ operations }) => operations.filter((each) => each._tag === "Transaction"))
+  }
+
+  get ranges(): Array<Operation.Range> {
+    const ranges: Array<Operation.Range> = []
+    for (const { operations } of this.batches) {
+      for (let i = 0; i < operations.length; i++) {
+        const operation = operations[i]!
+        if (operation._tag === "Range") ranges.push(operation)
+      }
+    }
+    return ranges
+  }
+
+  /**
+   * Passes each batch its part of `results`, which are in the order of the operations, and calls `reply` for each
+   * complete batch.
+   *
+   * One call to the service has a limit for the size of all its answers. A batch whose results were cut because of the
+   * batches before it, or because too little room was reserved, goes into a new heavy group. That group is returned, to
+   * be read again. This makes progress, because the first batch of a heavy group always gets an answer.
+   */
+  settle(
+    results: ReadonlyArray<Operation.Result>,
+    reply: (pending: Pending, results: ReadonlyArray<Operation.Result>) => void
+  ): Group | undefined {
+    let again: Group | undefined
+    let at = 0
+    for (const pending of this.batches) {
+      const own = this.isChange ? pending.writes : pending.operations.length - pending.writes
+      if ((at > 0 || !this.isHeavy) && !this.isChange && cameShort(results, at, own)) {
+        again ??= new Group(this.kind)
+        again.isHeavy = true
+        again.join(pending, own, this.timeoutMillis)
+      } else if (own === pending.operations.length) {
+        reply(pending, own === results.length ? results : results.slice(at, at + own))
+      } else {
+        this.scatter(pending, results, at)
+        if (--pending.groups === 0) reply(pending, pending.results)
+      }
+      at += own
+    }
+    return again
+  }
+
+  /** Puts the results into the places of their operations, in a batch with reads and writes. */
+  private scatter(pending: Pending, results: ReadonlyArray<Operation.Result>, from: number): void {
+    const isWrite = this.isChange
+    let at = from
+    for (let i = 0; i < pending.operations.length; i++) {
+      if ((pending.operations[i]!._tag !== "Range") === isWrite) pending.results[i] = results[at++]!
+    }
+  }
+}
+
+/** Whether two batches have the same client session, or both have none. */
+const isOfOne = (one: Operation.Stamp | undefined, other: Operation.Stamp | undefined): boolean =>
+  one?.session.index === other?.session.index && one?.session.term === other?.session.term
+
+const cameShort = (results: ReadonlyArray<Operation.Result>, from: number, count: number): boolean => {
+  for (let i = from; i < from + count; i++) {
+    const result = results[i]!
+    if (result._tag === "Invalid" && result.reason === "AnswerTooLarge") return true
+  }
+  return false
+}

@@ -1,0 +1,122 @@
+/**
+ * The server side of the native hello. It reads the versions that the client offers, replies, and returns the rest of
+ * the stream.
+ */
+import { Bytes, Hello, Limits as WireLimits, Login } from "@dkv/protocol"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import type { NonEmptyReadonlyArray } from "effect/Array"
+import { Socket } from "effect/socket"
+import type { Connection } from "../Gateways.ts"
+import * as Limits from "../Limits.ts"
+
+export interface Accepted {
+  /** The bytes after the hello, then the rest of the stream. */
+  readonly pull: Effect.Effect<NonEmptyReadonlyArray<Uint8Array>, Socket.SocketError>
+  readonly writer: Socket.Writer
+  /** The version of the protocol that both sides know. */
+  readonly version: number
+}
+
+/**
+ * Replies to the hello. Fails if the client disconnects, is too slow, or is refused. A refused client has received the
+ * reason.
+ */
+export const accept = (
+  connection: Connection,
+  kind: Hello.Kind
+): Effect.Effect<Accepted, Socket.SocketError, Scope.Scope> => answer(connection, kind)
+
+/** Refuses the hello, so that the client tries again, here or at another member. */
+export const sendAway = (connection: Connection, kind: Hello.Kind, why: string): Effect.Effect<void> =>
+  Effect.ignore(Effect.scoped(answer(connection, kind, why)))
+
+const answer = Effect.fnUntraced(function*(
+  connection: Connection,
+  kind: Hello.Kind,
+  whyNotNow?: string
+): Effect.fn.Return<Accepted, Socket.SocketError, Scope.Scope> {
+  const writer = yield* connection.socket.writer
+  const pull = yield* Socket.readerBytes(connection.socket)
+  let hello: Uint8Array = new Uint8Array(0)
+  const { clientHelloBytes } = Hello
+  const lengthOf = () => clientHelloBytes + (hello.length < clientHelloBytes ? 0 : Hello.loginBytes(hello))
+  const read = Effect.whileLoop({
+    while: () => hello.length < lengthOf() && lengthOf() <= clientHelloBytes + WireLimits.loginBytesMax,
+    body: () => pull,
+    step: (chunks) => {
+      hello = Bytes.concat([hello, ...chunks])
+    }
+  })
+  yield* Effect.raceFirst(
+    Effect.timeoutOrElse(read, {
+      duration: Limits.handshakeMillis,
+      orElse: () => Effect.fail(refused("no hello in time"))
+    }),
+    Effect.andThen(connection.closing, Effect.fail(refused("shutting down")))
+  )
+  const length = lengthOf()
+  const listen = Effect.whileLoop({
+    while: () => hello.length < length + Limits.earlyBytesMax,
+    body: () => pull,
+    step: (chunks) => {
+      hello = Bytes.concat([hello, ...chunks])
+    }
+  })
+  const judged = Hello.judge(hello)
+  const refusal = judged._tag === "Refused"
+    ? judged
+    : whyNotNow !== undefined
+    ? notNow(whyNotNow)
+    : length === clientHelloBytes
+    ? undefined
+    : length > clientHelloBytes + WireLimits.loginBytesMax
+    ? untrusted(`a login has at most ${WireLimits.loginBytesMax} bytes`)
+    : yield* Effect.raceFirst(
+      logIn(connection, hello.subarray(clientHelloBytes, length)),
+      // If the client hangs up, its password is not checked any more.
+      Effect.andThen(listen, Effect.never)
+    )
+  const verdict = refusal ?? judged
+  // An older client takes every refusal for a final one, but tries again after a closed connection. Its admin calls fail in both
+  // cases, so they get the reason.
+  const isMisread = refusal?.isTemporary === true && judged._tag === "Accepted" &&
+    judged.version < Hello.since.tryAgain &&
+    !(kind === "rpc" && whyNotNow !== undefined)
+  if (!isMisread) yield* writer.write(Hello.encodeServer(kind, verdict))
+  if (verdict._tag === "Refused") return yield* refused(verdict.message)
+  let rest: Uint8Array | undefined = hello.length > length ? hello.subarray(length) : undefined
+  return {
+    writer,
+    version: verdict.version,
+    pull: rest === undefined ? pull : Effect.suspend(() => {
+      if (rest === undefined) return pull
+      const first = rest
+      rest = undefined
+      return Effect.succeed<NonEmptyReadonlyArray<Uint8Array>>([first])
+    })
+  }
+})
+
+type Refusal = Extract<Hello.Verdict, { readonly _tag: "Refused" }>
+
+const untrusted = (message: string): Refusal => ({ _tag: "Refused", message, isUntrusted: true })
+
+const notNow = (message: string): Refusal => ({ _tag: "Refused", message, isTemporary: true })
+
+/** Returns why the login of a client is refused. */
+const logIn = ({ identity }: Connection, bytes: Uint8Array): Effect.Effect<Refusal | undefined> => {
+  const login = Login.decode(bytes)
+  if (login === undefined) {
+    return Effect.succeed(untrusted("this login cannot be read: upgrade this member, or use an older client"))
+  }
+  return Effect.matchEffect(identity?.login(login) ?? Effect.undefined, {
+    onSuccess: (denial) => Effect.succeed(denial === undefined ? undefined : untrusted(denial)),
+    // After too many passwords, clients must not try again at once: they would take all the time of this member.
+    onFailure: ({ isBehind, message }) =>
+      Effect.as(Effect.sleep(isBehind ? 0 : Limits.loginPauseMillis), notNow(message))
+  })
+}
+
+const refused = (reason: string): Socket.SocketError =>
+  new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1002, closeReason: reason }) })

@@ -1,0 +1,90 @@
+/**
+ * The gateway for admin calls: the hello, then Effect RPC in schema binary, served by `AdminService`. It closes
+ * connections that make no progress.
+ */
+import { Admin, RpcWire } from "@dkv/protocol"
+import type { RaftNode } from "@dkv/raft"
+import { Effect, Layer, Queue } from "effect"
+import { RpcSerialization, RpcServer } from "effect/rpc"
+import { layer as layerHandlers } from "../backend/AdminService.ts"
+import { Gateways } from "../Gateways.ts"
+import type { Connection } from "../Gateways.ts"
+import { answering } from "./HalfClose.ts"
+import * as Handshake from "./Handshake.ts"
+import * as Limits from "../Limits.ts"
+import type { MemberInfo } from "../backend/MemberInfo.ts"
+import { RpcCallers } from "./RpcCallers.ts"
+import { RpcConnection } from "./RpcConnection.ts"
+
+/** Passes connections of the client port with admin calls to the server of Effect RPC. */
+const layerProtocol: Layer.Layer<
+  RpcServer.Protocol,
+  never,
+  Gateways | RpcSerialization.RpcSerialization | RpcCallers
+> = Layer
+  .effect(
+    RpcServer.Protocol,
+    Effect.gen(function*() {
+      const gateways = yield* Gateways
+      const serialization = yield* RpcSerialization.RpcSerialization
+      const disconnects = yield* Queue.unbounded<number>()
+      const connections = new Map<number, RpcConnection>()
+      const callers = yield* RpcCallers
+      let lastId = 0
+      return yield* RpcServer.Protocol.make((take) => {
+        const serve = Effect.fnUntraced(function*(connection: Connection) {
+          const { pull, writer } = yield* Handshake.accept(connection, "rpc")
+          const id = ++lastId
+          const calls = new RpcConnection(serialization.makeUnsafe())
+          connections.set(id, calls)
+          callers.set(id, connection.identity)
+          yield* Effect.addFinalizer(() => {
+            connections.delete(id)
+            callers.delete(id)
+            return Queue.offer(disconnects, id)
+          })
+          const stalled = Effect.sleep(Limits.stallCheckMillis).pipe(
+            Effect.repeat({ until: () => calls.isStalled() })
+          )
+          yield* Effect.raceAllFirst([
+            calls.run(answering(connection, pull, calls.answered), writer, (message) => take(id, message)),
+            stalled,
+            connection.closing
+          ])
+        })
+        const register = gateways.register(
+          "rpc",
+          (connection) =>
+            Effect.catchCause(
+              serve(connection),
+              (cause) => Effect.logDebug(`rpc connection from ${connection.remote} ended`, cause)
+            )
+        )
+        return Effect.as(register, {
+          disconnects,
+          send: (id: number, message: Parameters<RpcConnection["send"]>[0]) =>
+            Effect.sync(() => connections.get(id)?.send(message)),
+          end: () => Effect.void,
+          clientIds: Effect.sync(() => new Set(connections.keys())),
+          initialMessage: Effect.succeedNone,
+          supportsAck: true,
+          supportsTransferables: false,
+          supportsSpanPropagation: true,
+          supportsNotifications: false,
+          codecFor: serialization.codecFor
+        })
+      })
+    })
+  )
+
+/** Serves `Admin.group` from raft. */
+export const layer: Layer.Layer<never, never, Gateways | RaftNode.RaftNode | MemberInfo> = RpcServer.layer(
+  Admin.group,
+  // By default, a defect in one call would end all calls of its connection.
+  { disableTracing: true, disableFatalDefects: true, concurrency: Limits.rpcConcurrency }
+).pipe(
+  Layer.provide(layerHandlers),
+  Layer.provide(layerProtocol),
+  Layer.provide(RpcWire.layerSerialization),
+  Layer.provide(Layer.sync(RpcCallers, () => new Map()))
+)
