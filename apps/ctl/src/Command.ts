@@ -12,7 +12,7 @@ import { root } from "./Session.ts"
 import * as SettingsCommand from "./admin/SettingsCommand.ts"
 import { exportKeys, importKeys } from "./transfer/TransferCommands.ts"
 import { transaction } from "./keys/TransactionCommand.ts"
-import * as TurnCommands from "./leases/LockCommands.ts"
+import * as LockCommands from "./leases/LockCommands.ts"
 import { watch } from "./keys/WatchCommand.ts"
 
 /** Help indents the first line only. */
@@ -41,8 +41,8 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       range,
       transaction,
       watch,
-      TurnCommands.lock,
-      TurnCommands.elect,
+      LockCommands.lock,
+      LockCommands.elect,
       LeaseCommands.grant,
       LeaseCommands.keepAlive,
       LeaseCommands.show,

@@ -17,7 +17,7 @@ import * as LeaseKeeper from "./expiry/LeaseKeeper.ts"
 import * as Limits from "./Limits.ts"
 import * as Permits from "./rights/Permits.ts"
 import {
-  type AccessLine,
+  type AccessSource,
   monotonicMillis,
   newOperations,
   noAccess,
@@ -31,7 +31,7 @@ import * as SpaceCount from "./service/SpaceCount.ts"
 import * as TransactionKeys from "./command/TransactionKeys.ts"
 import type { WriteOp, RangeOp, RangeResult } from "./Types.ts"
 import * as UsersOnly from "./service/UsersOnly.ts"
-import * as WatchLines from "./service/WatchService.ts"
+import * as WatchService from "./service/WatchService.ts"
 
 export * from "./KvService.ts"
 export type * from "./Types.ts"
@@ -45,7 +45,7 @@ const make = Effect.gen(function*() {
 
   // Without a state there is nothing to read, and the other members check what this one proposes.
   const access = () => reader.access?.() ?? Access.initial
-  const line: AccessLine = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys ?? [] }
+  const line: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys ?? [] }
 
   const readState = (ops: ReadonlyArray<RangeOp>, answerBytesMax: number | undefined) =>
     Effect.mapError(reader.read(ops, answerBytesMax), stopped)
@@ -142,7 +142,7 @@ const make = Effect.gen(function*() {
       ? effect
       : Effect.andThen(ownSession(options), effect)
   const { backup, history, leases, space } = reader
-  const watches = yield* WatchLines.make(raft, reader)
+  const watches = yield* WatchService.make(raft, reader)
   const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases, reader.access)
   return Kv.of({
     ...operations,
@@ -213,7 +213,7 @@ const tooLate = new RaftError({
 const withoutData = (what: string) => Effect.fail(new RaftError({ reason: "Witness", message: what }))
 
 /** Some users exist, so a write says that it is from the program. */
-const someAccess: AccessLine = {
+const someAccess: AccessSource = {
   access: () => ({ ...Access.initial, users: new Map([[Access.rootUser, { hash: "", roles: [] }]]) }),
   keysOf: () => []
 }

@@ -9,7 +9,7 @@ import type { Access, Caller } from "./users/Access.ts"
 import type { KeptHistory, RangeOp, RangeResult } from "./Types.ts"
 import type { LeaseTable } from "./lease/LeaseTable.ts"
 import type { Space } from "./format/Space.ts"
-import type { StateLine } from "./watch/Watches.ts"
+import type { StateWatchStream } from "./watch/Watches.ts"
 
 export class KvReader extends Context.Service<KvReader, {
   /**
@@ -52,7 +52,7 @@ export class KvReader extends Context.Service<KvReader, {
    * Optional: opens a line of watches, which has to be closed. Undefined while there is no state. `caller` is as in
    * `Watches`.
    */
-  readonly watch?: (caller?: () => Caller) => StateLine | undefined
+  readonly watch?: (caller?: () => Caller) => StateWatchStream | undefined
 
   /** Optional: tells all lines how far they are, once they have every change that is applied now. */
   readonly watchProgress?: Effect.Effect<void>

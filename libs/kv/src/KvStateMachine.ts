@@ -19,7 +19,7 @@ import * as SpaceCount from "./service/SpaceCount.ts"
 import * as Store from "./apply/Store.ts"
 import { fromStorage } from "./format/StoreFailure.ts"
 import * as StoreSnapshot from "./snapshot/StoreSnapshot.ts"
-import { WatchLine } from "./watch/WatchStream.ts"
+import { WatchStream } from "./watch/WatchStream.ts"
 
 export type Options = Store.Options
 
@@ -64,7 +64,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     countSpace: SpaceCount.measure(store),
     leases: () => store.leases,
     access: () => store.access,
-    watch: (caller) => new WatchLine(store, caller),
+    watch: (caller) => new WatchStream(store, caller),
     watchProgress: store.watches.progress,
     backup: (about) => Backup.stream(store, about)
   })

@@ -14,4 +14,10 @@ export * as Access from "./users/Access.ts"
 export type { AccessChange } from "./users/AccessChange.ts"
 export type { Refusal } from "./users/AccessDraft.ts"
 export type { Accounts } from "./users/Accounts.ts"
-export type { StateLine, Watches, WatchLine } from "./watch/Watches.ts"
+export type {
+  StateWatchStream,
+  StateWatchStream as StateLine,
+  Watches,
+  WatchStream,
+  WatchStream as WatchLine
+} from "./watch/Watches.ts"

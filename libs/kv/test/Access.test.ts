@@ -9,7 +9,7 @@ import { idOfToken } from "../src/lease/LeaseTable.ts"
 import * as Outcome from "../src/command/Outcome.ts"
 import * as Permits from "../src/rights/Permits.ts"
 import { type Permission, Rights } from "../src/users/Rights.ts"
-import * as Writer from "../src/command/CallerPrefix.ts"
+import * as CallerPrefix from "../src/command/CallerPrefix.ts"
 import { bytes, del, type Machine, open, put, remove, swap } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 import { Dice } from "./Model.ts"
@@ -34,7 +34,10 @@ const accessOf = (kv: Machine): Access.Access => kv.reader.access!()!
 /** A write of this caller, checked against the present rights or those of `revision`. */
 const by = (kv: Machine, caller: Access.Caller, op: Parameters<typeof Command.encode>[0], revision?: number) => {
   const access = accessOf(kv)
-  return Command.encodeAll([op], Writer.prefixOf({ ...access, revision: revision ?? access.revision }, caller))[0]!
+  return Command.encodeAll(
+    [op],
+    CallerPrefix.prefixOf({ ...access, revision: revision ?? access.revision }, caller)
+  )[0]!
 }
 
 const resultOf = (outcome: Uint8Array): string => {
@@ -191,7 +194,7 @@ describe("with authorization on", () => {
       yield* kv.applyBytes(more.map(change))
       const { revision } = accessOf(kv)
       const steps = (caller: string, ...success: ReadonlyArray<Operation.Step>) =>
-        Command.encodeTransaction(transaction({ success }), Writer.prefixOf(accessOf(kv), caller))
+        Command.encodeTransaction(transaction({ success }), CallerPrefix.prefixOf(accessOf(kv), caller))
       const set = (key: string): Operation.Step => ({ _tag: "Put", key: bytes(key), value: bytes(""), lease: 7 })
       const outcomes = yield* kv.applyBytes([
         by(kv, "bob", swap("w/1", "x", 0), revision - 1),
@@ -229,7 +232,7 @@ describe("with authorization on", () => {
       const tokens = () => [...accessOf(kv).tokens.keys()].sort().join("")
       const revoke = Command.encodeTransaction(
         transaction({ success: [{ _tag: "Revoke", id: idOfToken("a") }] }),
-        Writer.prefixOf(accessOf(kv), "root")
+        CallerPrefix.prefixOf(accessOf(kv), "root")
       )
       yield* kv.applyBytes(["a", "b", "c"].map(login))
       assert.strictEqual(tokens(), "abc")

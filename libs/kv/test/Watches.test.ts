@@ -5,7 +5,7 @@ import { Effect, Fiber } from "effect"
 import * as Command from "../src/command/Command.ts"
 import * as Limits from "../src/Limits.ts"
 import * as TransactionChecks from "../src/command/TransactionChecks.ts"
-import type { StateLine } from "../src/watch/Watches.ts"
+import type { StateWatchStream } from "../src/watch/Watches.ts"
 import { bytes, chunksOf, del, install, open, put, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 import { Dice, Model, names, randomTransaction, randomWrite } from "./Model.ts"
@@ -22,7 +22,7 @@ const watch = (id: number, key: string, end: string, options: Partial<Watch.Watc
 })
 
 /** Takes everything that a line has. */
-const drain = Effect.fnUntraced(function*(line: StateLine) {
+const drain = Effect.fnUntraced(function*(line: StateWatchStream) {
   const taken: Array<Watch.Delivery> = []
   const reading = yield* Effect.forkChild(Effect.forever(
     Effect.map(Effect.orDie(line.next), (deliveries) => void taken.push(...deliveries))
@@ -87,11 +87,11 @@ describe("watches", () => {
         const model = new Model()
         const kv = yield* open(new MapStorage())
         const all: Array<Wanted> = []
-        const lines: Array<{ readonly line: StateLine; readonly watches: Map<number, Wanted> }> = []
+        const lines: Array<{ readonly line: StateWatchStream; readonly watches: Map<number, Wanted> }> = []
         let compacted = 0
         let ids = 0
 
-        const begin = (line: StateLine, watches: Map<number, Wanted>): void => {
+        const begin = (line: StateWatchStream, watches: Map<number, Wanted>): void => {
           const from = dice.roll(3) === 0 ? 0 : Math.max(1, model.revision - dice.roll(300) + 3)
           const request = watch(++ids, dice.pick(names), dice.pick(["", "\0", "b", "k4", "z"]), {
             from,
@@ -104,7 +104,7 @@ describe("watches", () => {
           watches.set(request.id, wanted)
         }
 
-        const read = Effect.fnUntraced(function*(line: StateLine, watches: Map<number, Wanted>) {
+        const read = Effect.fnUntraced(function*(line: StateWatchStream, watches: Map<number, Wanted>) {
           let parts = 0
           for (const delivery of yield* drain(line)) {
             if (delivery._tag === "Compacted") watches.get(delivery.id)!.compacted = delivery.revision

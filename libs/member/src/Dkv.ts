@@ -10,7 +10,7 @@ import { RaftNode } from "@dkv/raft"
 import type { MemberStopped } from "@dkv/raft"
 import { Control, MemoryNetwork } from "@dkv/transport"
 import { Context, Effect, Layer, Option } from "effect"
-import * as Answers from "./run/ControlHandlers.ts"
+import * as ControlHandlers from "./run/ControlHandlers.ts"
 import * as Bootstrap from "./membership/Bootstrap.ts"
 import * as ClientSide from "./run/ClientSide.ts"
 import type { DkvError } from "./DkvError.ts"
@@ -18,7 +18,7 @@ import * as MemberSupervisor from "./run/MemberSupervisor.ts"
 import * as Limits from "./Limits.ts"
 import type { Parts } from "./Parts.ts"
 import * as DisableAuth from "./repair/DisableAuth.ts"
-import * as LeaseLine from "./run/LeaseForwarding.ts"
+import * as LeaseForwarding from "./run/LeaseForwarding.ts"
 import * as MemberIdentity from "./identity/MemberIdentity.ts"
 import * as MemberOptions from "./config/MemberOptions.ts"
 import * as MemoryParts from "./MemoryParts.ts"
@@ -65,7 +65,7 @@ export const layer = <E, R>(
     const full = yield* Effect.fromResult(MemberOptions.fill(options))
     yield* TakeOver.settle(parts)
     const self = yield* MemberIdentity.make(full)
-    yield* Answers.serve(self)
+    yield* ControlHandlers.serve(self)
     const bootstrap = Bootstrap.runWithin(self, options.joinTimeout)
     const hasCluster = Option.isSome(self.record().clusterId)
     yield* hasCluster || parts.opensWhileWaiting !== true
@@ -109,7 +109,7 @@ const composed = <E, R>(
 ) => {
   const kv = self.record().witness
     ? Kv.layerWitness
-    : Layer.provideMerge(LeaseLine.served(self), Layer.provide(Kv.layer, LeaseLine.layer(self)))
+    : Layer.provideMerge(LeaseForwarding.served(self), Layer.provide(Kv.layer, LeaseForwarding.layer(self)))
   return Layer.effect(Dkv, run(options, self)).pipe(
     Layer.provideMerge(ClientSide.layer(options, self, parts.clientPort)),
     Layer.provideMerge(Layer.provideMerge(kv, MemberSupervisor.layer(options, parts, self)))

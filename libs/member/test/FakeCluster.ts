@@ -7,7 +7,7 @@ import type { RaftNode } from "@dkv/raft"
 import { Control } from "@dkv/transport"
 import { Effect, Exit, Option, Scope, Stream } from "effect"
 import type { Fiber } from "effect"
-import * as Answers from "../src/run/ControlHandlers.ts"
+import * as ControlHandlers from "../src/run/ControlHandlers.ts"
 import * as Bootstrap from "../src/membership/Bootstrap.ts"
 import * as ControlMessage from "../src/control/ControlMessage.ts"
 import * as Founding from "../src/membership/Founding.ts"
@@ -96,7 +96,7 @@ export class FakeCluster {
           forceNewCluster: false,
           ...options
         }))
-        yield* Answers.serve(self)
+        yield* ControlHandlers.serve(self)
         const outcome = yield* Effect.forkIn(
           Effect.tap(Bootstrap.run(self), (record) =>
             Effect.gen({ self: this }, function*() {

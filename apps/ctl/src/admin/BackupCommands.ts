@@ -13,7 +13,7 @@ import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
-import * as Watched from "../cluster/CallDeadline.ts"
+import * as CallDeadline from "../cluster/CallDeadline.ts"
 import * as WholeFile from "../terminal/WholeFile.ts"
 
 const file = (description: string) => Argument.String("file").pipe(Argument.withDescription(description))
@@ -63,7 +63,7 @@ export const backupSave = Command.make(
       const about = yield* Effect.retry(write, {
         times: endpoints.length - 1,
         while: (error) =>
-          error._tag !== "ClusterError" || !Watched.isUnavailable(error) || bytes === 0
+          error._tag !== "ClusterError" || !CallDeadline.isUnavailable(error) || bytes === 0
             ? Effect.succeed(false)
             : Effect.as(warn(`${error.message}; the backup begins again from another member`), true)
       }).pipe(Effect.catchTag(

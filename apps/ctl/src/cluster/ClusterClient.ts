@@ -7,7 +7,7 @@ import type { Settings } from "../Settings.ts"
 import { coordination } from "./Coordination.ts"
 import { fromClient, withGrant } from "./ClientFailure.ts"
 import type { Pair } from "./ImportRecord.ts"
-import * as Watched from "./CallDeadline.ts"
+import * as CallDeadline from "./CallDeadline.ts"
 
 /** Connects to the cluster over TCP when the first call is made. */
 export const layer = (settings: Settings): Layer.Layer<Cluster> =>
@@ -22,11 +22,11 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
       )
       const client = Context.get(context, Client.Client)
       const ask = <A>(call: Effect.Effect<A, ClientError>) =>
-        Watched.run(settings, { isChange: false, close }, Effect.mapError(call, fromClient))
+        CallDeadline.run(settings, { isChange: false, close }, Effect.mapError(call, fromClient))
       const change = <A>(call: Effect.Effect<A, ClientError>) =>
-        Watched.run(settings, { isChange: true, close }, Effect.mapError(call, fromClient))
+        CallDeadline.run(settings, { isChange: true, close }, Effect.mapError(call, fromClient))
       const waiting = <A>(call: (options: { readonly timeout: number }) => Effect.Effect<A, ClientError>) =>
-        Watched.untilReachable(settings, call)
+        CallDeadline.untilReachable(settings, call)
       const turns = coordination(settings, client, ask(answering(client)))
       return Cluster.of({
         put: (key, value, { ifRevision, lease, ttlMillis: ttl } = {}) =>
@@ -100,8 +100,8 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
         leaders: (name) => Stream.mapError(turns.leaders(name), withGrant(name, "read")),
         compact: (revision) => change(waiting((options) => client.compact(revision, options))),
         backup: Stream.catch(
-          Watched.streamUntilReachable(settings, client.backup),
-          (error) => Stream.fromEffect(Effect.flip(Watched.explain(settings, fromClient(error))))
+          CallDeadline.streamUntilReachable(settings, client.backup),
+          (error) => Stream.fromEffect(Effect.flip(CallDeadline.explain(settings, fromClient(error))))
         ),
         members: ask(waiting(client.members)),
         join: ({ clientAddress, id, learnerOnly, name, peerAddress, witness }) =>
@@ -143,7 +143,7 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
                 Layer.orDie(Client.layer(optionsOf(settings, [endpoint]))),
                 inner
               )
-              return yield* Watched.run(
+              return yield* CallDeadline.run(
                 { ...settings, endpoints: [endpoint], isPatient: false },
                 { isChange: false, close: Scope.close(inner, Exit.void) },
                 Effect.mapError(Context.get(context, Client.Client).status, fromClient)

@@ -6,7 +6,7 @@ import { fromClient } from "./ClientFailure.ts"
 import { ClusterError } from "./Cluster.ts"
 import type { Cluster, Turn } from "./Cluster.ts"
 import type { Settings } from "../Settings.ts"
-import * as Watched from "./CallDeadline.ts"
+import * as CallDeadline from "./CallDeadline.ts"
 
 type Calls = Pick<Cluster["Service"], "watch" | "take" | "tryTake" | "leaders">
 
@@ -29,11 +29,11 @@ export const coordination = (
   client: Client.Client["Service"],
   ready: Effect.Effect<unknown, ClusterError>
 ): Calls => {
-  const explain = (error: Failure) => Effect.flip(Watched.explain(settings, toClusterError(error)))
+  const explain = (error: Failure) => Effect.flip(CallDeadline.explain(settings, toClusterError(error)))
   const stream = <A>(stream: Stream.Stream<A, ClientError | Watch.Compacted>): Stream.Stream<A, ClusterError> =>
     Stream.unwrap(Effect.as(
       ready,
-      Stream.catch(Watched.streamUntilReachable(settings, stream), (error) => Stream.fromEffect(explain(error)))
+      Stream.catch(CallDeadline.streamUntilReachable(settings, stream), (error) => Stream.fromEffect(explain(error)))
     ))
   const taking = <A, R>(take: Effect.Effect<A, Failure, R>) =>
     Effect.andThen(ready, take.pipe(Effect.provideService(Client.Client, client), Effect.catch(explain)))

@@ -15,7 +15,7 @@ import { revisionFlag, valueOf } from "./ReadFlags.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
 import * as Text from "../terminal/Text.ts"
-import * as Watched from "../cluster/CallDeadline.ts"
+import * as CallDeadline from "../cluster/CallDeadline.ts"
 
 const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
 
@@ -106,7 +106,7 @@ export const watch = Command.make(
           ...Option.isNone(given.only) ? {} : { only: given.only.value }
         })
       const changes = given.initial ? presentFirst(cluster, bounds, watching) : watching(after)
-      yield* Effect.forkScoped(Watched.report(settings))
+      yield* Effect.forkScoped(CallDeadline.report(settings))
       if (program.length === 0) {
         return yield* Stream.runForEach(changes, (event) => Answer.print(format, Answer.changes(event, notation)))
       }

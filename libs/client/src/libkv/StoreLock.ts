@@ -10,7 +10,7 @@ import type { Bytes } from "../Client.ts"
 import * as Limits from "../Limits.ts"
 import { StoreError, toStoreError } from "./StoreError.ts"
 import * as Transaction from "../keys/Transaction.ts"
-import * as Turn from "../recipes/LockQueue.ts"
+import * as LockQueue from "../recipes/LockQueue.ts"
 
 export interface LockOptions {
   /** The value of the key while the lock is held. Default: empty. */
@@ -22,7 +22,7 @@ export interface LockOptions {
 }
 
 /** A lock that was acquired. */
-export interface Held extends Pick<Turn.Turn, "token" | "isHeld"> {
+export interface Held extends Pick<LockQueue.Turn, "token" | "isHeld"> {
   /** Completes with the reason when the lock is lost or released. */
   readonly lost: Effect.Effect<string>
 }
@@ -133,7 +133,7 @@ const acquire = Effect.fnUntraced(function*(
   { renewUntil = Effect.never, ttl = 0, value = "" }: LockOptions
 ): Effect.fn.Return<Acquired, StoreError, Scope.Scope> {
   const abandoned = yield* Latch.make(false)
-  const turn = yield* Turn.take(key, value, {
+  const turn = yield* LockQueue.take(key, value, {
     ttl: millisOf(ttl) === 0 ? Limits.storeLockMillis : ttl,
     renewUntil: Effect.raceFirst(renewUntil, abandoned.await)
   }).pipe(
@@ -148,7 +148,7 @@ const acquire = Effect.fnUntraced(function*(
   const revision = yield* whileHeld({ place, own: Transaction.put(key, value, { lease: turn.lease }) })
   const isHeld = Transaction.modRevision(turn.key, "=", revision)
   // Another write to the place makes `isHeld` false, and still keeps the next holder waiting.
-  const fence = Turn.patiently(Effect.suspend(() => client.transact({ if: [isHeld], then: { place } })))
+  const fence = LockQueue.patiently(Effect.suspend(() => client.transact({ if: [isHeld], then: { place } })))
 
   const ended = yield* Deferred.make<string>()
   yield* turn.whileHeld(Effect.andThen(untilChanged(client, key, revision), fence)).pipe(
@@ -174,7 +174,7 @@ const untilChanged = (client: Client["Service"], key: string, revision: number) 
   client.follow({ key, maxSilence: Limits.holderSilenceMillis }).pipe(
     Stream.filter((keys) => keys.get(key)?.modRevision !== revision),
     Stream.runHead,
-    Turn.patiently
+    LockQueue.patiently
   )
 
 const cannotLock = (key: string, what: string): Effect.Effect<never, StoreError> =>

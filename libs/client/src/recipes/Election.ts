@@ -23,11 +23,11 @@ import type { ClientError } from "../ClientError.ts"
 import { LeaseLost } from "./Lease.ts"
 import type { Bytes } from "../keys/Range.ts"
 import * as Transaction from "../keys/Transaction.ts"
-import * as Turn from "./LockQueue.ts"
+import * as LockQueue from "./LockQueue.ts"
 
-export type Options = Turn.Options
+export type Options = LockQueue.Options
 
-export interface Leader extends Turn.Turn {
+export interface Leader extends LockQueue.Turn {
   /** Changes the value that the others see. Fails with `LeaseLost` if somebody else leads. */
   readonly proclaim: (value: Bytes) => Effect.Effect<void, ClientError | LeaseLost>
   /** Gives the leadership up before the scope closes. */
@@ -43,7 +43,7 @@ export const campaign = Effect.fnUntraced(function*(
   value: Bytes,
   options: Options = {}
 ): Effect.fn.Return<Leader, ClientError | LeaseLost, Client | Scope.Scope> {
-  return leaderOf(yield* Client, name, yield* Turn.takeApart(name, value, options))
+  return leaderOf(yield* Client, name, yield* LockQueue.takeApart(name, value, options))
 })
 
 /** The same, but returns none at once if another candidate leads. Fails with `Unavailable` if the cluster does not answer. */
@@ -53,13 +53,13 @@ export const tryCampaign = Effect.fnUntraced(function*(
   options: Options = {}
 ): Effect.fn.Return<Option.Option<Leader>, ClientError | LeaseLost, Client | Scope.Scope> {
   const client = yield* Client
-  return Option.map(yield* Turn.tryTake(name, value, options), (taken) => leaderOf(client, name, taken))
+  return Option.map(yield* LockQueue.tryTake(name, value, options), (taken) => leaderOf(client, name, taken))
 })
 
 const leaderOf = (
   client: Client["Service"],
   name: string,
-  [turn, scope]: readonly [Turn.Turn, Scope.Closeable]
+  [turn, scope]: readonly [LockQueue.Turn, Scope.Closeable]
 ): Leader => {
   const proclaim = Effect.fnUntraced(function*(value: Bytes) {
     const { succeeded } = yield* client.transact({
@@ -86,8 +86,8 @@ export const withLeadership = <A, E, R>(
 /** The present leader with its value. None if nobody leads. */
 export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, ClientError, Client> =>
   Effect.flatMap(Client, (client) =>
-    client.stream({ prefix: Turn.prefixOf(name) }).pipe(
-      Stream.filter((kv) => Turn.isPlace(name, kv)),
+    client.stream({ prefix: LockQueue.prefixOf(name) }).pipe(
+      Stream.filter((kv) => LockQueue.isPlace(name, kv)),
       Stream.runFold((): KeyValue | undefined => undefined, older),
       Effect.map(Option.fromUndefinedOr)
     ))
@@ -95,10 +95,10 @@ export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, Cli
 /** The present leader, and again whenever it changes or proclaims another value. */
 export const observe = (name: string): Stream.Stream<Option.Option<KeyValue>, ClientError, Client> =>
   Stream.unwrap(Effect.map(Client, (client) =>
-    client.follow({ prefix: Turn.prefixOf(name) }).pipe(
+    client.follow({ prefix: LockQueue.prefixOf(name) }).pipe(
       Stream.map((keys) =>
         Option.fromUndefinedOr(
-          [...keys.values()].filter((kv) => Turn.isPlace(name, kv)).reduce<KeyValue | undefined>(older, undefined)
+          [...keys.values()].filter((kv) => LockQueue.isPlace(name, kv)).reduce<KeyValue | undefined>(older, undefined)
         )
       ),
       Stream.changesWith((before, after) => revisionOf(before) === revisionOf(after))

@@ -28,12 +28,12 @@ import type { Scope } from "effect"
 import type { Client } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
 import type { LeaseLost } from "./Lease.ts"
-import * as Turn from "./LockQueue.ts"
+import * as LockQueue from "./LockQueue.ts"
 
-export type Options = Turn.Options
+export type Options = LockQueue.Options
 
 /** A lock that is held. */
-export type Lock = Turn.Turn
+export type Lock = LockQueue.Turn
 
 /**
  * Waits for the lock and holds it until the scope closes. `Effect.timeout` limits the wait, and leaves nothing behind.
@@ -41,7 +41,7 @@ export type Lock = Turn.Turn
 export const make = (
   name: string,
   options: Options = {}
-): Effect.Effect<Lock, ClientError | LeaseLost, Client | Scope.Scope> => Turn.take(name, "", options)
+): Effect.Effect<Lock, ClientError | LeaseLost, Client | Scope.Scope> => LockQueue.take(name, "", options)
 
 /**
  * Takes the lock if it is free, and holds it until the scope closes. Returns none if another program has it, and leaves no place
@@ -51,7 +51,7 @@ export const tryMake = (
   name: string,
   options: Options = {}
 ): Effect.Effect<Option.Option<Lock>, ClientError | LeaseLost, Client | Scope.Scope> =>
-  Effect.map(Turn.tryTake(name, "", options), Option.map(([lock]) => lock))
+  Effect.map(LockQueue.tryTake(name, "", options), Option.map(([lock]) => lock))
 
 /** Runs an effect while the lock is held, and interrupts it when the lock is lost. */
 export const withLock = <A, E, R>(

@@ -32,9 +32,9 @@ import * as StoreCommand from "../command/StoreCommand.ts"
 import type { StoreMeta } from "../format/StoreMeta.ts"
 import * as TransactionKeys from "../command/TransactionKeys.ts"
 import * as TransactionRun from "./TransactionRun.ts"
-import * as Writer from "../command/CallerPrefix.ts"
+import * as CallerPrefix from "../command/CallerPrefix.ts"
 
-export class CommandPass implements TransactionRun.Rows, StoreCommand.Draft {
+export class BatchApplier implements TransactionRun.Rows, StoreCommand.Draft {
   /** Every key that the batch has used so far. */
   readonly touched: Array<Cached> = []
   readonly results: Array<Uint8Array>
@@ -55,7 +55,7 @@ export class CommandPass implements TransactionRun.Rows, StoreCommand.Draft {
   private readonly rows: HistoryRows
   private readonly commands: ReadonlyArray<Entry.Entry>
   /** The writers of commands that have one, and these commands without it. */
-  private writers: Array<Writer.Writer | undefined> | undefined
+  private writers: Array<CallerPrefix.Writer | undefined> | undefined
   private stripped: Array<Uint8Array | undefined> | undefined
   private readonly known: SmallRanges
   private readonly arena: Arena
@@ -165,11 +165,11 @@ export class CommandPass implements TransactionRun.Rows, StoreCommand.Draft {
   /** Takes the writer off a command. */
   private strip(position: number): Uint8Array {
     const { data } = this.commands[position]!
-    if (data[0] !== Writer.tag) return data
+    if (data[0] !== CallerPrefix.tag) return data
     this.writers ??= new Array(this.commands.length)
     this.stripped ??= new Array(this.commands.length)
-    this.writers[position] = Writer.read(data)
-    return this.stripped[position] = data.subarray(Writer.commandStart(data, 0))
+    this.writers[position] = CallerPrefix.read(data)
+    return this.stripped[position] = data.subarray(CallerPrefix.commandStart(data, 0))
   }
 
   private dataAt(position: number): Uint8Array {

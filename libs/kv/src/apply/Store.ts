@@ -9,7 +9,7 @@ import { Duration, Effect, Exit, Latch, Option, type Scope, Semaphore } from "ef
 import * as Access from "../users/Access.ts"
 import { Arena } from "../format/Arena.ts"
 import { getUint64, toText } from "../format/Bytes.ts"
-import { CommandPass } from "./BatchApplier.ts"
+import { BatchApplier } from "./BatchApplier.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import * as HistoryRow from "../format/HistoryRow.ts"
@@ -233,7 +233,7 @@ export class Store {
       if (this.behind.pendingBytes > Limits.pendingBytesMax) {
         return Effect.flatMap(this.settled, () => this.apply(commands, raft))
       }
-      const pass = new CommandPass(
+      const pass = new BatchApplier(
         commands,
         ++this.batches,
         this.meta,
@@ -250,7 +250,7 @@ export class Store {
   }
 
   private run(
-    pass: CommandPass,
+    pass: BatchApplier,
     raft: StateMachine.RaftMeta
   ): Effect.Effect<ReadonlyArray<Uint8Array>, Failure> {
     const need = pass.advance()
@@ -266,7 +266,7 @@ export class Store {
   }
 
   private finish(
-    pass: CommandPass,
+    pass: BatchApplier,
     raft: StateMachine.RaftMeta
   ): Effect.Effect<ReadonlyArray<Uint8Array>> {
     const changed = pass.finish()
@@ -278,7 +278,7 @@ export class Store {
 
   /** Makes all changes of a batch visible at once. */
   private publish(
-    pass: CommandPass,
+    pass: BatchApplier,
     changed: ReadonlyArray<Cached>,
     raft: StateMachine.RaftMeta
   ): Effect.Effect<ReadonlyArray<Uint8Array>> {
@@ -327,7 +327,7 @@ export class Store {
 
   /** Loads rows from the storage, in bulk. No pending batch may have these keys. */
   private readonly loadRows = Effect.fnUntraced({ self: this }, function*(
-    pass: CommandPass,
+    pass: BatchApplier,
     missing: ReadonlySet<Cached>
   ) {
     const all = Array.from(missing)
@@ -347,7 +347,7 @@ export class Store {
    * the storage.
    */
   private readonly loadRange = Effect.fnUntraced({ self: this }, function*(
-    pass: CommandPass,
+    pass: BatchApplier,
     need: RangeNeed
   ) {
     const { from, to } = need

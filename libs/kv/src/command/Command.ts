@@ -21,7 +21,7 @@
  * - 14 checkpoint of leases, from cluster level 2 on: term of the leader u64, then for each its id u64, its
  *   `Terms.index` u64, and the milliseconds left u64
  *
- * - 15 the writer of the command that follows it: see `Writer`
+ * - 15 the writer of the command that follows it: see `CallerPrefix`
  * - 16 change of users, roles or logins, from cluster level 2 on: see `AccessChange`
  *
  * Those of the leader (12 to 14) are without effect if their entry has another term. So a delayed one cannot act on what a later leader
@@ -33,7 +33,7 @@ import { copy, getUint32, getUint64, putUint32, putUint64 } from "../format/Byte
 import type { KeptHistory, WriteOp } from "../Types.ts"
 import * as Limits from "../Limits.ts"
 import * as TransactionKeys from "./TransactionKeys.ts"
-import * as Writer from "./CallerPrefix.ts"
+import * as CallerPrefix from "./CallerPrefix.ts"
 
 export const tag = {
   put: 1,
@@ -226,7 +226,7 @@ export const deletesRange = (data: Uint8Array, start: number): boolean =>
  * known to need few rows.
  */
 export const batchShare = (data: Uint8Array, begin: number, small?: TransactionKeys.Small): number => {
-  const start = Writer.commandStart(data, begin)
+  const start = CallerPrefix.commandStart(data, begin)
   const ofRange = 1 / Limits.batchRangeDeletesMax
   if (data[start] === tag.expire) return 1 / Limits.batchExpiriesMax
   if (data[start] !== tag.transaction) return deletesRange(data, start) ? ofRange : 0

@@ -4,7 +4,7 @@ import { empty, fromText } from "../format/Bytes.ts"
 import * as Command from "../command/Command.ts"
 import type { TimedPut } from "../lease/KeyTimers.ts"
 
-/** `writer` is the prefix from `Writer`. Without it, the command is denied while authorization is on. */
+/** `writer` is the prefix from `CallerPrefix`. Without it, the command is denied while authorization is on. */
 export const commandOf = (puts: ReadonlyArray<TimedPut>, writer: Uint8Array | undefined): Uint8Array =>
   puts.length === 1
     ? Command.encodeAll(

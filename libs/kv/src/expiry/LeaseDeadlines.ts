@@ -17,7 +17,7 @@ export interface Watch {
   slot: number
 }
 
-export class LeaseReign {
+export class LeaseDeadlines {
   readonly term: number
   readonly table: LeaseTable
   private readonly watches = new Map<number, Watch>()

@@ -14,12 +14,12 @@ import * as Command from "../command/Command.ts"
 import * as FirstInOrder from "./FirstInOrder.ts"
 import * as KeyExpiry from "./KeyExpiry.ts"
 import { LeaderLine, type Leases, type Life, type Question } from "../lease/Leases.ts"
-import { LeaseReign, type Watch } from "./LeaseDeadlines.ts"
+import { LeaseDeadlines, type Watch } from "./LeaseDeadlines.ts"
 import { isOpen, isTimed, type LeaseTable, secondOf } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import * as Outcome from "../command/Outcome.ts"
 import { monotonicMillis } from "../propose/Proposals.ts"
-import * as Writer from "../command/CallerPrefix.ts"
+import * as CallerPrefix from "../command/CallerPrefix.ts"
 
 type Raft = RaftNode.RaftNode["Service"]
 
@@ -36,7 +36,7 @@ export const make = Effect.fnUntraced(function*(
 ) {
   const now = yield* monotonicMillis
   const line = yield* LeaderLine
-  let reign: LeaseReign | undefined
+  let reign: LeaseDeadlines | undefined
 
   /** Proposes commands of the leader. Returns an error for each that may have had no effect. */
   const propose = (commands: ReadonlyArray<Uint8Array>): Effect.Effect<ReadonlyArray<RaftError | undefined>> =>
@@ -49,7 +49,7 @@ export const make = Effect.fnUntraced(function*(
   const begin = Effect.fnUntraced(function*(term: number, table: LeaseTable) {
     if (Option.isNone(yield* Effect.option(raft.readBarrier({ timeoutMillis: Limits.leaseProposalMillis })))) return
     table.takeChanged()
-    const next = new LeaseReign(term, table, now())
+    const next = new LeaseDeadlines(term, table, now())
     let count = 0
     for (const id of [...table.ids]) {
       next.follow(id, now())
@@ -59,20 +59,20 @@ export const make = Effect.fnUntraced(function*(
     if (status.role === "Leader" && status.term === term) reign = next
   })
 
-  const catchUp = (reign: LeaseReign): void => {
+  const catchUp = (reign: LeaseDeadlines): void => {
     const at = now()
     reign.skip(at)
     for (const id of reign.table.takeChanged()) reign.follow(id, at)
   }
 
-  const moveClock = Effect.fnUntraced(function*(reign: LeaseReign) {
+  const moveClock = Effect.fnUntraced(function*(reign: LeaseDeadlines) {
     const seconds = reign.clockAt(now())
     if (seconds <= reign.table.clock) return
     yield* propose([Command.encodeClock(reign.term, seconds)])
     reign.settleClock(now())
   })
 
-  const endDue = Effect.fnUntraced(function*(reign: LeaseReign) {
+  const endDue = Effect.fnUntraced(function*(reign: LeaseDeadlines) {
     const due = reign.takeDue(now())
     const timed = reign.takeTimed()
     if (due.length + timed.length === 0) return
@@ -97,7 +97,7 @@ export const make = Effect.fnUntraced(function*(
     const due = timers.takeDue(now())
     if (due.length === 0) return
     const access = accessOf?.()
-    const writer = access && Writer.prefixOf(access, undefined)
+    const writer = access && CallerPrefix.prefixOf(access, undefined)
     const commands = due.map((puts) => KeyExpiry.commandOf(puts, writer))
     const results = yield* Effect.catch(
       raft.proposeEach(commands, { timeoutMillis: Limits.leaseProposalMillis }),
@@ -110,7 +110,7 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
-  const checkpoint = Effect.fnUntraced(function*(reign: LeaseReign) {
+  const checkpoint = Effect.fnUntraced(function*(reign: LeaseDeadlines) {
     const at = now()
     const old = reign.takeUnrenewed(at)
     for (let start = 0; start < old.length; start += Limits.leaseCheckpointsMax) {
@@ -163,7 +163,7 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
-  const renewed = ({ table }: LeaseReign, watch: Watch, at: number, noted: Array<Watch>): Life => {
+  const renewed = ({ table }: LeaseDeadlines, watch: Watch, at: number, noted: Array<Watch>): Life => {
     watch.end = at + watch.ttlMillis
     if (watch.notes > watch.cleared || (table.get(watch.id)?.leftMillis ?? 0) > 0) noted.push(watch)
     return { ttlMillis: watch.ttlMillis, leftMillis: watch.ttlMillis }

@@ -223,7 +223,7 @@ export class LeaseDraft {
 
   /**
    * The lease for a key that ends after these seconds, or up to two seconds later: the clock stands still for up to one
-   * second, and moves on at most one second after that (`LeaseReign.clockAt`). It begins if there is none.
+   * second, and moves on at most one second after that (`LeaseDeadlines.clockAt`). It begins if there is none.
    */
   timed(seconds: number, index: number): number {
     let id = firstTimed + (this.clock + seconds + 2) * idsOfSecond

@@ -19,7 +19,7 @@ import * as Permits from "../rights/Permits.ts"
 import type { Rights } from "../users/Rights.ts"
 import { merge, sift } from "./Sift.ts"
 import * as TransactionChecks from "../command/TransactionChecks.ts"
-import * as Writer from "../command/CallerPrefix.ts"
+import * as CallerPrefix from "../command/CallerPrefix.ts"
 
 type Raft = RaftNode.RaftNode["Service"]
 
@@ -31,13 +31,13 @@ interface WriteOptions {
 }
 
 /** Where a member finds users and roles. */
-export interface AccessLine {
+export interface AccessSource {
   readonly access: () => Access.Access
   readonly keysOf: Permits.KeysOf
 }
 
 /** For a member without users, such as a witness. */
-export const noAccess: AccessLine = { access: () => Access.initial, keysOf: () => [] }
+export const noAccess: AccessSource = { access: () => Access.initial, keysOf: () => [] }
 
 /** How one kind of operation is checked, encoded and decoded. */
 interface Kind<Op, Result> {
@@ -57,7 +57,7 @@ type Propose<Op, Result> = (
 export const propose = <Op, Result>(
   raft: Raft,
   isLed: () => boolean,
-  { access: accessOf, keysOf }: AccessLine,
+  { access: accessOf, keysOf }: AccessSource,
   { check, decode, encodeAll, isPermitted }: Kind<Op, Result>
 ): Propose<Op, Result> => {
   const attempt = (
@@ -68,7 +68,7 @@ export const propose = <Op, Result>(
     Effect.suspend(() => {
       const access = accessOf()
       const { caller, timeoutMillis } = options
-      const prefix = isPermitted === undefined ? undefined : Writer.prefixOf(access, caller)
+      const prefix = isPermitted === undefined ? undefined : CallerPrefix.prefixOf(access, caller)
       const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
       const { accepted, results } = sift<Op, Result | Failed>(
         ops,
@@ -212,7 +212,7 @@ export interface NewOperations {
 }
 
 /** The operations that only members of this version know. */
-export const newOperations = (raft: Raft, isLed: () => boolean, access: AccessLine = noAccess): NewOperations => {
+export const newOperations = (raft: Raft, isLed: () => boolean, access: AccessSource = noAccess): NewOperations => {
   const whenKnown = atNewLevel(raft)
   const transact = propose(raft, isLed, access, transactions)
   const compact = propose(raft, isLed, access, compactions)

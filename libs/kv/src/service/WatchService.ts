@@ -6,7 +6,7 @@ import type { Caller } from "../users/Access.ts"
 import * as Denial from "../rights/Denial.ts"
 import type { KvReader } from "../KvReader.ts"
 import * as Limits from "../Limits.ts"
-import type { StateLine, Watches } from "../watch/Watches.ts"
+import type { StateWatchStream, Watches } from "../watch/Watches.ts"
 
 const stopped = (error: StateMachine.StateMachineError): RaftError =>
   new RaftError({ reason: "Stopped", message: `this member cannot read its history: ${error.message}` })
@@ -33,7 +33,7 @@ export const make = Effect.fnUntraced(function*(
   if (watch === undefined || watchProgress === undefined) return undefined
   let lines = 0
   let misses = 0
-  const needLeader = new Set<StateLine>()
+  const needLeader = new Set<StateWatchStream>()
   const missed = Effect.sync(() => {
     if (++misses < Limits.watchMissesMax) return
     for (const line of needLeader) {

@@ -4,10 +4,10 @@ import { toText } from "../format/Bytes.ts"
 import type { Change } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
-import type { WatchLine } from "./WatchStream.ts"
+import type { WatchStream } from "./WatchStream.ts"
 
 export class OpenWatch {
-  readonly line: WatchLine
+  readonly line: WatchStream
   readonly request: Watch.Watch
   readonly range: Range
   /** The next revision that it has to get. A live watch gets all after `WatchHub.begun`, too. */
@@ -16,7 +16,7 @@ export class OpenWatch {
   /** False after it has ended. */
   isOpen = true
 
-  constructor(line: WatchLine, request: Watch.Watch, next: number) {
+  constructor(line: WatchStream, request: Watch.Watch, next: number) {
     const { end, key } = request
     const from = toText(key, 0, key.length)
     this.line = line

@@ -1,6 +1,6 @@
 /**
  * Gives each applied change to the watches that want it. A watch is either live, and gets changes from here, or it is
- * behind, and its line reads them from the history until it is live again (`WatchLine`).
+ * behind, and its line reads them from the history until it is live again (`WatchStream`).
  *
  * All watches get the changes of a revision together. Mutable; all on one thread.
  */
@@ -15,12 +15,12 @@ import type { OpenWatch } from "./OpenWatch.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
 import { RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
-import type { WatchLine } from "./WatchStream.ts"
+import type { WatchStream } from "./WatchStream.ts"
 
 export class WatchHub {
   /** What was given to the live watches. Undefined while there are no clients with watches. */
   recent: RecentChanges | undefined
-  readonly lines = new Set<WatchLine>()
+  readonly lines = new Set<WatchStream>()
   /** The number of watches of all lines. */
   watches = 0
   /** Changes that wait for clients. */
@@ -41,18 +41,18 @@ export class WatchHub {
   private last = 0
   private readonly found: Array<OpenWatch> = []
   /** The lines that get changes of the present revision, and the live watches that have fallen behind. */
-  private touched: Array<WatchLine> = []
+  private touched: Array<WatchStream> = []
   private fallen: Array<OpenWatch> = []
-  private readonly woken = new Set<WatchLine>()
+  private readonly woken = new Set<WatchStream>()
   private isProgressWanted = false
 
   /** `revision` is the present one of the store. */
-  open(line: WatchLine, revision: number): void {
+  open(line: WatchStream, revision: number): void {
     if (this.recent === undefined) this.restart(revision)
     this.lines.add(line)
   }
 
-  close(line: WatchLine): void {
+  close(line: WatchStream): void {
     this.dropFallen()
     this.lines.delete(line)
     if (this.lines.size > 0) return

@@ -1,4 +1,4 @@
-/** What waits for one client, in order: changes, and news about its watches. Mutable; part of a `WatchLine`. */
+/** What waits for one client, in order: changes, and news about its watches. Mutable; part of a `WatchStream`. */
 import type { Operation, Watch } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"

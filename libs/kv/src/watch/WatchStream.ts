@@ -20,11 +20,11 @@ import { OpenWatch } from "./OpenWatch.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Failure } from "../format/StoreFailure.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
-import type { StateLine } from "./Watches.ts"
+import type { StateWatchStream } from "./Watches.ts"
 import type { Rights } from "../users/Rights.ts"
 import { type News, WatchQueue } from "./WatchQueue.ts"
 
-export class WatchLine implements StateLine {
+export class WatchStream implements StateWatchStream {
   /** Raised when there is something to do for `next`. */
   readonly filled = new Signal()
   readonly behind = new Set<OpenWatch>()

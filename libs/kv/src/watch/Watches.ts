@@ -5,7 +5,7 @@ import type { Effect, Scope } from "effect"
 import type { Caller } from "../users/Access.ts"
 
 /** The watches of one client. What they deliver waits here, up to a limit, and after that in the history. */
-export interface WatchLine {
+export interface WatchStream {
   /**
    * Begins watches. One from now on delivers no change that was acknowledged before the call. Fails if there is no
    * leader to ask for that, or if this member has as many watches as it takes.
@@ -20,20 +20,23 @@ export interface WatchLine {
   readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, RaftError>
 }
 
-export interface LineOptions {
+export interface StreamOptions {
   /** `next` fails with `NoLeader` when this member is cut off. For clients that do not notice missing progress. */
   readonly needsLeader?: boolean
 }
 
 export interface Watches {
   /** All its watches end with the scope. */
-  readonly open: Effect.Effect<WatchLine, RaftError, Scope.Scope>
+  readonly open: Effect.Effect<WatchStream, RaftError, Scope.Scope>
   /** The same for a caller, whose watches are refused, or end, if he may not read the keys. */
-  readonly openFor?: (caller: () => Caller, options?: LineOptions) => Effect.Effect<WatchLine, RaftError, Scope.Scope>
+  readonly openFor?: (
+    caller: () => Caller,
+    options?: StreamOptions
+  ) => Effect.Effect<WatchStream, RaftError, Scope.Scope>
 }
 
 /** A line on the state of one member. */
-export interface StateLine {
+export interface StateWatchStream {
   /** Begins a watch at the present state. Returns false if the member has as many as it takes. */
   readonly begin: (watch: Watch.Watch) => boolean
   readonly end: (id: number) => void

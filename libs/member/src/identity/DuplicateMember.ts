@@ -9,14 +9,14 @@ import { Clock, Effect } from "effect"
 import type { Answer } from "../control/ControlMessage.ts"
 import * as Limits from "../Limits.ts"
 
-export interface Namesake {
+export interface DuplicateMember {
   /** Records the answer to a request for the place of this member. */
   readonly note: (answer: Answer) => Effect.Effect<void>
   /** True once the place has been in use for too long: this member does not ask for it again until it is restarted. */
   readonly isOwner: () => boolean
 }
 
-export const make = (electionTimeoutMillis = 1000): Namesake => {
+export const make = (electionTimeoutMillis = 1000): DuplicateMember => {
   const limitMillis = Limits.namesakeElectionTimeouts * electionTimeoutMillis
   let since = -Infinity
   let last = -Infinity

@@ -12,7 +12,7 @@ import * as Limits from "../Limits.ts"
 import * as MemberId from "./MemberId.ts"
 import { fresh, MemberRecord, MemberRecordError } from "./MemberRecord.ts"
 import type { Contact, Record } from "./MemberRecord.ts"
-import * as Namesake from "./DuplicateMember.ts"
+import * as DuplicateMember from "./DuplicateMember.ts"
 import type { ComparedState } from "./ComparedState.ts"
 
 /** An entry of the list of founders. */
@@ -75,7 +75,7 @@ export interface MemberIdentity {
   /** The addresses of the other members. */
   readonly addresses: AddressBook
   /** Another process under the name of this member. */
-  readonly namesake: Namesake.Namesake
+  readonly namesake: DuplicateMember.DuplicateMember
   /** The reason why the member is fenced, if it is. */
   readonly fenced: () => string | undefined
   readonly setFenced: (reason: string | undefined) => void
@@ -170,7 +170,7 @@ export const make = Effect.fnUntraced(
         differing = names
       },
       addresses,
-      namesake: Namesake.make(options.electionTimeoutMillis),
+      namesake: DuplicateMember.make(options.electionTimeoutMillis),
       setNode: (next, itsLog) => {
         node = next
         log = itsLog

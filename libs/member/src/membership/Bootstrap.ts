@@ -2,7 +2,7 @@
  * Gets a member with a new data directory into a cluster.
  *
  * The member asks the other listed members in rounds and acts on their answers (`Decision`), unless one of them
- * notifies it first. Meanwhile it answers requests itself (`Answers`). After a crash at any point the member starts
+ * notifies it first. Meanwhile it answers requests itself (`ControlHandlers`). After a crash at any point the member starts
  * here again with the same id, and the next rounds show how far it had got.
  */
 import { MembershipError } from "@dkv/raft"
@@ -15,7 +15,7 @@ import type { Decision, Reply } from "./Decision.ts"
 import * as Limits from "../Limits.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import type { MemberRecordError, Record } from "../identity/MemberRecord.ts"
-import * as Namesake from "../identity/DuplicateMember.ts"
+import * as DuplicateMember from "../identity/DuplicateMember.ts"
 import * as Peers from "../control/Peers.ts"
 import * as Retry from "../control/Retry.ts"
 import { configurationEntry, contactsOf } from "../identity/MemberIdentity.ts"
@@ -23,7 +23,7 @@ import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 
 /**
  * Waits until the member belongs to a cluster, and returns its record. There is no time limit; the log says what the
- * member waits for. `Answers.serve` must be running.
+ * member waits for. `ControlHandlers.serve` must be running.
  */
 export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.Return<
   Record,
@@ -185,7 +185,7 @@ export const askForPlace = Effect.fnUntraced(function*(
     forwarded: false,
     isNew
   } as const
-  let refusal = self.namesake.isOwner() ? Namesake.advice : "no member answered"
+  let refusal = self.namesake.isOwner() ? DuplicateMember.advice : "no member answered"
   for (const address of self.namesake.isOwner() ? [] : via) {
     const answer = yield* Peers.ask(address, request, Limits.joinTimeoutMillis).pipe(
       Effect.catch((silence) => Effect.succeed(ControlMessage.refused("NotReady", silence.message)))

@@ -15,7 +15,7 @@ import * as ControlMessage from "../control/ControlMessage.ts"
 import * as Limits from "../Limits.ts"
 import { configurationEntry } from "../identity/MemberIdentity.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
-import * as Namesake from "../identity/DuplicateMember.ts"
+import * as DuplicateMember from "../identity/DuplicateMember.ts"
 import * as Peers from "../control/Peers.ts"
 import * as PeerSearch from "./PeerSearch.ts"
 import * as Retry from "../control/Retry.ts"
@@ -59,7 +59,7 @@ export const announcer = Effect.fnUntraced(function*(self: MemberIdentity) {
     const expectedAt = ({ answer }: PeerSearch.Found) =>
       Configuration.find(answer.configuration, self.record().memberId)?.peerAddress
     if (given === undefined) return
-    if (self.namesake.isOwner()) return yield* report(`${name} is at ${given} now: ${Namesake.advice}`)
+    if (self.namesake.isOwner()) return yield* report(`${name} is at ${given} now: ${DuplicateMember.advice}`)
     const mistaken = found.filter((each) => ![undefined, given].includes(expectedAt(each)))
     yield* Effect.forEach(mistaken, (each) =>
       Effect.gen(function*() {

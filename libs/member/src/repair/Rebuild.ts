@@ -19,7 +19,7 @@ import { newest, staysOut, takePart } from "../membership/Decision.ts"
 import * as Limits from "../Limits.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import type { MemberRecordError } from "../identity/MemberRecord.ts"
-import * as Mending from "./LogFetch.ts"
+import * as LogFetch from "./LogFetch.ts"
 import type { Parts } from "../Parts.ts"
 import * as Peers from "../control/Peers.ts"
 import * as Retry from "../control/Retry.ts"
@@ -133,7 +133,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
   if (!isRemoved) yield* report("looking for a way to repair or rebuild it")
 
   const mend = Effect.fnUntraced(function*(addresses: ReadonlyArray<string>) {
-    const entries = Mending.entriesFrom(clusterId, addresses)
+    const entries = LogFetch.entriesFrom(clusterId, addresses)
     const context = yield* Effect.context<Control.Control>()
     const outcome = yield* parts.mend((before, behind) => Effect.provideContext(entries(before, behind), context)).pipe(
       Effect.catchIf(

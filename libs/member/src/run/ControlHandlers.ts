@@ -10,7 +10,7 @@ import type { Scope } from "effect"
 import * as Admission from "../membership/Admission.ts"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import type { Answer, Request } from "../control/ControlMessage.ts"
-import * as LeaseLine from "./LeaseForwarding.ts"
+import * as LeaseForwarding from "./LeaseForwarding.ts"
 import * as Limits from "../Limits.ts"
 import * as Peers from "../control/Peers.ts"
 import type { Record } from "../identity/MemberRecord.ts"
@@ -70,7 +70,7 @@ export const answer = Effect.fnUntraced(function*(self: MemberIdentity, request:
     case "Replace":
       return yield* StateComparison.answer(self, request)
     case "Leases":
-      return yield* LeaseLine.answer(self, request)
+      return yield* LeaseForwarding.answer(self, request)
   }
 })
 

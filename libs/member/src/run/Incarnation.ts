@@ -3,7 +3,7 @@
  * background tasks for its membership.
  */
 import { KvReader } from "@dkv/kv"
-import type { StateLine } from "@dkv/kv"
+import type { StateWatchStream } from "@dkv/kv"
 import { LogStore, RaftNode, StateMachine, WitnessStateMachine } from "@dkv/raft"
 import { PeerTransport } from "@dkv/transport"
 import type { Control, PeerPort } from "@dkv/transport"
@@ -113,9 +113,9 @@ export const open = Effect.fnUntraced(
 
 /** The same line of watches, which reports damage that it finds. */
 const noting = (
-  line: StateLine | undefined,
+  line: StateWatchStream | undefined,
   noteDamage: (error: StateMachine.StateMachineError) => Effect.Effect<unknown>
-): StateLine | undefined =>
+): StateWatchStream | undefined =>
   line && {
     begin: (watch) => line.begin(watch),
     end: (id) => line.end(id),

@@ -7,7 +7,7 @@ import type { Socket } from "node:net"
 import type { HttpPeer } from "./HttpPeer.ts"
 import type { HttpDispatch } from "./HttpDispatch.ts"
 import type { Answer } from "./HttpRoutes.ts"
-import { HttpWatch } from "./HttpTimeouts.ts"
+import { HttpTimeouts } from "./HttpTimeouts.ts"
 import * as Limits from "../Limits.ts"
 
 /** Mutable. */
@@ -25,7 +25,7 @@ export const make = Effect.fnUntraced(function*(dispatch: HttpDispatch, memory: 
   never,
   Scope.Scope
 > {
-  const watch = new HttpWatch()
+  const watch = new HttpTimeouts()
   const date = yield* HttpDate.make
   const clients = new WeakMap<Socket, Client>()
   const server = Http.createServer({

@@ -25,7 +25,7 @@ interface Entry {
 }
 
 /** Mutable; one for all connections of a server. `look` advances its time. */
-export class HttpWatch {
+export class HttpTimeouts {
   private readonly entries = new Map<Socket, Entry>()
   private isClosing = false
   private now = 0

@@ -3,7 +3,7 @@
  * takes it, and the rest stays in the history.
  */
 import { Kv } from "@dkv/kv"
-import type { WatchLine } from "@dkv/kv"
+import type { WatchStream } from "@dkv/kv"
 import { Frame, Limits as WireLimits, WatchCodec } from "@dkv/protocol"
 import type { Watch } from "@dkv/protocol"
 import { Clock, Effect, Layer, Option } from "effect"
@@ -44,7 +44,7 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | MemberInfo> = L
     })
 
     /** Sends what the watches deliver. Ends if the client takes nothing for too long. */
-    const write = (line: WatchLine, writer: Socket.Writer) => {
+    const write = (line: WatchStream, writer: Socket.Writer) => {
       let sentAt: number | undefined
       const sending = line.next.pipe(
         Effect.flatMap((deliveries) => {
@@ -76,7 +76,7 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | MemberInfo> = L
 )
 
 /** Begins and ends watches as the client asks. Returns how it broke the protocol. */
-const read = Effect.fnUntraced(function*(line: WatchLine, pull: Handshake.Accepted["pull"]) {
+const read = Effect.fnUntraced(function*(line: WatchStream, pull: Handshake.Accepted["pull"]) {
   const decoder = new Frame.Decoder(WireLimits.watchFrameBytesMax)
   while (true) {
     const begins: Array<Watch.Watch> = []

@@ -4,13 +4,13 @@ import { Duration, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as Net from "node:net"
 import { ClusterError } from "../src/cluster/Cluster.ts"
-import * as Watched from "../src/cluster/CallDeadline.ts"
+import * as CallDeadline from "../src/cluster/CallDeadline.ts"
 
 /** Runs a call that always fails with `reason`, and returns its deadlines and the error. */
 const tried = (reason: ClientError["reason"], settings: { readonly isPatient: boolean }) =>
   Effect.gen(function*() {
     const timeouts: Array<number> = []
-    const call = Watched.untilReachable({ ...settings, timeoutMillis: 1000 }, ({ timeout }) => {
+    const call = CallDeadline.untilReachable({ ...settings, timeoutMillis: 1000 }, ({ timeout }) => {
       timeouts.push(timeout)
       return Effect.fail(new ClientError({ reason, message: "no connection" }))
     })
@@ -56,7 +56,7 @@ describe("a call to a member that hangs", () => {
       )
       const settings = { endpoints: [`127.0.0.1:${port}`], timeoutMillis: 100, isPatient: true }
       const [duration, error] = yield* Effect.timed(
-        Effect.flip(Watched.run(settings, { isChange: false, close: Effect.void }, call))
+        Effect.flip(CallDeadline.run(settings, { isChange: false, close: Effect.void }, call))
       )
       assert.strictEqual(error.message, "no answer")
       assert.isBelow(Duration.toMillis(duration), 1100)

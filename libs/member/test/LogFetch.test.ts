@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"
 import * as Limits from "../src/Limits.ts"
-import * as Mending from "../src/repair/LogFetch.ts"
+import * as LogFetch from "../src/repair/LogFetch.ts"
 import { FakeCluster, settled } from "./FakeCluster.ts"
 import { passing } from "./Members.ts"
 
@@ -42,7 +42,7 @@ const pair = Effect.fnUntraced(function*(options: {
   const clusterId = Option.getOrThrow(record.clusterId)
   const fetch = (before: number | { index: number; term: number }, behind: number | { index: number; term: number }) =>
     passing(
-      Mending.entriesFrom(clusterId, ["nobody:2380", "dkv-1:2380"])(
+      LogFetch.entriesFrom(clusterId, ["nobody:2380", "dkv-1:2380"])(
         typeof before === "number" ? at(before) : before,
         typeof behind === "number" ? at(behind) : behind
       ).pipe(Effect.provideService(Control.Control, asking.control))
