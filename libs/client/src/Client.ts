@@ -21,8 +21,8 @@
  * ```
  */
 import type { Loopback, Operation } from "@dkv/protocol"
-import { Bytes as WireBytes, Limits as WireLimits } from "@dkv/protocol"
-import { Clock, Config, Effect, Exit, Layer, Option, Stream } from "effect"
+import { Bytes as WireBytes, Limits as WireLimits, Monotonic } from "@dkv/protocol"
+import { Config, Effect, Exit, Layer, Option, Stream } from "effect"
 import * as AccessCalls from "./calls/AccessCalls.ts"
 import * as AdminCalls from "./admin/AdminCalls.ts"
 import type { Read } from "./batch/Call.ts"
@@ -104,8 +104,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
   const connector = yield* Connector
   // opens nothing yet, but fails for an invalid endpoint
   for (const endpoint of endpoints) yield* connector.connect(endpoint)
-  const clock = yield* Clock.Clock
-  const nowUnsafe = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowUnsafe = yield* Monotonic.reader
   const greeter = new Greeter(connector, endpoints)
   const adminCalls = yield* AdminCalls.make(greeter, nowUnsafe)
   const { calls, endpoint } = yield* Dispatcher.make(endpoints, {

@@ -2,6 +2,7 @@
  * The key-value service of one member, which gateways call. Writes go through raft as one group. Reads use the local
  * state machine, after a read barrier unless the caller accepts stale data.
  */
+import { Monotonic } from "@dkv/protocol"
 import { RaftError, RaftNode, type Session, type StateMachine } from "@dkv/raft"
 import { Effect, Layer, Stream } from "effect"
 import * as Access from "./users/Access.ts"
@@ -16,15 +17,7 @@ import { type CallerOption, Kv } from "./KvService.ts"
 import * as LeaseKeeper from "./expiry/LeaseKeeper.ts"
 import * as Limits from "./Limits.ts"
 import * as Permits from "./rights/Permits.ts"
-import {
-  type AccessSource,
-  monotonicMillis,
-  newOperations,
-  noAccess,
-  propose,
-  watchLeader,
-  writes
-} from "./propose/Proposals.ts"
+import { type AccessSource, newOperations, noAccess, propose, watchLeader, writes } from "./propose/Proposals.ts"
 import { merge, sift } from "./propose/Sift.ts"
 import * as Space from "./format/Space.ts"
 import * as SpaceCount from "./service/SpaceCount.ts"
@@ -196,7 +189,7 @@ const inTime = Effect.fnUntraced(function*<A, B>(
   local: Effect.Effect<A, RaftError>,
   timeoutMillis: number
 ) {
-  const now = yield* monotonicMillis
+  const now = yield* Monotonic.reader
   const deadline = now() + timeoutMillis
   yield* barrier
   return yield* Effect.timeoutOrElse(local, {

@@ -4,6 +4,7 @@
  * handshake. So it can cut off one member and leave the others connected. To separate two members completely, `block`
  * each on the other's proxy.
  */
+import { Monotonic } from "@dkv/protocol"
 import type { MemberId, Transport } from "@dkv/raft"
 import { Address, Checksum, Frame, Handshake, Limits } from "@dkv/transport"
 import { PeerPortTcp } from "@dkv/transport/node"
@@ -159,7 +160,7 @@ const carry = Effect.fnUntraced(function*(
   const put = (chunks: ReadonlyArray<Uint8Array> | undefined) =>
     Effect.clockWith((clock) =>
       Queue.offer(way, {
-        dueMillis: Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + Math.max(...rules.map((rule) => rule.delayMillis)),
+        dueMillis: Monotonic.millis(clock) + Math.max(...rules.map((rule) => rule.delayMillis)),
         chunks
       })
     )
@@ -170,9 +171,7 @@ const carry = Effect.fnUntraced(function*(
   const write = Effect.gen(function*() {
     while (true) {
       const { chunks, dueMillis } = yield* Queue.take(way)
-      const waitMillis = yield* Effect.clockWith((clock) =>
-        Effect.sync(() => dueMillis - Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
-      )
+      const waitMillis = yield* Effect.clockWith((clock) => Effect.sync(() => dueMillis - Monotonic.millis(clock)))
       if (waitMillis > 0) yield* Effect.sleep(Math.ceil(waitMillis))
       while (!rules.every((rule) => Latch.isOpen(rule[direction]))) {
         for (const rule of rules) yield* rule[direction].await

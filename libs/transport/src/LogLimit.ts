@@ -1,6 +1,7 @@
 /** Limits the rate of log lines that any program on the network can cause, so that they cannot fill a disk. */
 import { Clock, Effect } from "effect"
 import { logBurst, logMillis, logRemembered, logRepeatMillis } from "./Limits.ts"
+import * as Monotonic from "./Monotonic.ts"
 
 export type LogLimit = (message: string, level?: "Info" | "Warn") => Effect.Effect<void>
 
@@ -12,10 +13,10 @@ export const make: Effect.Effect<LogLimit> = Effect.map(Clock.Clock, (clock) => 
   const written = new Map<string, number>()
   let allowance = logBurst
   let suppressed = 0
-  let before = monotonicMillis(clock)
+  let before = Monotonic.millis(clock)
   return (message, level = "Warn") =>
     Effect.suspend(() => {
-      const now = monotonicMillis(clock)
+      const now = Monotonic.millis(clock)
       allowance = Math.min(logBurst, allowance + (now - before) / logMillis)
       before = now
       if (allowance < 1 || now - (written.get(message) ?? -Infinity) < logRepeatMillis) {
@@ -32,5 +33,3 @@ export const make: Effect.Effect<LogLimit> = Effect.map(Clock.Clock, (clock) => 
       return Effect.logWithLevel(level)(text)
     })
 })
-
-const monotonicMillis = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

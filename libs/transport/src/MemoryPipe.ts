@@ -5,6 +5,7 @@
 import { Wakeup } from "@dkv/raft"
 import { Clock, Effect } from "effect"
 import type { Link, Traffic } from "./MemoryNetwork.ts"
+import * as Monotonic from "./Monotonic.ts"
 
 export class MemoryPipe<A> implements Traffic {
   readonly link: Link
@@ -121,6 +122,6 @@ export class MemoryPipe<A> implements Traffic {
   }
 
   #nowMillis(): number {
-    return Number(this.#clock.monotonicTimeNanosUnsafe()) / 1e6
+    return Monotonic.millis(this.#clock)
   }
 }

@@ -18,6 +18,7 @@ import type { Place } from "./HostPatterns.ts"
 import { handshakeMillisMax, keyAttemptsMax, keysCheckMillis } from "./Limits.ts"
 import { LoginLimit } from "./LoginLimit.ts"
 import * as LogLimit from "./LogLimit.ts"
+import * as Monotonic from "./Monotonic.ts"
 import { handshakeFailed } from "./PeerSecurity.ts"
 import type { PeerSecurity, Target } from "./PeerSecurity.ts"
 import * as Ssh2 from "./Ssh2.ts"
@@ -69,7 +70,7 @@ export const make: (
     const file = yield* AuthorizedKeysFile.open(path)
     const addressesOf = yield* HostAddresses.make(lookup)
     const clock = yield* Clock.Clock
-    const uptimeMillis = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const uptimeMillis = () => Monotonic.millis(clock)
     const limit = new LoginLimit(uptimeMillis())
     const log = yield* LogLimit.make
     const connections = new Set<Open>()

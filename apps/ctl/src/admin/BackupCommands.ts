@@ -1,7 +1,7 @@
 /** The commands that write a backup and check it. `dkv restore` reads it. */
 import { HomePath } from "@dkv/cli"
-import { BackupFile } from "@dkv/protocol"
-import { Clock, Effect, Stream } from "effect"
+import { BackupFile, Monotonic } from "@dkv/protocol"
+import { Effect, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
 import { createHash } from "node:crypto"
 import * as Answer from "../Answer.ts"
@@ -38,13 +38,13 @@ const sizeText = (bytes: number): string =>
 
 /** The same stream. Shows from time to time how much it had, and passes the sum to `use`. */
 const counted = <E>(source: Stream.Stream<Uint8Array, E>, use: (bytes: number) => void): Stream.Stream<Uint8Array, E> =>
-  Stream.unwrap(Effect.map(Clock.monotonicTimeNanos, (begun) => {
+  Stream.unwrap(Effect.map(Monotonic.now, (begun) => {
     let shownAt = begun
     let bytes = 0
     return Stream.tap(source, (chunk) =>
-      Effect.flatMap(Clock.monotonicTimeNanos, (now) => {
+      Effect.flatMap(Monotonic.now, (now) => {
         use(bytes += chunk.length)
-        if (Number(now - shownAt) / 1e6 < Limits.progressMillis) return Effect.void
+        if (now - shownAt < Limits.progressMillis) return Effect.void
         shownAt = now
         return warn(`${sizeText(bytes)} so far`)
       }))

@@ -1,6 +1,7 @@
 /** Waits for a member until the deadline of a call, and reports why the call has no reply. */
 import type { ClientError } from "@dkv/client"
-import { Clock, Effect, Fiber, Option, Stream } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Effect, Fiber, Option, Stream } from "effect"
 import { ClusterError } from "./Cluster.ts"
 import * as Diagnosis from "./Diagnosis.ts"
 import * as Limits from "../Limits.ts"
@@ -25,7 +26,7 @@ export const run = <A>(
   call: Effect.Effect<A, ClusterError>
 ): Effect.Effect<A, ClusterError> =>
   Effect.gen(function*() {
-    const deadline = (yield* nowMillis) + timeoutMillis
+    const deadline = (yield* Monotonic.now) + timeoutMillis
     let last: Diagnosis.Diagnosis | undefined
     const look = Effect.gen(function*() {
       yield* Effect.sleep(Limits.suspicionMillis)
@@ -48,7 +49,7 @@ export const run = <A>(
     const error = outcome.failure
     if (!isUnavailable(error)) return yield* error
     const lastLook = Effect.suspend(() => Diagnosis.find(reached))
-    const leftMillis = Math.max(deadline - (yield* nowMillis), Limits.lastLookMillis)
+    const leftMillis = Math.max(deadline - (yield* Monotonic.now), Limits.lastLookMillis)
     const found = last ?? Option.getOrUndefined(yield* Effect.timeoutOption(lastLook, leftMillis))
     if (found === undefined) return yield* error
     const end = isChange && found.kind !== "Unreachable" ? "; nothing was written" : ""
@@ -79,8 +80,6 @@ export const explain = (reached: Diagnosis.Reached, error: ClusterError): Effect
     )
     : Effect.succeed(error)
 
-const nowMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
-
 /**
  * Makes a call about members or settings. The client does not repeat such a call if it reaches no member. If the user
  * has given a timeout, this repeats it until then, because a member may start. Nothing has changed after `Unavailable`,
@@ -90,12 +89,12 @@ export const untilReachable = Effect.fnUntraced(function*<A>(
   { isPatient = false, timeoutMillis }: Pick<Settings, "isPatient" | "timeoutMillis">,
   call: (options: { readonly timeout: number }) => Effect.Effect<A, ClientError>
 ): Effect.fn.Return<A, ClientError> {
-  const deadline = (yield* nowMillis) + timeoutMillis
+  const deadline = (yield* Monotonic.now) + timeoutMillis
   let timeout = timeoutMillis
   while (true) {
     const outcome = yield* Effect.result(call({ timeout }))
     if (outcome._tag === "Success") return outcome.success
-    timeout = deadline - (yield* nowMillis) - Limits.reconnectMillis
+    timeout = deadline - (yield* Monotonic.now) - Limits.reconnectMillis
     if (!isPatient || outcome.failure.reason !== "Unavailable" || timeout <= 0) return yield* outcome.failure
     yield* Effect.sleep(Limits.reconnectMillis)
   }
@@ -109,7 +108,7 @@ export const streamUntilReachable = <A, E extends { readonly _tag: string }>(
   const attempt = (deadline: number): Stream.Stream<A, E | ClientError> => {
     let isBegun = false
     const again = Effect.fnUntraced(function*(error: E | ClientError) {
-      const isLate = (yield* nowMillis) + Limits.reconnectMillis >= deadline
+      const isLate = (yield* Monotonic.now) + Limits.reconnectMillis >= deadline
       const isReachable = !("reason" in error) || error.reason !== "Unavailable"
       if (!isPatient || isBegun || isLate || isReachable) return yield* Effect.fail(error)
       yield* Effect.sleep(Limits.reconnectMillis)
@@ -120,7 +119,7 @@ export const streamUntilReachable = <A, E extends { readonly _tag: string }>(
       Stream.catch((error) => Stream.unwrap(again(error)))
     )
   }
-  return Stream.unwrap(Effect.map(nowMillis, (begun) => attempt(begun + timeoutMillis)))
+  return Stream.unwrap(Effect.map(Monotonic.now, (begun) => attempt(begun + timeoutMillis)))
 }
 
 /** Whether no member could be reached, or the connection was lost. */

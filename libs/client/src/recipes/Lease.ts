@@ -16,8 +16,8 @@
  * }).pipe(Effect.scoped)
  * ```
  */
-import { Limits as WireLimits } from "@dkv/protocol"
-import { Clock, Deferred, Effect, Random, Schema } from "effect"
+import { Limits as WireLimits, Monotonic } from "@dkv/protocol"
+import { Deferred, Effect, Random, Schema } from "effect"
 import type { Duration, Fiber, Scope } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import { millisOf } from "../arguments/CallOptions.ts"
@@ -70,8 +70,7 @@ const keep = Effect.fnUntraced(
   > {
     const client = yield* Client
     const scope = yield* Effect.scope
-    const clock = yield* Clock.Clock
-    const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const now = yield* Monotonic.reader
     const state: State = { now: "asked" }
     const { begun: grantedAt, id, ttlMillis } = yield* grant(client, ttl, now, state)
     let begun = grantedAt

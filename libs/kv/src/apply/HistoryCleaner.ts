@@ -7,9 +7,10 @@
  * that were replaced. A row in the storage tells from which revision on the next pass begins. It is written at the end of
  * each step. After a crash the step is repeated, which does no harm.
  */
+import { Monotonic } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
 import { fromText, getUint64, putUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
@@ -47,8 +48,7 @@ export const run = (store: Store): Effect.Effect<never> =>
 
 /** Takes steps until everything up to the compacted revision is done, and gives disk space back. */
 const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage) {
-  const clock = yield* Clock.Clock
-  const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const now = yield* Monotonic.reader
   const first = yield* cleanedRevision(store)
   while (true) {
     const begun = now()

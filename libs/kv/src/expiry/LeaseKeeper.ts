@@ -6,6 +6,7 @@
  * A lease with a checkpoint that is renewed loses the checkpoint first. Otherwise a later leader would end it too
  * early.
  */
+import { Monotonic } from "@dkv/protocol"
 import { RaftError, type RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
 import type { Access } from "../users/Access.ts"
@@ -18,7 +19,6 @@ import { LeaseDeadlines, type Watch } from "./LeaseDeadlines.ts"
 import { isOpen, isTimed, type LeaseTable, secondOf } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import * as Outcome from "../command/Outcome.ts"
-import { monotonicMillis } from "../propose/Proposals.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 
 type Raft = RaftNode.RaftNode["Service"]
@@ -34,7 +34,7 @@ export const make = Effect.fnUntraced(function*(
   tableOf: () => LeaseTable | undefined,
   accessOf?: () => Access | undefined
 ) {
-  const now = yield* monotonicMillis
+  const now = yield* Monotonic.reader
   const line = yield* LeaderLine
   let reign: LeaseDeadlines | undefined
 

@@ -2,8 +2,9 @@
  * Proposes operations to raft as one group: writes, and the operations that the cluster knows from level 2 on. Waits for
  * a leader, and for that level, for a limited time.
  */
+import { Monotonic } from "@dkv/protocol"
 import { RaftError, type RaftNode, type Session } from "@dkv/raft"
-import { Clock, Effect, Option, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import * as Access from "../users/Access.ts"
 import type { Caller } from "../users/Access.ts"
 import * as AccessChange from "../users/AccessChange.ts"
@@ -276,15 +277,13 @@ export const watchLeader = Effect.fnUntraced(function*(raft: Raft) {
  * it to a member that has a leader.
  */
 const untilLed = Effect.fnUntraced(function*(raft: Raft, timeoutMillis: number) {
-  const now = yield* monotonicMillis
+  const now = yield* Monotonic.reader
   const begun = now()
   const led = raft.configuration({ timeoutMillis: Limits.leaderWaitMillis })
   // `Busy` means that this member has a leader and is still behind it.
   yield* Effect.catchIf(led, ({ reason }) => reason === "Busy", () => Effect.void)
   return Math.max(1, Math.ceil(timeoutMillis - (now() - begun)))
 })
-
-export const monotonicMillis = Effect.map(Clock.Clock, (clock) => () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
 
 /** The sequence numbers of the operations whose positions are free. */
 const stampOf = (

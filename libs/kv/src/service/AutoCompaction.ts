@@ -2,6 +2,7 @@
  * The leader compacts the history by itself. It notes the revision at each look, and measures the age by its monotonic
  * clock. A new leader begins to measure anew, so history may stay for twice as long, and never for less time.
  */
+import { Monotonic } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
 import { Clock, Effect } from "effect"
 import type { Kv } from "../KvService.ts"
@@ -33,7 +34,7 @@ export const run = (
         notes = []
         continue
       }
-      const now = Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+      const now = Monotonic.millis(clock)
       const { compactedRevision, millis, revisions } = yield* history
       const { revision: newest, written } = yield* space ??
         Effect.map(revision, (revision) => ({ revision, written: 0 }))

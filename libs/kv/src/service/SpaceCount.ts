@@ -3,9 +3,10 @@
  * a command fixes the revision, all members count the changes from there on, and a second command has the size of all
  * keys at that revision.
  */
+import { Monotonic } from "@dkv/protocol"
 import { StateMachine } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import * as Command from "../command/Command.ts"
 import * as History from "../mvcc/History.ts"
 import type { KvReader } from "../KvReader.ts"
@@ -15,8 +16,6 @@ import * as Space from "../format/Space.ts"
 import { type Store, storedMeta } from "../apply/Store.ts"
 import { corrupt, fromStorage } from "../format/StoreFailure.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
-
-const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 /** Reads all keys, with pauses, so that the member can do other work. */
 export const measure = (store: Store): Effect.Effect<
@@ -37,7 +36,7 @@ export const measure = (store: Store): Effect.Effect<
     let live = 0
     let rest: Range = { from: "", to: endOfKeys }
     while (true) {
-      const begun = yield* now
+      const begun = yield* Monotonic.now
       const page = yield* Pages.readKeys(reader, rest, false)
       for (let start = 0; start < page.rows.length; start += Limits.largeRowsMax) {
         const part = page.rows.slice(start, start + Limits.largeRowsMax)
@@ -49,7 +48,7 @@ export const measure = (store: Store): Effect.Effect<
       }
       if (page.complete) return { since, live }
       rest = page.rest
-      yield* Effect.sleep(((yield* now) - begun) * Limits.cleaningPauseFactor)
+      yield* Effect.sleep(((yield* Monotonic.now) - begun) * Limits.cleaningPauseFactor)
     }
   }))
 
@@ -89,7 +88,7 @@ export const run = (
         yield* Effect.catch(count, ({ message }) => Effect.logDebug(`the store could not be counted: ${message}`))
         continue
       }
-      const at = yield* now
+      const at = yield* Monotonic.now
       const isNearlyFull = present.bytesMax > 0 &&
         Space.used(present) >= Limits.spaceWarningShare * present.bytesMax
       if (!isNearlyFull || at - warnedAt < Limits.spaceWarningMillis) continue

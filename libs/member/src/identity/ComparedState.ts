@@ -1,5 +1,5 @@
 /** What members compare of their data. */
-import { Effect, Option } from "effect"
+import type { Effect, Option } from "effect"
 
 /** The keys in `[from, to)` at a revision. */
 export interface Stretch {

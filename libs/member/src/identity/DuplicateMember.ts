@@ -5,7 +5,8 @@
  * The others refuse this member while the owner of the place answers. They notice within seconds that an owner is down.
  * So a place that stays in use has a living owner, which must not lose it to this member when it restarts.
  */
-import { Clock, Effect } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Effect } from "effect"
 import type { Answer } from "../control/ControlMessage.ts"
 import * as Limits from "../Limits.ts"
 
@@ -23,9 +24,8 @@ export const make = (electionTimeoutMillis = 1000): DuplicateMember => {
   let isOwner = false
   return {
     note: (answer) =>
-      Effect.map(Clock.monotonicTimeNanos, (nanos) => {
+      Effect.map(Monotonic.now, (now) => {
         if (answer._tag !== "Refused" || answer.reason !== "InUse") return
-        const now = Number(nanos) / 1e6
         if (now - last > limitMillis) since = now
         last = now
         isOwner ||= now - since >= limitMillis

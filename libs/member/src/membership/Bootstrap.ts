@@ -5,9 +5,10 @@
  * notifies it first. Meanwhile it answers requests itself (`ControlHandlers`). After a crash at any point the member starts
  * here again with the same id, and the next rounds show how far it had got.
  */
+import { Monotonic } from "@dkv/protocol"
 import { MembershipError } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
-import { Clock, Deferred, Effect, Option } from "effect"
+import { Deferred, Effect, Option } from "effect"
 import type { Duration } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import { decide } from "./Decision.ts"
@@ -44,10 +45,10 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
     self.setWaiting(reason)
     return log(reason)
   }
-  const startedAt = yield* Clock.monotonicTimeNanos
+  const startedAt = yield* Monotonic.now
   const rounds = Retry.until(Effect.gen(function*() {
     const replies = yield* probeListed(self)
-    const waitedMillis = Number((yield* Clock.monotonicTimeNanos) - startedAt) / 1e6
+    const waitedMillis = (yield* Monotonic.now) - startedAt
     const forceNewCluster = self.options.forceNewCluster && waitedMillis >= Limits.forceAfterMillis
     const decision = decide(record.memberId, { ...self.options, forceNewCluster }, replies)
     return yield* act(self, decision, report)
@@ -107,7 +108,7 @@ export const reporter = (log: Report): Report => {
   let last = ""
   let at = -Infinity
   return Effect.fnUntraced(function*(reason: string) {
-    const now = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const now = yield* Monotonic.now
     if (reason === last && now - at < Limits.reminderMillis) return
     last = reason
     at = now

@@ -1,5 +1,5 @@
 /** Finds the members of this cluster among some addresses. */
-import { Control } from "@dkv/transport"
+import type { Control } from "@dkv/transport"
 import { Effect, Option } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import type { Initialised } from "../control/ControlMessage.ts"

@@ -2,11 +2,12 @@
  * Detects that this member was removed from its cluster, or that its data belongs to another cluster. In both cases
  * raft receives no messages.
  */
+import { Monotonic } from "@dkv/protocol"
 import { Configuration, MemberStopped } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
 import * as Quorum from "@dkv/raft/core/Quorum"
 import type { Control } from "@dkv/transport"
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import * as Limits from "../Limits.ts"
 import * as MemberId from "../identity/MemberId.ts"
@@ -41,7 +42,7 @@ export const run = Effect.fnUntraced(function*(
       first = undefined
       continue
     }
-    const now = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const now = yield* Monotonic.now
     const denial = yield* findDenial(self, node, status)
     if (denial === undefined) first = undefined
     else if (first?.what !== denial.what) first = { what: denial.what, at: now }

@@ -8,10 +8,11 @@
  * the voters among them. Otherwise nothing is replaced, and the log and the status name the members that differ.
  */
 import type { Kv, KvReader } from "@dkv/kv"
+import { Monotonic } from "@dkv/protocol"
 import { Configuration, StateMachine } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import { createHash } from "node:crypto"
 import type { Stretch, HashedStretch, ComparedState } from "../identity/ComparedState.ts"
 import * as ControlMessage from "../control/ControlMessage.ts"
@@ -89,8 +90,6 @@ interface Comparison {
   readonly tookMillis: number
 }
 
-const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
-
 /** Compares as long as this member leads a cluster whose members all know these messages. */
 export const run = Effect.fnUntraced(function*(
   self: MemberIdentity,
@@ -103,9 +102,9 @@ export const run = Effect.fnUntraced(function*(
   /** How long members have read for the last comparison. */
   let took = 0
   const next = Effect.fnUntraced(function*(from: Uint8Array) {
-    const begun = yield* now
+    const begun = yield* Monotonic.now
     const stretch = yield* state.next(from)
-    took += (yield* now) - begun
+    took += (yield* Monotonic.now) - begun
     return stretch
   })
   while (true) {
@@ -154,13 +153,13 @@ const compare = Effect.fnUntraced(function*(
   const request = { _tag: "Compare", version: ControlMessage.version, clusterId, ...stretch } as const
   const groups = new Map([[hash, [self.record().memberId]]])
   const silent: Array<MemberId> = []
-  const begun = yield* now
+  const begun = yield* Monotonic.now
   let tookMillis = 0
   yield* Effect.forEach(others, ({ id, peerAddress }) =>
     Effect.map(
       Effect.all([
         Effect.option(Peers.ask(self.addresses.addressOf(id) ?? peerAddress, request, Limits.comparisonTimeoutMillis)),
-        now
+        Monotonic.now
       ]),
       ([answer, at]) => {
         if (Option.isNone(answer) || answer.value._tag !== "Compared" || answer.value.memberId !== id) {

@@ -1,7 +1,8 @@
 /** Log lines about the leader. */
+import { Monotonic } from "@dkv/protocol"
 import { Configuration } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import * as Limits from "../Limits.ts"
 
 /**
@@ -14,7 +15,7 @@ export const run = Effect.fnUntraced(
     while (true) {
       yield* Effect.sleep(Limits.leaderCheckMillis)
       const { configuration, leader, term } = yield* node.status
-      const now = Number(yield* Clock.monotonicTimeNanos) / 1e6
+      const now = yield* Monotonic.now
       if (Option.isNone(leader)) {
         lostAt ??= now
         if (reported !== "none" && now - lostAt > Limits.leaderlessElectionTimeouts * electionTimeoutMillis) {

@@ -6,6 +6,7 @@ import { Cause, Deferred, Effect } from "effect"
 import type { Clock, Random } from "effect"
 import type { Applier } from "../apply/Applier.ts"
 import type { Capacity } from "../Capacity.ts"
+import * as Monotonic from "../Monotonic.ts"
 import type { MembershipRequests } from "../request/MembershipRequests.ts"
 import type { Core } from "../core/Core.ts"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
@@ -97,8 +98,7 @@ export interface NodeContext {
 }
 
 /** Monotonic time in milliseconds. */
-export const now = (member: { readonly clock: Clock.Clock }): number =>
-  Number(member.clock.monotonicTimeNanosUnsafe()) / 1e6
+export const now = (member: { readonly clock: Clock.Clock }): number => Monotonic.millis(member.clock)
 
 /**
  * The members to connect to: all members of the configuration in force and of those that can still be undone, except

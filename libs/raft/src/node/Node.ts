@@ -4,6 +4,7 @@
  */
 import { Clock, Deferred, Effect, Exit, Option, PubSub, Random, Scope, Stream } from "effect"
 import * as Applier from "../apply/Applier.ts"
+import * as Monotonic from "../Monotonic.ts"
 import { MembershipRequests, type ChangeReason } from "../request/MembershipRequests.ts"
 import * as ConfigurationCodec from "../codec/ConfigurationCodec.ts"
 import * as SessionCodec from "../codec/SessionCodec.ts"
@@ -232,7 +233,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     },
     transferLeadership: (to, callOptions) =>
       change({ _tag: "Transfer", to: Option.getOrElse(to, () => "") }, timeoutOf(callOptions)),
-    status: Effect.sync(() => statusOf(member, Number(clock.monotonicTimeNanosUnsafe()) / 1e6)),
+    status: Effect.sync(() => statusOf(member, Monotonic.millis(clock))),
     gauges: Effect.sync(() => Gauges.of(member)),
     leader: Stream.fromPubSub(leader),
     events: member.events.stream,

@@ -11,6 +11,7 @@ import * as Codec from "../codec/PeerMessageCodec.ts"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
 import * as Crc32c from "../codec/Crc32c.ts"
 import * as Limits from "../Limits.ts"
+import * as Monotonic from "../Monotonic.ts"
 import type { SnapshotProgress } from "../PeerMessage.ts"
 import type { SnapshotReader, StateMachineError } from "../StateMachine.ts"
 import type { Transport } from "../Transport.ts"
@@ -68,7 +69,7 @@ export const make = Effect.fnUntraced(function*(options: {
   /** When the next chunk may be sent, in milliseconds. */
   let nextAt = 0
   const clock = yield* Clock.Clock
-  const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const now = () => Monotonic.millis(clock)
 
   /** Waits as long as the rate limit requires. A late timer or a slow read may be caught up on for a short time. */
   const pace = Effect.suspend(() => {

@@ -2,7 +2,8 @@
 import { Access, Kv } from "@dkv/kv"
 import type { Accounts } from "@dkv/kv"
 import type { Login } from "@dkv/protocol"
-import { Clock, Effect, Layer } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Effect, Layer } from "effect"
 import { createHash } from "node:crypto"
 import { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
@@ -45,7 +46,7 @@ export const make = (accounts: Accounts, passwords: Passwords.Passwords): Logins
   let loggedAt = -Infinity
   const logWrong = Effect.fnUntraced(function*(user: string, address: string) {
     wrongCount++
-    const now = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const now = yield* Monotonic.now
     if (now - loggedAt < Limits.wrongPasswordsMillis) return
     yield* Effect.logWarning(`${wrongCount} wrong passwords, the last one for ${JSON.stringify(user)} from ${address}`)
     wrongCount = 0

@@ -5,7 +5,8 @@
  * A hash is the text `scrypt$` with the cost as a power of two, block size, parallelism, salt and hash, separated by `$`.
  * Salt and hash are in Base64.
  */
-import { Clock, Effect, Schema } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Effect, Schema } from "effect"
 import type { Scope } from "effect"
 import * as Crypto from "node:crypto"
 import { Worker } from "node:worker_threads"
@@ -200,8 +201,7 @@ const countOf = (sources: ReadonlyMap<string, Source>): number => {
 }
 
 export const make: Effect.Effect<Passwords, never, Scope.Scope> = Effect.gen(function*() {
-  const clock = yield* Clock.Clock
-  const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const now = yield* Monotonic.reader
   const queue = new Queue()
   let worker: Worker | undefined
   yield* Effect.addFinalizer(() => Effect.promise(() => worker?.terminate() ?? Promise.resolve(0)))

@@ -4,10 +4,10 @@
  */
 import { Kv } from "@dkv/kv"
 import type { LeaseView } from "@dkv/kv"
-import { Admin, Limits as WireLimits } from "@dkv/protocol"
+import { Admin, Limits as WireLimits, Monotonic } from "@dkv/protocol"
 import { Configuration, RaftError, RaftNode } from "@dkv/raft"
 import type { MemberId, MembershipError } from "@dkv/raft"
-import { Clock, Effect, Option, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import * as AccessCalls from "./AccessCalls.ts"
 import { Admission } from "./Admission.ts"
 import * as BackupStream from "./BackupStream.ts"
@@ -143,7 +143,7 @@ export const make = Effect.gen(function*() {
         if (Option.isNone(kv) || compact === undefined) {
           return yield* refuse("Refused", "this member has no old revisions: use another one")
         }
-        const deadline: Deadline = (yield* nowMillis) + bounded(timeoutMillis)
+        const deadline: Deadline = (yield* Monotonic.now) + bounded(timeoutMillis)
         const wanted = Option.isSome(revision) ? revision.value : yield* newestRevision(kv.value, deadline)
         const result = yield* Effect.mapError(
           within(deadline, (timeoutMillis) => compact(wanted, { timeoutMillis })),
@@ -298,18 +298,16 @@ const bounded = (timeoutMillis: number): number => Math.min(Math.max(timeoutMill
 /** The time at which a call ends, in milliseconds of the monotonic clock. */
 type Deadline = number
 
-const nowMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
-
 /** Calls raft with the time that is left. */
 const within = <A, E>(deadline: Deadline, ask: (timeoutMillis: number) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
-  Effect.flatMap(nowMillis, (now) => ask(Math.max(deadline - now, 1)))
+  Effect.flatMap(Monotonic.now, (now) => ask(Math.max(Math.floor(deadline - now), 1)))
 
 /**
  * Starts a call and returns its deadline. A configuration that is read afterwards includes every change committed
  * before.
  */
 const confirm = Effect.fnUntraced(function*(node: Node, timeoutMillis: number) {
-  const deadline: Deadline = (yield* nowMillis) + bounded(timeoutMillis)
+  const deadline: Deadline = (yield* Monotonic.now) + bounded(timeoutMillis)
   const patience = Math.min(bounded(timeoutMillis), Limits.confirmMillis)
   yield* Effect.mapError(node.configuration({ timeoutMillis: patience }), raftRefused)
   return deadline

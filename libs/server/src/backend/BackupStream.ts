@@ -1,8 +1,8 @@
 /** Sends a backup to a client in small messages. It ends when the client stops reading. */
 import type { Kv } from "@dkv/kv"
-import { Admin, Limits as WireLimits } from "@dkv/protocol"
+import { Admin, Limits as WireLimits, Monotonic } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
-import { Clock, Effect, Exit, Scope, Stream } from "effect"
+import { Effect, Exit, Scope, Stream } from "effect"
 import type { Pull } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import * as Limits from "../Limits.ts"
@@ -10,8 +10,6 @@ import * as Limits from "../Limits.ts"
 const refuse = (message: string, reason: Admin.AdminReason = "Busy") => new Admin.AdminError({ reason, message })
 
 const tooSlow = refuse(`the client has read nothing for ${Limits.backupIdleMillis / 1000} s, so the backup was ended`)
-
-const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 type Make = (
   backup: Kv.Kv["Service"]["backup"],
@@ -54,10 +52,12 @@ const whileRead = <E>(source: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8
       Stream.toPull(source),
       scope
     )
-    let takenAt = yield* now
+    let takenAt = yield* Monotonic.now
     let isOver = false
     yield* Effect.forkScoped(Effect.gen(function*() {
-      while ((yield* now) - takenAt < Limits.backupIdleMillis) yield* Effect.sleep(Limits.backupIdleMillis / 4)
+      while ((yield* Monotonic.now) - takenAt < Limits.backupIdleMillis) {
+        yield* Effect.sleep(Limits.backupIdleMillis / 4)
+      }
       isOver = true
       yield* Scope.close(scope, Exit.void)
     }))
@@ -65,7 +65,7 @@ const whileRead = <E>(source: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8
       if (isOver) return Effect.fail(tooSlow)
       // While the member reads, the client has to wait.
       takenAt = Infinity
-      return Effect.ensuring(pull, Effect.map(now, (at) => void (takenAt = at)))
+      return Effect.ensuring(pull, Effect.map(Monotonic.now, (at) => void (takenAt = at)))
     })
     return Stream.fromPull(Effect.succeed(next))
   }))

@@ -5,7 +5,7 @@
 import type { Memory, Status } from "@dkv/http2"
 import { Kv } from "@dkv/kv"
 import type { Access } from "@dkv/kv"
-import { Bytes } from "@dkv/protocol"
+import { Bytes, Monotonic } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
 import { Clock, Context, Effect, FiberSet, Layer, Result } from "effect"
@@ -75,7 +75,7 @@ const grouping = Effect.fnUntraced(function*<Op, A extends Written | Operation.R
 ) {
   const fork = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
-  const now = (): number => Math.floor(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+  const now = (): number => Math.floor(Monotonic.millis(clock))
   let open = new Map<unknown, Group<Op, A>>()
   let heldBytes = 0
   let underWay = 0

@@ -6,6 +6,7 @@
  */
 import type { Kv } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
+import { Monotonic } from "@dkv/protocol"
 import { RaftError } from "@dkv/raft"
 import { Cause, Clock, Context, Effect, Exit, Fiber } from "effect"
 import type { Scope } from "effect"
@@ -127,7 +128,7 @@ export class GroupRunner {
   ): Effect.Effect<ReadonlyArray<Operation.Result>, RaftError> {
     const { context, load } = this.options
     const clock = Context.get(context, Clock.Clock)
-    const nowMillis = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const nowMillis = () => Monotonic.millis(clock)
     const askedAt = nowMillis()
     let isWaiting = true
     const begin = Effect.suspend(() => {

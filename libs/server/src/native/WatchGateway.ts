@@ -4,9 +4,9 @@
  */
 import { Kv } from "@dkv/kv"
 import type { WatchStream } from "@dkv/kv"
-import { Frame, Limits as WireLimits, WatchCodec } from "@dkv/protocol"
+import { Frame, Limits as WireLimits, Monotonic, WatchCodec } from "@dkv/protocol"
 import type { Watch } from "@dkv/protocol"
-import { Clock, Effect, Layer, Option } from "effect"
+import { Effect, Layer, Option } from "effect"
 import type { Socket } from "effect/socket"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
@@ -20,8 +20,7 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | MemberInfo> = L
     const { watches } = yield* Kv.Kv
     const gateways = yield* Gateways
     const { cluster = Effect.succeedNone } = yield* MemberInfo
-    const clock = yield* Clock.Clock
-    const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const now = yield* Monotonic.reader
 
     const serve = Effect.fnUntraced(function*(connection: Connection) {
       const { pull, writer } = yield* Handshake.accept(connection, "watch")

@@ -4,7 +4,7 @@
  */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { HttpDate } from "@dkv/http2"
-import { Loopback } from "@dkv/protocol"
+import { Loopback, Monotonic } from "@dkv/protocol"
 import type { Address } from "@dkv/protocol"
 import type { TlsError } from "@dkv/tls"
 import { Clock, Context, Deferred, Effect, Fiber, FiberSet, Layer, Option, Scope } from "effect"
@@ -166,7 +166,7 @@ const makeAcceptor = Effect.fnUntraced(function*(
   let count = 0
   let refusals = 0
   const clock = yield* Clock.Clock
-  const slots = new ConnectionSlots(connectionsMax, () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+  const slots = new ConnectionSlots(connectionsMax, () => Monotonic.millis(clock))
 
   const reportTurnedAway = Effect.suspend(() => {
     const { refused, replaced } = slots
