@@ -1,4 +1,5 @@
 /** Limits of the command itself. The members decide the limits of keys, values and replies. */
+import { Limits as WireLimits } from "@dkv/protocol"
 
 /** Longest value that `set KEY -` reads. A longer one is refused before it is sent; members would refuse it too. */
 export const stdinBytesMax = 16 * 1024 * 1024
@@ -7,10 +8,10 @@ export const stdinBytesMax = 16 * 1024 * 1024
 export const pageRows = 1000
 
 /** Longest key that members accept. It bounds the end of a range, and the keys of an import. */
-export const keyBytesMax = 8 * 1024
+export const keyBytesMax: number = WireLimits.keyBytesMax
 
 /** Longest value that members accept. An import checks all of its values before it writes one. */
-export const valueBytesMax: number = 1536 * 1024
+export const valueBytesMax: number = WireLimits.valueBytesMax
 
 /**
  * If a call has no reply after the first time, its endpoints are checked. The check is repeated at the second interval

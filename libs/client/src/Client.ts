@@ -20,13 +20,15 @@
  * }).pipe(Effect.provide(Client.layer({ endpoints: ["localhost:3000"], timeout: "2 seconds" })))
  * ```
  */
-import type { Loopback, Operation } from "@dkv/protocol"
-import { Bytes as WireBytes, Limits as WireLimits, Monotonic } from "@dkv/protocol"
+import type { Loopback } from "@dkv/protocol"
+import { Bytes as WireBytes, Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
 import { Config, Effect, Exit, Layer, Option, Stream } from "effect"
+import * as Known from "./arguments/Known.ts"
 import * as AccessCalls from "./calls/AccessCalls.ts"
 import * as AdminCalls from "./admin/AdminCalls.ts"
 import type { Read } from "./batch/Call.ts"
-import type { CallOptions, Consistency, PutOptions, ReadOptions } from "./arguments/CallOptions.ts"
+import type { CallOptions, Consistency, ReadOptions } from "./arguments/CallOptions.ts"
+import type { PutOptions } from "./keys/Put.ts"
 import { millisOf, timeoutOf } from "./arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "./arguments/CallOptions.ts"
 import * as ClientArguments from "./calls/ClientArguments.ts"
@@ -39,6 +41,7 @@ import * as Dispatcher from "./batch/Dispatcher.ts"
 import { Greeter } from "./connection/Greeter.ts"
 import * as KeyText from "./arguments/KeyText.ts"
 import * as LeaseCalls from "./calls/LeaseCalls.ts"
+import * as Put from "./keys/Put.ts"
 import * as Limits from "./Limits.ts"
 import * as LoginOptions from "./connection/LoginOptions.ts"
 import * as MemberCalls from "./calls/MemberCalls.ts"
@@ -173,6 +176,18 @@ const make = Effect.fnUntraced(function*(options: Options) {
               onSome: Exit.succeed
             }))
     )
+  const swapInTransaction: Client["Service"]["compareAndSwap"] = (key, expected, value, options) =>
+    transact({
+      if: [Transaction.modRevision(key, "=", expected)],
+      then: { put: Transaction.put(key, value, options) },
+      else: { present: Transaction.get(key) }
+    }, options).pipe(Effect.map(({ revision, ...outcome }) => ({
+      succeeded: outcome.succeeded,
+      revision,
+      current: outcome.succeeded
+        ? Option.none()
+        : Option.map(outcome.results.present, (found) => ({ ...found, value: Option.some(found.value) }))
+    })))
   const leaseCalls = yield* LeaseCalls.make({
     transact,
     ask: (options, use) => admin(false, options, use),
@@ -193,12 +208,14 @@ const make = Effect.fnUntraced(function*(options: Options) {
   return ClientArguments.checking(Client.of({
     ...AccessCalls.make(admin),
     put: (key, value, options) =>
-      options?.lease === undefined && options?.ttl === undefined
-        ? write({ _tag: "Put", key: KeyText.bytesOf(key), value: bytesOf(value) }, options, readPut)
-        : Effect.map(
-          transact({ then: { put: Transaction.put(key, value, options) } }, options),
-          ({ revision }) => ({ _tag: "Put", revision })
-        ),
+      Known.flatMap(
+        Put.make(key, value, options),
+        (put) =>
+          Operation.isPlain(put) ? write(put, options, readPut) : Effect.map(
+            transact({ then: { put: Transaction.put(key, value, options) } }, options),
+            ({ revision }) => ({ _tag: "Put", revision })
+          )
+      ),
     get: (key, options) => ask(single(key, options), options, readFirst),
     getString: (key, options) => ask(single(key, options), options, readFirstString),
     delete: (key, options) =>
@@ -218,13 +235,12 @@ const make = Effect.fnUntraced(function*(options: Options) {
       ),
     range: page,
     compareAndSwap: (key, expected, value, options) =>
-      isCount(expected, Number.MAX_SAFE_INTEGER)
-        ? write(
-          { _tag: "CompareAndSwap", key: KeyText.bytesOf(key), value: bytesOf(value), expected },
-          options,
-          readCompared
-        )
-        : invalidRevision(expected),
+      !isCount(expected) ?
+        invalidRevision(expected) :
+        Known.flatMap(Put.make(key, value, options), (put) =>
+          Operation.isPlain(put)
+            ? write({ _tag: "CompareAndSwap", key: put.key, value: put.value, expected }, options, readCompared)
+            : swapInTransaction(key, expected, value, options)),
     compareAndDelete: (key, expected, options) =>
       isCount(expected, Number.MAX_SAFE_INTEGER)
         ? write({ _tag: "CompareAndDelete", key: KeyText.bytesOf(key), expected }, options, readCompared)
@@ -330,7 +346,7 @@ const invalidRevision = (revision: number): Effect.Effect<never, ClientError> =>
 
 const isStaleness = (millis: number): boolean => isCount(millis, WireLimits.timeoutMillisMax) && millis > 0
 
-const { bytesOf, isCount } = Range
+const { isCount } = Range
 
 const single = (key: Bytes, options: ReadOptions | undefined): Operation.Range => {
   const revision = options?.revision

@@ -2,7 +2,8 @@
 import type { Admin, Operation } from "@dkv/protocol"
 import { Context } from "effect"
 import type { Duration, Effect, Option, Redacted, Stream } from "effect"
-import type { CallOptions, PutOptions, ReadOptions } from "./arguments/CallOptions.ts"
+import type { CallOptions, ReadOptions } from "./arguments/CallOptions.ts"
+import type { PutOptions } from "./keys/Put.ts"
 import type { ClientError } from "./ClientError.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import type * as LoginOptions from "./connection/LoginOptions.ts"
@@ -98,7 +99,7 @@ export class Client extends Context.Service<Client, AccessCalls & {
   /** The number of keys in a range. */
   readonly count: (range?: CountOptions) => Effect.Effect<number, ClientError>
   /**
-   * @deprecated The former name of `page`. It returns only the first keys of a long range: use `stream` for all of
+   * @deprecated The same as `page`. It returns only the first keys of a long range: use `stream` for all of
    * them.
    */
   readonly range: (range: RangeOptions) => Effect.Effect<Page, ClientError>
@@ -107,7 +108,7 @@ export class Client extends Context.Service<Client, AccessCalls & {
     key: Bytes,
     expected: number,
     value: Bytes,
-    options?: CallOptions
+    options?: PutOptions
   ) => Effect.Effect<Compared, ClientError>
   /** Deletes only if the key's mod revision is `expected`. */
   readonly compareAndDelete: (

@@ -1,4 +1,5 @@
 /** All limits of the client, with what happens at each. */
+import { Limits as WireLimits } from "@dkv/protocol"
 
 /** The default port of an endpoint. */
 export const clientPort = 3000
@@ -12,11 +13,8 @@ export const callTimeoutMillis = 5000
  */
 export const pageKeysMax = 1000
 
-/**
- * The longest key that a store has, the same as in `@dkv/kv`; members refuse a longer one. A stream that has passed
- * such a key continues after it.
- */
-export const keyBytesMax = 8 * 1024
+/** Members refuse a longer key. */
+export const keyBytesMax: number = WireLimits.keyBytesMax
 
 /**
  * How often a value is read and written again because others have changed its key. Then the change fails with `Busy`.

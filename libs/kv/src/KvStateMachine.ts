@@ -2,6 +2,7 @@
  * The key-value store as raft's state machine: commands (`Command`) change rows (`Layout`) in a `Storage`. It is
  * durable: after a `flush` the log may be truncated up to the last entry applied before it.
  */
+import { KeyBounds } from "@dkv/protocol"
 import { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Context, Effect, Layer } from "effect"
@@ -41,7 +42,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
       const page = yield* Pages.read(store.storage, from, to, false, rowsMax)
       for (const row of page.rows) records.push([row.key.subarray(1), row.value])
       if (page.complete) return { head, records }
-      from = Pages.behind(page.rows.at(-1)!.key)
+      from = KeyBounds.successor(page.rows.at(-1)!.key)
       rowsMax = Pages.rowsOfNext(page, Limits.scanRowsMax, Limits.scanBytesMax)
     }
   })

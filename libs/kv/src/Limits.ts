@@ -4,14 +4,15 @@
  * The limits marked *replicated* affect results. All members must use the same values, so they change only together
  * with the layout version. The others may differ between members.
  */
+import { Limits as WireLimits } from "@dkv/protocol"
 
 /** A longer key is refused as `KeyTooLarge` before it reaches the log. */
-export const keyBytesMax = 8 * 1024
+export const keyBytesMax: number = WireLimits.keyBytesMax
 
 /**
- * A longer value is refused as `ValueTooLarge` before it reaches the log. The limit is that of etcd's default request.
+ * A longer value is refused as `ValueTooLarge` before it reaches the log.
  */
-export const valueBytesMax = 1536 * 1024
+export const valueBytesMax: number = WireLimits.valueBytesMax
 
 /**
  * *Replicated.* A command with a longer key is answered with `Malformed`. This is more than `keyBytesMax`, so that the

@@ -10,6 +10,10 @@
  */
 export const requestBytesMax = 4 * 1024 * 1024
 
+/** A longer key is refused as `KeyTooLarge`, and a longer value as `ValueTooLarge`. That of values is etcd's default. */
+export const keyBytesMax: number = 8 * 1024
+export const valueBytesMax: number = 1536 * 1024
+
 /** Operations in one frame. A frame with more is malformed and closes the connection. */
 export const operationsPerFrameMax = 8192
 

@@ -170,6 +170,18 @@ export interface Transaction {
 
 export type Operation = Write | Range | Transaction
 
+/** A put or a delete, with the options that it can have in a transaction. */
+export type Change = Extract<Step, { readonly _tag: "Put" | "Delete" }>
+
+/** Whether a change can be a `Write`, which costs less and which every member knows. With any option it needs a transaction. */
+export const isPlain = (change: Change): boolean => {
+  for (const name in change) {
+    const isOption = name !== "_tag" && name !== "key" && name !== "value" && name !== "end"
+    if (isOption && change[name as keyof Change] !== undefined) return false
+  }
+  return true
+}
+
 /** Whether the result of an operation, or of a part of a transaction, may have keys and values. */
 export const returnsKeys = (operation: Operation | Step): boolean =>
   operation._tag === "Transaction"

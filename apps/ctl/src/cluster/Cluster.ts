@@ -1,5 +1,6 @@
 /** The calls of the commands to a cluster. `ClusterClient` is the layer over `@dkv/client`; tests have their own. */
 import type { Watch } from "@dkv/client"
+import type { Transaction } from "@dkv/client"
 import type { Admin, Operation } from "@dkv/protocol"
 import { Context, Schema } from "effect"
 import type { Effect, Option, Scope, Stream } from "effect"
@@ -48,7 +49,7 @@ export interface PutOptions {
 }
 
 /** When the key is deleted by itself. */
-export interface Lasting {
+export interface Lasting extends Omit<Transaction.Lasting, "ttl"> {
   readonly lease?: number
   readonly ttlMillis?: number
 }

@@ -1,5 +1,6 @@
 /** `Cluster` over the native client. */
-import { Client, ClientError, deleteAll, Transaction } from "@dkv/client"
+import type { Transaction } from "@dkv/client"
+import { Client, ClientError, deleteAll } from "@dkv/client"
 import type { Operation } from "@dkv/protocol"
 import { Context, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
 import { Cluster, ClusterError } from "./Cluster.ts"
@@ -29,15 +30,11 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
         CallDeadline.untilReachable(settings, call)
       const turns = coordination(settings, client, ask(answering(client)))
       return Cluster.of({
-        put: (key, value, { ifRevision, lease, ttlMillis: ttl } = {}) =>
+        put: (key, value, { ifRevision, ttlMillis: ttl, ...options } = {}) =>
           ifRevision === undefined
-            ? change(client.put(key, value, { lease, ttl }))
+            ? change(client.put(key, value, { ...options, ttl }))
             : Effect.flatMap(
-              change(
-                lease === undefined && ttl === undefined
-                  ? client.compareAndSwap(key, ifRevision, value)
-                  : swapLasting(client, key, ifRevision, value, { lease, ttl })
-              ),
+              change(client.compareAndSwap(key, ifRevision, value, { ...options, ttl })),
               (compared) =>
                 Effect.as(ifMet(compared, ifRevision), { _tag: "Put", revision: compared.revision } as const)
             ),
@@ -161,29 +158,6 @@ const answering = (client: Client.Client["Service"]): Effect.Effect<void, Client
     Effect.asVoid(client.get(Uint8Array.of(0))),
     ({ detail }) => detail === "PermissionDenied",
     () => Effect.void
-  )
-
-/** The same as `compareAndSwap`, for a key with a lease or a time to live. */
-const swapLasting = (
-  client: Client.Client["Service"],
-  key: Uint8Array,
-  expected: number,
-  value: Uint8Array,
-  lasting: Transaction.Lasting
-): Effect.Effect<Client.Compared, ClientError> =>
-  Effect.map(
-    client.transact({
-      if: [Transaction.modRevision(key, "=", expected)],
-      then: { put: Transaction.put(key, value, lasting) },
-      else: { present: Transaction.get(key) }
-    }),
-    ({ revision, ...outcome }) => ({
-      succeeded: outcome.succeeded,
-      revision,
-      current: outcome.succeeded
-        ? Option.none()
-        : Option.map(outcome.results.present, (found) => ({ ...found, value: Option.some(found.value) }))
-    })
   )
 
 const putAll = Effect.fnUntraced(function*(

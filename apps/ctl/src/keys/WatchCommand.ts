@@ -1,11 +1,12 @@
 /** The command that shows changes as they happen. */
 import type { Watch } from "@dkv/client"
+import { KeyBounds } from "@dkv/protocol"
 import { Effect, Option, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import * as ChildCommand from "../child/ChildCommand.ts"
 import type { Cluster, ClusterError } from "../cluster/Cluster.ts"
-import { behind, behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
+import { behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import type { Bounds } from "../cluster/KeyBounds.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
@@ -48,7 +49,7 @@ const presentFirst = (
 ): Stream.Stream<Watch.Changes, ClusterError> =>
   Stream.suspend(() => {
     let revision: number | undefined
-    const range = { key, end: end.length === 0 ? behind(key) : end }
+    const range = { key, end: end.length === 0 ? KeyBounds.successor(key) : end }
     const options = { limit: Infinity, reverse: false, consistency: "linearizable", details: {} } as const
     const present = RangePages.stream(cluster, range, options).pipe(
       Stream.flatMap((page) => {

@@ -128,13 +128,6 @@ export const each = (check: Check, container: Check): Check => (value) => {
 
 export const options: Check = optional(object({}, "{ timeout: \"2 seconds\" }"))
 
-export const putOptions: Check = optional(
-  object(
-    { lease: optional(must("the id of a lease, such as lease.id", (id) => typeof id === "number")) },
-    "{ ttl: \"10 minutes\" }"
-  )
-)
-
 const levels = oneOf(["linearizable", "stale"])
 const consistency = nullable((value) => isObject(value) ? undefined : levels(value)?.concat(", or { maxStaleness }"))
 

@@ -24,16 +24,6 @@ export interface CallOptions {
 export type Consistency = Operation.Consistency | { readonly maxStaleness: Duration.Input }
 
 /** What every read takes. */
-export interface PutOptions extends CallOptions {
-  /** Id of a lease. When it ends, the key is deleted. */
-  readonly lease?: number | undefined
-  /**
-   * The key is deleted after this time, or up to two seconds later, unless it is put again. Whole seconds; parts are
-   * rounded up. Not together with `lease`.
-   */
-  readonly ttl?: Duration.Input | undefined
-}
-
 export interface ReadOptions extends CallOptions {
   /** Default `linearizable`. */
   readonly consistency?: Consistency | undefined

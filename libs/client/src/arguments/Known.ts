@@ -1,5 +1,5 @@
 /**
- * `map` and `all` for effects whose values are nearly always known at once, such as checks of arguments. Then no fiber has to
+ * `map`, `flatMap` and `all` for effects whose values are nearly always known at once, such as checks of arguments. Then no fiber has to
  * run them, which would take more time than the rest of a call.
  */
 import { Effect, Exit } from "effect"
@@ -20,4 +20,12 @@ export const all = <A, E>(effects: ReadonlyArray<Effect.Effect<A, E>>): Effect.E
     values.push(success.value)
   }
   return Effect.succeed(values)
+}
+
+export const flatMap = <A, E, B>(
+  effect: Effect.Effect<A, E>,
+  f: (value: A) => Effect.Effect<B, E>
+): Effect.Effect<B, E> => {
+  const success = known(effect)
+  return success === undefined ? Effect.flatMap(effect, f) : f(success.value)
 }

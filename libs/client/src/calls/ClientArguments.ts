@@ -2,6 +2,7 @@
 import { Effect, Predicate, Redacted, Stream } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import type { Client } from "../ClientService.ts"
+import * as Put from "../keys/Put.ts"
 import * as TransactionArguments from "../keys/TransactionArguments.ts"
 
 type Service = Client["Service"]
@@ -10,7 +11,7 @@ const { key, options, readOptions, value } = Is
 const settings = Is.object({}, "{ priority: 1 }")
 
 const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "status">]: Is.Checks } = {
-  put: { key, value, options: Is.putOptions },
+  put: { key, value, options: Put.checkOptions },
   get: { key, options: readOptions },
   getString: { key, options: readOptions },
   delete: { key, options },
@@ -19,7 +20,7 @@ const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "status"
   page: { range: Is.range },
   range: { range: Is.range },
   count: { range: Is.optional(Is.range) },
-  compareAndSwap: { key, expected: Is.number, value, options },
+  compareAndSwap: { key, expected: Is.number, value, options: Put.checkOptions },
   compareAndDelete: { key, expected: Is.number, options },
   transact: { transaction: TransactionArguments.transaction, options },
   grantLease: { ttl: Is.time, options },

@@ -1,6 +1,6 @@
 /** The calls of the client that watch keys. */
 import type { Operation } from "@dkv/protocol"
-import { Bytes as WireBytes } from "@dkv/protocol"
+import { Bytes as WireBytes, KeyBounds } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
 import type { Scope } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
@@ -77,7 +77,7 @@ export const make: (
   /** Reads the keys and follows them, until the next changes are compacted. */
   const followOnce = Effect.fnUntraced(function*(options: FollowOptions) {
     const { end, key } = yield* rangeOf(options)
-    const range = end.length === 0 ? { from: key, to: keyAfter(key) } : end.length === 1 && end[0] === 0
+    const range = end.length === 0 ? { from: key, to: KeyBounds.successor(key) } : KeyBounds.isZero(end)
       ? { from: key }
       : { from: key, to: end }
     let keys = new Map<string, Operation.KeyValue>()
@@ -107,12 +107,6 @@ export const make: (
 
   return { watch, follow }
 })
-
-const keyAfter = (key: Uint8Array): Uint8Array => {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
-}
 
 /** Otherwise a small key would keep the whole received frame in memory. */
 const copy = ({ createRevision, key, lease, modRevision, value, version }: Operation.KeyValue): Operation.KeyValue => ({

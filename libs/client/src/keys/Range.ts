@@ -1,7 +1,7 @@
 /** Ranges of keys as callers write them, and how a long one is read page by page. */
-import { Bytes as WireBytes } from "@dkv/protocol"
+import { KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { Effect, Option, Stream, Struct } from "effect"
+import { Effect, Stream, Struct } from "effect"
 import type { CallOptions, ReadOptions } from "../arguments/CallOptions.ts"
 import { ClientError } from "../ClientError.ts"
 import * as KeyText from "../arguments/KeyText.ts"
@@ -56,11 +56,7 @@ export interface CountOptions extends KeyRange, ReadOptions {}
 
 export interface DeleteRangeOptions extends KeyRange, CallOptions {}
 
-/** Keys and bounds in the form of the client protocol. */
-export interface Bounds {
-  readonly key: Uint8Array
-  readonly end: Uint8Array
-}
+export type Bounds = KeyBounds.Bounds
 
 const encoder = new TextEncoder()
 export const bytesOf = (value: Bytes): Uint8Array => typeof value === "string" ? encoder.encode(value) : value
@@ -69,22 +65,17 @@ export const bytesOf = (value: Bytes): Uint8Array => typeof value === "string" ?
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
 export const textOf = (bytes: Uint8Array): string => decoder.decode(bytes)
 
-/** As an end: no upper bound. As a key: the smallest possible key. */
-const zero = new Uint8Array(1)
-
 const invalid = (message: string): Effect.Effect<never, ClientError> =>
   Effect.fail(new ClientError({ reason: "Invalid", message }))
 
 export const boundsOf = ({ from, prefix, to }: KeyRange): Effect.Effect<Bounds, ClientError> => {
   if (prefix !== undefined) {
     if (from !== undefined || to !== undefined) return invalid("give a prefix, or from and to, not both")
-    const bytes = KeyText.bytesOf(prefix)
-    const end = WireBytes.prefixEnd(bytes)
-    return Effect.succeed({ key: bytes.length === 0 ? zero : bytes, end: end.length === 0 ? zero : end })
+    return Effect.succeed(KeyBounds.ofPrefix(KeyText.bytesOf(prefix)))
   }
-  const key = from === undefined ? zero : KeyText.bytesOf(from)
-  const end = to === undefined ? zero : KeyText.bytesOf(to)
-  const isBelowAll = end.length === 0 || (to !== undefined && end.length === 1 && end[0] === 0)
+  const key = from === undefined ? KeyBounds.zero : KeyText.bytesOf(from)
+  const end = to === undefined ? KeyBounds.zero : KeyText.bytesOf(to)
+  const isBelowAll = end.length === 0 || (to !== undefined && KeyBounds.isZero(end))
   return isBelowAll
     ? invalid("no key comes before the end of this range: leave \"to\" out for all keys from \"from\" on")
     : Effect.succeed({ key, end })
@@ -143,17 +134,9 @@ const detailsOf = (options: PageOptions & { readonly countOnly?: boolean }): Ope
   return Object.values(details).some((value) => value !== undefined) ? details : undefined
 }
 
-/** The part of a range that is still to be read. */
-interface Rest extends Bounds {
-  /** Keys that the caller still wants; 0 for all. */
-  readonly limit: number
-  /** The revision of the first page. */
-  readonly revision: number | undefined
-}
-
 /**
- * Reads a range with as many calls of `read` as it takes, all at the revision of the first one. Each page begins after
- * the last key of the one before. Members of version 0.1 cannot read old revisions: there each page is read at its own.
+ * Reads a range with as many calls of `read` as it takes, all at the revision of the first one. A member that cannot
+ * read old revisions reads each page at its own.
  */
 export const pages = (
   options: StreamOptions,
@@ -164,34 +147,16 @@ export const pages = (
     yield* checkLimit(limit)
     if (pageSize === 0) return yield* invalid("0 is not a valid page size: a page has at least one key")
     yield* checkLimit(pageSize)
-    return { ...(yield* boundsOf(options)), limit, revision: undefined }
+    return yield* boundsOf(options)
   })
-  const readAt = (rest: Rest, limit: number) => {
-    const newest = read(operationOf(options, rest, limit))
-    return rest.revision === undefined || options.revision !== undefined ? newest : Effect.catchIf(
-      read(operationOf({ ...options, revision: rest.revision }, rest, limit)),
+  const readPage = (page: KeyBounds.PageRequest) => {
+    const newest = read(operationOf(options, page, page.limit))
+    return page.revision === undefined || options.revision !== undefined ? newest : Effect.catchIf(
+      read(operationOf({ ...options, revision: page.revision }, page, page.limit)),
       ({ reason }) => reason === "Incompatible",
       () => newest
     )
   }
-  const next = Effect.fnUntraced(function*(rest: Rest) {
-    const { end, key, limit } = rest
-    const page = yield* readAt(rest, limit === 0 ? pageSize : Math.min(limit, pageSize))
-    const { kvs, more, revision } = page
-    const last = kvs.at(-1)?.key
-    if (!more || last === undefined || kvs.length === limit) return [[page], Option.none<Rest>()] as const
-    const bounds = reverse ? { key, end: last } : { key: keyAfter(last), end }
-    if (bounds.key.length === 0) return [[page], Option.none<Rest>()] as const
-    const left = limit === 0 ? 0 : limit - kvs.length
-    return [[page], Option.some<Rest>({ ...bounds, limit: left, revision: rest.revision ?? revision })] as const
-  })
-  return Stream.unwrap(Effect.map(start, (rest: Rest) => Stream.paginate(rest, next)))
-}
-
-/** The next possible key that is not too long for a request; empty if there is none. */
-const keyAfter = (key: Uint8Array): Uint8Array => {
-  if (key.length >= Limits.keyBytesMax) return WireBytes.prefixEnd(key)
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
+  const paging = { limit: limit || Infinity, pageSize, reverse }
+  return Stream.unwrap(Effect.map(start, (bounds) => KeyBounds.pages(bounds, paging, readPage)))
 }

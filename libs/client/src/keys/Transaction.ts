@@ -19,15 +19,16 @@
  * })
  * ```
  */
-import { Bytes as WireBytes, Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Bytes as WireBytes, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
-import type { CallOptions, PutOptions } from "../arguments/CallOptions.ts"
+import type { CallOptions } from "../arguments/CallOptions.ts"
 import { millisOf } from "../arguments/CallOptions.ts"
 import { ClientError } from "../ClientError.ts"
 import * as KeyText from "../arguments/KeyText.ts"
 import * as Known from "../arguments/Known.ts"
+import * as Put from "./Put.ts"
 import type { Bytes, KeyRange, PageOptions } from "./Range.ts"
 import { boundsOf, bytesOf, checkDetails, checkLimit, isCount, operationOf } from "./Range.ts"
 import * as TransactionArguments from "./TransactionArguments.ts"
@@ -87,7 +88,7 @@ const asStep = <F extends (...given: never) => Step<unknown>>(name: string, para
 
 const ofKey = { key: Is.key }
 const ofComparison = { key: Is.key, relation: Is.oneOf(Operation.relations) }
-const ofPut = { key: Is.key, value: Is.value, options: Is.putOptions }
+const ofPut = { key: Is.key, value: Is.value, options: Put.checkOptions }
 
 type Target = Exclude<Operation.ConditionTarget, "value">
 
@@ -151,30 +152,13 @@ const isOf = <Tag extends Operation.StepResult["_tag"]>(
   tag: Tag
 ): result is Extract<Operation.StepResult, { readonly _tag: Tag }> => result._tag === tag
 
-const isLease = (id: number): boolean => isCount(id) && id >= 1 && id <= WireLimits.leaseIdMax
-
-const invalidLease = (id: number) =>
-  invalid(`${id} is not a valid id of a lease: it must be an integer from 1 to ${WireLimits.leaseIdMax}`)
-
-/** How long a key stays; without either, for good. */
-export type Lasting = Pick<PutOptions, "lease" | "ttl">
-
-const putting = (key: Bytes, value: Bytes, { lease, ttl }: Lasting) => {
-  const put = { _tag: "Put", key: KeyText.bytesOf(key), value: bytesOf(value) } as const
-  if (lease !== undefined && !isLease(lease)) return invalidLease(lease)
-  if (ttl === undefined) return Effect.succeed(lease === undefined ? put : { ...put, lease })
-  const seconds = Math.ceil(millisOf(ttl) / 1000)
-  if (lease !== undefined) return invalid("a key has a lease or a time to live, but not both")
-  return isCount(seconds) && seconds > 0
-    ? Effect.succeed({ ...put, ttl: seconds })
-    : invalid("ttl is no time to live: write for example \"30 seconds\"")
-}
+export type Lasting = Put.Lasting
 
 /** Creates or overwrites a key. */
 export const put = asStep(
   "put",
   ofPut,
-  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<void> => step("Put", putting(key, value, lasting), () => {})
+  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<void> => step("Put", Put.make(key, value, lasting), () => {})
 )
 
 /** Creates or overwrites a key, and returns what was there before. */
@@ -184,7 +168,7 @@ export const replace = asStep(
   (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<Option.Option<Operation.KeyValue>> =>
     step(
       "Put",
-      Effect.map(putting(key, value, lasting), (put) => ({ ...put, previous: true })),
+      Effect.map(Put.make(key, value, lasting), (put) => ({ ...put, previous: true })),
       ({ previous = Option.none() }) => previous
     )
 )
@@ -197,8 +181,8 @@ export const grant = asStep(
     const ttlMillis = Math.ceil(millisOf(ttl))
     return step(
       "Grant",
-      !isLease(id)
-        ? invalidLease(id)
+      !Put.isLease(id)
+        ? Put.invalidLease(id)
         : isCount(ttlMillis) && ttlMillis > 0
         ? Effect.succeed({ _tag: "Grant", id, ttlMillis })
         : invalid("the time of a lease must be above 0, and at most 9 000 000 000 s: write for example \"30 seconds\""),
@@ -211,7 +195,7 @@ export const grant = asStep(
 export const revoke = asStep("revoke", { id: Is.number }, (id: number): Step<Removed> =>
   step(
     "Delete",
-    isLease(id) ? Effect.succeed({ _tag: "Revoke", id }) : invalidLease(id),
+    Put.isLease(id) ? Effect.succeed({ _tag: "Revoke", id }) : Put.invalidLease(id),
     ({ deleted }) => ({ deleted })
   ))
 

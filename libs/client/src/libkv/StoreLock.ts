@@ -22,7 +22,7 @@ export interface LockOptions {
 }
 
 /** A lock that was acquired. */
-export interface Held extends Pick<LockQueue.Turn, "token" | "isHeld"> {
+export interface Held extends Pick<LockQueue.Held, "token" | "isHeld"> {
   /** Completes with the reason when the lock is lost or released. */
   readonly lost: Effect.Effect<string>
 }

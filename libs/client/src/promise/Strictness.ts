@@ -6,6 +6,7 @@ import { Effect, Predicate, Record, Stream } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import type { KeyRange } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
+import * as Put from "../keys/Put.ts"
 import type { Client } from "./Client.ts"
 import * as Run from "./Run.ts"
 
@@ -31,14 +32,13 @@ const filters = {
   maxCreateRevision: true
 } as const
 export const paged = { ...filters, sortBy: true, count: true } as const
-export const lasting = { lease: true, ttl: true } as const
 const watched = { ...bounds, ...signal, key: true, timeout: true, maxSilence: true } as const
 const lease = { ...signal, ttl: true, grace: true, renewUntil: true } as const
 const lock = { ...lease, lease: true } as const
 
 /** The type makes sure that no call and no option is missing. */
 const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name]> & string, true> } = {
-  put: { ...call, ...lasting },
+  put: { ...call, ...Put.optionNames },
   get: read,
   getString: read,
   delete: call,
@@ -47,7 +47,7 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   stream: { ...read, ...filters, pageSize: true },
   page: { ...read, ...paged },
   count: { ...read, ...bounds },
-  compareAndSwap: call,
+  compareAndSwap: { ...call, ...Put.optionNames },
   compareAndDelete: call,
   transact: call,
   modify: call,

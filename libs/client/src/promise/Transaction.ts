@@ -1,9 +1,10 @@
 /** The conditions and operations of the Effect client, with the checks of `Strictness` where a caller may expect options. */
 import { Effect, Option } from "effect"
 import * as Is from "../arguments/Arguments.ts"
+import * as Put from "../keys/Put.ts"
 import type { PageOptions } from "../keys/Range.ts"
 import * as Effects from "../keys/Transaction.ts"
-import { bounded, bounds, lasting, only, paged, surplus } from "./Strictness.ts"
+import { bounded, bounds, only, paged, surplus } from "./Strictness.ts"
 
 export * from "../keys/Transaction.ts"
 
@@ -21,7 +22,7 @@ const strict = <F extends (...given: never) => unknown>(name: string, parameters
 
 const range = only(bounds)
 const toDelete: Is.Checks = { range: (value) => range(value) ?? bounded(value) }
-const toPut: Is.Checks = { key: Is.any, value: Is.any, options: only(lasting) }
+const toPut: Is.Checks = { key: Is.any, value: Is.any, options: only(Put.optionNames) }
 
 /** The same condition on every key of a range. A range without keys is like a key that does not exist. */
 export const every: typeof Effects.every = strict("every", { range, condition: Is.any }, Effects.every)

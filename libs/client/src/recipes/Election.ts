@@ -16,6 +16,7 @@
  * )
  * ```
  */
+import { LockKeys } from "@dkv/protocol"
 import { Effect, Exit, Option, Scope, Stream } from "effect"
 import { Client } from "../Client.ts"
 import type { KeyValue } from "../Client.ts"
@@ -27,7 +28,7 @@ import * as LockQueue from "./LockQueue.ts"
 
 export type Options = LockQueue.Options
 
-export interface Leader extends LockQueue.Turn {
+export interface Leader extends LockQueue.Held {
   /** Changes the value that the others see. Fails with `LeaseLost` if somebody else leads. */
   readonly proclaim: (value: Bytes) => Effect.Effect<void, ClientError | LeaseLost>
   /** Gives the leadership up before the scope closes. */
@@ -59,7 +60,7 @@ export const tryCampaign = Effect.fnUntraced(function*(
 const leaderOf = (
   client: Client["Service"],
   name: string,
-  [turn, scope]: readonly [LockQueue.Turn, Scope.Closeable]
+  [turn, scope]: readonly [LockQueue.Held, Scope.Closeable]
 ): Leader => {
   const proclaim = Effect.fnUntraced(function*(value: Bytes) {
     const { succeeded } = yield* client.transact({
@@ -86,7 +87,7 @@ export const withLeadership = <A, E, R>(
 /** The present leader with its value. None if nobody leads. */
 export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, ClientError, Client> =>
   Effect.flatMap(Client, (client) =>
-    client.stream({ prefix: LockQueue.prefixOf(name) }).pipe(
+    client.stream({ prefix: LockKeys.prefixOf(name) }).pipe(
       Stream.filter((kv) => LockQueue.isPlace(name, kv)),
       Stream.runFold((): KeyValue | undefined => undefined, older),
       Effect.map(Option.fromUndefinedOr)
@@ -95,7 +96,7 @@ export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, Cli
 /** The present leader, and again whenever it changes or proclaims another value. */
 export const observe = (name: string): Stream.Stream<Option.Option<KeyValue>, ClientError, Client> =>
   Stream.unwrap(Effect.map(Client, (client) =>
-    client.follow({ prefix: LockQueue.prefixOf(name) }).pipe(
+    client.follow({ prefix: LockKeys.prefixOf(name) }).pipe(
       Stream.map((keys) =>
         Option.fromUndefinedOr(
           [...keys.values()].filter((kv) => LockQueue.isPlace(name, kv)).reduce<KeyValue | undefined>(older, undefined)

@@ -33,7 +33,7 @@ import * as LockQueue from "./LockQueue.ts"
 export type Options = LockQueue.Options
 
 /** A lock that is held. */
-export type Lock = LockQueue.Turn
+export type Lock = LockQueue.Held
 
 /**
  * Waits for the lock and holds it until the scope closes. `Effect.timeout` limits the wait, and leaves nothing behind.

@@ -1,8 +1,9 @@
 /**
- * First come, first served: each program puts a key below a common name, with its lease, and has its turn when no older key
- * is left. Locks and elections are built on this. The keys are laid out as in etcd's `concurrency` package.
+ * First come, first served: each program puts a key below a common name, with its lease, and is the holder when no older key
+ * is left. Locks and elections are built on this. `LockKeys` of @dkv/protocol has the layout of the keys.
  */
 import type { Operation } from "@dkv/protocol"
+import { LockKeys } from "@dkv/protocol"
 import { Deferred, Effect, Exit, Option, Schedule, Scope, Stream } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
@@ -18,52 +19,55 @@ export interface Options {
   /** How long the others wait after the program has died. At least 2 seconds. Default 10 seconds. */
   readonly ttl?: Duration.Input | undefined
   /**
-   * The turn counts as lost this long before the others can get it, so that the work has ended by then. Less than half of
+   * The lock counts as lost this long before the others can get it, so that the work has ended by then. Less than half of
    * `ttl`. Default 0.
    */
   readonly grace?: Duration.Input | undefined
-  /** Renewal stops when this effect completes, and the turn is lost within `ttl`. A waiter keeps its place. */
+  /** Renewal stops when this effect completes, and the lock is lost within `ttl`. A waiter keeps its place. */
   readonly renewUntil?: Effect.Effect<unknown> | undefined
   /** A lease that is there already. Without it, there is a new one, which ends with the scope. */
   readonly lease?: Lease.Lease | undefined
 }
 
-export interface Turn {
-  /** The key that stands for this turn. */
+export interface Held {
+  /** The key that stands for this holder. */
   readonly key: string
   /** Grows from holder to holder: the create revision of the key. */
   readonly token: number
   /** The id of its lease. */
   readonly lease: number
-  /** A condition for transactions: they change nothing if the turn is over. */
+  /** A condition for transactions: they change nothing once the lock is lost or released. */
   readonly isHeld: Transaction.Condition
   /**
-   * Never succeeds. Fails when the turn is lost: the lease has ended or could not be renewed in time, its key was
+   * Never succeeds. Fails when the lock is lost: the lease has ended or could not be renewed in time, its key was
    * deleted, or the key can be neither watched nor read.
    */
   readonly lost: Effect.Effect<never, Lease.LeaseLost>
-  /** Runs an effect, and interrupts it when the turn is lost. */
+  /** Runs an effect, and interrupts it when the lock is lost. */
   readonly whileHeld: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Lease.LeaseLost, R>
 }
 
-/** The keys of everybody who waits for this name or has its turn. */
-export const prefixOf = (name: string): string => `${name}/`
+const { prefixOf } = LockKeys
 
-/** The keys in use for each lease, so that several turns with the same lease and name have different ones. */
+const prefixBytesOf = (name: string): number => KeyText.bytesOf(prefixOf(name)).length
+
+/** Whether a key below the name is a place in its queue. */
+export const isPlace = (name: string, kv: Operation.KeyValue): boolean => LockKeys.isPlace(prefixBytesOf(name), kv)
+
+/** The keys in use for each lease, so that several locks with the same lease and name have different ones. */
 const taken = new WeakMap<Lease.Lease, Set<string>>()
 
 /** Takes the first free key for a lease. A cluster knows it already if it was used before, which makes locks faster. */
 const takeKey = (name: string, lease: Lease.Lease): string => {
-  const first = prefixOf(name) + lease.id.toString(16)
   const keys = taken.get(lease) ?? new Set()
   taken.set(lease, keys)
-  let key = first
-  for (let next = 1; keys.has(key); next++) key = `${first}-${next}`
+  let key = LockKeys.keyOf(name, lease.id)
+  for (let next = 1; keys.has(key); next++) key = LockKeys.keyOf(name, lease.id, next)
   keys.add(key)
   return key
 }
 
-const lostKey = (key: string) => new Lease.LeaseLost({ message: `the key ${key} was deleted, and its turn is over` })
+const lostKey = (key: string) => new Lease.LeaseLost({ message: `the key ${key} was deleted, so its lock is lost` })
 
 /** Whether to try again until the lease ends. */
 const isTemporary = (error: ClientError | Lease.LeaseLost): boolean =>
@@ -110,33 +114,17 @@ interface Place {
   readonly key: string
 }
 
-/** Whether a key below the name is a place in the line: it is named after its own lease, as `takeKey` does it. */
-export const isPlace = (name: string, { key, lease }: Pick<Operation.KeyValue, "key" | "lease">): boolean =>
-  lease > 0 && KeyText.of(key).slice(prefixOf(name).length).replace(/-\d+$/, "") === lease.toString(16)
-
 /**
  * The place that is just before the own one, and the revision at which it is. Fails if the own one is gone. Without an own
  * place, it is the last one.
  */
 const look = Effect.fnUntraced(function*(client: Client["Service"], name: string, own?: Own) {
-  let revision: number | undefined
-  let last = own?.token
-  while (true) {
-    const page = yield* client.page({
-      prefix: prefixOf(name),
-      maxCreateRevision: last,
-      sortBy: "createRevision",
-      reverse: true,
-      limit: Limits.placesMax,
-      keysOnly: true,
-      revision
-    })
-    if (own !== undefined && last === own.token && page.kvs[0]?.createRevision !== last) return yield* lostKey(own.key)
-    revision ??= page.revision
-    const before = page.kvs.find((kv) => kv.createRevision !== own?.token && isPlace(name, kv))
-    if (before !== undefined || !page.more) return { before, revision }
-    last = page.kvs.at(-1)!.createRevision - 1
-  }
+  const { isGone, place, revision } = yield* LockKeys.find(
+    prefixBytesOf(name),
+    own === undefined ? "last" : { before: own.token },
+    (search) => client.page({ prefix: prefixOf(name), limit: Limits.placesMax, ...search })
+  )
+  return isGone ? yield* lostKey(own!.key) : { before: place, revision }
 })
 
 /** A place that was entered. */
@@ -146,7 +134,7 @@ interface Own {
 }
 
 /** Waits until no older key is left, and returns the revision of that. */
-const waitForTurn = Effect.fnUntraced(function*(client: Client["Service"], name: string, own: Own) {
+const waitUntilFirst = Effect.fnUntraced(function*(client: Client["Service"], name: string, own: Own) {
   while (true) {
     const { before, revision } = yield* look(client, name, own)
     if (before === undefined) return revision
@@ -164,7 +152,7 @@ const untilDeleted = (client: Client["Service"], key: Bytes, afterRevision: numb
 
 /**
  * Fails when the key is deleted after this revision. While it cannot be watched, it is read. If that fails too, another program
- * may have the turn by now.
+ * may hold the lock by now.
  */
 const watchKey = Effect.fnUntraced(function*(
   client: Client["Service"],
@@ -173,7 +161,7 @@ const watchKey = Effect.fnUntraced(function*(
   revision: number
 ): Effect.fn.Return<never, Lease.LeaseLost> {
   const unknown = (why: string) =>
-    new Lease.LeaseLost({ message: `the key ${key} can be neither watched nor read, so its turn may be over: ${why}` })
+    new Lease.LeaseLost({ message: `the key ${key} can be neither watched nor read, so its lock may be lost: ${why}` })
   const read = patiently(client.page({ from: key, to: `${key}\0`, keysOnly: true })).pipe(
     Effect.mapError(({ message }) => unknown(message)),
     Effect.timeoutOrElse({
@@ -192,12 +180,12 @@ const watchKey = Effect.fnUntraced(function*(
 })
 
 /**
- * Waits for a turn, which lasts until the scope closes. If that fails or is interrupted, nothing is left behind. Whoever
- * waits and loses the lease, because the cluster was away for too long, joins the line again.
+ * Waits for the lock, and holds it until the scope closes. If that fails or is interrupted, nothing is left behind. A waiter that
+ * loses its lease, because the cluster was away for too long, joins the queue again.
  */
-export const take = (name: string, value: Bytes, options: Options): Taking<Turn> =>
+export const take = (name: string, value: Bytes, options: Options): Taking<Held> =>
   checking(name, value, options, () => {
-    const once = Effect.map(apart(joinWith(name, value, options, "wait")), ([turn]) => turn!)
+    const once = Effect.map(apart(joinWith(name, value, options, "wait")), ([held]) => held!)
     return options.lease !== undefined ? once : Effect.catchTag(once, "LeaseLost", () =>
       Effect.retry(once, {
         while: (error) => error._tag === "LeaseLost" || isTemporary(error),
@@ -206,19 +194,19 @@ export const take = (name: string, value: Bytes, options: Options): Taking<Turn>
   })
 
 /**
- * Takes the turn if no other program has it or waits for it, with the scope of the turn. None means that the cluster has shown
- * such a program. It never waits, and leaves no place in the line.
+ * Takes the lock if no other program has it or waits for it, with the scope of the lock. None means that the cluster has shown
+ * such a program. It never waits, and leaves no place in the queue.
  */
 export const tryTake = (
   name: string,
   value: Bytes,
   options: Options
-): Taking<Option.Option<readonly [Turn, Scope.Closeable]>> =>
+): Taking<Option.Option<readonly [Held, Scope.Closeable]>> =>
   checking(name, value, options, () =>
     Effect.gen(function*() {
       if ((yield* look(yield* Client, name)).before !== undefined) return Option.none()
-      const [turn, scope] = yield* apart(joinWith(name, value, options, "once"))
-      if (turn !== undefined) return Option.some([turn, scope] as const)
+      const [held, scope] = yield* apart(joinWith(name, value, options, "once"))
+      if (held !== undefined) return Option.some([held, scope] as const)
       yield* Scope.close(scope, Exit.void)
       return Option.none()
     }).pipe(Effect.mapError((error) =>
@@ -252,7 +240,7 @@ const checking = Is.checked(
       )
 )
 
-/** `renewUntil` takes effect only once the turn has begun. Otherwise a waiter would lose its place. */
+/** `renewUntil` takes effect only once the lock is held. Otherwise a waiter would lose its place. */
 const joinWith = (name: string, value: Bytes, { lease, renewUntil, ...options }: Options, patience: Patience) => {
   if (lease !== undefined) return join(name, value, lease, false, patience)
   const joinUntil = (renewUntil: Options["renewUntil"]) =>
@@ -265,12 +253,12 @@ const joinWith = (name: string, value: Bytes, { lease, renewUntil, ...options }:
     ))
 }
 
-/** The same, with the scope of the turn, which can be closed earlier. */
+/** The same, with the scope of the lock, which can be closed earlier. */
 export const takeApart = (
   name: string,
   value: Bytes,
   options: Options
-): Effect.Effect<readonly [Turn, Scope.Closeable], ClientError | Lease.LeaseLost, Client | Scope.Scope> =>
+): Effect.Effect<readonly [Held, Scope.Closeable], ClientError | Lease.LeaseLost, Client | Scope.Scope> =>
   apart(take(name, value, options))
 
 /** Runs an effect in a scope of its own. If it fails, that closes, and nothing is left in the outer one. */
@@ -290,8 +278,8 @@ const apart = <A, E, R>(
   )
 
 /**
- * Takes a place in the line with this lease, and waits. With the patience `once`, it returns undefined instead of waiting.
- * `isOwn`: the lease ends with the turn, and deletes the key. Most locks are free, and then one transaction is all that it
+ * Takes a place in the queue with this lease, and waits. With the patience `once`, it returns undefined instead of waiting.
+ * `isOwn`: the lease ends with the lock, and deletes the key. Most locks are free, and then one transaction is all that it
  * takes. So this has no generators, which would cost as much as that.
  */
 const join = (
@@ -300,7 +288,7 @@ const join = (
   lease: Lease.Lease,
   isOwn: boolean,
   patience: Patience
-): Taking<Turn | undefined> =>
+): Taking<Held | undefined> =>
   Effect.flatMap(Client, (client) => {
     const state: State = { key: undefined, isEntered: false, isReleased: false }
     const release = Effect.suspend(() => {
@@ -318,14 +306,14 @@ const join = (
       return Effect.flatMap(entered, ({ isAlone, token }) => {
         state.isEntered = true
         const own = { key, token }
-        const turnAt = (revision: number) => turnOf(client, own, lease, state, revision)
+        const heldAt = (revision: number) => heldOf(client, own, lease, state, revision)
         return isAlone
-          ? Effect.succeed(turnAt(token))
+          ? Effect.succeed(heldAt(token))
           : patience === "wait"
-          ? Effect.map(lease.whileHeld(patiently(waitForTurn(client, name, own))), turnAt)
+          ? Effect.map(lease.whileHeld(patiently(waitUntilFirst(client, name, own))), heldAt)
           : Effect.map(
             look(client, name, own),
-            ({ before, revision }) => before === undefined ? turnAt(revision) : undefined
+            ({ before, revision }) => before === undefined ? heldAt(revision) : undefined
           )
       })
     })
@@ -339,17 +327,17 @@ interface State {
 }
 
 /** `revision`: the key was there then. */
-const turnOf = (
+const heldOf = (
   client: Client["Service"],
   { key, token }: Own,
   lease: Lease.Lease,
   state: State,
   revision: number
-): Turn => {
+): Held => {
   const lost = Effect.suspend(() =>
     Effect.raceFirst(
       lease.lost,
-      // A turn that was released is not lost.
+      // A lock that was released is not lost.
       Effect.catch(
         watchKey(client, { key, token }, lease, revision),
         (error) => state.isReleased ? Effect.never : Effect.fail(error)

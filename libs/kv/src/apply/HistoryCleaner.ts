@@ -7,7 +7,7 @@
  * that were replaced. A row in the storage tells from which revision on the next pass begins. It is written at the end of
  * each step. After a crash the step is repeated, which does no harm.
  */
-import { Monotonic } from "@dkv/protocol"
+import { KeyBounds, Monotonic } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect, Option } from "effect"
@@ -153,7 +153,7 @@ const examine = Effect.fnUntraced(function*(reader: Storage.Reader, begin: numbe
       end = reached
       break
     }
-    from = Pages.behind(last.key)
+    from = KeyBounds.successor(last.key)
   }
   const found: Found = { replaced, dead, end: Math.max(end, begin) }
   return found

@@ -4,7 +4,7 @@
  */
 import type { Entry, StateMachine } from "@dkv/raft"
 import { Storage } from "@dkv/storage"
-import { Signal } from "@dkv/protocol"
+import { KeyBounds, Signal } from "@dkv/protocol"
 import { Duration, Effect, Exit, Latch, Option, type Scope, Semaphore } from "effect"
 import * as Access from "../users/Access.ts"
 import { Arena } from "../format/Arena.ts"
@@ -189,7 +189,7 @@ export class Store {
       const page = yield* Pages.read(this.storage, from, Layout.endOf(Layout.prefix.users), false)
       rows.push(...page.rows)
       if (page.complete) break
-      from = Pages.behind(page.rows.at(-1)!.key)
+      from = KeyBounds.successor(page.rows.at(-1)!.key)
     }
     const access = Access.fromRows(rows)
     if (access === undefined) return yield* corrupt("a row of users and roles cannot be read")
@@ -215,7 +215,7 @@ export class Store {
           if (!leases.addRow(key, value)) return yield* corrupt("the row of a lease cannot be read")
         }
         if (page.complete) break
-        from = Pages.behind(page.rows.at(-1)!.key)
+        from = KeyBounds.successor(page.rows.at(-1)!.key)
       }
     }
     const clock = yield* fromStorage(storage.get(Layout.clockKey))

@@ -62,10 +62,3 @@ export const readKeys = (
  */
 export const rowsOfNext = ({ bytes, rows }: Page, rowsMax: number, bytesMax: number): number =>
   Math.min(rowsMax, 4 * rows.length, Math.ceil(bytesMax * rows.length / Math.max(1, bytes)))
-
-/** The next possible key after `key`. */
-export const behind = (key: Uint8Array): Uint8Array => {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
-}

@@ -2,13 +2,13 @@
  * Reads a damaged state for a snapshot. It leaves out history rows that cannot be read, unless one of them has the
  * present value of a key. So only old revisions are lost. Damage anywhere else fails with `Corrupt`.
  */
+import { KeyBounds } from "@dkv/protocol"
 import { Storage } from "@dkv/storage"
 import { Effect, Option } from "effect"
 import { compare, getUint32, getUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
-import * as Pages from "../format/Pages.ts"
 import { nameOf } from "../format/StoreFailure.ts"
 
 type Scan = Storage.Reader["scan"]
@@ -53,7 +53,7 @@ export const reader = (damaged: Storage.Reader): Storage.Reader => {
         const place = Layout.historyKey(row.chain!)
         found.set(toText(place, 0, place.length), toText(key, 1, key.length))
       }
-      from = Pages.behind(rows.at(-1)!.key)
+      from = KeyBounds.successor(rows.at(-1)!.key)
     }
   })
 
@@ -92,7 +92,7 @@ export const reader = (damaged: Storage.Reader): Storage.Reader => {
     let isDamaged = false
     for (let step = 0; step < Limits.salvageStepsMax; step++) {
       const key = placeAfter(history, from, step)
-      const behind = Pages.behind(key)
+      const behind = KeyBounds.successor(key)
       const found = yield* attempt(damaged.get(key))
       if (Option.isNone(found)) isDamaged = true
       else if (Option.isSome(found.value)) {
@@ -166,7 +166,7 @@ export const reader = (damaged: Storage.Reader): Storage.Reader => {
 /** Rows of a scan up to `to`, and where to continue. */
 const partOf = (rows: ReadonlyArray<Storage.Row>, to: Uint8Array) => ({
   rows,
-  from: rows.length === 0 ? to : Pages.behind(rows.at(-1)!.key)
+  from: rows.length === 0 ? to : KeyBounds.successor(rows.at(-1)!.key)
 })
 
 interface Position {

@@ -1,4 +1,5 @@
 /** Snapshots of the whole state: all rows of the storage in key order, including raft's records (`SnapshotChunk`). */
+import { KeyBounds } from "@dkv/protocol"
 import { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect, Option } from "effect"
@@ -60,7 +61,7 @@ export const reader = Effect.fnUntraced(
       if (cursor.length > 0 && cursor.length <= cursorBytes) return yield* refused("this is not a cursor of a snapshot")
       const first = cursor.length === 0
       const before = first ? SnapshotChunk.start : { rows: getUint64(cursor, 0), checksum: getUint32(cursor, 8) }
-      const from = first ? empty : Pages.behind(cursor.subarray(cursorBytes))
+      const from = first ? empty : KeyBounds.successor(cursor.subarray(cursorBytes))
       const page = yield* nextPage(snapshot, from, first ? Limits.snapshotChunkRowsMax : getUint32(cursor, 12))
       const rows = select === undefined ? page.rows : yield* select(snapshot, page.rows)
       const { after, chunk } = SnapshotChunk.encode(before, rows, page.complete)

@@ -1,5 +1,6 @@
 /** Changes for watches, read from rows of the history (`HistoryRow`). */
 import type { Operation } from "@dkv/protocol"
+import { KeyBounds } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
@@ -117,7 +118,7 @@ export const read: (
       key = historyFrom(from, prefixes[1])
       continue
     }
-    key = Pages.behind(page.rows.at(-1)!.key)
+    key = KeyBounds.successor(page.rows.at(-1)!.key)
     // The last revision may go on in the next row.
     const whole = changes.findIndex(({ revision }) => revision === last)
     if (whole > 0) return { changes: changes.slice(0, whole), next: last }

@@ -8,7 +8,7 @@
  * the voters among them. Otherwise nothing is replaced, and the log and the status name the members that differ.
  */
 import type { Kv, KvReader } from "@dkv/kv"
-import { Monotonic } from "@dkv/protocol"
+import { KeyBounds, Monotonic } from "@dkv/protocol"
 import { Configuration, StateMachine } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
@@ -57,19 +57,17 @@ export const stateOf = (
       const found = yield* read({ from, to: unbounded, revision }, Limits.comparedKeysMax)
       return Option.map(found, ({ kvs, more }) => {
         const last = more ? kvs.at(-1)?.key : undefined
-        return { from, to: last === undefined ? unbounded : behind(last), revision, hash: hashOf({ kvs, more: false }) }
+        return {
+          from,
+          to: last === undefined ? unbounded : KeyBounds.successor(last),
+          revision,
+          hash: hashOf({ kvs, more: false })
+        }
       })
     }),
     replace: (reason) =>
       Effect.asVoid(reportDamage(new StateMachine.StateMachineError({ reason: "Corrupt", message: reason })))
   }
-}
-
-/** The next possible key after `key`. */
-const behind = (key: Uint8Array): Uint8Array => {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
 }
 
 const hashOf = ({ kvs, more }: Pick<Extract<Kv.RangeResult, { readonly _tag: "Range" }>, "kvs" | "more">): string => {

@@ -1,0 +1,62 @@
+/**
+ * The keys of a lock or an election, laid out as in etcd's `concurrency` package. Each rival puts `NAME/LEASE` with its lease.
+ * These keys are the places of a queue, in the order of their create revisions, and the first one holds the lock. Other keys
+ * below the name do not count.
+ */
+import { Effect } from "effect"
+import * as Bytes from "./Bytes.ts"
+import type * as Operation from "./Operation.ts"
+
+export const prefixOf = (name: string): string => `${name}/`
+
+/** A lease that has several places in one queue numbers the further ones, from 1. */
+export const keyOf = (name: string, lease: number, number = 0): string =>
+  prefixOf(name) + lease.toString(16) + (number === 0 ? "" : `-${number}`)
+
+/** Whether a key with the prefix of a lock is a place in its queue. `prefixBytes` is the length of that prefix. */
+export const isPlace = (prefixBytes: number, { key, lease }: Pick<Operation.KeyValue, "key" | "lease">): boolean =>
+  lease > 0 && Bytes.text(key.subarray(prefixBytes)).replace(/-\d+$/, "") === lease.toString(16)
+
+/** The first place, the last one, or the one just before the place with this token, which is its create revision. */
+export type Wanted = "first" | "last" | { readonly before: number }
+
+export interface Found {
+  /** Without its value. */
+  readonly place: Operation.KeyValue | undefined
+  /** The revision of the search. */
+  readonly revision: number
+  /** The place with the given token does not exist any more. */
+  readonly isGone: boolean
+}
+
+/** How to read the keys with the prefix of the lock. */
+export interface Search extends Operation.RangeDetails {
+  readonly reverse: boolean
+}
+
+/** Finds a place. `read` returns the first keys of a search, as many as it likes. */
+export const find = Effect.fnUntraced(function*<E, R>(
+  prefixBytes: number,
+  wanted: Wanted,
+  read: (search: Search) => Effect.Effect<Operation.RangeResult, E, R>
+): Effect.fn.Return<Found, E, R> {
+  const reverse = wanted !== "first"
+  const token = typeof wanted === "string" ? undefined : wanted.before
+  let bound = token
+  let revision: number | undefined
+  while (true) {
+    const part = reverse ? { maxCreateRevision: bound } : { minCreateRevision: bound }
+    const page: Operation.RangeResult = yield* read({
+      ...part,
+      sortBy: "createRevision",
+      reverse,
+      keysOnly: true,
+      revision
+    })
+    const isGone = token !== undefined && revision === undefined && page.kvs[0]?.createRevision !== token
+    revision ??= page.revision
+    const place = page.kvs.find((kv) => kv.createRevision !== token && isPlace(prefixBytes, kv))
+    if (isGone || place !== undefined || !page.more) return { place, revision, isGone }
+    bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
+  }
+})
