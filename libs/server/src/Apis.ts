@@ -1,34 +1,53 @@
 /** The interfaces for programs in any language: gRPC, gRPC-Web, Connect and REST. `HttpGateway` carries them. */
 import { GrpcHealth, GrpcReflection } from "@dkv/http2"
-import type { Kv } from "@dkv/kv"
-import { RaftNode } from "@dkv/raft"
-import { Effect, Layer } from "effect"
-import * as AdminCalls from "./http/AdminCalls.ts"
+import { Context, Effect, Layer, Option } from "effect"
+import * as Backend from "./backend/Backend.ts"
+import type * as Parts from "./backend/Parts.ts"
 import * as DkvV0 from "./compat/DkvV0.ts"
 import * as DkvV1 from "./compat/DkvV1.ts"
-import { Endpoints } from "./http/Endpoints.ts"
-import * as KeyCalls from "./backend/KeyCalls.ts"
 import * as KeyRoutes from "./compat/KeyRoutes.ts"
-import type { Gateways } from "./Gateways.ts"
-import * as Limits from "./Limits.ts"
-import type { MemberInfo } from "./backend/MemberInfo.ts"
+import { Endpoints } from "./http/Endpoints.ts"
 import * as Rest from "./rest/Rest.ts"
 
+export { Endpoints } from "./http/Endpoints.ts"
+export { statusOf } from "./http/Failures.ts"
+export { of as callsOf } from "./http/HttpCalls.ts"
 export { Allowed as AllowedOrigins } from "./http/Origins.ts"
 export { Api as RestApi } from "./rest/Api.ts"
+
+type Extension = Layer.Layer<never, never, Endpoints | Backend.Backend>
+
+const Extensions = Context.Reference<ReadonlyArray<Extension>>("@dkv/server/Extensions", { defaultValue: () => [] })
+
+/**
+ * Adds gRPC services and HTTP routes to the client port of a member. Provide the result to the layer of that member, once,
+ * with all extensions. Each is built before the port opens: once while the member waits for its cluster, and again when it
+ * has one.
+ */
+export const layerExtensions = <R>(
+  ...extensions: ReadonlyArray<Layer.Layer<never, never, R>>
+): Layer.Layer<never, never, Exclude<R, Endpoints | Backend.Backend>> =>
+  Layer.effect(
+    Extensions,
+    Effect.map(
+      Effect.context<Exclude<R, Endpoints | Backend.Backend>>(),
+      (context) =>
+        extensions.map((extension) =>
+          Layer.provide(extension, Layer.succeedContext(Context.omit(Endpoints, Backend.Backend)(context))) as Extension
+        )
+    )
+  )
 
 /** A member is serving if it can answer a linearizable read. */
 const layerStandard = Layer.effectDiscard(Effect.gen(function*() {
   const { grpc } = yield* Endpoints
-  const node = yield* RaftNode.RaftNode
-  const isServing = Effect.isSuccess(node.readBarrier({ timeoutMillis: Limits.healthMillis }))
+  const isServing = Effect.map((yield* Backend.Backend).health.linearizable, Option.isNone)
   yield* grpc.add([...GrpcHealth.methods(grpc, isServing), ...GrpcReflection.methods(grpc)])
 }))
 
-export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | RaftNode.RaftNode | MemberInfo> = Layer.mergeAll(
-  DkvV1.layer,
-  DkvV0.layer,
-  KeyRoutes.layer,
-  Rest.layer,
-  layerStandard
-).pipe(Layer.provide([Endpoints.layer, KeyCalls.layer, AdminCalls.layer]))
+export const layer: Layer.Layer<never, never, Parts.ForKeys | Parts.ForMembers> = Layer.unwrap(
+  Effect.map(
+    Extensions,
+    (extensions) => Layer.mergeAll(DkvV1.layer, DkvV0.layer, KeyRoutes.layer, Rest.layer, layerStandard, ...extensions)
+  )
+).pipe(Layer.provide([Endpoints.layer, Backend.layerOfGateway]))

@@ -22,7 +22,7 @@ export interface Connection {
   readonly raw: Option.Option<NetSocket>
   /** Completes when the port shuts down. Then notify the client, answer its requests in progress, and return. */
   readonly closing: Effect.Effect<void>
-  /** Who calls, as `Kv` takes it. Without this, it is the program itself. */
+  /** Who calls. Without this, it is the program itself. */
   readonly identity?: Identity
   /** The connection is from the port for probes, which checks no certificate. Serve only health and version on it. */
   readonly onlyHealth?: boolean

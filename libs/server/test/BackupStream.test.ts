@@ -4,7 +4,6 @@ import { TestClock } from "effect/testing"
 import * as BackupStream from "../src/backend/BackupStream.ts"
 import * as Limits from "../src/Limits.ts"
 
-const about = { member: "m", version: "1" }
 const idle = Limits.backupIdleMillis
 
 describe("a backup", () => {
@@ -18,7 +17,7 @@ describe("a backup", () => {
       ))
       const begin = Effect.gen(function*() {
         const scope = yield* Scope.make()
-        const pull = yield* Scope.provide(Stream.toPull(send(() => source, about, 1000)), scope)
+        const pull = yield* Scope.provide(Stream.toPull(send(source)), scope)
         yield* pull
         return { pull, scope }
       })
@@ -38,7 +37,7 @@ describe("a backup", () => {
         Stream.make(1, 2),
         (byte) => Effect.delay(Effect.succeed(Uint8Array.of(byte)), 2 * idle)
       )
-      const reading = yield* Effect.forkChild(Stream.runCollect(BackupStream.sender()(() => slow, about, 1000)))
+      const reading = yield* Effect.forkChild(Stream.runCollect(BackupStream.sender()(slow)))
       yield* TestClock.adjust(5 * idle)
       assert.deepStrictEqual(Exit.getSuccess(reading.pollUnsafe()!).pipe((found) => found._tag), "Some")
     }))

@@ -7,9 +7,11 @@ import { Deferred, Effect, Queue } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
+import * as Caller from "../src/auth/Caller.ts"
 import { BatchConnection } from "../src/native/BatchConnection.ts"
 import { Account, MemoryBudget } from "../src/backend/MemoryBudget.ts"
 import * as Limits from "../src/Limits.ts"
+import { backendOver } from "./Backends.ts"
 
 const mebi = 1024 * 1024
 
@@ -47,7 +49,7 @@ const connect = Effect.fnUntraced(function*(kv: Partial<Kv.Kv["Service"]>, optio
   }
   const writer: Socket.Writer = { write: (chunk) => writeAll([chunk as Uint8Array]), writeAll }
   const connection = new BatchConnection(
-    { write: () => Effect.never, read: () => Effect.never, ...kv },
+    (yield* backendOver(kv)).as(Caller.program).batches,
     intake,
     yield* Effect.context<never>(),
     yield* Effect.scope

@@ -71,10 +71,10 @@ it.live("a wait that passes while the cluster is away does not say that the lock
           Effect.succeed([
             { _tag: "Transaction", revision: 2, succeeded: true, results: [{ _tag: "Put", revision: 2 }, found(2)] }
           ]),
-        read: ([range]) =>
+        read: () =>
           isAway
             ? Effect.fail(new RaftError({ reason: "NoLeader", message: "there is no leader" }))
-            : Effect.succeed([found(range!.end.length > 0 ? 1 : 2)]),
+            : Effect.succeed([{ ...found(2), kvs: [place(2), place(1)] }]),
         watches: { openFor: () => Effect.succeed(line) } as unknown as NonNullable<Kv.Kv["Service"]["watches"]>
       }
     })

@@ -416,9 +416,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client port: report an unknown outcome as a refusal",
     breaks: [answers, "a call fails only with documented errors"],
-    file: "libs/server/src/native/GroupRunner.ts",
-    find: "return { _tag: \"Failed\", reason: error.reason,",
-    replace: "return { _tag: \"Failed\", reason: error.reason === \"Unknown\" ? \"Lost\" : error.reason,"
+    file: "libs/server/src/backend/Batches.ts",
+    find: "reason: error.reason,",
+    replace: "reason: error.reason === \"Unknown\" ? \"Lost\" : error.reason,"
   },
   {
     name: "send beyond the window",
@@ -584,7 +584,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "users: take a login that cannot be checked for none",
     breaks: ["a user who has the right is never denied"],
-    file: "libs/server/src/auth/Identity.ts",
+    file: "libs/server/src/auth/Authenticator.ts",
     find: "{ caller: () => Access.unchecked, isToken",
     replace: "{ caller: () => \"\", isToken"
   },

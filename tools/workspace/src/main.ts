@@ -15,6 +15,8 @@ import * as Clean from "./Clean.ts"
 import * as Conventions from "./Conventions.ts"
 import * as Distribution from "./Distribution.ts"
 import * as Exports from "./Exports.ts"
+import * as Folders from "./Folders.ts"
+import * as Gateways from "./Gateways.ts"
 import * as Lockfile from "./Lockfile.ts"
 import * as Project from "./Project.ts"
 
@@ -34,7 +36,8 @@ const check = (): number => {
     ...projects.flatMap((project) => Conventions.checkManifest(project)),
     ...projects.flatMap((project) => Conventions.checkFiles(project, projects)),
     ...Lockfile.check(JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as Lockfile.Lockfile),
-    ...Boundaries.check(projects)
+    ...Boundaries.check(projects),
+    ...projects.flatMap((project) => [...Folders.check(project), ...Gateways.check(project)])
   ]
   for (const { at, message } of problems) console.error(`${at}: ${message}`)
   console.error(problems.length === 0 ? `${projects.length} projects follow the rules` : `${problems.length} problems`)

@@ -5,6 +5,7 @@ import { Loopback } from "@dkv/protocol"
 import { RaftNode } from "@dkv/raft"
 import {
   Apis,
+  Backend,
   BatchGateway,
   ClientPort,
   Gateways,
@@ -47,6 +48,7 @@ export const layer = <E, R>(
     WatchGateway.layer,
     Logins.layer
   ).pipe(
+    Layer.provide(Backend.layer),
     Layer.provide([info, layerOrigins(options), Leadership.layer, Admission.layer(self)]),
     Layer.provideMerge(Gateways.Gateways.layer)
   )

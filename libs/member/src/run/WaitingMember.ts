@@ -5,7 +5,7 @@
  */
 import { Kv } from "@dkv/kv"
 import { Configuration, MembershipError, RaftError, RaftNode } from "@dkv/raft"
-import { Apis, Gateways, HttpGateway, MemberInfo, NotReadyGateway, RpcGateway } from "@dkv/server"
+import { Apis, Backend, Gateways, HttpGateway, MemberInfo, NotReadyGateway, RpcGateway } from "@dkv/server"
 import type { Control } from "@dkv/transport"
 import { Effect, Layer, Option, Stream } from "effect"
 import type { Scope } from "effect"
@@ -43,6 +43,7 @@ export const serve = Effect.fnUntraced(function*<E, R>(
     Admission.layer(self)
   )
   const gateways = Layer.mergeAll(Apis.layer, HttpGateway.layer, RpcGateway.layer, NotReadyGateway.layer(why)).pipe(
+    Layer.provide(Backend.layer),
     Layer.provide(services),
     Layer.provideMerge(Gateways.Gateways.layer)
   )

@@ -1,11 +1,10 @@
-/** Finds out who a client is, by his password or token. */
-import { Access, Kv } from "@dkv/kv"
+/** Finds out who a client is, by its password or token. */
+import { Access } from "@dkv/kv"
 import type { Accounts } from "@dkv/kv"
 import type { Login } from "@dkv/protocol"
 import { Monotonic } from "@dkv/protocol"
-import { Effect, Layer } from "effect"
+import { Effect } from "effect"
 import { createHash } from "node:crypto"
-import { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
 import * as Passwords from "./Passwords.ts"
 import { ticketDigestOf } from "./Tickets.ts"
@@ -22,7 +21,7 @@ export type Caller = Proof["caller"]
 
 export interface Logins {
   /**
-   * Returns who the client is, or why his login is refused. Fails if it cannot be checked now. `remote` is his address.
+   * Returns who the client is, or why its login is refused. Fails if it cannot be checked now. `remote` is its address.
    */
   readonly check: (login: Login.Login, remote: string) => Effect.Effect<Proof | string, Passwords.PasswordError>
   readonly passwords: Passwords.Passwords
@@ -92,12 +91,3 @@ export const make = (accounts: Accounts, passwords: Passwords.Passwords): Logins
     check: (login, remote) => login._tag === "Token" ? byToken(login.token) : byPassword(login, remote)
   }
 }
-
-/** Checks the logins of all gateways. */
-export const layer: Layer.Layer<never, never, Gateways | Kv.Kv> = Layer.effectDiscard(
-  Effect.gen(function*() {
-    const { accounts } = yield* Kv.Kv
-    const gateways = yield* Gateways
-    if (accounts !== undefined) yield* gateways.checkLogins?.(make(accounts, yield* Passwords.make)) ?? Effect.void
-  })
-)

@@ -4,15 +4,15 @@ import type { Admin } from "@dkv/protocol"
 import type { Proof } from "../auth/Logins.ts"
 
 /** Returns why the change is refused, or undefined. `proof` is how the operator has logged in. */
-export const of = (access: Access.Access, change: Admin.AccessChange, proof: Proof | undefined): string | undefined => {
+export const of = (access: Access.Access, change: Admin.AccessChange, proof: Proof): string | undefined => {
   if (change._tag === "GrantPermission" && change.role === "root") {
     return "the role root may do everything, and takes no permissions"
   }
-  if (change._tag === "RevokeRole" && proof?.caller() !== undefined) {
+  if (change._tag === "RevokeRole" && proof.caller() !== undefined) {
     const { role, user } = change
     if (access.users.get(user)?.roles.includes(role) === false) return `${user} does not have the role ${role}`
   }
-  const usesPassword = proof !== undefined && (proof.hash !== "" || proof.isToken)
+  const usesPassword = proof.hash !== "" || proof.isToken
   const loser = loserOf(change)
   if (!access.isEnabled || !usesPassword || loser === undefined) return undefined
   const administrators = [...access.users].filter(([name, { hash }]) =>

@@ -1,36 +1,36 @@
 /** Sends a backup to a client in small messages. It ends when the client stops reading. */
-import type { Kv } from "@dkv/kv"
-import { Admin, Limits as WireLimits, Monotonic } from "@dkv/protocol"
-import type { RaftError } from "@dkv/raft"
+import { Limits as WireLimits, Monotonic } from "@dkv/protocol"
 import { Effect, Exit, Scope, Stream } from "effect"
 import type { Pull } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
+import { type BackendError, type Failure, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 
-const refuse = (message: string, reason: Admin.AdminReason = "Busy") => new Admin.AdminError({ reason, message })
+const tooSlow = refuse(
+  "Busy",
+  `the client has read nothing for ${Limits.backupIdleMillis / 1000} s, so the backup was ended`
+)
+const tooMany = refuse("Busy", "this member sends other backups already: try again later, or use another one")
 
-const tooSlow = refuse(`the client has read nothing for ${Limits.backupIdleMillis / 1000} s, so the backup was ended`)
-
-type Make = (
-  backup: Kv.Kv["Service"]["backup"],
-  about: { readonly member: string; readonly version: string },
-  timeoutMillis: number
-) => Stream.Stream<Uint8Array, Admin.AdminError | RaftError>
+export type SendBackup = (backup: Stream.Stream<Uint8Array, Failure>) => Stream.Stream<Uint8Array, Failure>
 
 /** Returns a function that makes the stream of one backup. It limits the number of backups at a time. */
-export const sender = (): Make => {
+export const sender = (): SendBackup => {
   let running = 0
   const begin = Effect.acquireRelease(
     Effect.sync(() => ++running),
     () => Effect.sync(() => running--)
   )
-  return (backup, about, timeoutMillis) =>
-    backup === undefined
-      ? Stream.fail(refuse("this member holds no data: make the backup on another one", "Refused"))
-      : whileRead(Stream.unwrap(Effect.map(begin, (number): ReturnType<Make> =>
-        number > Limits.backupsMax
-          ? Stream.fail(refuse("this member sends other backups already: try again later, or use another one"))
-          : backup(about, { timeoutMillis }).pipe(Stream.flatMap(piecesOf), Stream.rechunk(1)))))
+  return (backup) =>
+    whileRead(
+      Stream.unwrap(
+        Effect.map(
+          begin,
+          (number) =>
+            number > Limits.backupsMax ? Stream.fail(tooMany) : backup.pipe(Stream.flatMap(piecesOf), Stream.rechunk(1))
+        )
+      )
+    )
 }
 
 const piecesOf = (bytes: Uint8Array): Stream.Stream<Uint8Array> => {
@@ -45,10 +45,10 @@ const piecesOf = (bytes: Uint8Array): Stream.Stream<Uint8Array> => {
  * Closes the source when nothing was taken from the stream for too long. A client that has stopped may never ask for the
  * next bytes, so this does not wait for it. If it does ask, the stream fails.
  */
-const whileRead = <E>(source: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E | Admin.AdminError> =>
+const whileRead = <E>(source: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E | BackendError> =>
   Stream.unwrap(Effect.gen(function*() {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const pull: Pull.Pull<NonEmptyReadonlyArray<Uint8Array>, E | Admin.AdminError> = yield* Scope.provide(
+    const pull: Pull.Pull<NonEmptyReadonlyArray<Uint8Array>, E | BackendError> = yield* Scope.provide(
       Stream.toPull(source),
       scope
     )

@@ -1,11 +1,27 @@
 /**
- * The memory of all batch connections together, and which connections wait until there is less. A connection that holds
+ * The memory of all calls on keys together, and which batch connections wait until there is less. The calls of the other
+ * protocols share one account, and are refused instead. A connection that holds
  * almost nothing is always read. When the memory is full, one of the others is read at a time, until it has sent a
  * reply. Otherwise partial frames could fill the memory and wait for each other.
  */
-import { Signal } from "@dkv/protocol"
+import { Monotonic, Signal } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
 import { Effect, Latch, Semaphore } from "effect"
+import { type BackendError, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
+
+/** The kind of a read is how stale its result may be: not at all, up to a bound, or any. */
+export type ReadKind = "linearizable" | "bounded" | "stale"
+
+export const readKindOf = (consistency: Operation.Consistency): ReadKind =>
+  typeof consistency === "string" ? consistency : "bounded"
+
+export type ScanKind = ReadKind | "transaction"
+
+const noRoom = refuse(
+  "Busy",
+  "this member has too many large reads to carry out; nothing was read or changed, try again later"
+)
 
 /** The share of one connection. Only `MemoryBudget` writes it. */
 export class Account {
@@ -16,7 +32,7 @@ export class Account {
   readonly room = new Signal()
 }
 
-/** Mutable; shared by the connections of one gateway. */
+/** Mutable; one for all gateways of a `Backend`. */
 export class MemoryBudget {
   /**
    * Scans that run at once, for each consistency: without a majority, linearizable scans wait, and stale ones must
@@ -28,6 +44,11 @@ export class MemoryBudget {
     stale: Semaphore.makeUnsafe(Limits.scanReadsMax),
     transaction: Semaphore.makeUnsafe(Limits.scanReadsMax)
   }
+  /**
+   * Waits for a turn of the event loop that no other large result has. To encode many in one turn would delay the
+   * heartbeats of raft.
+   */
+  readonly pace: Effect.Effect<void> = Semaphore.makeUnsafe(1).withPermit(Effect.sleep(1))
   private bytes = 0
   private unsent = 0
   private readonly taken = Latch.makeUnsafe(true)
@@ -66,13 +87,35 @@ export class MemoryBudget {
     this.unsent < Limits.unsentBytesTotalMax ? Effect.void : Effect.andThen(this.taken.await, this.untilTaken)
   )
 
+  /**
+   * Runs work whose reply may be large when there is room for it, after `ready`. `run` gets the rest of the timeout. If there
+   * is no room before the timeout, it fails with `Busy`.
+   */
+  withPermit<A, E>(
+    kind: ScanKind,
+    timeoutMillis: number,
+    run: (timeoutMillis: number) => Effect.Effect<A, E>,
+    ready: Effect.Effect<void> = Effect.void
+  ): Effect.Effect<A, E | BackendError> {
+    return Effect.flatMap(Monotonic.now, (askedAt) => {
+      let isWaiting = true
+      const begin = Effect.flatMap(Monotonic.now, (now) => {
+        isWaiting = false
+        return run(Math.max(0, timeoutMillis - Math.floor(now - askedAt)))
+      })
+      const late = Effect.flatMap(Effect.sleep(timeoutMillis), () => isWaiting ? Effect.fail(noRoom) : Effect.never)
+      const permitted = this.scans[kind].withPermits(1)(Effect.andThen(this.untilTaken, begin))
+      return Effect.raceFirst(Effect.andThen(ready, permitted), late)
+    })
+  }
+
   /** Raises the signal of `account` when there is room for it. */
   enqueue(account: Account): void {
     this.waiting.add(account)
     this.wake()
   }
 
-  /** `account` has sent a reply. If it was read in spite of the limit, the next one gets its turn. */
+  /** `account` has sent a reply. If it was read in spite of the limit, the next one is read. */
   answered(account: Account): void {
     if (account !== this.favoured) return
     this.favoured = undefined

@@ -4,12 +4,11 @@ import { GrpcServer, Message, Status } from "@dkv/http2"
 import type { Admin } from "@dkv/protocol"
 import { PairCodec, V0 } from "@dkv/protocol/grpc"
 import { Effect, Layer } from "effect"
+import * as Backend from "../backend/Backend.ts"
+import * as HttpCalls from "../http/HttpCalls.ts"
 import { type Answer, olderJson } from "../http/HttpRoutes.ts"
-import { MemberInfo } from "../backend/MemberInfo.ts"
-import { AdminCalls, type Asker } from "../http/AdminCalls.ts"
 import { Endpoints } from "../http/Endpoints.ts"
 import { invalid } from "../http/Failures.ts"
-import { KeyCalls } from "../backend/KeyCalls.ts"
 import { reading, writing } from "./KeyMethods.ts"
 import * as Preconditions from "../http/Preconditions.ts"
 import { type RestCall, wrongMethod } from "../http/RestCall.ts"
@@ -20,18 +19,19 @@ const success = { message: "success" }
 const keyPath = "/v0/kv/key/"
 const noPath = Status.make("NotFound", `there is no such path: use /v0/kv, ${keyPath}KEY or /v0/cluster/status`)
 
-export const layer: Layer.Layer<never, never, Endpoints | KeyCalls | AdminCalls | MemberInfo> = Layer.effectDiscard(
+export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend> = Layer.effectDiscard(
   Effect.gen(function*() {
     const { addRest, grpc } = yield* Endpoints
-    const keys = yield* KeyCalls
-    const admin = yield* AdminCalls
-    const { name } = yield* MemberInfo
+    const backend = yield* Backend.Backend
     const { get, put } = V0.KVStore.method
-    const status = (asker: Asker) =>
-      Effect.map(admin.members(asker), (list) => ({ nodeId: name, cluster: clusterOf(list) }))
+    const status = (call: HttpCalls.HttpCall) =>
+      HttpCalls.of(backend, call).pipe(
+        Effect.flatMap(HttpCalls.members),
+        Effect.map((list) => ({ nodeId: backend.info.name, cluster: clusterOf(list) }))
+      )
     yield* grpc.add([
-      reading(keys, get, ({ key, value }) => PairCodec.encode(key, value)),
-      writing(keys, put, ({ key, value }) => ({ _tag: "Put", key, value }), Message.encode(put.output, success)),
+      reading(backend, get, ({ key, value }) => PairCodec.encode(key, value)),
+      writing(backend, put, ({ key, value }) => ({ _tag: "Put", key, value }), Message.encode(put.output, success)),
       GrpcServer.unary(V0.ClusterService.method.status, (_, call) => status(call))
     ])
 
@@ -43,7 +43,8 @@ export const layer: Layer.Layer<never, never, Endpoints | KeyCalls | AdminCalls 
         const refusal = Preconditions.refusalOf(call.exchange.headers, failure)
         if (refusal !== undefined) return refusal
         const pair = PairCodec.decode(yield* Effect.fromResult(Message.fromJson(put.input, call.body)))!
-        yield* RestKeys.write(keys, call, { _tag: "Put", ...pair })
+        const { keys } = yield* HttpCalls.of(backend, call)
+        yield* HttpCalls.orStatus(keys.run({ _tag: "Put", ...pair }))
         return answer(put.output, success)
       }
       if (path !== "/v0/cluster/status" && !path.startsWith(keyPath)) return failure(noPath)
@@ -51,7 +52,7 @@ export const layer: Layer.Layer<never, never, Endpoints | KeyCalls | AdminCalls 
       if (!path.startsWith(keyPath)) return answer(V0.StatusReplySchema, yield* status(call))
       const key = Target.fromBase64(String(yield* Effect.fromResult(Target.bytesOf(path.slice(keyPath.length)))))
       if (key === undefined) return failure(invalid("the key in the path is not base64"))
-      const { modRevision, value } = yield* RestKeys.get(keys, call, key)
+      const { modRevision, value } = yield* RestKeys.get(yield* HttpCalls.of(backend, call), call, key)
       return { ...answer(get.output, { key, value }), headers: Preconditions.etag(modRevision) }
     })
     yield* addRest("v0", (call) => Effect.catch(route(call), (status) => Effect.succeed(failure(status))))

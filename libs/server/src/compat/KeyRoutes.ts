@@ -1,25 +1,23 @@
 /** The routes of distkv: `GET /key/KEY`, `DELETE /key/KEY`, and `POST /key` with an object of keys and values. */
 import { Status } from "@dkv/http2"
-import { Kv } from "@dkv/kv"
 import { Bytes } from "@dkv/protocol"
 import { Effect, Layer, Predicate } from "effect"
 import { isUtf8 } from "node:buffer"
+import * as Backend from "../backend/Backend.ts"
+import * as HttpCalls from "../http/HttpCalls.ts"
 import { type Answer, olderJson, text } from "../http/HttpRoutes.ts"
 import * as Limits from "../Limits.ts"
-import * as ConditionalWrite from "../http/ConditionalWrite.ts"
 import { Endpoints } from "../http/Endpoints.ts"
 import { invalid, notText } from "../http/Failures.ts"
-import { KeyCalls } from "../backend/KeyCalls.ts"
 import * as Preconditions from "../http/Preconditions.ts"
-import { wrongMethod } from "../http/RestCall.ts"
+import { type RestCall, wrongMethod } from "../http/RestCall.ts"
 import * as RestKeys from "../http/RestKeys.ts"
 import * as Target from "../http/Target.ts"
 
-export const layer: Layer.Layer<never, never, Endpoints | KeyCalls | Kv.Kv> = Layer.effectDiscard(
+export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend> = Layer.effectDiscard(
   Effect.gen(function*() {
-    const keys = yield* KeyCalls
-    const kv = yield* Kv.Kv
-    yield* (yield* Endpoints).addRest("key", (call) => route({ call, keys, kv }))
+    const backend = yield* Backend.Backend
+    yield* (yield* Endpoints).addRest("key", (call) => route(backend, call))
   })
 )
 
@@ -31,14 +29,13 @@ const keyNotText = Status.make(
 )
 
 const route = Effect.fnUntraced(
-  function*(context: ConditionalWrite.Context): Effect.fn.Return<Answer, Status.Status> {
-    const { call, keys } = context
+  function*(backend: Backend.Backend["Service"], call: RestCall): Effect.fn.Return<Answer, Status.Status> {
     const { headers } = call.exchange
     yield* RestKeys.refuseIfRevision(call)
     const key = yield* Effect.fromResult(Target.bytesOf(call.target.path.slice("/key/".length)))
     switch (call.method) {
       case "GET": {
-        const { modRevision, value } = yield* RestKeys.get(keys, call, key)
+        const { modRevision, value } = yield* RestKeys.get(yield* HttpCalls.of(backend, call), call, key)
         if (!isUtf8(key)) return yield* Effect.fail(keyNotText)
         if (!isUtf8(value)) return yield* Effect.fail(notText)
         return {
@@ -48,7 +45,8 @@ const route = Effect.fnUntraced(
       }
       case "DELETE": {
         const allowed = yield* Effect.fromResult(Preconditions.forWrite(headers))
-        const result = yield* ConditionalWrite.run(context, { _tag: "Delete", key, end: Bytes.empty }, allowed)
+        const { keys } = yield* HttpCalls.of(backend, call)
+        const result = yield* HttpCalls.orStatus(keys.change({ _tag: "Delete", key, end: Bytes.empty }, allowed))
         return result === undefined ? Preconditions.failed : done
       }
       case "POST": {
@@ -61,8 +59,9 @@ const route = Effect.fnUntraced(
             invalid(`write the body as {"key": "value"}, with texts as values and no empty key`)
           )
         }
+        const { keys } = yield* HttpCalls.of(backend, call)
         const put = ([key, value]: [string, string]) =>
-          RestKeys.write(keys, call, { _tag: "Put", key: Bytes.utf8(key), value: Bytes.utf8(value) })
+          HttpCalls.orStatus(keys.run({ _tag: "Put", key: Bytes.utf8(key), value: Bytes.utf8(value) }))
         return yield* Effect.as(
           Effect.forEach(pairs, put, { concurrency: Limits.restPairsAtOnce, discard: true }),
           done

@@ -9,7 +9,7 @@ export class Endpoints extends Context.Service<Endpoints, {
   readonly grpc: GrpcServer.GrpcServer<HttpPeer>
   /** By the first segment of the path. */
   readonly rest: ReadonlyMap<string, Handler>
-  /** Serves paths under `/segment` until the scope closes. */
+  /** Serves paths under `/segment` until the scope closes. Dies if the segment has a handler already. */
   readonly addRest: (segment: string, handler: Handler) => Effect.Effect<void, never, Scope.Scope>
 }>()("@dkv/server/Endpoints") {
   /** Within one program, the gateway and all layers that add endpoints share it. */
@@ -22,7 +22,11 @@ export class Endpoints extends Context.Service<Endpoints, {
         rest,
         addRest: (segment, handler) =>
           Effect.acquireRelease(
-            Effect.sync(() => void rest.set(segment, handler)),
+            Effect.suspend(() =>
+              rest.has(segment)
+                ? Effect.die(new Error(`two handlers want to serve /${segment}`))
+                : Effect.succeed(void rest.set(segment, handler))
+            ),
             () => Effect.sync(() => rest.delete(segment))
           )
       })

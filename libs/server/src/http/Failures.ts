@@ -3,60 +3,45 @@
  * outcome is `DeadlineExceeded`, because gRPC defines that code so, and clients do not repeat it by themselves.
  */
 import { Status } from "@dkv/http2"
-import type { Access } from "@dkv/kv"
-import type { Admin, Operation } from "@dkv/protocol"
+import * as AdminReasons from "../AdminReasons.ts"
+import { type Failure, isTemporary, type Reason } from "../BackendError.ts"
 
-export interface Failure {
-  readonly reason: Operation.InvalidReason | Operation.FailureReason | Admin.AdminReason
-  readonly message: string
-}
-
-const codes: Readonly<Record<Failure["reason"], Status.Code>> = {
-  Invalid: "InvalidArgument",
-  KeyEmpty: "InvalidArgument",
-  KeyTooLarge: "InvalidArgument",
-  ValueTooLarge: "InvalidArgument",
-  TooLarge: "InvalidArgument",
-  LimitInvalid: "InvalidArgument",
-  RevisionInvalid: "InvalidArgument",
-  RangeTooLarge: "InvalidArgument",
-  AnswerTooLarge: "InvalidArgument",
-  TransactionInvalid: "InvalidArgument",
-  LeaseInvalid: "InvalidArgument",
+/** Any other reason is `Unavailable` if it is temporary, and else `InvalidArgument`. */
+const codes: { readonly [Known in Reason]?: Status.Code } = {
   Compacted: "OutOfRange",
   FutureRevision: "OutOfRange",
   NotFound: "NotFound",
   LeaseNotFound: "NotFound",
+  UserNotFound: "NotFound",
+  RoleNotFound: "NotFound",
+  PermissionNotFound: "NotFound",
   Conflict: "AlreadyExists",
   LeaseExists: "AlreadyExists",
+  UserExists: "AlreadyExists",
+  RoleExists: "AlreadyExists",
   NoSpace: "ResourceExhausted",
   LeaseFull: "ResourceExhausted",
+  TooManyLogins: "ResourceExhausted",
+  Unauthenticated: "Unauthenticated",
   PermissionDenied: "PermissionDenied",
   Unsupported: "FailedPrecondition",
   NoQuorum: "FailedPrecondition",
   LastVoter: "FailedPrecondition",
   NotVoter: "FailedPrecondition",
-  NoLeader: "Unavailable",
-  Busy: "Unavailable",
-  Refused: "Unavailable",
-  Lost: "Unavailable",
-  Stopped: "Unavailable",
-  Expired: "Unavailable",
-  Witness: "Unavailable",
-  Pending: "Unavailable",
-  NotReady: "Unavailable",
-  Timeout: "Unavailable",
+  LockTaken: "Aborted",
   Unknown: "DeadlineExceeded"
 }
 
-export const statusOf = ({ message, reason }: Failure, caller?: Access.Caller): Status.Status =>
-  Status.make(reason === "PermissionDenied" && caller === "" ? "Unauthenticated" : codes[reason], message)
+export const statusOf = (failure: Failure): Status.Status =>
+  Status.make(codes[failure.reason] ?? (isTemporary(failure) ? "Unavailable" : "InvalidArgument"), failure.message)
+
+/** For calls about members, users and the store as a whole, whose codes follow the reasons of the native protocol. */
+export const adminStatusOf = ({ message, reason }: Failure): Status.Status =>
+  statusOf({ reason: reason === "Unauthenticated" ? reason : AdminReasons.of(reason), message })
 
 export const invalid = (message: string): Status.Status => Status.make("InvalidArgument", message)
 
 export const noKey: Status.Status = Status.make("NotFound", "there is no such key")
-
-export const noData: Status.Status = Status.make("Unavailable", "this member has no data: use another one")
 
 export const notText: Status.Status = Status.make(
   "FailedPrecondition",

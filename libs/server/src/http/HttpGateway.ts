@@ -1,17 +1,17 @@
 /** The gateways for HTTP/1.1 and HTTP/2. Both serve the same routes and methods, with health and version among them. */
 import { Http2Server } from "@dkv/http2"
-import type { RaftNode } from "@dkv/raft"
 import { Effect, Layer, Option } from "effect"
 import type { Socket } from "node:net"
+import * as Backend from "../backend/Backend.ts"
+import type * as Parts from "../backend/Parts.ts"
 import { Endpoints } from "./Endpoints.ts"
 import { HttpPeer } from "./HttpPeer.ts"
 import * as Origins from "./Origins.ts"
 import { Gateways, type Handler } from "../Gateways.ts"
-import * as Health from "./Health.ts"
+import * as HealthRoutes from "./HealthRoutes.ts"
 import * as Http1Server from "./Http1Server.ts"
 import * as HttpDispatch from "./HttpDispatch.ts"
 import { HttpRoutes } from "./HttpRoutes.ts"
-import type { MemberInfo } from "../backend/MemberInfo.ts"
 
 /**
  * Serves the routes in `HttpRoutes`, and what `Apis.layer` adds. It passes the allowed origins on to the port, which
@@ -40,7 +40,7 @@ export const layerRoutes: Layer.Layer<never, never, Gateways | HttpRoutes> = Lay
 ).pipe(Layer.provide(Endpoints.layer))
 
 /** Serves health and version, and the routes that other layers add to `HttpRoutes.layer`. */
-export const layer: Layer.Layer<never, never, Gateways | RaftNode.RaftNode | MemberInfo> = Layer.mergeAll(
+export const layer: Layer.Layer<never, never, Parts.ForMembers> = Layer.mergeAll(
   layerRoutes,
-  Health.layer
+  Layer.provide(HealthRoutes.layer, Backend.layerOfGateway)
 ).pipe(Layer.provide(HttpRoutes.layer))

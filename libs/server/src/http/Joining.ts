@@ -3,9 +3,10 @@ import type { Status } from "@dkv/http2"
 import { Address } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
+import type * as Backend from "../backend/Backend.ts"
 import * as Limits from "../Limits.ts"
-import type { AdminCalls, Asker } from "./AdminCalls.ts"
 import { invalid } from "./Failures.ts"
+import * as HttpCalls from "./HttpCalls.ts"
 
 export interface Options {
   readonly name: string
@@ -17,18 +18,17 @@ export interface Options {
 }
 
 export const join = Effect.fnUntraced(function*(
-  admin: AdminCalls["Service"],
-  asker: Asker,
+  { members }: Backend.Calls,
   { clientAddress, id, learnerOnly = false, name, peerAddress, witness = false }: Options
 ): Effect.fn.Return<Admin.MemberView, Status.Status> {
-  return yield* admin.call(asker, "MemberJoin", {
+  return yield* HttpCalls.orAdminStatus(members.join({
     name,
     id: Option.fromUndefinedOr(id),
     peerAddress: yield* addressOf(peerAddress),
     clientAddress: clientAddress ? yield* addressOf(clientAddress) : "",
     learnerOnly,
     witness
-  })
+  }))
 })
 
 const addressOf = (text: string): Effect.Effect<string, Status.Status> => {

@@ -5,15 +5,10 @@
  */
 import { type Exchange, Status } from "@dkv/http2"
 import { Effect, Result } from "effect"
+import type { Revisions } from "../backend/ConditionalChange.ts"
 import type { Answer } from "./HttpRoutes.ts"
 import { invalid } from "./Failures.ts"
 import { failure, type Handler, type Reply } from "./RestCall.ts"
-
-/** A set of mod revisions: those that are `listed`, or with `isInverted` all others. A missing key has 0. */
-export interface Revisions {
-  readonly listed: ReadonlyArray<number>
-  readonly isInverted: boolean
-}
 
 export const anyRevision: Revisions = { listed: [], isInverted: true }
 

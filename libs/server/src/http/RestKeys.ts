@@ -1,10 +1,11 @@
-/** Reads and writes single keys for a REST call, with its user and its consistency. */
+/** Reads single keys for a REST call, with its consistency. */
 import type { Status } from "@dkv/http2"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
+import type * as Backend from "../backend/Backend.ts"
+import { single } from "../backend/Keys.ts"
 import * as Consistency from "./Consistency.ts"
-import { invalid, noKey } from "./Failures.ts"
-import { awaiting, type KeyCalls, type Written } from "../backend/KeyCalls.ts"
+import { invalid, noKey, statusOf } from "./Failures.ts"
 import type { RestCall } from "./RestCall.ts"
 import * as Target from "./Target.ts"
 
@@ -24,29 +25,15 @@ export const refuseIfRevision = ({ target }: RestCall): Effect.Effect<void, Stat
         : Effect.fail(invalid("this path takes no ifRevision, so nothing was done: use /v1/kv/KEY"))
   )
 
-export const write = (
-  keys: KeyCalls["Service"],
-  { exchange, peer }: RestCall,
-  operation: Operation.Write
-): Effect.Effect<Written, Status.Status> =>
-  Effect.flatMap(
-    peer.identify(exchange.headers),
-    ({ caller }) => awaiting<Written>(exchange, (waiter, done) => keys.write(operation, caller(), waiter, done))
-  )
-
 /** `revision` is that of the store. */
-export const get: (
-  keys: KeyCalls["Service"],
+export const get = (
+  { keys }: Backend.Calls,
   call: RestCall,
   key: Uint8Array
-) => Effect.Effect<Operation.KeyValue & { readonly revision: number }, Status.Status> = Effect.fnUntraced(
-  function*(keys, call, key) {
-    const consistency = yield* consistencyOf(call)
-    const { caller } = yield* call.peer.identify(call.exchange.headers)
-    const { kvs: [found], revision } = yield* awaiting<Operation.RangeResult>(
-      call.exchange,
-      (waiter, done) => keys.get(key, consistency, caller(), waiter, done)
-    )
-    return found === undefined ? yield* Effect.fail(noKey) : { ...found, revision }
-  }
-)
+): Effect.Effect<Operation.KeyValue & { readonly revision: number }, Status.Status> =>
+  Effect.flatMap(consistencyOf(call), (consistency) =>
+    Effect.matchEffect(keys.run(single(key), consistency), {
+      onSuccess: ({ kvs: [found], revision }) =>
+        found === undefined ? Effect.fail(noKey) : Effect.succeed({ ...found, revision }),
+      onFailure: (error) => Effect.fail(statusOf(error))
+    }))

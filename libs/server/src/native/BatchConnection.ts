@@ -4,19 +4,18 @@
  *
  * Only its own fibers and the completions of its groups change it, all on one thread.
  */
-import type { Kv } from "@dkv/kv"
 import { BatchReply, BatchRequest, Frame, Hello, Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Context, Scope } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
+import type { Batches } from "../backend/Batches.ts"
 import { largeOf, type Pending } from "./BatchGroup.ts"
 import { BatchOutbox } from "./BatchOutbox.ts"
 import { ConnectionLoad } from "./ConnectionLoad.ts"
 import { GroupRunner } from "./GroupRunner.ts"
 import * as Limits from "../Limits.ts"
-import type { Caller } from "../auth/Logins.ts"
 import type { MemoryBudget } from "../backend/MemoryBudget.ts"
 
 export class BatchConnection {
@@ -39,14 +38,13 @@ export class BatchConnection {
 
   private readonly version: number
 
-  /** `version` is that of the protocol. Without `caller`, the program itself calls. */
+  /** `version` is that of the protocol. */
   constructor(
-    kv: Kv.Kv["Service"],
+    batches: Batches,
     budget: MemoryBudget,
     context: Context.Context<never>,
     scope: Scope.Scope,
-    version: number = Hello.versionMax,
-    caller?: Caller
+    version: number = Hello.versionMax
   ) {
     this.version = version
     const load = this.load = new ConnectionLoad(budget)
@@ -59,7 +57,7 @@ export class BatchConnection {
       this.report()
       outbox.filled.raise()
     }
-    this.runner = new GroupRunner({ kv, load, context, scope, caller, reply: this.reply, completed })
+    this.runner = new GroupRunner({ batches, load, context, scope, reply: this.reply, completed })
   }
 
   /** Serves until the client disconnects or breaks the protocol. Call it once. */

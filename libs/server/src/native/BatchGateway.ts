@@ -1,21 +1,21 @@
 /** The gateway for batches: the hello, then a `BatchConnection`. It closes connections that make no progress. */
-import { Kv } from "@dkv/kv"
 import { Effect, Layer, Stream } from "effect"
+import * as Caller from "../auth/Caller.ts"
+import * as Backend from "../backend/Backend.ts"
+import type * as Parts from "../backend/Parts.ts"
 import { BatchConnection } from "./BatchConnection.ts"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
 import { answering } from "./HalfClose.ts"
 import * as Handshake from "./Handshake.ts"
-import { MemoryBudget } from "../backend/MemoryBudget.ts"
 import { Leadership } from "../backend/Leadership.ts"
 import * as Limits from "../Limits.ts"
 
-/** Serves reads and writes of keys from `Kv`, and notifies clients whether this member leads. */
-export const layer: Layer.Layer<never, never, Gateways | Kv.Kv> = Layer.effectDiscard(
+/** Serves reads and writes of keys from `Backend`, and notifies clients whether this member leads. */
+export const layer: Layer.Layer<never, never, Parts.ForKeys> = Layer.effectDiscard(
   Effect.gen(function*() {
-    const kv = yield* Kv.Kv
+    const backend = yield* Backend.Backend
     const gateways = yield* Gateways
-    const budget = new MemoryBudget()
     const watched = new Map<BatchConnection, () => void>()
     let isLeading = false
 
@@ -23,7 +23,13 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv> = Layer.effectDi
       const { pull, version, writer } = yield* Handshake.accept(connection, "batch")
       const scope = yield* Effect.scope
       const context = yield* Effect.context<never>()
-      const batches = new BatchConnection(kv, budget, context, scope, version, connection.identity?.caller)
+      const batches = new BatchConnection(
+        backend.as(Caller.on(connection)).batches,
+        backend.budget,
+        context,
+        scope,
+        version
+      )
       batches.leads(isLeading)
       const stalled = Effect.callback<void>((resume) => {
         watched.set(batches, () => resume(Effect.void))
@@ -82,4 +88,4 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv> = Layer.effectDi
         )
     )
   })
-)
+).pipe(Layer.provide(Backend.layerOfGateway))

@@ -1,9 +1,10 @@
 /**
- * Operations of several batches that go to the key-value service in one call, and how their results get back to the
+ * Operations of several batches that go to `Backend` in one call, and how their results get back to the
  * batches. A batch with writes and reads is part of two groups.
  */
 import { Operation } from "@dkv/protocol"
-import { Limits as RaftLimits } from "@dkv/raft"
+import { groupBytesMax, groupCommandsMax } from "../backend/Batches.ts"
+import type { ReadKind } from "../backend/MemoryBudget.ts"
 import * as Limits from "../Limits.ts"
 
 /** A batch in progress. */
@@ -20,16 +21,11 @@ export interface Pending {
   groups: number
 }
 
-/** The kind of a read is how stale its result may be: not at all, up to a bound, or any. */
-export type ReadKind = "linearizable" | "bounded" | "stale"
 export type ChangeKind = "write" | "transaction"
 export type Kind = ChangeKind | ReadKind
 
 export const changeKindOf = (operations: ReadonlyArray<Operation.Operation>): ChangeKind =>
   operations.some(({ _tag }) => _tag === "Transaction") ? "transaction" : "write"
-
-export const kindOf = (consistency: Operation.Consistency): ReadKind =>
-  typeof consistency === "string" ? consistency : "bounded"
 
 /** The number of transactions whose results may be large. */
 export const largeOf = ({ operations }: Pick<Pending, "operations">): number => {
@@ -77,8 +73,8 @@ export class Group {
     const large = this.largeIn(pending)
     return (!this.isChange || isOfOne(this.batches[0]?.stamp, pending.stamp)) &&
       (large > 0) === (this.large > 0) && this.large + large <= Limits.rangeTransactionsMax &&
-      this.operations + count <= RaftLimits.groupCommandsMax &&
-      this.bytes + pending.bytes <= RaftLimits.groupBytesMax
+      this.operations + count <= groupCommandsMax &&
+      this.bytes + pending.bytes <= groupBytesMax
   }
 
   join(pending: Pending, count: number, wantedMillis: number): void {

@@ -1,20 +1,21 @@
 /**
- * The gateway for admin calls: the hello, then Effect RPC in schema binary, served by `AdminService`. It closes
+ * The gateway for admin calls: the hello, then Effect RPC in schema binary, served by `RpcHandlers`. It closes
  * connections that make no progress.
  */
 import { Admin, RpcWire } from "@dkv/protocol"
-import type { RaftNode } from "@dkv/raft"
 import { Effect, Layer, Queue } from "effect"
 import { RpcSerialization, RpcServer } from "effect/rpc"
-import { layer as layerHandlers } from "../backend/AdminService.ts"
+import * as Caller from "../auth/Caller.ts"
+import * as Backend from "../backend/Backend.ts"
+import type * as Parts from "../backend/Parts.ts"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
 import { answering } from "./HalfClose.ts"
 import * as Handshake from "./Handshake.ts"
 import * as Limits from "../Limits.ts"
-import type { MemberInfo } from "../backend/MemberInfo.ts"
 import { RpcCallers } from "./RpcCallers.ts"
 import { RpcConnection } from "./RpcConnection.ts"
+import * as RpcHandlers from "./RpcHandlers.ts"
 
 /** Passes connections of the client port with admin calls to the server of Effect RPC. */
 const layerProtocol: Layer.Layer<
@@ -37,7 +38,7 @@ const layerProtocol: Layer.Layer<
           const id = ++lastId
           const calls = new RpcConnection(serialization.makeUnsafe())
           connections.set(id, calls)
-          callers.set(id, connection.identity)
+          callers.set(id, Caller.on(connection))
           yield* Effect.addFinalizer(() => {
             connections.delete(id)
             callers.delete(id)
@@ -77,13 +78,13 @@ const layerProtocol: Layer.Layer<
     })
   )
 
-/** Serves `Admin.group` from raft. */
-export const layer: Layer.Layer<never, never, Gateways | RaftNode.RaftNode | MemberInfo> = RpcServer.layer(
+/** Serves `Admin.group` from `Backend`. */
+export const layer: Layer.Layer<never, never, Parts.ForMembers> = RpcServer.layer(
   Admin.group,
   // By default, a defect in one call would end all calls of its connection.
   { disableTracing: true, disableFatalDefects: true, concurrency: Limits.rpcConcurrency }
 ).pipe(
-  Layer.provide(layerHandlers),
+  Layer.provide(Layer.provide(RpcHandlers.layer, Backend.layerOfGateway)),
   Layer.provide(layerProtocol),
   Layer.provide(RpcWire.layerSerialization),
   Layer.provide(Layer.sync(RpcCallers, () => new Map()))

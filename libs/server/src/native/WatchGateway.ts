@@ -2,50 +2,47 @@
  * The gateway for watches: one connection carries all watches of a client. What they deliver is sent as fast as the client
  * takes it, and the rest stays in the history.
  */
-import { Kv } from "@dkv/kv"
-import type { WatchStream } from "@dkv/kv"
 import { Frame, Limits as WireLimits, Monotonic, WatchCodec } from "@dkv/protocol"
 import type { Watch } from "@dkv/protocol"
 import { Effect, Layer, Option } from "effect"
 import type { Socket } from "effect/socket"
+import * as Caller from "../auth/Caller.ts"
+import * as Backend from "../backend/Backend.ts"
+import type * as Parts from "../backend/Parts.ts"
+import type { WatchStream } from "../backend/Watches.ts"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
 import * as Handshake from "./Handshake.ts"
 import * as Limits from "../Limits.ts"
-import { MemberInfo } from "../backend/MemberInfo.ts"
+import type { MemberInfo } from "../backend/MemberInfo.ts"
 
-/** Serves watches from `Kv`. */
-export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | MemberInfo> = Layer.effectDiscard(
+/** Serves watches from `Backend`. */
+export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Layer.effectDiscard(
   Effect.gen(function*() {
-    const { watches } = yield* Kv.Kv
+    const backend = yield* Backend.Backend
     const gateways = yield* Gateways
-    const { cluster = Effect.succeedNone } = yield* MemberInfo
     const now = yield* Monotonic.reader
 
     const serve = Effect.fnUntraced(function*(connection: Connection) {
       const { pull, writer } = yield* Handshake.accept(connection, "watch")
       const leave = (message: string) => farewell(writer, "Leave", message)
-      if (watches === undefined) return yield* leave("this member has no data: watch keys on another one")
-      const name = yield* cluster
+      const name = yield* backend.info.cluster
       if (Option.isSome(name)) yield* writer.write(WatchCodec.encode([{ _tag: "Cluster", name: name.value }]))
-      const { identity } = connection
-      const opened = identity === undefined || watches.openFor === undefined
-        ? watches.open
-        : watches.openFor(identity.caller)
-      yield* Effect.flatMap(opened, (line) =>
+      const { watches } = backend.as(Caller.on(connection), { timeoutMillis: Limits.watchBeginMillis })
+      yield* Effect.flatMap(watches.open(), (stream) =>
         Effect.raceAllFirst([
-          Effect.flatMap(read(line, pull), (message) => farewell(writer, "Malformed", message)),
-          write(line, writer),
+          Effect.flatMap(read(stream, pull), (message) => farewell(writer, "Malformed", message)),
+          write(stream, writer),
           Effect.andThen(connection.closing, leave("this member is shutting down"))
         ])).pipe(
-          Effect.catchTag("RaftError", ({ message }) => leave(message))
+          Effect.catchTag("BackendError", ({ message }) => leave(message))
         )
     })
 
     /** Sends what the watches deliver. Ends if the client takes nothing for too long. */
-    const write = (line: WatchStream, writer: Socket.Writer) => {
+    const write = (stream: WatchStream, writer: Socket.Writer) => {
       let sentAt: number | undefined
-      const sending = line.next.pipe(
+      const sending = stream.next.pipe(
         Effect.flatMap((deliveries) => {
           sentAt = now()
           return writer.write(WatchCodec.encode(deliveries))
@@ -72,10 +69,10 @@ export const layer: Layer.Layer<never, never, Gateways | Kv.Kv | MemberInfo> = L
         )
     )
   })
-)
+).pipe(Layer.provide(Backend.layerOfGateway))
 
 /** Begins and ends watches as the client asks. Returns how it broke the protocol. */
-const read = Effect.fnUntraced(function*(line: WatchStream, pull: Handshake.Accepted["pull"]) {
+const read = Effect.fnUntraced(function*(stream: WatchStream, pull: Handshake.Accepted["pull"]) {
   const decoder = new Frame.Decoder(WireLimits.watchFrameBytesMax)
   while (true) {
     const begins: Array<Watch.Watch> = []
@@ -89,9 +86,9 @@ const read = Effect.fnUntraced(function*(line: WatchStream, pull: Handshake.Acce
         else begins.push(request)
       })
     }
-    if (begins.length > 0) yield* line.begin(begins, { timeoutMillis: Limits.watchBeginMillis })
+    if (begins.length > 0) yield* stream.begin(begins)
     // After the new ones, because one of them may have to end at once.
-    for (const id of ends) line.end(id)
+    for (const id of ends) stream.end(id)
     if (violation !== undefined) return violation.message
   }
 })

@@ -1,18 +1,18 @@
-/** Serves members, settings, backups, users and roles, by the admin calls. */
+/** Serves members, settings, backups, users and roles. */
 import { Status } from "@dkv/http2"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option, Pull, Stream } from "effect"
 import { HttpApiBuilder } from "effect/http-api"
-import { invalid } from "../http/Failures.ts"
+import { adminStatusOf, invalid } from "../http/Failures.ts"
 import { loginOf } from "../http/HttpPeer.ts"
 import * as Joining from "../http/Joining.ts"
 import { failure } from "../http/RestCall.ts"
 import { permissionExample } from "./AccessApi.ts"
 import { Api } from "./Api.ts"
-import { admin, type Asked, Asking } from "./Asking.ts"
 import * as Json from "./Json.ts"
 import * as Mistakes from "./Mistakes.ts"
 import { responseOf } from "./Responses.ts"
+import { admin, type Handled, RestRequest } from "./RestRequest.ts"
 import { millisOf } from "./Schemas.ts"
 
 const needsChunks = failure(
@@ -26,43 +26,43 @@ const needsChunks = failure(
 
 export const layerCluster = HttpApiBuilder.group(Api, "cluster", (handlers) =>
   handlers.handleAll({
-    status: () => admin("Status", {}),
-    members: ({ query }) => admin("MemberList", { stale: false, ...query }),
-    join: ({ payload }) => Asking.use(({ admin, call }) => Joining.join(admin, call, payload)),
-    update: ({ params, payload }) => admin("MemberUpdate", { ...params, changes: payload }),
-    leave: ({ params, query }) => admin("MemberLeave", { force: false, ...params, ...query }),
-    promote: ({ params, query }) => admin("MemberPromote", { force: false, ...params, ...query }),
-    transferLeader: ({ payload }) => admin("LeaderTransfer", { to: Option.fromUndefinedOr(payload.to) }),
-    settings: () => admin("ClusterSettings", { changes: {} }),
-    configure: ({ payload }) => admin("ClusterSettings", { changes: payload }),
-    compact: ({ payload }) => admin("Compact", { revision: Option.fromUndefinedOr(payload.revision) }),
+    status: () => admin(({ maintenance }) => maintenance.status()),
+    members: ({ query }) => admin(({ members }) => members.list(query.stale ?? false)),
+    join: ({ payload }) => RestRequest.use(({ calls }) => Joining.join(calls, payload)),
+    update: ({ params, payload }) => admin(({ members }) => members.update(params.member, payload)),
+    leave: ({ params, query }) => admin(({ members }) => members.leave(params.member, query.force ?? false)),
+    promote: ({ params, query }) => admin(({ members }) => members.promote(params.member, query.force ?? false)),
+    transferLeader: ({ payload }) => admin(({ members }) => members.transferLeader(Option.fromUndefinedOr(payload.to))),
+    settings: () => admin(({ maintenance }) => maintenance.settings({})),
+    configure: ({ payload }) => admin(({ maintenance }) => maintenance.settings(payload)),
+    compact: ({ payload }) => admin(({ maintenance }) => maintenance.compact(Option.fromUndefinedOr(payload.revision))),
     backup: Effect.fnUntraced(function*() {
-      const { admin, call } = yield* Asking
+      const { call, calls } = yield* RestRequest
       if (call.exchange.isHttp10 === true) return responseOf(needsChunks)
-      const pull = yield* Stream.toPull(admin.backup(call))
+      const pull = yield* Stream.toPull(Stream.mapError(calls.maintenance.backup(), adminStatusOf))
       // A refusal comes before the first bytes, and gets its status.
       const first = yield* Pull.catchDone(pull, () => Effect.die("the backup is empty"))
       return Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull)))
     })
   }))
 
-const change = (change: Admin.AccessChange): Asked<void> => admin("AccessChange", { change })
+const change = (change: Admin.AccessChange): Handled<void> => admin(({ users }) => users.change(change))
 
 const keysOf: typeof Json.boundsOf = (json) => Json.boundsOf(json).pipe(Mistakes.at([], permissionExample))
 
 export const layerAccess = HttpApiBuilder.group(Api, "access", (handlers) =>
   handlers.handleAll({
     login: ({ payload: { password = "", ttl, user = "" } }) =>
-      admin("Login", { user, password, ttlMillis: ttl === undefined ? 0 : Math.max(1, millisOf(ttl)) }),
+      admin(({ users }) => users.logIn(user, password, ttl === undefined ? 0 : Math.max(1, millisOf(ttl)))),
     logout: () =>
-      Asking.use(({ call }) => {
+      RestRequest.use(({ call }) => {
         const login = loginOf(call.exchange.headers.get("authorization") ?? "")
         return login?._tag === "Token"
-          ? admin("Logout", login)
+          ? admin(({ users }) => users.logOut(login.token))
           : Effect.fail(invalid("send the token as Authorization: Bearer TOKEN"))
       }),
     list: () =>
-      Effect.map(admin("AccessList", {}), ({ enabled, roles, users }) => ({
+      Effect.map(admin(({ users }) => users.list()), ({ enabled, roles, users }) => ({
         enabled,
         users,
         roles: roles.map(({ name, permissions }) => ({

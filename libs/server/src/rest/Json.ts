@@ -1,7 +1,6 @@
 /** Converts between the JSON of `/v1` and the operations of the store. */
 import type { Status } from "@dkv/http2"
-import { Limits as KvLimits } from "@dkv/kv"
-import { Bytes, Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Bytes, KeyBounds, Limits as WireLimits, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { isUtf8 } from "node:buffer"
 import { invalid } from "../http/Failures.ts"
@@ -12,19 +11,12 @@ import { millisOf } from "./Schemas.ts"
 
 type Read<A> = Effect.Effect<A, Status.Status>
 type Fields<Name extends string> = { readonly [Field in Name | `${Name}Base64`]?: string }
+type Bounds = KeyBounds.Bounds
 type Bound = "key" | "prefix" | "from" | "to"
 
-export interface Bounds {
-  readonly key: Uint8Array
-  readonly end: Uint8Array
-}
+const { isZero, zero } = KeyBounds
 
 const refuse = (message: string): Read<never> => Effect.fail(invalid(message))
-
-/** The lowest key, and as an end no bound. */
-const zero = Uint8Array.of(0)
-
-export const isZero = (bytes: Uint8Array): boolean => bytes.length === 1 && bytes[0] === 0
 
 export const field = <Name extends string>(name: Name, bytes: Uint8Array): Fields<Name> => {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -47,13 +39,6 @@ export const required = <Name extends string>(json: Fields<NoInfer<Name>>, name:
     (bytes) => bytes === undefined ? refuse(`the field ${name} is missing`) : Effect.succeed(bytes)
   )
 
-export const everything: Bounds = { key: zero, end: zero }
-
-export const below = (prefix: Uint8Array): Bounds => {
-  const end = Bytes.prefixEnd(Uint8Array.from(prefix))
-  return { key: prefix.length === 0 ? zero : prefix, end: end.length === 0 ? zero : end }
-}
-
 /** Undefined if no bound is given. */
 export const boundsFrom = Effect.fnUntraced(function*<R>(
   read: (name: Bound) => Effect.Effect<Uint8Array | undefined, Status.Status, R>
@@ -63,7 +48,7 @@ export const boundsFrom = Effect.fnUntraced(function*<R>(
   if (kinds === 0) return undefined
   if (kinds > 1) return yield* refuse("give only one of these: a key, a prefix, or from and to")
   if (key !== undefined) return key.length === 0 ? yield* refuse("the key is empty") : { key, end: Bytes.empty }
-  if (prefix !== undefined) return below(prefix)
+  if (prefix !== undefined) return KeyBounds.ofPrefix(prefix)
   if (to !== undefined && (to.length === 0 || isZero(to))) {
     return yield* refuse("no key comes before this end: leave \"to\" out")
   }
@@ -79,7 +64,7 @@ export const boundsOf = (json: Fields<Bound>): Read<Bounds> =>
 export const fromBounds = ({ end, key }: Bounds): Fields<Bound> => {
   if (end.length === 0) return field("key", key)
   const prefix = isZero(key) && isZero(end) ? Bytes.empty : key
-  if (Buffer.compare(below(prefix).end, end) === 0) return field("prefix", prefix)
+  if (Buffer.compare(KeyBounds.ofPrefix(prefix).end, end) === 0) return field("prefix", prefix)
   return { ...field("from", key), ...!isZero(end) && field("to", end) }
 }
 
@@ -118,8 +103,8 @@ export const putOf = Effect.fnUntraced(
   ): Effect.fn.Return<Put, Status.Status> {
     // The store checks these too, but cannot name the step.
     if (key.length === 0) return yield* refuse("the key is empty")
-    yield* checkSize("key", key, KvLimits.keyBytesMax)
-    yield* checkSize("value", value, KvLimits.valueBytesMax)
+    yield* checkSize("key", key, WireLimits.keyBytesMax)
+    yield* checkSize("value", value, WireLimits.valueBytesMax)
     yield* checkNoCondition(json)
     return { _tag: "Put", key, value, ...yield* lifetimeOf(json) }
   }

@@ -1,21 +1,20 @@
 /** Serves keys, transactions and watches. */
 import { Status } from "@dkv/http2"
-import { Limits as KvLimits } from "@dkv/kv"
-import { Bytes } from "@dkv/protocol"
+import { Bytes, KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import { HttpServerResponse } from "effect/http"
 import { HttpApiBuilder } from "effect/http-api"
-import * as ConditionalWrite from "../http/ConditionalWrite.ts"
+import type { Changed } from "../backend/ConditionalChange.ts"
 import { invalid, noKey } from "../http/Failures.ts"
 import * as Preconditions from "../http/Preconditions.ts"
 import * as RestKeys from "../http/RestKeys.ts"
 import { Api } from "./Api.ts"
-import { type Asked, Asking, parameter, read, transact, write } from "./Asking.ts"
 import * as Json from "./Json.ts"
 import { type Content, examples } from "./KeyApi.ts"
 import * as Mistakes from "./Mistakes.ts"
 import { responseOf } from "./Responses.ts"
+import { ask, type Handled, parameter, RestRequest } from "./RestRequest.ts"
 import * as WatchEvents from "./WatchEvents.ts"
 
 const end = Bytes.empty
@@ -24,28 +23,35 @@ const changed = Status.make(
   "the key has another revision than ifRevision, so nothing was changed: read it again"
 )
 
-const bounds: Asked<Json.Bounds> = Effect.map(Json.boundsFrom(parameter), (given) => given ?? Json.everything)
+const everything = KeyBounds.ofPrefix(Bytes.empty)
+const nothing: KeyBounds.Bounds = { key: Uint8Array.of(1), end: Uint8Array.of(1) }
+
+const bounds: Handled<KeyBounds.Bounds> = Effect.map(Json.boundsFrom(parameter), (given) => given ?? everything)
+
+const read = (range: Operation.Range): Handled<Operation.RangeResult> =>
+  RestRequest.use(({ call }) =>
+    Effect.flatMap(RestKeys.consistencyOf(call), (consistency) => ask(({ keys }) => keys.run(range, consistency)))
+  )
 
 /** Changes the key under the conditions of the request. Undefined if those in its headers are not met. */
 const change = Effect.fnUntraced(function*(
-  change: ConditionalWrite.Change,
+  change: Operation.Change,
   ifRevision: number | undefined
-): Effect.fn.Return<ConditionalWrite.Done | undefined, Status.Status, Asking> {
-  const asking = yield* Asking
-  const { headers } = asking.call.exchange
+): Effect.fn.Return<Changed | undefined, Status.Status, RestRequest> {
+  const { headers } = (yield* RestRequest).call.exchange
   const allowed = Preconditions.intersection(
     yield* Effect.fromResult(Preconditions.forWrite(headers)),
     ifRevision === undefined ? Preconditions.anyRevision : Preconditions.exactly(ifRevision)
   )
-  const done = yield* ConditionalWrite.run(asking, change, allowed)
+  const done = yield* ask(({ keys }) => keys.change(change, allowed))
   return done !== undefined || Preconditions.areGiven(headers) ? done : yield* Effect.fail(changed)
 })
 
 /** The key with the revision of the read. */
 const find = Effect.fnUntraced(function*(revision: number | undefined) {
-  const { call, key, keys } = yield* Asking
-  if (!revision) return yield* RestKeys.get(keys, call, key)
-  const page = yield* read(Json.rangeOf({ key, end }, { revision }), yield* RestKeys.consistencyOf(call))
+  const { call, calls, key } = yield* RestRequest
+  if (!revision) return yield* RestKeys.get(calls, call, key)
+  const page = yield* read(Json.rangeOf({ key, end }, { revision }))
   return { ...page.kvs[0] ?? (yield* Effect.fail(noKey)), revision }
 })
 
@@ -59,33 +65,17 @@ const putOfJson = Effect.fnUntraced(function*(key: Uint8Array, json: typeof Cont
 
 const onlyRaw = invalid(`lease and ttl are in the query only with raw. Example of a body: {"value":"up","ttl":"30s"}`)
 
-export const remove = (range: Json.Bounds): Asked<Operation.DeleteResult> =>
-  write({ _tag: "Delete", ...range }) as Asked<Operation.DeleteResult>
-
-const nothing: Json.Bounds = { key: Uint8Array.of(1), end: Uint8Array.of(1) }
-
-/** The part of a range that follows a page whose last key is `after`. */
-const following = ({ end, key }: Json.Bounds, after: Uint8Array, reverse: boolean): Json.Bounds => {
-  if (!reverse) {
-    const next = after.length < KvLimits.keyBytesMax ? Buffer.concat([after, Uint8Array.of(0)]) : Json.below(after).end
-    return Json.isZero(next) ? nothing : { key: Buffer.compare(after, key) < 0 ? key : next, end }
-  }
-  // One zero byte as the end would mean all keys.
-  if (Json.isZero(after)) return nothing
-  return { key, end: Json.isZero(end) || Buffer.compare(after, end) < 0 ? after : end }
-}
-
 export const layer = HttpApiBuilder.group(Api, "keys", (handlers) =>
   handlers.handleAll({
     get: Effect.fnUntraced(function*({ query }) {
       const found = yield* find(query.revision)
       const headers = Preconditions.etag(found.modRevision)
-      return (yield* Asking).isRaw
+      return (yield* RestRequest).isRaw
         ? HttpServerResponse.uint8Array(found.value, { headers, contentType: "application/octet-stream" })
         : HttpServerResponse.jsonUnsafe({ ...Json.fromKeyValue(found), revision: found.revision }, { headers })
     }),
     put: Effect.fnUntraced(function*({ payload, query: { ifRevision, ...lifetime } }) {
-      const { call, isRaw, key } = yield* Asking
+      const { call, isRaw, key } = yield* RestRequest
       if (!isRaw && Object.keys(lifetime).length > 0) return yield* Effect.fail(onlyRaw)
       const done = yield* change(
         yield* isRaw ? Json.putOf(key, call.body, lifetime) : putOfJson(key, payload),
@@ -96,7 +86,7 @@ export const layer = HttpApiBuilder.group(Api, "keys", (handlers) =>
         : HttpServerResponse.jsonUnsafe({ revision: done.revision }, { headers: Preconditions.etag(done.revision) })
     }),
     delete: Effect.fnUntraced(function*({ query: { ifRevision } }) {
-      const done = yield* change({ _tag: "Delete", key: (yield* Asking).key, end }, ifRevision)
+      const done = yield* change({ _tag: "Delete", key: (yield* RestRequest).key, end }, ifRevision)
       return done ?? responseOf(Preconditions.failed)
     }),
     list: Effect.fnUntraced(function*({ query }) {
@@ -104,16 +94,22 @@ export const layer = HttpApiBuilder.group(Api, "keys", (handlers) =>
       if (after !== undefined && (query.sortBy ?? "key") !== "key") {
         return yield* Effect.fail(invalid("after needs the order of the keys: leave sortBy out"))
       }
-      const range = after?.length ? following(yield* bounds, after, query.reverse === true) : yield* bounds
-      const page = yield* read(Json.rangeOf(range, query), yield* RestKeys.consistencyOf((yield* Asking).call))
+      const range = after?.length
+        ? KeyBounds.after(yield* bounds, after, query.reverse === true) ?? nothing
+        : yield* bounds
+      const page = yield* read(Json.rangeOf(range, query))
       return { ...Json.fromPage(page), revision: query.revision || page.revision }
     }),
     deleteRange: Effect.fnUntraced(function*({ query }) {
       const range = yield* bounds
-      return Json.isZero(range.key) && Json.isZero(range.end) && query.all !== true
+      return KeyBounds.isZero(range.key) && KeyBounds.isZero(range.end) && query.all !== true
         ? yield* Effect.fail(invalid("this would delete every key: give a prefix, from and to, or all=true"))
-        : yield* remove(range)
+        : yield* ask(({ keys }) => keys.run({ _tag: "Delete", ...range }))
     }),
-    transact: ({ payload }) => Json.transactionOf(payload).pipe(Effect.flatMap(transact), Effect.map(Json.fromOutcome)),
+    transact: ({ payload }) =>
+      Json.transactionOf(payload).pipe(
+        Effect.flatMap((transaction) => ask(({ keys }) => keys.run(transaction))),
+        Effect.map(Json.fromOutcome)
+      ),
     watch: ({ query }) => Effect.flatMap(bounds, (range) => WatchEvents.open(range, query))
   }))

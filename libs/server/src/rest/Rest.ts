@@ -1,7 +1,6 @@
 /** Serves `/v1`, `/openapi.json` and `/docs`: it passes requests of the gateway to Effect's router. */
 import { Status } from "@dkv/http2"
-import { Kv } from "@dkv/kv"
-import { Effect, Layer, Option, Scope, Semaphore, Stream } from "effect"
+import { Effect, Layer, Option, Scope, Stream } from "effect"
 import {
   Headers,
   HttpBody,
@@ -14,23 +13,23 @@ import {
 } from "effect/http"
 import type { HttpMethod } from "effect/http"
 import { HttpApiBuilder, HttpApiError, HttpApiSwagger, OpenApi } from "effect/http-api"
-import { AdminCalls } from "../http/AdminCalls.ts"
+import * as Backend from "../backend/Backend.ts"
 import { Endpoints } from "../http/Endpoints.ts"
 import { invalid } from "../http/Failures.ts"
-import { KeyCalls } from "../backend/KeyCalls.ts"
+import * as HttpCalls from "../http/HttpCalls.ts"
 import * as Preconditions from "../http/Preconditions.ts"
 import { failure, type Reply, type RestCall, wrongMethod } from "../http/RestCall.ts"
 import * as Target from "../http/Target.ts"
 import * as Limits from "../Limits.ts"
 import * as AdminHandlers from "./AdminHandlers.ts"
 import { Api, endpoints } from "./Api.ts"
-import { Asking } from "./Asking.ts"
 import * as Input from "./Input.ts"
 import * as KeyHandlers from "./KeyHandlers.ts"
 import * as LeaseHandlers from "./LeaseHandlers.ts"
 import * as LockHandlers from "./LockHandlers.ts"
 import * as Mistakes from "./Mistakes.ts"
 import { replyOf } from "./Responses.ts"
+import { RestRequest } from "./RestRequest.ts"
 
 const layerRouter = HttpApiBuilder.layer(Api).pipe(
   Layer.provide([
@@ -81,15 +80,10 @@ const noPath = Status.make("NotFound", "there is no such path: /docs lists all")
 /** The page has its scripts and styles in itself, and may call only this member. */
 const pagePolicy = "default-src 'self' 'unsafe-inline' data: blob:; frame-ancestors 'none'"
 
-export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | AdminCalls> = Layer.effectDiscard(
+export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend> = Layer.effectDiscard(
   Effect.gen(function*() {
     const { addRest } = yield* Endpoints
-    const turns = {
-      stale: Semaphore.makeUnsafe(Limits.scanReadsMax),
-      encoding: Semaphore.makeUnsafe(1),
-      confirmed: Semaphore.makeUnsafe(Limits.scanReadsMax)
-    }
-    const services = { kv: yield* Kv.Kv, keys: yield* KeyCalls, admin: yield* AdminCalls, turns }
+    const backend = yield* Backend.Backend
     const router = yield* atFirstUse(
       Effect.provideService(HttpRouter.toHttpEffect(layerRouter), HttpRouter.RouterConfig, {
         maxParamLength: Limits.httpHeadBytesMax
@@ -111,7 +105,7 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
     const description = yield* atFirstUse(Effect.map(document, (json) => replyOf(HttpServerResponse.jsonUnsafe(json))))
 
     const serve = Effect.fnUntraced(function*(call: RestCall): Effect.fn.Return<Reply, Status.Status, Scope.Scope> {
-      const { caller } = yield* call.peer.identify(call.exchange.headers)
+      const calls = yield* HttpCalls.of(backend, call)
       // The router would change slashes in a key, so it gets a placeholder.
       const [, before, rest] = /^(\/v1\/(?:kv|locks)\/)(.*)$/s.exec(call.target.path) ?? []
       const path = before === undefined ? call.target.path : `${before}_`
@@ -129,7 +123,7 @@ export const layer: Layer.Layer<never, never, Endpoints | Kv.Kv | KeyCalls | Adm
       })
       return yield* (yield* router).pipe(
         Effect.provideService(HttpServerRequest.HttpServerRequest, request),
-        Effect.provideService(Asking, { ...services, call, caller, key, isRaw }),
+        Effect.provideService(RestRequest, { call, calls, key, isRaw, pace: backend.budget.pace }),
         Effect.mapBoth({ onSuccess: replyOf, onFailure: () => noPath }),
         // Effect reports a request that does not fit its schema as a defect.
         Effect.catchDefect((defect) => {

@@ -4,16 +4,18 @@
  */
 import { Status } from "@dkv/http2"
 import { Bytes, Limits as WireLimits } from "@dkv/protocol"
-import type { Operation, Watch } from "@dkv/protocol"
+import type { KeyBounds, Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
 import { HttpServerResponse } from "effect/http"
+import * as Sizes from "../backend/Sizes.ts"
+import type { Watches } from "../backend/Watches.ts"
 import { invalid, statusOf } from "../http/Failures.ts"
+import { orStatus } from "../http/HttpCalls.ts"
 import * as Limits from "../Limits.ts"
-import type { Caller } from "../auth/Logins.ts"
-import { Asking, pace, read, sizeOf, watch } from "./Asking.ts"
 import * as Json from "./Json.ts"
 import type { WatchEvent } from "./KeyApi.ts"
+import { ask, RestRequest } from "./RestRequest.ts"
 
 type Event = typeof WatchEvent.Type
 
@@ -25,23 +27,25 @@ export interface Options {
 
 /** Fails if the watch cannot begin. A later failure is its last event. */
 export const open = Effect.fnUntraced(function*(
-  bounds: Json.Bounds,
+  bounds: KeyBounds.Bounds,
   { afterRevision, only, withPrevious = false }: Options
-): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Status.Status, Asking | Scope.Scope> {
-  const { call, caller, turns } = yield* Asking
+): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Status.Status, RestRequest | Scope.Scope> {
+  const { call, calls: { watches }, pace } = yield* RestRequest
   const lastId = call.exchange.headers.get("last-event-id") ?? ""
   if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
   const from = (lastId === "" ? afterRevision ?? -1 : Number(lastId)) + 1
   if (from > 1) yield* checkReached(bounds.key, from - 1)
-  const next = yield* watch({
+  call.markLasting()
+  const begun = watches.one({
     ...bounds,
     from,
     previous: withPrevious,
     puts: only !== "deletes",
     deletes: only !== "puts"
   })
+  const next = orStatus(yield* orStatus(begun))
   let first: ReadonlyArray<Watch.Delivery> | undefined = yield* next
-  const refusal = first.map((delivery) => failureOf(delivery, caller)).find((status) => status !== undefined)
+  const refusal = first.map((delivery) => failureOf(delivery, watches)).find((status) => status !== undefined)
   if (refusal !== undefined) return yield* Effect.fail(refusal)
 
   let idleRounds = 0
@@ -57,7 +61,7 @@ export const open = Effect.fnUntraced(function*(
         ? [progress(delivery.revision)]
         : []
     }
-    const failure = failureOf(delivery, caller)
+    const failure = failureOf(delivery, watches)
     return failure === undefined ? [] : [ended(failure)]
   }
   let isOver = false
@@ -69,12 +73,12 @@ export const open = Effect.fnUntraced(function*(
     return Effect.succeed([Buffer.from((isOver ? events.slice(0, last + 1) : events).map(textOf).join(""))])
   }
   const deliver = (deliveries: ReadonlyArray<Watch.Delivery>): Pull.Pull<readonly [Uint8Array]> => {
-    const bytes = sizeOf(deliveries.flatMap(keysOf))
+    const bytes = Sizes.ofKeys(deliveries.flatMap(keysOf))
     const ifRoom = () =>
       bytes === 0 || call.exchange.account.hasRoom(Math.min(jsonGrowthMax * bytes, WireLimits.replyBytesMax))
         ? send(deliveries.flatMap(eventsOf))
         : Effect.flatMap(Effect.sleep(Limits.httpCheckMillis), () => deliver(deliveries))
-    return bytes > Limits.restLargeBytes ? Effect.flatMap(pace(turns.encoding), ifRoom) : ifRoom()
+    return bytes > Limits.restLargeBytes ? Effect.flatMap(pace, ifRoom) : ifRoom()
   }
   const later = Effect.matchEffect(next, {
     onFailure: (status) => send([ended(status)]),
@@ -87,7 +91,8 @@ export const open = Effect.fnUntraced(function*(
 /** A revision that the cluster has not reached is from another one, and the watch would miss changes until then. */
 const checkReached = Effect.fnUntraced(function*(key: Uint8Array, revision: number) {
   const range = Json.rangeOf({ key, end: Bytes.empty }, { keysOnly: true })
-  if ((yield* read(range, "stale")).revision >= revision || (yield* read(range)).revision >= revision) return
+  const read = (consistency?: Operation.Consistency) => ask(({ keys }) => keys.run(range, consistency))
+  if ((yield* read("stale")).revision >= revision || (yield* read()).revision >= revision) return
   return yield* Effect.fail(
     Status.make("OutOfRange", `this cluster has not reached revision ${revision}: read the keys again`)
   )
@@ -121,18 +126,13 @@ const changesOf = (
     return { ...!more && { id: String(revision) }, event: "changes", data: { revision, changes, more } }
   })
 
-const failureOf = (delivery: Watch.Delivery, caller: Caller): Status.Status | undefined => {
-  switch (delivery._tag) {
-    case "Compacted":
-      return Status.make(
-        "OutOfRange",
-        `the changes before revision ${delivery.revision} are compacted: read the keys again, and watch from the revision of that read`
-      )
-    case "Refused":
-      return invalid(delivery.message)
-    case "Denied":
-      return statusOf({ reason: "PermissionDenied", message: delivery.message }, caller())
-    default:
-      return undefined
+const failureOf = (delivery: Watch.Delivery, watches: Watches): Status.Status | undefined => {
+  if (delivery._tag === "Compacted") {
+    return Status.make(
+      "OutOfRange",
+      `the changes before revision ${delivery.revision} are compacted: read the keys again, and watch from the revision of that read`
+    )
   }
+  const refusal = watches.refusalOf(delivery)
+  return refusal && statusOf(refusal)
 }

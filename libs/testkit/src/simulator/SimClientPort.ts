@@ -6,6 +6,7 @@ import { Kv } from "@dkv/kv"
 import type { Loopback } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
 import {
+  Backend,
   BatchGateway,
   ClientPort,
   Gateways,
@@ -30,6 +31,7 @@ export const layer = (
     fenced: Effect.succeed(Option.none())
   })
   const gateways = Layer.mergeAll(BatchGateway.layer, RpcGateway.layer, WatchGateway.layer, logins).pipe(
+    Layer.provide(Backend.layer),
     Layer.provide([info, Leadership.layer]),
     Layer.provideMerge(Gateways.Gateways.layer)
   )

@@ -3,10 +3,10 @@ import { type Exchange, Status } from "@dkv/http2"
 import { Access } from "@dkv/kv"
 import { Effect, Option } from "effect"
 import type { Socket } from "node:net"
-import { HttpPeer } from "./HttpPeer.ts"
-import { Identity } from "../auth/Identity.ts"
-import * as Limits from "../Limits.ts"
-import type { Logins } from "../auth/Logins.ts"
+import { HttpPeer } from "./http/HttpPeer.ts"
+import { Identity } from "./auth/Identity.ts"
+import * as Limits from "./Limits.ts"
+import type { Logins } from "./auth/Logins.ts"
 
 export interface Client {
   readonly socket: Socket
@@ -48,7 +48,7 @@ export const make = (
   const identity = new Identity(user, logins, remote)
   const peer = new HttpPeer({ remote, identity, raw: Option.some(socket), closing: Effect.never }, logins)
   return Effect.fnUntraced(function*(headers, needs) {
-    const { caller } = yield* peer.identify(headers)
+    const { caller } = (yield* peer.identify(headers)).proof()
     const checkNow = Effect.suspend(() => checkUser(logins()?.accounts.present(), caller() ?? "", needs, isOpen))
     const confirmed = Effect.catchIf(
       checkNow,

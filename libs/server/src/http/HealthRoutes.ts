@@ -3,13 +3,11 @@
  * etcd work. `/livez` checks this member only. `/readyz` and `/health` check whether it can serve a linearizable read.
  * A witness has no data to serve, so it is never ready. It is healthy if it is connected to a leader.
  */
-import { RaftNode } from "@dkv/raft"
-import type { RaftError } from "@dkv/raft"
 import { Effect, Layer, Option } from "effect"
+import * as Backend from "../backend/Backend.ts"
 import { HttpRoutes, json, text } from "./HttpRoutes.ts"
 import type { Answer, Handler, Request } from "./HttpRoutes.ts"
-import * as Limits from "../Limits.ts"
-import { MemberInfo } from "../backend/MemberInfo.ts"
+import type { MemberInfo } from "../backend/MemberInfo.ts"
 
 /** `run` returns what is wrong, or none. */
 interface Check {
@@ -18,48 +16,21 @@ interface Check {
 }
 
 /** Adds `/health`, `/livez`, `/readyz` and `/version`. */
-export const layer: Layer.Layer<never, never, HttpRoutes | RaftNode.RaftNode | MemberInfo> = Layer.effectDiscard(
+export const layer: Layer.Layer<never, never, HttpRoutes | Backend.Backend> = Layer.effectDiscard(
   Effect.gen(function*() {
-    const node = yield* RaftNode.RaftNode
-    const info = yield* MemberInfo
+    const { health: member, info } = yield* Backend.Backend
     const routes = yield* HttpRoutes
-    // A leader with a damaged state leads because no other member can, so clients need it for what it can read.
-    const damaged = Effect.map(
-      node.status,
-      ({ damage, role }) => role === "Leader" ? Option.none() : Option.fromUndefinedOr(damage)
-    )
-    const differing = Effect.map(
-      info.differing ?? Effect.succeed([]),
-      (names) => names.length === 0 ? Option.none() : Option.some(`the data of ${names.join(", ")} differs`)
-    )
-    const sound: Check = {
-      name: "data_corruption",
-      run: Effect.map(
-        Effect.all([info.fenced, damaged, differing]),
-        (found) => Option.firstSomeOf(found)
-      )
-    }
-    const serving: Check = { name: "serializable_read", run: info.fenced }
-    const linearizable = confirmed(node.readBarrier({ timeoutMillis: Limits.healthMillis }))
-    const following = confirmed(node.configuration({ timeoutMillis: Limits.healthMillis }))
-    const nonLearner: Check = {
-      name: "non_learner",
-      run: Effect.map(
-        node.status,
-        (status) => status.role === "Learner" ? Option.some("this member is a learner") : Option.none()
-      )
-    }
+    const sound: Check = { name: "data_corruption", run: member.sound }
+    const serving: Check = { name: "serializable_read", run: member.serving }
+    const linearizable: Check = { name: "linearizable_read", run: member.linearizable }
+    const following: Check = { name: "linearizable_read", run: member.following }
+    const nonLearner: Check = { name: "non_learner", run: member.nonLearner }
     yield* routes.add("health", onlyGet(whole(({ url }) => health(url, serving, following))))
     yield* routes.add("livez", onlyGet(checks("livez", [serving])))
     yield* routes.add("readyz", onlyGet(checks("readyz", [sound, serving, linearizable, nonLearner])))
     yield* routes.add("version", onlyGet(whole(() => Effect.succeed(json(200, versionOf(info))))))
   })
 )
-
-const confirmed = (barrier: Effect.Effect<unknown, RaftError>): Check => ({
-  name: "linearizable_read",
-  run: Effect.match(barrier, { onFailure: (error) => Option.some(error.message), onSuccess: () => Option.none() })
-})
 
 const versionOf = ({ name, version }: MemberInfo["Service"]) => {
   const compatible = version.replace(/^(\d+\.\d+).*$/, "$1.0")

@@ -1,0 +1,85 @@
+/**
+ * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
+ * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
+ */
+import { Monotonic, Operation } from "@dkv/protocol"
+import { Effect, FiberSet } from "effect"
+import type { Scope } from "effect"
+import * as Limits from "../Limits.ts"
+import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
+import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
+import type { Store } from "./Parts.ts"
+
+export interface KeyGroups {
+  /** Returns the group of the call, unless it was refused. */
+  readonly add: (item: Item) => Group | undefined
+}
+
+export const make = Effect.fnUntraced(function*(
+  store: Store,
+  budget: MemoryBudget
+): Effect.fn.Return<KeyGroups, never, Scope.Scope> {
+  const now = yield* Monotonic.reader
+  const runtime: Runtime = { budget, account: new Account(), now, fork: yield* FiberSet.makeRuntime() }
+  const write: Kind = {
+    busyCount: Limits.apiBusyWrites,
+    callsMax: Infinity,
+    isRead: false,
+    keyOf: ({ user }) => user,
+    permitOf: () => undefined,
+    send: (writes, { user }, timeoutMillis) => store.write(writes, { caller: user, timeoutMillis })
+  }
+  const transaction: Kind = {
+    ...write,
+    send: (transactions, { user }, timeoutMillis) => store.transact(transactions, { caller: user, timeoutMillis })
+  }
+  const get: Kind = {
+    ...write,
+    busyCount: Infinity,
+    isRead: true,
+    keyOf: readerOf,
+    send: (keys, { consistency, user }, timeoutMillis) =>
+      store.read(keys, { caller: user, consistency, timeoutMillis, answerBytesMax: Limits.answerBytesMax })
+  }
+  const numberOf = numbering()
+  const writes = new Lane(write, runtime)
+  const transactions = new Lane(transaction, runtime)
+  const readingTransactions = new Lane({
+    ...transaction,
+    busyCount: Infinity,
+    callsMax: Limits.rangeTransactionsMax,
+    permitOf: () => "transaction"
+  }, runtime)
+  const gets = new Lane(get, runtime)
+  const scans = new Lane({
+    ...get,
+    callsMax: Limits.scanReadsMax,
+    // The ranges of a group are read one after the other. So a slow one delays only its own client.
+    keyOf: (item) => `${numberOf(item.connection ?? item)} ${readerOf(item)}`,
+    permitOf: ({ consistency }) => readKindOf(consistency),
+    send: (ranges, { consistency, user }, timeoutMillis) =>
+      store.read(ranges, { caller: user, consistency, timeoutMillis })
+  }, runtime)
+
+  const laneOf = (operation: Operation.Operation): Lane => {
+    if (operation._tag === "Range") return operation.end.length === 0 && operation.details === undefined ? gets : scans
+    if (operation._tag !== "Transaction") return writes
+    return Operation.returnsKeys(operation) ? readingTransactions : transactions
+  }
+  return { add: (item) => laneOf(item.operation).add(item) }
+})
+
+const readerOf = ({ consistency, user }: Item): string | number => {
+  const kind = typeof consistency === "string" ? consistency : consistency.maxStalenessMillis
+  return user === undefined ? kind : `${kind} ${user}`
+}
+
+/** Returns a function that gives each object a number of its own. */
+const numbering = (): (object: object) => number => {
+  const numbers = new WeakMap<object, number>()
+  let last = 0
+  return (object) => {
+    if (!numbers.has(object)) numbers.set(object, ++last)
+    return numbers.get(object)!
+  }
+}

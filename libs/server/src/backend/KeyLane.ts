@@ -1,0 +1,204 @@
+/** Collects the calls of one kind into groups, sends each group, repeats it between leaders, and hands out its results. */
+import type { Operation } from "@dkv/protocol"
+import type { RaftError } from "@dkv/raft"
+import { Effect, Result } from "effect"
+import type { Fiber } from "effect"
+import { setImmediate } from "node:timers"
+import { type BackendError, errorOf, type Failure, refuse } from "../BackendError.ts"
+import * as Limits from "../Limits.ts"
+import type { Account, MemoryBudget, ScanKind } from "./MemoryBudget.ts"
+import * as Sizes from "./Sizes.ts"
+
+export type Success = Exclude<Operation.Result, Operation.Invalid | Operation.Failed>
+
+/** A call that waits for its result. It gets exactly one of the two, unless it is over. */
+export interface Waiter<A = Success> {
+  /** Its operation is left out unless it was proposed already. */
+  readonly isOver: boolean
+  succeed(result: A): void
+  fail(error: BackendError): void
+}
+
+/** The connection that a call came on. */
+export interface Connection {
+  /** Bytes of answers that its client has not received. */
+  readonly unsentBytes: number
+}
+
+export interface Item {
+  readonly operation: Operation.Operation
+  readonly consistency: Operation.Consistency
+  readonly user: string | undefined
+  readonly connection: Connection | undefined
+  readonly waiter: Waiter
+}
+
+/** How the groups of one kind of operation are made and sent. */
+export interface Kind {
+  /** While this many calls are under way, new ones collect for a moment, because a larger group costs hardly more. */
+  readonly busyCount: number
+  readonly callsMax: number
+  readonly isRead: boolean
+  /** The same for calls that may share a group. */
+  readonly keyOf: (item: Item) => unknown
+  /** If the results may be large, which permit of the budget a group needs. */
+  readonly permitOf: (item: Item) => ScanKind | undefined
+  readonly send: (
+    operations: ReadonlyArray<never>,
+    first: Item,
+    timeoutMillis: number
+  ) => Effect.Effect<ReadonlyArray<Operation.Result>, RaftError>
+}
+
+/** Mutable until it starts. */
+export class Group {
+  readonly items: Array<Item> = []
+  bytes = 0
+  /** Only of a group that changes nothing. */
+  reading: Fiber.Fiber<void> | undefined
+
+  /** Call it when one of its calls is over without a result. A read stops with its last caller. */
+  left(): void {
+    if (this.items.every(({ waiter }) => waiter.isOver)) this.reading?.interruptUnsafe()
+  }
+}
+
+export interface Runtime {
+  readonly budget: MemoryBudget
+  readonly account: Account
+  readonly now: () => number
+  readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+}
+
+const busy = refuse("Busy", "too many calls wait on this member: try again later")
+const unread = refuse("Busy", "too many large values are on their way: read fewer at once")
+const broken = refuse("Unknown", "this member failed during the call: see its log")
+
+/** Mutable. */
+export class Lane {
+  private readonly kind: Kind
+  private readonly runtime: Runtime
+  private open = new Map<unknown, Group>()
+  private underWay = 0
+  private timer: Fiber.Fiber<void> | undefined
+
+  constructor(kind: Kind, runtime: Runtime) {
+    this.kind = kind
+    this.runtime = runtime
+  }
+
+  /** Returns the group of the call, unless it was refused. */
+  add(item: Item): Group | undefined {
+    const { account, budget } = this.runtime
+    if (!budget.mayRead(account)) return void item.waiter.fail(busy)
+    const bytes = Sizes.ofOperation(item.operation) + Limits.apiCallOverheadBytes
+    const key = this.kind.keyOf(item)
+    let group = this.open.get(key)
+    if (group === undefined || group.items.length >= this.kind.callsMax || group.bytes + bytes > Limits.apiGroupBytes) {
+      if (this.open.size === 0) setImmediate(this.endTurn)
+      const full = group
+      this.open.set(key, group = new Group())
+      this.join(group, item, bytes)
+      if (full !== undefined) this.start(full)
+    } else this.join(group, item, bytes)
+    return group
+  }
+
+  private join(group: Group, item: Item, bytes: number): void {
+    const { account, budget } = this.runtime
+    group.items.push(item)
+    group.bytes += bytes
+    budget.hold(account, account.held + bytes)
+  }
+
+  private readonly endTurn = (): void => {
+    if (this.underWay < this.kind.busyCount) this.startAll()
+    else if (this.open.size > 0) {
+      this.timer ??= this.runtime.fork(Effect.map(Effect.sleep(Limits.apiCollectMillis), () => this.startAll()))
+    }
+  }
+
+  private startAll(): void {
+    const groups = this.open
+    // After `clear`, V8 would keep the calls until a full garbage collection.
+    this.open = new Map()
+    this.timer?.interruptUnsafe()
+    this.timer = undefined
+    for (const group of groups.values()) this.start(group)
+  }
+
+  private start(group: Group): void {
+    const { account, budget, fork } = this.runtime
+    this.underWay += group.items.length
+    const fiber = fork(Effect.catchDefect(run(this.kind, this.runtime, group.items), (defect) => {
+      for (const { waiter } of group.items) if (!waiter.isOver) waiter.fail(broken)
+      return Effect.logError("a group of calls failed", defect)
+    }))
+    if (this.kind.isRead) group.reading = fiber
+    fiber.addObserver(() => {
+      this.underWay -= group.items.length
+      budget.hold(account, account.held - group.bytes)
+      if (this.open.size > 0) setImmediate(this.endTurn)
+    })
+  }
+}
+
+/** The one rule for repeats: the operations had no effect, and the next leader will take them. */
+const isBetweenLeaders = ({ reason }: Failure): boolean =>
+  reason === "Refused" || reason === "Lost" || reason === "NoLeader"
+
+const waits = ({ waiter }: Item): boolean => !waiter.isOver
+
+const mayReceive = ({ connection }: Item): boolean => (connection?.unsentBytes ?? 0) < Limits.answerBytesMax
+
+const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, all: ReadonlyArray<Item>) {
+  const deadline = now() + Limits.apiTimeoutMillis
+  const permit = kind.permitOf(all[0]!)
+  let waiting = all
+  let failure = unread
+  let areLarge = false
+  while ((waiting = waiting.filter(waits)).length > 0 && now() < deadline) {
+    // Large values are read only as fast as their clients take them.
+    const items = areLarge ? waiting.filter(mayReceive) : waiting
+    const others = areLarge ? waiting.filter((item) => !mayReceive(item)) : []
+    const leftMillis = Math.ceil(deadline - now())
+    const cut = yield* Effect.result(
+      permit === undefined
+        ? attempt(kind, items, leftMillis)
+        : budget.withPermit(permit, leftMillis, (millis) => attempt(kind, items.filter(waits), millis, budget.pace))
+    )
+    if (Result.isFailure(cut)) {
+      failure = errorOf(cut.failure, all[0]!.user)
+      if (!isBetweenLeaders(failure)) break
+    } else {
+      waiting = [...others, ...cut.success]
+      areLarge = true
+      if (items.length > 0) continue
+    }
+    yield* Effect.sleep(Limits.apiRetryMillis)
+  }
+  for (const item of waiting) if (waits(item)) item.waiter.fail(failure)
+})
+
+/** Returns the reads whose results did not fit behind those before them. Each large result waits for `pace`. */
+const attempt = Effect.fnUntraced(function*(
+  { isRead, send }: Kind,
+  items: ReadonlyArray<Item>,
+  timeoutMillis: number,
+  pace?: Effect.Effect<void>
+): Effect.fn.Return<ReadonlyArray<Item>, RaftError> {
+  if (items.length === 0) return items
+  const results = yield* send(items.map(({ operation }) => operation as never), items[0]!, Math.max(1, timeoutMillis))
+  const cut: Array<Item> = []
+  for (let at = 0; at < items.length; at++) {
+    const item = items[at]!
+    const result = results[at]!
+    if (!waits(item)) continue
+    if (result._tag !== "Invalid" && result._tag !== "Failed") {
+      if (pace !== undefined && Sizes.ofResult(result) > Limits.restLargeBytes) yield* pace
+      item.waiter.succeed(result)
+    } else if (isRead && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
+    else item.waiter.fail(errorOf(result, item.user))
+  }
+  return cut
+})

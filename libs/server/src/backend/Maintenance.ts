@@ -1,0 +1,101 @@
+/** The state of a member, the settings of its cluster, compaction and backups. */
+import type { Kv } from "@dkv/kv"
+import { Admin, Bytes, KeyBounds } from "@dkv/protocol"
+import { Effect, Option, Stream } from "effect"
+import type { Rpc, RpcGroup } from "effect/rpc"
+import { type BackendError, type Failure, refuse } from "../BackendError.ts"
+import { begin, type Call, confirm, type Unguarded, type Within } from "./Call.ts"
+import { statusOf } from "./MemberViews.ts"
+import type { Store } from "./Parts.ts"
+
+export type SettingsChanges = Rpc.Payload<
+  Rpc.ExtractTag<RpcGroup.Rpcs<typeof Admin.group>, "ClusterSettings">
+>["changes"]
+
+export interface Maintenance {
+  readonly status: () => Effect.Effect<Admin.StatusView, BackendError>
+  /** Changes the given settings, if any, and returns all. */
+  readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
+  /** Drops all revisions before this one, or before the newest. */
+  readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
+  /** The bytes of a backup, with all writes that were acknowledged before the call. */
+  readonly backup: () => Stream.Stream<Uint8Array, BackendError>
+}
+
+export const make = (call: Call): Unguarded<Maintenance> => {
+  const { shared: { info, node, sendBackup, store }, timeoutMillis } = call
+  return {
+    status: Effect.fnUntraced(function*() {
+      const { cluster, differing, fenced, waiting } = info
+      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space })
+      return statusOf(yield* (yield* node).status, info, more)
+    }),
+    settings: (changes) => settings(call, changes),
+    compact: Effect.fnUntraced(function*(revision) {
+      const within = yield* begin(call)
+      const wanted = Option.isSome(revision) ? revision.value : yield* newestRevision(store, within)
+      const result = yield* within((options) => store.compact(wanted, options))
+      if (result._tag === "Compacted") return new Admin.CompactView(result)
+      // Nothing was written since the last compaction.
+      return Option.isNone(revision) && result.reason === "Compacted"
+        ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
+        : yield* Effect.fail(result)
+    }),
+    backup: () =>
+      sendBackup(Stream.suspend(() => store.backup({ member: info.name, version: info.version }, { timeoutMillis })))
+  }
+}
+
+const settings = Effect.fnUntraced(function*(call: Call, changes: SettingsChanges) {
+  const { store } = call.shared
+  const { catchUp, change, node, within } = yield* confirm(call)
+  const { historyMillis, historyRevisions, spaceBytesMax, ...others } = changes
+  const parts: Array<Part> = []
+  if (Object.keys(others).length > 0) {
+    parts.push(["the settings of members", Effect.andThen(change({ _tag: "Configure", settings: others }), catchUp)])
+  }
+  if (historyMillis !== undefined || historyRevisions !== undefined) {
+    const kept = Effect.flatMap(store.history, (present) => {
+      const millis = historyMillis ?? present?.millis ?? 0
+      const revisions = historyRevisions ?? present?.revisions ?? 0
+      return within((options) => store.keepHistory({ millis, revisions }, options))
+    })
+    parts.push(["the limits of history", applied(kept)])
+  }
+  if (spaceBytesMax !== undefined) {
+    parts.push(["the limit of space", applied(within((options) => store.limitSpace(spaceBytesMax, options)))])
+  }
+  yield* inOrder(parts)
+  const history = yield* store.history
+  const space = yield* store.space
+  return new Admin.SettingsView({
+    ...(yield* node.status).configuration.settings,
+    ...history && { historyMillis: history.millis, historyRevisions: history.revisions },
+    ...space && { spaceBytesMax: space.bytesMax },
+    ...changes
+  })
+})
+
+type Part = readonly [name: string, change: Effect.Effect<void, Failure>]
+
+/** Makes changes that cannot be made together. If a later one fails, the error says which ones were made. */
+const inOrder = Effect.fnUntraced(function*(parts: ReadonlyArray<Part>) {
+  const made: Array<string> = []
+  for (const [name, change] of parts) {
+    yield* Effect.mapError(change, (error) =>
+      made.length === 0
+        ? error
+        : refuse("Unknown", `${made.join(" and ")} changed, but ${name} did not: ${error.message}`))
+    made.push(name)
+  }
+})
+
+/** Fails if the store has refused a change of its settings. */
+const applied = (change: Effect.Effect<Failure | undefined, Failure>): Effect.Effect<void, Failure> =>
+  Effect.flatMap(change, (refusal) => refusal === undefined ? Effect.void : Effect.fail(refusal))
+
+const newestRevision = Effect.fnUntraced(function*(store: Store, within: Within) {
+  const any: Kv.RangeOp = { key: KeyBounds.zero, end: Bytes.empty, limit: 1, reverse: false }
+  const [result] = yield* within((options) => store.read([any], { consistency: "linearizable", ...options }))
+  return result?._tag === "Range" ? result.revision : yield* refuse("Refused", "the newest revision cannot be read")
+})

@@ -1,0 +1,33 @@
+/** Users, roles and logins. */
+import type { Admin } from "@dkv/protocol"
+import { Effect, Stream } from "effect"
+import type { BackendError } from "../BackendError.ts"
+import * as AccessViews from "./AccessViews.ts"
+import type { Call, Unguarded } from "./Call.ts"
+import * as Tokens from "./Tokens.ts"
+import * as UserChanges from "./UserChanges.ts"
+import * as UserState from "./UserState.ts"
+
+type Token = Effect.Effect<Admin.TokenView, BackendError>
+
+export interface Users {
+  /** All users and roles, and whether authorization is on. */
+  readonly list: () => Effect.Effect<Admin.AccessView, BackendError>
+  /** The same in parts of a bounded size. */
+  readonly listInParts: () => Stream.Stream<Admin.AccessView, BackendError>
+  readonly change: (change: Admin.AccessChange) => Effect.Effect<void, BackendError>
+  /** Makes a token for this user, or with an empty name for the caller. A time of 0 is the default one. */
+  readonly logIn: (user: string, password: string, ttlMillis: number) => Token
+  /** Makes a ticket, with which the same password needs no hash at any member. */
+  readonly makeTicket: (user: string, password: string) => Token
+  readonly logOut: (token: Uint8Array) => Effect.Effect<void, BackendError>
+}
+
+export const make = (call: Call): Unguarded<Users> => ({
+  list: () => Effect.map(UserState.present(call), AccessViews.whole),
+  listInParts: () => Stream.unwrap(Effect.map(UserState.present(call), AccessViews.parts)),
+  change: (change) => UserChanges.run(call, change),
+  logIn: (user, password, ttlMillis) => Tokens.logIn(call, user, password, ttlMillis),
+  makeTicket: (user, password) => Tokens.makeTicket(call, user, password),
+  logOut: (token) => Tokens.logOut(call, token)
+})

@@ -1,0 +1,52 @@
+/** Changes of keys as they happen. The store checks the rights of the caller, also while a watch lasts. */
+import type { Watch } from "@dkv/protocol"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import { userOf } from "../auth/Caller.ts"
+import { type BackendError, errorOf, type Failure, refuse } from "../BackendError.ts"
+import type { Call } from "./Call.ts"
+
+/** Waits until there is something for the client. Call it again when the client has received that. */
+export type Next = Effect.Effect<ReadonlyArray<Watch.Delivery>, BackendError>
+
+/** The watches of one client. What they deliver waits in the member, up to a limit, and after that in the history. */
+export interface WatchStream {
+  /** A watch from now on delivers no change that was acknowledged before this call. So it needs a leader. */
+  readonly begin: (watches: ReadonlyArray<Watch.Watch>) => Effect.Effect<void, BackendError>
+  /** Nothing is delivered for the watch after this call. */
+  readonly end: (id: number) => void
+  readonly next: Next
+}
+
+export interface Watches {
+  /** Its watches end with the scope. With `needsLeader`, `next` fails when this member is cut off. */
+  readonly open: (options?: { readonly needsLeader?: boolean }) => Effect.Effect<WatchStream, BackendError, Scope.Scope>
+  /** A stream with one watch, which needs a leader. */
+  readonly one: (watch: Omit<Watch.Watch, "id">) => Effect.Effect<Next, BackendError, Scope.Scope>
+  /** The error that a delivery stands for, if its watch was refused or denied. */
+  readonly refusalOf: (delivery: Watch.Delivery) => BackendError | undefined
+}
+
+export const make = ({ caller, shared: { store }, timeoutMillis }: Call): Watches => {
+  const toError = (failure: Failure): BackendError => errorOf(failure, userOf(caller))
+  const open: Watches["open"] = (options) =>
+    Effect.mapBoth(store.watch(() => userOf(caller), options), {
+      onFailure: toError,
+      onSuccess: (stream) => ({
+        begin: (watches) => Effect.mapError(stream.begin(watches, { timeoutMillis }), toError),
+        end: (id) => stream.end(id),
+        next: Effect.mapError(stream.next, toError)
+      })
+    })
+  return {
+    open,
+    one: (watch) =>
+      Effect.flatMap(open({ needsLeader: true }), ({ begin, next }) => Effect.as(begin([{ id: 1, ...watch }]), next)),
+    refusalOf: (delivery) =>
+      delivery._tag === "Refused"
+        ? refuse("Invalid", delivery.message)
+        : delivery._tag === "Denied"
+        ? toError({ reason: "PermissionDenied", message: delivery.message })
+        : undefined
+  }
+}
