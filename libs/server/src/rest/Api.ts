@@ -8,7 +8,7 @@ import * as KeyApi from "./KeyApi.ts"
 import * as LeaseApi from "./LeaseApi.ts"
 
 /** A mistyped condition must not turn into a write without one. */
-const strict = { onExcessProperty: "error" } as const
+export const strict = { onExcessProperty: "error" } as const
 
 export class Api extends HttpApi.make("dkv")
   .add(KeyApi.group, LeaseApi.leases, LeaseApi.locks, ClusterApi.group, AccessApi.group)
@@ -27,3 +27,8 @@ export class Api extends HttpApi.make("dkv")
 export const endpoints: ReadonlyArray<HttpApiEndpoint.Top> = Object.values(Api.groups).flatMap((group) =>
   Object.values(group.endpoints)
 )
+
+let made: object | undefined
+
+/** The OpenAPI document. Many members never need it, and start faster without. */
+export const document = (): object => made ??= OpenApi.fromApi(Api)

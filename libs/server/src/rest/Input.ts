@@ -1,4 +1,4 @@
-/** Prepares the URL and the body of a request for Effect's router, which would misread some of them. */
+/** Reads the URL and the body of a request into the values that schemas decode. */
 import type { Status } from "@dkv/http2"
 import { Predicate, Result } from "effect"
 import { isUtf8 } from "node:buffer"
@@ -31,14 +31,42 @@ export const takeRaw = (
     : Result.fail(invalid("the parameter raw must be true or false, and be given once. Example: ?raw"))
 }
 
-/**
- * The router would end the path at `;` and `#`, and take the user `a;b` for `a`. It would read each byte that is not
- * percent-encoded as one character.
- */
-export const urlOf = (path: string, query: string): Result.Result<string, Status.Status> =>
-  Result.flatMap(Target.bytesOf(path), (bytes) =>
-    isUtf8(bytes)
-      ? Result.succeed(
-        `${path}?${query}`.replace(/[;#\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`)
-      )
-      : Result.fail(invalid("a name in the path is not UTF-8: write ü as %C3%BC")))
+/** The names in a path, without percent-encoding. */
+export const namesOf = (
+  segments: Readonly<Record<string, string>> = {}
+): Result.Result<Readonly<Record<string, string>>, Status.Status> => {
+  const names: Record<string, string> = {}
+  for (const name in segments) {
+    const bytes = Target.bytesOf(segments[name]!)
+    if (Result.isFailure(bytes)) return Result.fail(bytes.failure)
+    if (!isUtf8(bytes.success)) return Result.fail(invalid("a name in the path is not UTF-8: write ü as %C3%BC"))
+    names[name] = bytes.success.toString()
+  }
+  return Result.succeed(names)
+}
+
+/** A parameter that is given several times is a list. */
+export const parametersOf = (query: string): Readonly<Record<string, string | ReadonlyArray<string>>> => {
+  if (query === "") return {}
+  // The query has one character for each byte.
+  const all = new URLSearchParams(`&${Buffer.from(query, "latin1").toString()}`)
+  return Object.fromEntries([...all.keys()].map((name) => {
+    const values = all.getAll(name)
+    return [name, values.length === 1 ? values[0]! : values]
+  }))
+}
+
+/** The bytes in the parameter `name` or `nameBase64` of the query. */
+export const bytesOf = (target: Target.Target, name: string): Result.Result<Uint8Array | undefined, Status.Status> => {
+  const plain = Target.parameter(target, name)
+  if (Result.isFailure(plain)) return plain
+  return Result.flatMap(Target.parameter(target, `${name}Base64`), (encoded) => {
+    if (encoded === undefined) return plain
+    if (plain.success !== undefined) return Result.fail(invalid(`give ${name} or ${name}Base64, not both`))
+    // A `+` that was not percent-encoded has become a blank.
+    const bytes = Target.fromBase64(encoded.toString("latin1").replaceAll(" ", "+"))
+    return bytes === undefined
+      ? Result.fail(invalid(`the parameter ${name}Base64 must be base64. Example: ?${name}Base64=aGk=`))
+      : Result.succeed(bytes)
+  })
+}

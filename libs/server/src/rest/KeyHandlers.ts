@@ -2,20 +2,22 @@
 import { Status } from "@dkv/http2"
 import { Bytes, KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { Effect } from "effect"
-import { HttpServerResponse } from "effect/http"
-import { HttpApiBuilder } from "effect/http-api"
+import { Effect, identity, Result } from "effect"
 import type { Changed } from "../backend/ConditionalChange.ts"
 import { invalid, noKey } from "../http/Failures.ts"
+import { orStatus } from "../http/HttpCalls.ts"
+import { type Answer, json } from "../http/HttpRoutes.ts"
 import * as Preconditions from "../http/Preconditions.ts"
 import * as RestKeys from "../http/RestKeys.ts"
-import { Api } from "./Api.ts"
+import type { Api } from "./Api.ts"
+import { type Handled, type Handlers, Ready, type Request } from "./Handler.ts"
+import * as Input from "./Input.ts"
 import * as Json from "./Json.ts"
 import { type Content, examples } from "./KeyApi.ts"
 import * as Mistakes from "./Mistakes.ts"
-import { responseOf } from "./Responses.ts"
-import { ask, type Handled, parameter, RestRequest } from "./RestRequest.ts"
 import * as WatchEvents from "./WatchEvents.ts"
+
+type Read<A> = Effect.Effect<A, Status.Status>
 
 const end = Bytes.empty
 const changed = Status.make(
@@ -26,34 +28,45 @@ const changed = Status.make(
 const everything = KeyBounds.ofPrefix(Bytes.empty)
 const nothing: KeyBounds.Bounds = { key: Uint8Array.of(1), end: Uint8Array.of(1) }
 
-const bounds: Handled<KeyBounds.Bounds> = Effect.map(Json.boundsFrom(parameter), (given) => given ?? everything)
+const parameter = ({ call }: Request, name: string): Read<Uint8Array | undefined> =>
+  Effect.fromResult(Input.bytesOf(call.target, name))
 
-const read = (range: Operation.Range): Handled<Operation.RangeResult> =>
-  RestRequest.use(({ call }) =>
-    Effect.flatMap(RestKeys.consistencyOf(call), (consistency) => ask(({ keys }) => keys.run(range, consistency)))
-  )
+const boundsOf = (request: Request): Read<KeyBounds.Bounds> =>
+  Effect.map(Json.boundsFrom((name) => parameter(request, name)), (given) => given ?? everything)
 
-/** Changes the key under the conditions of the request. Undefined if those in its headers are not met. */
-const change = Effect.fnUntraced(function*(
+const read = ({ call, calls }: Request, range: Operation.Range): Read<Operation.RangeResult> =>
+  Effect.flatMap(RestKeys.consistencyOf(call), (consistency) => orStatus(calls.keys.run(range, consistency)))
+
+/** Changes the key under the conditions of the request, and makes the result with `resultOf` if they are met. */
+const change = <A>(
+  { call: { exchange: { headers } }, calls }: Request,
   change: Operation.Change,
-  ifRevision: number | undefined
-): Effect.fn.Return<Changed | undefined, Status.Status, RestRequest> {
-  const { headers } = (yield* RestRequest).call.exchange
-  const allowed = Preconditions.intersection(
-    yield* Effect.fromResult(Preconditions.forWrite(headers)),
-    ifRevision === undefined ? Preconditions.anyRevision : Preconditions.exactly(ifRevision)
-  )
-  const done = yield* ask(({ keys }) => keys.change(change, allowed))
-  return done !== undefined || Preconditions.areGiven(headers) ? done : yield* Effect.fail(changed)
-})
+  ifRevision: number | undefined,
+  resultOf: (changed: Changed) => A
+): Handled<A | Ready> => {
+  const ofHeaders = Preconditions.forWrite(headers)
+  if (Result.isFailure(ofHeaders)) return Effect.fail(ofHeaders.failure)
+  const allowed = ifRevision === undefined
+    ? ofHeaders.success
+    : Preconditions.intersection(ofHeaders.success, Preconditions.exactly(ifRevision))
+  return Effect.flatMap(orStatus(calls.keys.change(change, allowed)), (done): Handled<A | Ready> => {
+    if (done !== undefined) return Effect.succeed(resultOf(done))
+    return Preconditions.areGiven(headers) ? Effect.succeed(new Ready(Preconditions.failed)) : Effect.fail(changed)
+  })
+}
 
 /** The key with the revision of the read. */
-const find = Effect.fnUntraced(function*(revision: number | undefined) {
-  const { call, calls, key } = yield* RestRequest
-  if (!revision) return yield* RestKeys.get(calls, call, key)
-  const page = yield* read(Json.rangeOf({ key, end }, { revision }))
-  return { ...page.kvs[0] ?? (yield* Effect.fail(noKey)), revision }
-})
+const find = (request: Request, revision: number | undefined): ReturnType<typeof RestKeys.get> => {
+  const { call, calls, key } = request
+  if (!revision) return RestKeys.get(calls, call, key)
+  return Effect.flatMap(
+    read(request, Json.rangeOf({ key, end }, { revision })),
+    ({ kvs: [found] }) => found === undefined ? Effect.fail(noKey) : Effect.succeed({ ...found, revision })
+  )
+}
+
+const withEtag = (answer: Answer, modRevision: number): Ready =>
+  new Ready({ ...answer, headers: Preconditions.etag(modRevision) })
 
 const putOfJson = Effect.fnUntraced(function*(key: Uint8Array, json: typeof Content.Type) {
   const named = yield* Json.bytesOf(json, "key")
@@ -65,51 +78,45 @@ const putOfJson = Effect.fnUntraced(function*(key: Uint8Array, json: typeof Cont
 
 const onlyRaw = invalid(`lease and ttl are in the query only with raw. Example of a body: {"value":"up","ttl":"30s"}`)
 
-export const layer = HttpApiBuilder.group(Api, "keys", (handlers) =>
-  handlers.handleAll({
-    get: Effect.fnUntraced(function*({ query }) {
-      const found = yield* find(query.revision)
-      const headers = Preconditions.etag(found.modRevision)
-      return (yield* RestRequest).isRaw
-        ? HttpServerResponse.uint8Array(found.value, { headers, contentType: "application/octet-stream" })
-        : HttpServerResponse.jsonUnsafe({ ...Json.fromKeyValue(found), revision: found.revision }, { headers })
-    }),
-    put: Effect.fnUntraced(function*({ payload, query: { ifRevision, ...lifetime } }) {
-      const { call, isRaw, key } = yield* RestRequest
-      if (!isRaw && Object.keys(lifetime).length > 0) return yield* Effect.fail(onlyRaw)
-      const done = yield* change(
-        yield* isRaw ? Json.putOf(key, call.body, lifetime) : putOfJson(key, payload),
-        ifRevision
-      )
-      return done === undefined
-        ? responseOf(Preconditions.failed)
-        : HttpServerResponse.jsonUnsafe({ revision: done.revision }, { headers: Preconditions.etag(done.revision) })
-    }),
-    delete: Effect.fnUntraced(function*({ query: { ifRevision } }) {
-      const done = yield* change({ _tag: "Delete", key: (yield* RestRequest).key, end }, ifRevision)
-      return done ?? responseOf(Preconditions.failed)
-    }),
-    list: Effect.fnUntraced(function*({ query }) {
-      const after = yield* parameter("after")
-      if (after !== undefined && (query.sortBy ?? "key") !== "key") {
-        return yield* Effect.fail(invalid("after needs the order of the keys: leave sortBy out"))
-      }
-      const range = after?.length
-        ? KeyBounds.after(yield* bounds, after, query.reverse === true) ?? nothing
-        : yield* bounds
-      const page = yield* read(Json.rangeOf(range, query))
-      return { ...Json.fromPage(page), revision: query.revision || page.revision }
-    }),
-    deleteRange: Effect.fnUntraced(function*({ query }) {
-      const range = yield* bounds
-      return KeyBounds.isZero(range.key) && KeyBounds.isZero(range.end) && query.all !== true
-        ? yield* Effect.fail(invalid("this would delete every key: give a prefix, from and to, or all=true"))
-        : yield* ask(({ keys }) => keys.run({ _tag: "Delete", ...range }))
-    }),
-    transact: ({ payload }) =>
-      Json.transactionOf(payload).pipe(
-        Effect.flatMap((transaction) => ask(({ keys }) => keys.run(transaction))),
-        Effect.map(Json.fromOutcome)
-      ),
-    watch: ({ query }) => Effect.flatMap(bounds, (range) => WatchEvents.open(range, query))
-  }))
+export const handlers: Handlers<typeof Api.groups.keys> = {
+  get: (request) =>
+    Effect.map(find(request, request.query.revision), (found) =>
+      withEtag(
+        request.isRaw
+          ? { status: 200, type: "application/octet-stream", body: found.value }
+          : json(200, { ...Json.fromKeyValue(found), revision: found.revision }),
+        found.modRevision
+      )),
+  put: (request) => {
+    const { call, isRaw, key, payload, query: { ifRevision, ...options } } = request
+    if (!isRaw && Object.keys(options).length > 0) return Effect.fail(onlyRaw)
+    return Effect.flatMap(
+      isRaw ? Json.putOf(key, call.body, options) : putOfJson(key, payload),
+      (put) => change(request, put, ifRevision, ({ revision }) => withEtag(json(200, { revision }), revision))
+    )
+  },
+  delete: (request) => change(request, { _tag: "Delete", key: request.key, end }, request.query.ifRevision, identity),
+  list: Effect.fnUntraced(function*(request) {
+    const { query } = request
+    const after = yield* parameter(request, "after")
+    if (after !== undefined && (query.sortBy ?? "key") !== "key") {
+      return yield* Effect.fail(invalid("after needs the order of the keys: leave sortBy out"))
+    }
+    const all = yield* boundsOf(request)
+    const range = after?.length ? KeyBounds.after(all, after, query.reverse === true) ?? nothing : all
+    const page = yield* read(request, Json.rangeOf(range, query))
+    return { ...Json.fromPage(page), revision: query.revision || page.revision }
+  }),
+  deleteRange: Effect.fnUntraced(function*(request) {
+    const range = yield* boundsOf(request)
+    return KeyBounds.isZero(range.key) && KeyBounds.isZero(range.end) && request.query.all !== true
+      ? yield* Effect.fail(invalid("this would delete every key: give a prefix, from and to, or all=true"))
+      : yield* orStatus(request.calls.keys.run({ _tag: "Delete", ...range }))
+  }),
+  transact: ({ calls, payload }) =>
+    Json.transactionOf(payload).pipe(
+      Effect.flatMap((transaction) => orStatus(calls.keys.run(transaction))),
+      Effect.map(Json.fromOutcome)
+    ),
+  watch: (request) => Effect.flatMap(boundsOf(request), (range) => WatchEvents.open(request, range, request.query))
+}

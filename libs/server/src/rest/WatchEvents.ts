@@ -7,15 +7,15 @@ import { Bytes, Limits as WireLimits } from "@dkv/protocol"
 import type { KeyBounds, Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
-import { HttpServerResponse } from "effect/http"
+import type { Keys } from "../backend/Keys.ts"
 import * as Sizes from "../backend/Sizes.ts"
 import type { Watches } from "../backend/Watches.ts"
 import { invalid, statusOf } from "../http/Failures.ts"
 import { orStatus } from "../http/HttpCalls.ts"
 import * as Limits from "../Limits.ts"
+import { Ready, type Request } from "./Handler.ts"
 import * as Json from "./Json.ts"
 import type { WatchEvent } from "./KeyApi.ts"
-import { ask, RestRequest } from "./RestRequest.ts"
 
 type Event = typeof WatchEvent.Type
 
@@ -27,14 +27,15 @@ export interface Options {
 
 /** Fails if the watch cannot begin. A later failure is its last event. */
 export const open = Effect.fnUntraced(function*(
+  { call, calls, pace }: Request,
   bounds: KeyBounds.Bounds,
   { afterRevision, only, withPrevious = false }: Options
-): Effect.fn.Return<HttpServerResponse.HttpServerResponse, Status.Status, RestRequest | Scope.Scope> {
-  const { call, calls: { watches }, pace } = yield* RestRequest
+): Effect.fn.Return<Ready, Status.Status, Scope.Scope> {
+  const { keys, watches } = calls
   const lastId = call.exchange.headers.get("last-event-id") ?? ""
   if (!/^\d{0,15}$/.test(lastId)) return yield* Effect.fail(invalid("Last-Event-ID is no revision"))
   const from = (lastId === "" ? afterRevision ?? -1 : Number(lastId)) + 1
-  if (from > 1) yield* checkReached(bounds.key, from - 1)
+  if (from > 1) yield* checkReached(keys, bounds.key, from - 1)
   call.markLasting()
   const begun = watches.one({
     ...bounds,
@@ -85,13 +86,13 @@ export const open = Effect.fnUntraced(function*(
     onSuccess: deliver
   })
   const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : deliver(first))
-  return HttpServerResponse.stream(Stream.fromPull(Effect.succeed(pull)), { contentType: "text/event-stream" })
+  return new Ready({ status: 200, type: "text/event-stream", body: Stream.fromPull(Effect.succeed(pull)) })
 })
 
 /** A revision that the cluster has not reached is from another one, and the watch would miss changes until then. */
-const checkReached = Effect.fnUntraced(function*(key: Uint8Array, revision: number) {
+const checkReached = Effect.fnUntraced(function*(keys: Keys, key: Uint8Array, revision: number) {
   const range = Json.rangeOf({ key, end: Bytes.empty }, { keysOnly: true })
-  const read = (consistency?: Operation.Consistency) => ask(({ keys }) => keys.run(range, consistency))
+  const read = (consistency?: Operation.Consistency) => orStatus(keys.run(range, consistency))
   if ((yield* read("stale")).revision >= revision || (yield* read()).revision >= revision) return
   return yield* Effect.fail(
     Status.make("OutOfRange", `this cluster has not reached revision ${revision}: read the keys again`)
