@@ -1,10 +1,12 @@
-/** `npm run bench`: prints a table for each row. With `--json` it also writes all figures to a file. */
+/** `npm run bench`: prints a table for each row. `--json` also writes all figures to a file, and `--chart` a chart. */
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Console, Effect, FileSystem, Layer, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Os from "node:os"
 import { resolve } from "node:path"
 import * as Bench from "./Bench.ts"
+import { BenchError } from "./BenchError.ts"
+import * as Chart from "./Chart.ts"
 import { callersMax } from "./Limits.ts"
 import { operations } from "./load/Workload.ts"
 import { rowNames, systems } from "./Options.ts"
@@ -43,6 +45,20 @@ const callers = Flag.String("callers").pipe(
 
 const positive = (flag: Flag.Flag<number>, name: string): Flag.Flag<number> =>
   Flag.filter(flag, (value) => value > 0, () => `--${name} must be more than 0`)
+
+/** Creates the file at once, so that a wrong path fails before the measurement, which takes minutes. */
+const outputFile = Effect.fnUntraced(function*(path: Option.Option<string>) {
+  const files = yield* FileSystem.FileSystem
+  const file = Option.map(path, (given) => resolve(process.env.INIT_CWD ?? process.cwd(), given))
+  if (Option.isSome(file)) yield* files.writeFileString(file.value, "", { flag: "a" })
+  return file
+})
+
+const write = Effect.fnUntraced(function*(file: string, text: string) {
+  const files = yield* FileSystem.FileSystem
+  yield* files.writeFileString(file, text)
+  yield* Console.log(`\nwritten to ${file}`)
+})
 
 const bench = Command.make(
   "bench",
@@ -84,18 +100,25 @@ const bench = Command.make(
       Flag.withDescription("Directory for the data of the clusters, on the disk that you want to measure"),
       Flag.withDefault(Os.tmpdir())
     ),
-    json: Flag.Path("json").pipe(Flag.withDescription("Also write all figures to this file"), Flag.optional)
+    json: Flag.Path("json").pipe(Flag.withDescription("Also write all figures to this file"), Flag.optional),
+    chart: Flag.Path("chart").pipe(Flag.withDescription("Also draw the cluster row into this SVG file"), Flag.optional)
   },
-  Effect.fnUntraced(function*({ json, ...options }) {
-    const files = yield* FileSystem.FileSystem
-    const file = Option.map(json, (path) => resolve(process.env.INIT_CWD ?? process.cwd(), path))
-    // Checked before the measurement, which takes minutes.
-    if (Option.isSome(file)) yield* files.writeFileString(file.value, "", { flag: "a" })
+  Effect.fnUntraced(function*({ chart, json, ...options }) {
+    if (Option.isSome(chart) && !options.only.includes("cluster")) {
+      return yield* new BenchError({ message: "--chart draws the cluster row: add cluster to --only" })
+    }
+    const jsonFile = yield* outputFile(json)
+    const chartFile = yield* outputFile(chart)
     const report = yield* Bench.run(options)
-    if (Option.isNone(file)) return
-    const text = yield* Schema.encodeEffect(Report.Json)(report)
-    yield* files.writeFileString(file.value, `${text}\n`)
-    yield* Console.log(`\nwritten to ${file.value}`)
+    if (Option.isSome(jsonFile)) yield* write(jsonFile.value, `${yield* Schema.encodeEffect(Report.Json)(report)}\n`)
+    if (Option.isNone(chartFile)) return
+    const bars = Chart.barsOf(report.rows.flatMap((row) => row._tag === "Cluster" ? row.cells : []))
+    if (bars.length === 0) {
+      return yield* new BenchError({
+        message: "no chart was drawn, because the cluster row has no figures: the output above says why"
+      })
+    }
+    yield* write(chartFile.value, Chart.render(bars))
   })
 ).pipe(
   Command.withDescription("Measures dkv, and compares it with etcd and with the limits of the machine"),
@@ -104,6 +127,7 @@ const bench = Command.make(
       command: "bench --only cluster --callers 100,1000 --json bench.json",
       description: "The comparison, at two loads"
     },
+    { command: "bench --only cluster --seconds 4 --chart docs/benchmarks.svg", description: "The chart of the docs" },
     { command: "bench --only failover", description: "Time without a leader after its death" }
   ])
 )

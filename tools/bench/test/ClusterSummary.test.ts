@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as Chart from "../src/Chart.ts"
 import type { Operation } from "../src/load/Workload.ts"
 import type { Sample, System } from "../src/rows/ClusterRow.ts"
 import * as ClusterSummary from "../src/rows/ClusterSummary.ts"
@@ -63,6 +64,11 @@ describe("ClusterSummary", () => {
     ])
     assert.isTrue(ClusterSummary.etcdGeneratorAtFault(cells))
     assert.deepStrictEqual([...new Set(ClusterSummary.ratios(cells).map((one) => one.over))], ["ceiling"])
+  })
+
+  it("gives the chart one bar for each cell, with its rounded median", () => {
+    const cells = ClusterSummary.cells([sample("dkv", 0, 900), sample("dkv", 1, 100), sample("dkv", 2, 200.4)])
+    assert.deepStrictEqual(Chart.barsOf(cells), [{ system: "dkv", operation: "put", callers: 100, perSecond: 200 }])
   })
 
   it("shows medians, CPU time and memory of each cell, and all remarks", () => {

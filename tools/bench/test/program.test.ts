@@ -30,6 +30,14 @@ describe("npm run bench", () => {
       assert.strictEqual(report.versions.node, process.version)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
+  it.live("refuses a chart without the cluster row, before it measures", () =>
+    Effect.gen(function*() {
+      const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+      const output = yield* spawner.string(bench("--only", "core", "--chart", "chart.svg"), { includeStderr: true })
+      assert.include(output, "add cluster to --only")
+      assert.notInclude(output, "three cores")
+    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
+
   it.live("refuses an unknown row and names the existing ones", () =>
     Effect.gen(function*() {
       const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
