@@ -2,6 +2,13 @@
  * Calls per second of one client by number of concurrent callers, and the CPU time per call in the client's process.
  * Run `node libs/server/benchmark/Serve.ts` in one shell, then `node libs/client/benchmark/Throughput.ts [host:port]
  * [seconds]` in another.
+ *
+ * Measured with values of 256 B on one connection, both processes on two shared cores:
+ *
+ *     callers   puts/s  CPU per put   gets/s  CPU per get
+ *           1    9 400        52 µs    9 400        51 µs
+ *         100  250 000       2.3 µs  311 000       1.9 µs
+ *       1 000  328 000       1.5 µs  429 000       1.7 µs
  */
 import { Effect } from "effect"
 import { Client } from "../src/index.ts"

@@ -2,6 +2,10 @@
  * The cost of applying a put, by batch size: `node libs/kv/bench/apply.ts`. By default the storage discards every
  * write, so that the figures are those of the state machine alone. With `memory` as argument it is the memory layer,
  * with `rocksdb` RocksDB in a temporary directory.
+ *
+ * Measured with values of 256 B, on Node 24 and two shared cores: a put takes 1.4 µs of CPU time in batches of 100, and
+ * 4 µs alone. RocksDB takes 3.2 µs on all its threads, or 5.4 µs if every change has its own row. A cached get takes
+ * 0.3 µs in calls of 100.
  */
 import { Entry, EntryKind, StateMachine } from "@dkv/raft"
 import { MemoryStorage, Storage } from "@dkv/storage"

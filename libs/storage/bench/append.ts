@@ -2,6 +2,26 @@
  * Durable appends per second of `SegmentLog`, compared with a plain loop of write and fdatasync of the same bytes.
  *
  *     node libs/storage/bench/append.ts [seconds per cell]
+ *
+ * Measured with entries of 256 B and one batch in flight, on two shared cores and ext4 on a virtual disk; medians of 5:
+ *
+ *     entries per batch  batches/s  entries/s  p50 µs  plain loop, batches/s
+ *                     1      6 564      6 564     135                  4 732
+ *                    10      6 668     66 682     138                  5 060
+ *                   100      3 592    359 216     185                  2 724
+ *                  1000      1 074  1 074 090     831                  2 271
+ *
+ * The plain loop does not encode. Encoding takes about 0.25 µs per entry, 0.18 µs of it for the checksum. That is a
+ * third of the time at 1000 entries. Recovery reads an entry in about 0.3 µs.
+ *
+ * The log is faster than the plain loop because of how it writes. Batches/s on the same machine:
+ *
+ *     entries per batch                           1     10    100   1000
+ *     write and fdatasync, growing file       5 347  4 341  4 159  3 459
+ *     one write with O_DSYNC, growing file    6 062  5 091  5 034  3 835
+ *     the same, in steps of 256 KiB (used)    8 046  7 872  6 183  4 045
+ *     the same, in steps of 1 MiB             7 790  7 702  6 035  4 255
+ *     the same, in steps of 4 MiB             6 867  6 404  5 104  3 203
  */
 import { Entry, EntryKind, LogStore } from "@dkv/raft"
 import { Effect, Layer } from "effect"

@@ -1,6 +1,11 @@
 /**
  * CRC-32C, the checksum of all data that this library writes. Short inputs are computed in JavaScript, long ones in
  * native code.
+ *
+ *     ns per call, for bytes   32   64  280   4096
+ *     JavaScript               42   87  353  4 939
+ *     @node-rs/crc32          148  157  202    835
+ *     zlib.crc32              124  186  246    960
  */
 import * as Crc32c from "@dkv/raft/codec/Crc32c"
 import { crc32c as native } from "@node-rs/crc32"

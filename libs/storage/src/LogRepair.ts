@@ -5,6 +5,10 @@
  *
  * The repaired log is written to a new directory and synced, and then replaces the damaged one. After a crash at any
  * point there is one of the two, and `settle` finishes the replacement.
+ *
+ * A gap is repaired only if no term or vote can have been lost in it: a later record repeats them, or the entries
+ * explain every byte of the gap. A damaged end of the log is never repaired. A repair needs as much disk space as the
+ * log.
  */
 import { type Entry, LogStore } from "@dkv/raft"
 import { Effect, Option } from "effect"

@@ -3,7 +3,7 @@
  * loop.
  *
  * A durable write is one call on a file that was opened with O_DSYNC. That needs one task in the thread pool instead of
- * two, and is never slower than write and fdatasync (README, "Costs"). Systems without O_DSYNC use write and fdatasync.
+ * two, and is never slower than write and fdatasync (`bench/append.ts`). Systems without O_DSYNC use write and fdatasync.
  * On macOS libuv then calls F_FULLFSYNC.
  */
 /// <reference path="./fs-native-extensions.d.ts" />

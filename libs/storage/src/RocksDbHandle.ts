@@ -25,6 +25,8 @@ const options = {
   maxWriteBufferNumber: 3,
   // Large rows are written once, to separate blob files, and not again in each compaction. A blob file is removed when
   // its last row is deleted. Rows are not moved out of old blob files, because that would write them again.
+  // So old versions keep their disk space while another row of their file stays. Without blob files, compactions take a
+  // sixth of a member's CPU time under load, and more with each gigabyte.
   enableBlobFiles: true,
   enableBlobGarbageCollection: false,
   minBlobSize: 4096,

@@ -1,6 +1,15 @@
 /**
  * Frames per second between two members in this process, over loopback TCP and over `TransportMemory`. Sender and
  * receiver share one core, so two members on two machines are faster. Run: node libs/transport/benchmark/Throughput.ts
+ *
+ * The best of several runs on one core of a shared two-core Xeon. On a busy machine, large frames were half as fast:
+ *
+ *     transport        frame   in flight   frames/s   MB/s
+ *     loopback TCP     256 B      10 000  1 640 000    419
+ *     loopback TCP     256 B           1     60 000     15
+ *     loopback TCP     64 KiB         64      9 300    609
+ *     TransportMemory  256 B      10 000  1 200 000    311
+ *     TransportMemory  64 KiB         64     70 000  4 564
  */
 import { Transport } from "@dkv/raft"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"

@@ -87,7 +87,10 @@ export class Store extends Context.Service<Store, {
   ) => Effect.Effect<Pair, StoreError>
   /** Deletes a key if it is still as `previous`. Fails with `KeyModified`, `KeyNotFound` or `PreviousNotSpecified`. */
   readonly atomicDelete: (key: string, previous: Previous | null | undefined) => Effect.Effect<void, StoreError>
-  /** Ends all watches and releases all locks, as the end of the scope does. Later calls fail with `NotReachable`. */
+  /**
+   * Ends all watches and releases all locks, as the end of the scope does. An effect under `withLock` is interrupted, and
+   * keeps its lock until it has cleaned up. Later calls fail with `NotReachable`.
+   */
   readonly close: Effect.Effect<void>
 }>()("@dkv/client/Store") {}
 

@@ -17,7 +17,10 @@ export interface LockOptions {
   readonly value?: Bytes | undefined
   /** How long the others wait after the holder has died. At least 2 seconds. Default, also for 0: 20 seconds. */
   readonly ttl?: Duration.Input | undefined
-  /** Renewal stops when this effect completes, and the lock is lost within `ttl`. libkv calls it `RenewLock`. */
+  /**
+   * Renewal stops when this effect completes, and the lock is lost within `ttl`. A waiter keeps its place. libkv calls
+   * it `RenewLock`.
+   */
   readonly renewUntil?: Effect.Effect<unknown> | undefined
 }
 

@@ -6,6 +6,9 @@
  * change (`HistoryRecord`). Kind 0 holds changes with consecutive main revisions, kind 1 changes of one main revision
  * with consecutive sub revisions. So the revision of a change and its position give the key of its row, and one read
  * finds it. A length of 0 is reserved for a change that a compaction dropped while it kept others of the row.
+ *
+ * Which changes share a row depends on how commands were batched, and may differ between members. So may pointers to
+ * compacted changes. Nothing else in the storage may differ.
  */
 import type { Storage } from "@dkv/storage"
 import type { Arena } from "./Arena.ts"

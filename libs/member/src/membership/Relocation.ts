@@ -5,6 +5,9 @@
  * configuration. It announces its address to the members that it can reach (`announcer`). They check that it answers
  * there (`accept`) and connect to it. Then the leader writes the new address into the configuration, where all later
  * starts find it.
+ *
+ * Members are recognized by their ids, so two can swap addresses. A member that also answers at its former address has
+ * not moved: two processes then run on copies of one data directory, and the log reports that.
  */
 import { Configuration } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"

@@ -2,6 +2,9 @@
  * Keeps the services of a member available while its incarnations are replaced. Clients keep their connections, and a
  * program keeps the layer. Between two incarnations the member is fenced: it refuses every call, and refused calls
  * change nothing.
+ *
+ * The streams `leader` and `events` of `RaftNode` continue across incarnations, and events keep rising numbers.
+ * `latency` starts again.
  */
 import { KvReader, Space } from "@dkv/kv"
 import { Configuration, MembershipError, MemberStopped, RaftError, RaftNode, StateMachine } from "@dkv/raft"

@@ -5,6 +5,10 @@
  * memory.
  *
  * Source: Raft paper §7; dissertation §5.1, "Snapshotting memory-based state machines".
+ *
+ * After a crash, a read without `readBarrier` may return older data than before, until the log is applied again. A
+ * snapshot costs what `capture` copies, and a file as large as the state. Each peer that receives one needs one more
+ * file.
  */
 import { Context, Effect, Exit, Fiber, Layer, Option, Scope, Semaphore, Stream } from "effect"
 import { Reader, Writer } from "../codec/Bytes.ts"

@@ -1,4 +1,4 @@
-/** Every `.txt` file in a folder of this one is a test, named by its first line. The README of this library says how to rewrite them. */
+/** Every `.txt` file in a folder of this one is a test, named by its first line. `Transcript.ts` says how to rewrite them. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { assert, describe, it } from "vitest"

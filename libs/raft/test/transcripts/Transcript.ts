@@ -7,6 +7,11 @@
  * `Commands` lists the commands, `Trace` the lines, `Notation` how they are written.
  *
  * Whatever a file expects, the scenario has to keep the safety properties of figure 3 of the Raft paper.
+ *
+ * After a change of the protocol, rewrite the files, and check every difference against the paper before you commit it.
+ * This is refused where `CI` is set:
+ *
+ *     UPDATE_TRANSCRIPTS=1 npx vitest run --root libs/raft transcripts
  */
 import { Arguments } from "./Arguments.ts"
 import { commands } from "./Commands.ts"
