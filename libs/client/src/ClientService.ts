@@ -103,7 +103,7 @@ export class Client extends Context.Service<Client, AccessCalls & {
    * them.
    */
   readonly range: (range: RangeOptions) => Effect.Effect<Page, ClientError>
-  /** Puts only if the key's mod revision is `expected`; 0: only if there is no such key. */
+  /** Puts only if the key's mod revision is `expected`; 0: only if there is no such key. It has the options of `put`. */
   readonly compareAndSwap: (
     key: Bytes,
     expected: number,

@@ -204,7 +204,7 @@ export const rewatchMillis = 1000
 /** A holder that can neither watch nor read its key has lost the lock after the time of its lease, and at least this. */
 export const holderBlindMillisMin = 10_000
 
-/** Keys below a name that are read at once to find a place in its line. Few of them are anything else. */
+/** Keys below a name that are read at once to find a place in its queue. Few of them are anything else. */
 export const placesMax = 16
 
 /**

@@ -94,7 +94,7 @@ export class SettingsView extends Schema.Class<SettingsView>("dkv/SettingsView")
   deadMembers: Schema.Literals(["off", "warn", "replace"]),
   /** A voter counts as dead after it has not answered for this time. */
   deadMemberMillis: Schema.Number,
-  /** How long old revisions are kept, and how many; 0 for no limit. Members of version 0.1 do not send these fields. */
+  /** How long old revisions are kept, and how many; 0 for no limit. Members of protocol version 1 do not send these fields. */
   historyMillis: Schema.optionalKey(Schema.Number),
   historyRevisions: Schema.optionalKey(Schema.Number),
   /** The limit of the store's size in bytes; 0 for no limit. */
@@ -272,7 +272,7 @@ export const group = RpcGroup.make(
   Rpc.make("SessionOpen", { payload: { timeoutMillis }, success: SessionView, error: AdminError }),
   Rpc.make("Status", { success: StatusView, error: AdminError }),
   /**
-   * Gives up all revisions before `revision`, or before the newest one. Members of version 0.1 do not know this call.
+   * Drops all revisions before `revision`, or before the newest one. Members of protocol version 1 do not know this call.
    */
   Rpc.make("Compact", {
     payload: { revision: Schema.Option(Schema.Number), timeoutMillis },
@@ -281,7 +281,7 @@ export const group = RpcGroup.make(
   }),
   /**
    * Gives leases their full time again, at most `Limits.leaseRenewalsMax`. Returns that time for each in milliseconds,
-   * or 0 if there is no such lease. Members of version 0.1 do not know this call and the next two.
+   * or 0 if there is no such lease. Members of protocol version 1 do not know this call and the next two.
    */
   Rpc.make("LeaseRenew", {
     payload: { ids: Schema.Array(Schema.Number), timeoutMillis },
@@ -300,7 +300,7 @@ export const group = RpcGroup.make(
     success: Schema.Array(Schema.Number),
     error: AdminError
   }),
-  /** All users and roles. Members of version 0.1 do not know this call and the next three. */
+  /** All users and roles. Members of protocol version 1 do not know this call and the next three. */
   Rpc.make("AccessList", { payload: { timeoutMillis }, success: AccessView, error: AdminError }),
   /**
    * The same at one moment, in parts of a limited size. A user or role whose list does not fit goes on in the next part,
@@ -328,7 +328,7 @@ export const group = RpcGroup.make(
   Rpc.make("Logout", { payload: { token: Schema.Uint8Array, timeoutMillis }, success: Schema.Void, error: AdminError }),
   /**
    * The state of the member that answers, as the bytes of a backup (`BackupFile`). It has all writes that were
-   * acknowledged before the call. Members of version 0.1 do not know this call.
+   * acknowledged before the call. Members of protocol version 1 do not know this call.
    */
   Rpc.make("Backup", { payload: { timeoutMillis }, success: Schema.Uint8Array, error: AdminError, stream: true })
 )

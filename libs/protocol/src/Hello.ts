@@ -13,7 +13,7 @@ import * as Limits from "./Limits.ts"
 
 /**
  * `batch`: frames with key-value operations. `rpc`: admin calls through Effect RPC. `watch`: changes of keys
- * (`WatchCodec`). A member of version 0.1 does not know `watch`.
+ * (`WatchCodec`). A member of protocol version 1 does not know `watch`.
  */
 export type Kind = "batch" | "rpc" | "watch"
 

@@ -93,15 +93,16 @@ export const inflightBytesMax = 16 * 1024 * 1024
 export const operationOverheadBytes = 128
 
 /**
- * The same bytes plus those of partial frames, over all batch connections. Above this limit, only connections that hold
- * less than `inflightFloorBytes` are read, and one other at a time.
+ * The same bytes plus those of partial frames, over all batch connections, and the calls on keys of the other protocols.
+ * Above this limit, only connections that hold less than `inflightFloorBytes` are read, and one other at a time. The other
+ * protocols together have the same floor, and are then refused.
  */
 export const inflightBytesTotalMax = 256 * 1024 * 1024
 export const inflightFloorBytes = 64 * 1024
 
 /**
  * A read of keys reserves room for its reply within `inflightBytesTotalMax` before it starts. It gets this share of the
- * free bytes, but at most `answerBytesMax` and at least `answerBytesMin`. Reads that need more wait for a turn, like
+ * free bytes, but at most `answerBytesMax` and at least `answerBytesMin`. Reads that need more wait for a permit, like
  * scans.
  */
 export const answerShare = 1 / 32
@@ -110,7 +111,8 @@ export const answerBytesMin = 16 * 1024
 
 /**
  * Scans, and reads of keys with a large reply, that run at once over all connections, for each consistency. Further
- * ones wait, and fail with `Busy` at their timeout. The reply of each is at most 16 MiB.
+ * ones wait, and fail with `Busy` at their timeout. The reply of each is at most 16 MiB. It is also the most ranges in one group
+ * of `Backend`.
  */
 export const scanReadsMax = 16
 
@@ -245,14 +247,14 @@ export const httpLoginsMax = 16
 export const apiTimeoutMillis = 5_000
 export const apiRetryMillis = 20
 
-/** A group of single reads or writes is sent before the end of its turn once it has this size. */
+/** A group of `Backend` is sent at once when the next call would take it beyond this size. */
 export const apiGroupBytes: number = 2 * 1024 * 1024
 
-/** While this many single writes are under way, new ones wait until there are fewer, but at most for this time. */
+/** While this many writes, or transactions, are under way, new ones wait until there are fewer, but at most for this time. */
 export const apiBusyWrites = 4
 export const apiCollectMillis = 5
 
-/** What a single read or write counts for in `inflightBytesTotalMax`, and a REST call in the memory of HTTP. */
+/** What a call on keys counts for in `inflightBytesTotalMax`, and a REST call in the memory of HTTP. */
 export const apiCallOverheadBytes = 512
 export const restCallOverheadBytes: number = 16 * 1024
 

@@ -84,7 +84,7 @@ const invalid = (message: string): Effect.Effect<never, ClientError> =>
 
 const newSettings = ["historyMillis", "historyRevisions", "spaceBytesMax"]
 
-/** A member of version 0.1 ignores settings that it does not know. */
+/** A member of protocol version 1 ignores settings that it does not know. */
 const hasHistory = ({ historyMillis }: Admin.SettingsView): boolean => historyMillis !== undefined
 
 const tooOldForSettings = (hasOthers: boolean): ClientError =>

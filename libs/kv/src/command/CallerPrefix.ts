@@ -1,7 +1,7 @@
 /**
  * Who makes a write, in front of its command in the log: tag u8, length u8, then the revision of the rights that it was
  * checked against u64 and the name of the user, in UTF-8. Length 255 means the program that the member runs in, which may do
- * everything. A write without this comes from nobody in particular. That is how all of them are while there are no users.
+ * everything. A write without this comes from no user. That is how all of them are while there are no users.
  */
 import { Bytes } from "@dkv/protocol"
 import { copy, getUint64, putUint64 } from "../format/Bytes.ts"

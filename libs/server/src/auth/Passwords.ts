@@ -1,6 +1,6 @@
 /**
  * Hashes of passwords, by scrypt (RFC 7914) in a thread of its own, one at a time: the threads that sync the log must stay
- * free. A wrong password is answered late, and its sender has to wait longer each time. So others still get their turn.
+ * free. A wrong password is answered late, and its sender has to wait longer each time. So others are still served.
  *
  * A hash is the text `scrypt$` with the cost as a power of two, block size, parallelism, salt and hash, separated by `$`.
  * Salt and hash are in Base64.
@@ -23,7 +23,7 @@ export interface Attempt {
   readonly password: string
   /** As `hash` has made it. Without one, the attempt fails after the same time. */
   readonly hash: string
-  /** Addresses take turns, and so do the users of each. */
+  /** Addresses are served in rotation, and so are the users of each. */
   readonly address: string
   /** Another member has found that this password has this hash. */
   readonly isProven?: boolean
@@ -166,7 +166,7 @@ class Queue {
         if (isRight) this.good.set(address, true)
         if (this.good.size > Limits.passwordsKnownMax) this.good.delete(this.good.keys().next().value!)
       }
-      // Any of them, so that the one with the right password gets his turn among many with wrong ones.
+      // Any of them, so that the one with the right password is checked among many with wrong ones.
       return [source, any(source.waiting), note]
     }
     if (sources.size === 0) this.addresses.delete(address)

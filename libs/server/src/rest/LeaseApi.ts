@@ -53,13 +53,13 @@ export const locks = HttpApiGroup.make("locks").add(
       lease: LeaseId,
       ...bytes("value"),
       wait: optional(Time, `Default ${Limits.restLockWaitMillis / 1000}s`),
-      tryOnce: optional(Schema.Boolean, "Take the lock only if it is free now, and never join its line")
+      tryOnce: optional(Schema.Boolean, "Take the lock only if it is free now, and never join its queue")
     }).annotate({ examples: [{ lease: 1, value: "worker-1" }, { lease: 1, wait: "5s" }, { lease: 1, tryOnce: true }] }),
     success: Holder,
     error
   }).annotateMerge(about(
     "Take a lock, or win an election",
-    "Each rival needs its own lease. Without tryOnce, after an error the lease may keep its place in line: repeat the request, or release the lock."
+    "Each rival needs its own lease. Without tryOnce, after an error the lease may keep its place in the queue: repeat the request, or release the lock."
   )),
   HttpApiEndpoint.get("holder", "/locks/:name", { params: name, success: Holder, error })
     .annotateMerge(about("Show the holder of a lock, or the leader of an election")),
@@ -69,5 +69,5 @@ export const locks = HttpApiGroup.make("locks").add(
     success: Deleted,
     error
   })
-    .annotateMerge(about("Release a lock, or leave its line"))
+    .annotateMerge(about("Release a lock, or leave its queue"))
 )
