@@ -8,8 +8,11 @@
  * - `test`       vitest, if there is a `test/`
  * - `pack`       a publishable tarball under `dist/` (libraries)
  * - `serve`      runs the program, and restarts it when a source changes (applications)
+ *
+ * Tests may use projects that depend on theirs. So `devDependencies` are taken out of the project graph, where they
+ * would form cycles, and only `test` and `typecheck` depend on them.
  */
-import { existsSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 const checked = ["test", "bench"]
@@ -29,20 +32,38 @@ export const createNodesV2 = [
   (files, _options, context) => files.map((file) => [file, inferred(dirname(file), context.workspaceRoot)])
 ]
 
+/** The sources of these projects, and of all that they depend on. */
+const sourcesOf = (projects) => [
+  { input: "production", projects },
+  { input: "production", projects, dependencies: true }
+]
+
 const inferred = (root, workspaceRoot) => {
   const has = (path) => existsSync(join(workspaceRoot, root, path))
   const kind = root.split("/")[0]
   const command = (text, more) => ({ command: text, options: { cwd: "{projectRoot}" }, ...more })
+  const { devDependencies = {} } = JSON.parse(readFileSync(join(workspaceRoot, root, "package.json"), "utf8"))
+  const usedByTests = Object.keys(devDependencies).filter((name) => name.startsWith("@dkv/"))
+  const inputs = ["default", "^production", ...usedByTests.length === 0 ? [] : sourcesOf(usedByTests)]
+  // Everything that `tsc -b` references is built before, so that no two of them build the same project at once.
+  const dependsOn = ["build", "^build", ...usedByTests.length === 0 ? [] : [{ target: "build", projects: usedByTests }]]
   const targets = {}
   if (has("tsconfig.json")) {
     const projects = checked.filter((folder) => has(`${folder}/tsconfig.json`))
     targets.build = command("node ../../tools/workspace/tsc.mjs -b")
-    targets.typecheck = command(["node ../../tools/workspace/tsc.mjs -b .", ...projects].join(" "))
+    targets.typecheck = command(["node ../../tools/workspace/tsc.mjs -b .", ...projects].join(" "), {
+      dependsOn,
+      inputs
+    })
   } else if (has("test/tsconfig.json")) {
-    targets.typecheck = command("node ../../tools/workspace/tsc.mjs -b test", { dependsOn: ["^build"] })
+    targets.typecheck = command("node ../../tools/workspace/tsc.mjs -b test", { dependsOn, inputs })
   }
   targets.lint = command("oxlint --config ../../.oxlintrc.json --deny-warnings .")
-  if (has("test")) targets.test = command("vitest run --config ../../tools/workspace/vitest.config.mjs --root .")
+  if (has("test")) {
+    targets.test = command("vitest run --config ../../tools/workspace/vitest.config.mjs --root .", {
+      inputs: [...inputs, "readByTests"]
+    })
+  }
   if (kind === "libs") {
     targets.pack = command("node ../../tools/workspace/src/pack.ts .", { dependsOn: ["build"], cache: false })
   }
@@ -61,6 +82,7 @@ const inferred = (root, workspaceRoot) => {
         root,
         name: basename(root),
         projectType: kind === "libs" ? "library" : "application",
+        implicitDependencies: usedByTests.map((name) => `!${name}`),
         tags: [`kind:${kind}`],
         targets
       }

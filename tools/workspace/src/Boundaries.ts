@@ -1,6 +1,7 @@
 /**
  * Who may import whom. The edges are the architecture: an edge that is not listed here is a build failure, whether it
- * is declared in a package.json or only written in an import.
+ * is declared in a package.json or only written in an import. They bind `src/` and `dependencies`. Tests may use every
+ * library, which they declare in `devDependencies`.
  */
 import { posix } from "node:path"
 import { dependenciesOf, packageOf } from "./Project.ts"
@@ -14,10 +15,7 @@ export interface Problem {
 
 const scope = "@dkv/"
 
-/**
- * The projects that each project may import. `"*"` means all libraries except the test kit. Tools may import all
- * projects.
- */
+/** The projects that the `src/` of each project may import. `"*"` means all libraries. Tools may import all projects. */
 export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/raft": [],
   "libs/storage": ["raft"],
@@ -32,9 +30,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/gossip": ["storage", "transport", "tls", "http2"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
   "libs/testkit": ["*"],
-  // `dkv gossip control` runs commands of dkvctl. Only tests use http2 and the test kit.
-  "apps/node": ["cli", "member", "gossip", "ctl", "http2", "testkit"],
-  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip", "testkit"]
+  // `dkv gossip control` runs commands of dkvctl.
+  "apps/node": ["cli", "member", "gossip", "ctl"],
+  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip"]
 }
 
 /** Libraries that may import only `effect`, and not even Node's modules. */
@@ -75,11 +73,12 @@ export const check = (projects: ReadonlyArray<Project>): ReadonlyArray<Problem> 
   ]
 }
 
-const mayImport = (from: Project, to: Project): boolean => {
+const mayImport = (from: Project, to: Project, shipped: boolean): boolean => {
   if (from.kind === "tools") return true
   if (to.kind === "tools") return false
+  if (!shipped) return to.kind === "libs" || from.kind === "apps"
   const list = allowed[from.root] ?? []
-  return list.includes(to.id) || (list.includes("*") && to.id !== from.id)
+  return list.includes(to.id) || (list.includes("*") && to.kind === "libs")
 }
 
 const checkDeclared = (project: Project, byName: ReadonlyMap<string, Project>): ReadonlyArray<Problem> => {
@@ -90,13 +89,18 @@ const checkDeclared = (project: Project, byName: ReadonlyMap<string, Project>): 
       message: `${project.root} is not listed in Boundaries.ts: add it there with the projects that it may import`
     }]
   }
+  const needed = dependenciesOf({ ...project.manifest, devDependencies: {} })
   return Object.keys(dependenciesOf(project.manifest)).flatMap((name) => {
     const target = byName.get(name)
+    const shipped = Object.hasOwn(needed, name)
     if (target !== undefined) {
-      return mayImport(project, target) ? [] : [{ at, message: `${project.root} may not depend on ${target.root}` }]
+      return mayImport(project, target, shipped)
+        ? []
+        : [{ at, message: `${project.root} may not depend on ${target.root}` }]
     }
     if (name.startsWith(scope)) return [{ at, message: `${name} is not a package of this workspace` }]
-    return pure.includes(project.root) && name !== "effect" && !(project.root === "libs/protocol" && name === codecs)
+    const isPure = name === "effect" || (project.root === "libs/protocol" && name === codecs)
+    return shipped && pure.includes(project.root) && !isPure
       ? [{ at, message: `${project.root} may import only effect, not ${name}` }]
       : []
   })
@@ -141,7 +145,7 @@ const checkImport = (
       : checkExported(at, specifier, project)
   }
   const target = byName.get(name)
-  if (target !== undefined && !mayImport(project, target)) {
+  if (target !== undefined && !mayImport(project, target, shipped)) {
     return problem(`${project.root} may not import ${target.root}`)
   }
   const declared = shipped ? project.manifest.dependencies ?? {} : dependenciesOf(project.manifest)
@@ -194,7 +198,7 @@ const checkEntryPoint = (project: Project): ReadonlyArray<Problem> => {
   return problems
 }
 
-/** Checks that the declared dependencies between the packages of the workspace have no cycle. */
+/** Checks that the `dependencies` between the packages of the workspace have no cycle. Those of tests may have one. */
 const circles = (projects: ReadonlyArray<Project>, byName: ReadonlyMap<string, Project>): ReadonlyArray<Problem> => {
   const done = new Set<Project>()
   const problems: Array<Problem> = []
@@ -206,7 +210,7 @@ const circles = (projects: ReadonlyArray<Project>, byName: ReadonlyMap<string, P
       return
     }
     if (done.has(project)) return
-    for (const name of Object.keys(dependenciesOf(project.manifest))) {
+    for (const name of Object.keys(project.manifest.dependencies ?? {})) {
       const target = byName.get(name)
       if (target !== undefined) visit(target, [...path, project])
     }

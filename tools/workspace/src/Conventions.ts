@@ -4,7 +4,7 @@
  * mirrors the libraries.
  */
 import * as Distribution from "./Distribution.ts"
-import { dependenciesOf } from "./Project.ts"
+import { dependenciesOf, packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
 import type { Problem } from "./Boundaries.ts"
 
@@ -113,11 +113,9 @@ export const wantedFiles = (project: Project, projects: ReadonlyArray<Project>):
   project.folders.map((folder) => {
     const shipped = folder === "src"
     const up = shipped ? "../.." : "../../.."
+    const used = shipped ? importedBySources(project) : Object.keys(dependenciesOf(project.manifest))
     const references = projects
-      .filter((other) =>
-        other !== project && other.folders.includes("src") &&
-        Object.hasOwn(dependenciesOf(project.manifest), other.manifest.name)
-      )
+      .filter((other) => other !== project && other.folders.includes("src") && used.includes(other.manifest.name))
       .map((other) => `${up}/${other.root}`)
     if (!shipped && project.folders.includes("src")) references.unshift("..")
     const list = references.length === 0
@@ -135,11 +133,16 @@ export const wantedFiles = (project: Project, projects: ReadonlyArray<Project>):
     }
   })
 
+const importedBySources = ({ sources }: Project): ReadonlyArray<string> =>
+  sources
+    .filter(({ path }) => path.startsWith("src/"))
+    .flatMap(({ imports }) => imports.map(({ specifier }) => packageOf(specifier)))
+
 export const checkFiles = (project: Project, projects: ReadonlyArray<Project>): ReadonlyArray<Problem> =>
   wantedFiles(project, projects).flatMap(({ folder, path, content }) =>
     essence(project.tsconfig[folder]) === essence(content)
       ? []
-      : [{ at: path, message: "does not match the dependencies in package.json: run `npm run fix`" }]
+      : [{ at: path, message: "does not match the dependencies of the project: run `npm run fix`" }]
   )
 
 /** The part of a tsconfig file that is checked. A project may set other options. */

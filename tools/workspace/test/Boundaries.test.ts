@@ -4,6 +4,7 @@ import * as Project from "../src/Project.ts"
 
 interface Sketch {
   readonly dependencies?: ReadonlyArray<string>
+  readonly devDependencies?: ReadonlyArray<string>
   readonly exports?: Readonly<Record<string, string>>
   readonly files?: Readonly<Record<string, string>>
 }
@@ -17,7 +18,8 @@ const project = (root: string, sketch: Sketch = {}): Project.Project => {
     manifest: {
       name: `@dkv/${id}`,
       exports: sketch.exports ?? { ".": "./src/index.ts" },
-      dependencies: Object.fromEntries((sketch.dependencies ?? []).map((name) => [name, "0.1.0"]))
+      dependencies: Object.fromEntries((sketch.dependencies ?? []).map((name) => [name, "0.1.0"])),
+      devDependencies: Object.fromEntries((sketch.devDependencies ?? []).map((name) => [name, "0.1.0"]))
     },
     sources: Object.entries(sketch.files ?? {}).map(([path, text]) => ({ path, imports: Project.importsOf(text) })),
     folders: ["src"],
@@ -56,6 +58,26 @@ describe("Boundaries", () => {
     const bench = project("tools/bench", { dependencies: ["@dkv/testkit"] })
     assert.deepStrictEqual(problems(testkit, member, bench), [
       "libs/member/package.json: libs/member may not depend on libs/testkit"
+    ])
+  })
+
+  it("tests may import every library, even one that depends on theirs, but the sources may not", () => {
+    const testkit = project("libs/testkit", { dependencies: ["@dkv/raft"] })
+    const text = `import { Run } from "@dkv/testkit"\n`
+    const tested = project("libs/raft", {
+      devDependencies: ["@dkv/testkit", "ws"],
+      files: { "src/A.ts": text, "test/A.test.ts": text }
+    })
+    assert.deepStrictEqual(problems(testkit, tested), ["libs/raft/src/A.ts:1: libs/raft may not import libs/testkit"])
+  })
+
+  it("the tests of a library may not use an application or a tool, and those of an application no tool", () => {
+    const devDependencies = ["@dkv/node", "@dkv/bench"]
+    const tested = [project("libs/kv", { devDependencies }), project("apps/ctl", { devDependencies })]
+    assert.deepStrictEqual(problems(project("apps/node"), project("tools/bench"), ...tested), [
+      "libs/kv/package.json: libs/kv may not depend on apps/node",
+      "libs/kv/package.json: libs/kv may not depend on tools/bench",
+      "apps/ctl/package.json: apps/ctl may not depend on tools/bench"
     ])
   })
 

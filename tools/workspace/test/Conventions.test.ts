@@ -42,6 +42,13 @@ describe("Conventions", () => {
     ])
   })
 
+  it("only the tsconfig file of the tests references what only they use", () => {
+    const projects = Project.loadAll(workspace)
+    const ctl = projects.find((project) => project.root === "apps/ctl")!
+    const files = Conventions.wantedFiles(ctl, projects).filter(({ content }) => content.includes("libs/testkit"))
+    assert.deepStrictEqual(files.map(({ path }) => path), ["apps/ctl/test/tsconfig.json"])
+  })
+
   it("each listed library may be imported by another project, except the test kit", () => {
     const imported = new Set(Object.values(Boundaries.allowed).flat())
     for (const root of Object.keys(Boundaries.allowed)) {
