@@ -4,9 +4,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { execFile } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Path from "node:path"
-import { output } from "./programs.ts"
 
 const read = (...path: ReadonlyArray<string>): string =>
   Fs.readFileSync(Path.join(import.meta.dirname, ...path), "utf8")
@@ -15,6 +15,18 @@ const examplesIn = (library: string): ReadonlyArray<string> =>
   Array.from(read("../..", library, "README.md").matchAll(/```ts\n([^]*?)```/g), ([, source]) => source!)
 
 const sourceOf = (file: string): string => read("examples", file)
+
+/** Runs the source as a program and returns its output. Dies if the program fails. */
+const output = (source: string) =>
+  Effect.callback<string>((resume) => {
+    const child = execFile(
+      process.execPath,
+      ["--input-type=module-typescript", "-e", source],
+      { cwd: import.meta.dirname, encoding: "utf8", env: { ...process.env, FORCE_COLOR: "0" } },
+      (error, said) => resume(error === null ? Effect.succeed(said.trim()) : Effect.die(error))
+    )
+    return Effect.sync(() => child.kill())
+  })
 
 const printsItsComment = Effect.fnUntraced(function*(source: string) {
   assert.strictEqual(yield* output(source), /\/\/ => (.*)/.exec(source)![1])

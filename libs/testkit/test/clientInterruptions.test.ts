@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import type { Scope } from "effect"
 import * as Interruptions from "../src/Interruptions.ts"
-import { connect, inVirtualTime, type Service, start } from "./memoryMembers.ts"
+import { connect, inVirtualTime, type Service, start } from "../src/fixtures/MemoryMembers.ts"
 
 describe("the helper", () => {
   it.effect("finds the step between a change and the effect that undoes it", () =>

@@ -5,7 +5,7 @@ import { assert, describe, expect, expectTypeOf, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { getEventListeners, once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { served } from "./programs.ts"
+import { served } from "../src/fixtures/TcpMember.ts"
 
 const test = (name: string, body: (client: Client, endpoints: ReadonlyArray<string>) => Promise<void>) =>
   it.live(name, () =>

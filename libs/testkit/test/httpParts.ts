@@ -16,7 +16,7 @@ import type { Readable } from "node:stream"
 import { buffer } from "node:stream/consumers"
 import { promisify } from "node:util"
 import { info, node } from "./clientPortParts.ts"
-import { served } from "./programs.ts"
+import { served } from "../src/fixtures/TcpMember.ts"
 
 export type Version = "1.1" | "2"
 export type Web = Effect.Success<ReturnType<typeof webOf>>

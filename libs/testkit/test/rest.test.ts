@@ -9,7 +9,7 @@ import * as Fs from "node:fs"
 import * as Net from "node:net"
 import { text } from "node:stream/consumers"
 import { asJson, onBothVersions, run } from "./httpParts.ts"
-import { served } from "./programs.ts"
+import { served } from "../src/fixtures/TcpMember.ts"
 
 const basic = (pair: string) => ({ authorization: `Basic ${btoa(pair)}` })
 const keysOf = (page: any) => page.kvs.map(({ key }: any) => key)

@@ -2,7 +2,7 @@
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { asJson, exchange, onBothVersions, run, type Web, webOf } from "./httpParts.ts"
-import { served } from "./programs.ts"
+import { served } from "../src/fixtures/TcpMember.ts"
 
 const login = (password: string) => ({ authorization: `Basic ${btoa(`root:${password}`)}` })
 

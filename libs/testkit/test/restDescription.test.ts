@@ -7,7 +7,7 @@ import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
 import generate, { astToString } from "openapi-typescript"
 import { run, webOf } from "./httpParts.ts"
-import { served } from "./programs.ts"
+import { served } from "../src/fixtures/TcpMember.ts"
 
 const described = Effect.gen(function*() {
   const address = yield* served

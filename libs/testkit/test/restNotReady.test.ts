@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import * as FreePorts from "../src/FreePorts.ts"
 import { asJson, type Web, webOf } from "./httpParts.ts"
-import { secure, start, world } from "./memoryMembers.ts"
+import { secure, start, world } from "../src/fixtures/MemoryMembers.ts"
 
 const names = ["a", "b", "c"]
 

@@ -7,7 +7,7 @@ import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
 import * as Contract from "../src/contract/SnapshotStoreContract.ts"
-import * as BootDisk from "./bootDisk.ts"
+import * as BootDisk from "../src/fixtures/BootDisk.ts"
 
 const temporaryDirectory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-snapshot-"))),

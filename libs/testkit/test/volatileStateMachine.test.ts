@@ -3,7 +3,7 @@ import { Disk, MemorySnapshot, SnapshotFile } from "@dkv/storage"
 import { describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random } from "effect"
 import * as StateMachineContract from "../src/contract/StateMachineContract.ts"
-import * as BootDisk from "./bootDisk.ts"
+import * as BootDisk from "../src/fixtures/BootDisk.ts"
 import { bytes, Journal } from "./volatileJournal.ts"
 
 const openMachine = (store: Layer.Layer<SnapshotStore.SnapshotStore, StateMachine.StateMachineError>) =>

@@ -7,7 +7,7 @@ import { Entry, EntryKind, StateMachine, VolatileStateMachine, WitnessStateMachi
 import { Disk, MemorySnapshot, SnapshotFile } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer, Option, Random } from "effect"
-import * as BootDisk from "./bootDisk.ts"
+import * as BootDisk from "../src/fixtures/BootDisk.ts"
 import { bytes, Journal, text } from "./volatileJournal.ts"
 
 type Machine = StateMachine.StateMachine["Service"]

@@ -6,6 +6,9 @@ import * as Project from "./Project.ts"
 /** The names by module: `@dkv/raft/core/Core` for an entry point, `@dkv/kv Command` for a namespace in one. */
 export type Exports = ReadonlyMap<string, ReadonlyArray<string>>
 
+/** Only the tests of this workspace use these files, so their names may change. */
+const fixtures = "@dkv/testkit/fixtures/*"
+
 export const of = (workspaceRoot: string): Exports => {
   const modules = new Map<string, ReadonlyArray<string>>()
   const visit = (module: string, file: string): void => {
@@ -56,7 +59,7 @@ const entryPoints = (
 ): ReadonlyArray<readonly [name: string, file: string]> =>
   Object.entries(manifest.exports ?? {}).flatMap(([entry, path]) => {
     const name = manifest.name + entry.slice(1)
-    if (path === null) return []
+    if (path === null || name === fixtures) return []
     const file = join(workspaceRoot, root, path)
     return entry.endsWith("*")
       ? readdirSync(dirname(file)).sort().map((each) =>
