@@ -13,7 +13,8 @@ import * as Path from "node:path"
 import { text } from "node:stream/consumers"
 import * as Tls from "node:tls"
 import { breathing, until, untilAlone } from "./clientPortParts.ts"
-import { portOver, webOf } from "./httpParts.ts"
+import { webOf } from "../src/fixtures/Web.ts"
+import { portOver } from "./httpParts.ts"
 
 const origin = "https://app.example"
 const preflight = (from = origin) =>

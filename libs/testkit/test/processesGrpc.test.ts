@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url"
 import * as ProcessCluster from "../src/ProcessCluster.ts"
 import type { Seat } from "../src/ProcessCluster.ts"
 import * as Driver from "../src/ProcessDriver.ts"
-import { run, webOf } from "./httpParts.ts"
+import { run, webOf } from "../src/fixtures/Web.ts"
 
 const dkvctl = fileURLToPath(new URL("../../../apps/ctl/bin/dkvctl.mjs", import.meta.url))
 const { delete: remove, get, set } = V1.DkvAPI.method

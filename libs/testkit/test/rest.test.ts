@@ -8,7 +8,8 @@ import { HttpApiClient } from "effect/http-api"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
 import { text } from "node:stream/consumers"
-import { asJson, onBothVersions, run } from "./httpParts.ts"
+import { run } from "../src/fixtures/Web.ts"
+import { asJson, onBothVersions } from "./httpParts.ts"
 import { served } from "../src/fixtures/TcpMember.ts"
 
 const basic = (pair: string) => ({ authorization: `Basic ${btoa(pair)}` })

@@ -1,7 +1,8 @@
 /** What HTTP clients and proxies expect of the answers, and what they send. */
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { asJson, exchange, onBothVersions, run, type Web, webOf } from "./httpParts.ts"
+import { run, type Web, webOf } from "../src/fixtures/Web.ts"
+import { asJson, exchange, onBothVersions } from "./httpParts.ts"
 import { served } from "../src/fixtures/TcpMember.ts"
 
 const login = (password: string) => ({ authorization: `Basic ${btoa(`root:${password}`)}` })

@@ -6,7 +6,7 @@ import * as Os from "node:os"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
 import generate, { astToString } from "openapi-typescript"
-import { run, webOf } from "./httpParts.ts"
+import { run, webOf } from "../src/fixtures/Web.ts"
 import { served } from "../src/fixtures/TcpMember.ts"
 
 const described = Effect.gen(function*() {

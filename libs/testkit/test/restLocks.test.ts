@@ -4,7 +4,8 @@ import { RaftError } from "@dkv/raft"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Http from "node:http"
-import { onBothVersions, portOver, type Web, webOf } from "./httpParts.ts"
+import { type Web, webOf } from "../src/fixtures/Web.ts"
+import { onBothVersions, portOver } from "./httpParts.ts"
 
 const lineOf = async ({ ok }: Web): Promise<Array<number>> =>
   (await ok("GET /v1/kv?prefix=a/&sortBy=createRevision")).kvs.map(({ lease }: any) => lease)

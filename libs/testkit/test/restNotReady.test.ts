@@ -3,7 +3,8 @@ import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import * as FreePorts from "../src/FreePorts.ts"
-import { asJson, type Web, webOf } from "./httpParts.ts"
+import { type Web, webOf } from "../src/fixtures/Web.ts"
+import { asJson } from "./httpParts.ts"
 import { secure, start, world } from "../src/fixtures/MemoryMembers.ts"
 
 const names = ["a", "b", "c"]
