@@ -1,0 +1,85 @@
+/** What a request for a lock leaves behind, and what it answers without a cluster. */
+import type { Kv } from "@dkv/kv"
+import { RaftError } from "@dkv/raft"
+import { assert, expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as Http from "node:http"
+import { type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import { onBothVersions, portOver } from "../HttpPorts.ts"
+
+const lineOf = async ({ ok }: Web): Promise<Array<number>> =>
+  (await ok("GET /v1/kv?prefix=a/&sortBy=createRevision")).kvs.map(({ lease }: any) => lease)
+
+onBothVersions((test) => {
+  test("of many single tries one takes the lock, and the others write nothing", async (web) => {
+    const { ask, ok, status } = web
+    const ids = Array.from({ length: 20 }, (_, at) => at + 1)
+    for (const id of ids) await ok("POST /v1/leases", { id, ttl: "1h" })
+    // This one is below the name, but another lock.
+    const inner = await ok("POST /v1/locks/a/b", { lease: 1, tryOnce: true })
+    const answers = await Promise.all(ids.map((lease) => ask("POST /v1/locks/a", { lease, tryOnce: true })))
+    assert.deepStrictEqual(answers.map(({ status }) => status).sort(), [200, ...Array(19).fill(409)])
+    const holder = answers.find(({ status }) => status === 200)!.json
+    assert.deepStrictEqual(await ok("GET /v1/locks/a"), holder)
+    assert.deepStrictEqual([(await ok("GET /v1/kv")).revision, await lineOf(web)], [inner.token + 1, [1, holder.lease]])
+
+    const [waiter, other] = ids.filter((id) => id !== holder.lease)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, wait: "0s" }), 409)
+    assert.deepStrictEqual(await ok("POST /v1/locks/a", { lease: holder.lease, tryOnce: true }), holder)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, tryOnce: true }), 409)
+    await ok(`DELETE /v1/locks/a?lease=${holder.lease}`)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: other, tryOnce: true }), 409)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, tryOnce: true }), 200)
+    assert.strictEqual(await status("POST /v1/locks/c", { lease: 99, tryOnce: true }), 404)
+    assert.strictEqual(await status("POST /v1/locks/c", { lease: 1, tryOnce: true, wait: "1s" }), 400)
+  })
+
+  test("a lease keeps its place after its wait has passed, and after its caller has left", async (web, address) => {
+    const { ok, status, watch } = web
+    for (const id of [1, 2, 3]) await ok("POST /v1/leases", { id, ttl: "1h" })
+    await ok("POST /v1/locks/a", { lease: 1 })
+    const next = await watch("key=a/2")
+    const leaving = Http.request(`http://${address}/v1/locks/a`, { method: "POST", agent: false })
+    const left = new Promise((resolve) => leaving.on("error", resolve))
+    leaving.end(`{"lease": 2, "wait": "1h"}`)
+    await next().then(next)
+    leaving.destroy()
+    await left
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: 3, wait: "20ms" }), 409)
+    assert.deepStrictEqual(await lineOf(web), [1, 2, 3])
+    await ok("DELETE /v1/locks/a?lease=1")
+    assert.strictEqual((await ok("GET /v1/locks/a")).lease, 2)
+  })
+})
+
+it.live("a wait that passes while the cluster is away does not say that the lock is taken", () =>
+  Effect.gen(function*() {
+    const place = (lease: number) => ({
+      key: Buffer.from(`a/${lease}`),
+      value: Buffer.alloc(0),
+      createRevision: lease,
+      modRevision: lease,
+      version: 1,
+      lease
+    })
+    const found = (lease: number) => ({ _tag: "Range" as const, revision: 2, kvs: [place(lease)], more: false })
+    let isAway = false
+    // The cluster goes away when the request has begun to wait. Its watches do not show that yet.
+    const line = { begin: () => Effect.sync(() => void (isAway = true)), next: Effect.never }
+    const { address } = yield* portOver({
+      kv: {
+        transact: () =>
+          Effect.succeed([
+            { _tag: "Transaction", revision: 2, succeeded: true, results: [{ _tag: "Put", revision: 2 }, found(2)] }
+          ]),
+        read: ([range]) =>
+          isAway
+            ? Effect.fail(new RaftError({ reason: "NoLeader", message: "there is no leader" }))
+            : Effect.succeed([found(range!.end.length > 0 ? 1 : 2)]),
+        watches: { openFor: () => Effect.succeed(line) } as unknown as NonNullable<Kv.Kv["Service"]["watches"]>
+      }
+    })
+    const { ask } = yield* webOf(address)
+    expect(yield* Effect.promise(() => ask("POST /v1/locks/a", { lease: 2, wait: "200ms" })))
+      .toMatchObject({ status: 504, json: { message: expect.stringMatching(/keeps its place.*no leader/) } })
+  }))
