@@ -1,0 +1,201 @@
+/** A new cluster from the backup of another one, with complete members and with crashes. */
+import { BackupFile } from "@dkv/protocol"
+import { assert, describe, it } from "@effect/vitest"
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
+import { Effect, Exit, Logger, Option, Stream } from "effect"
+import { createHash } from "node:crypto"
+import * as Fs from "node:fs"
+import * as Os from "node:os"
+import * as Path from "node:path"
+import { TestClock } from "effect/testing"
+import * as MemberOptions from "../../src/config/MemberOptions.ts"
+import * as MemberRecordFile from "../../src/node/MemberRecordFile.ts"
+import * as NodeRestore from "../../src/node/NodeRestore.ts"
+import * as Restore from "../../src/backup/Restore.ts"
+import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
+import type { FaultyDisk } from "@dkv/testkit/fixtures/Members"
+
+const names = ["dkv-0", "dkv-1", "dkv-2"]
+const bytes = (text: string) => new TextEncoder().encode(text)
+const all = { key: bytes("\0"), end: bytes("\0"), limit: 0, reverse: false }
+
+const temporaryFile = Effect.map(
+  Effect.acquireRelease(
+    Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-restore-"))),
+    (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true, force: true }))
+  ),
+  (directory) => `${directory}/backup`
+)
+
+/** The backup of a cluster with one short and one long value. */
+const saved = Effect.gen(function*() {
+  const path = yield* temporaryFile
+  const { start } = yield* world
+  const member = yield* start("old", listOf(["old"]))
+  yield* until(isUp(member))
+  const { client, kv } = yield* services(member)
+  const value = new Uint8Array(5000).fill(7)
+  yield* passing(kv.write([
+    { _tag: "Put", key: bytes("a"), value: bytes("1") },
+    { _tag: "Put", key: bytes("a"), value: bytes("2") },
+    { _tag: "Put", key: bytes("long"), value }
+  ], { timeoutMillis: 5000 }))
+  const chunks = yield* passing(Stream.runCollect(client.backup))
+  Fs.writeFileSync(path, Buffer.concat(chunks))
+  return path
+})
+
+const read = <E, R>(path: string, onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
+  Effect.scoped(BackupFile.read(path, createHash("sha256"), onPart)).pipe(Effect.provide(NodeFileSystem.layer))
+
+const restore = Effect.fnUntraced(function*(path: string, disk: FaultyDisk, name = names[0]!) {
+  const options = yield* Effect.fromResult(MemberOptions.fill({ name, initialCluster: listOf(names) }))
+  return yield* Restore.run({ log: disk.parts.log!, state: disk.parts.state! }, options, (onPart) => read(path, onPart))
+    .pipe(Effect.provide(disk.parts.record!))
+})
+
+describe("a backup", () => {
+  it.effect("becomes a cluster of all listed members, with its own id and later revisions", () =>
+    Effect.gen(function*() {
+      const disk = yield* makeFaultyDisk
+      const clusterId = yield* restore(yield* saved, disk)
+      const { start } = yield* world
+      const first = yield* start(names[0]!, listOf(names), { disk })
+      const others = [yield* start(names[1]!, listOf(names)), yield* start(names[2]!, listOf(names))]
+      for (const member of [first, ...others]) yield* until(isUp(member))
+      const { dkv, kv } = yield* services(others[1]!)
+      assert.strictEqual(dkv.clusterId, clusterId)
+      yield* until(Effect.map(dkv.status, ({ configuration }) => configuration.voters.length === 3))
+      const [found] = yield* passing(kv.read([all], { consistency: "linearizable", timeoutMillis: 5000 }))
+      assert.deepStrictEqual(
+        found?._tag === "Range"
+          ? found.kvs.map(({ key, modRevision, value }) => [new TextDecoder().decode(key), value.length, modRevision])
+          : [],
+        [["a", 1, 3], ["long", 5000, 4]]
+      )
+      const [put] = yield* passing(
+        kv.write([{ _tag: "Put", key: bytes("a"), value: bytes("3") }], { timeoutMillis: 5000 })
+      )
+      const revision = put?._tag === "Put" ? put.revision : 0
+      assert.isAtLeast(revision, 1_000_000_005)
+      assert.isBelow(revision, 2_000_000_005)
+      const old = { ...all, details: { revision: 4 } }
+      const [refused] = yield* passing(kv.read([old], { consistency: "linearizable", timeoutMillis: 5000 }))
+      assert.deepInclude(refused, { _tag: "Invalid", reason: "Compacted" })
+    }))
+
+  it.effect("that is restored later always begins above every earlier restore, also of a newer backup", () =>
+    Effect.gen(function*() {
+      const now = Date.UTC(2027, 0, 1)
+      yield* TestClock.setTime(now)
+      const [oldest, newer] = [yield* saved, yield* temporaryFile]
+      const revisions: Array<number> = []
+      for (const path of [oldest, oldest, newer, oldest, newer, oldest]) {
+        const disk = yield* makeFaultyDisk
+        yield* restore(path, disk)
+        const member = yield* (yield* world).start(names[0]!, listOf(names), { disk })
+        yield* until(isUp(member))
+        const { client } = yield* services(member)
+        revisions.push((yield* passing(client.put("a", "3"))).revision)
+        Fs.writeFileSync(newer, Buffer.concat(yield* passing(Stream.runCollect(client.backup))))
+        yield* stop(member)
+      }
+      assert.deepStrictEqual(revisions, [...new Set(revisions)].sort((one, other) => one - other))
+      // The skips do not add up.
+      assert.closeTo(revisions.at(-1)!, 1000 * now, 1e9)
+    }))
+
+  it.effect("that was restored for every member makes several clusters, and each warns once of the others", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const warnings: Array<string> = []
+      const logger = Logger.make(({ logLevel, message }) =>
+        void (logLevel === "Warn" && warnings.push(String(message)))
+      )
+      yield* Effect.gen(function*() {
+        const { start } = yield* world
+        for (const name of names) {
+          const disk = yield* makeFaultyDisk
+          yield* restore(path, disk, name)
+          yield* until(isUp(yield* start(name, listOf(names), { disk })))
+        }
+        yield* passing(Effect.sleep("20 seconds"))
+      }).pipe(Effect.provide(Logger.layer([logger])))
+      const ofOthers = warnings.filter((line) => line.includes("and this is another one with other data"))
+      assert.strictEqual(ofOthers.length, 6, ofOthers.join("\n"))
+    }))
+
+  it.effect("leaves no member after a crash at any step, or a whole one", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const outcomes = new Set<boolean>()
+      for (let step = 1; !outcomes.has(true); step++) {
+        const disk = yield* makeFaultyDisk
+        disk.memory.crashAt(step)
+        const outcome = yield* Effect.exit(restore(path, disk))
+        disk.memory.crash()
+        yield* disk.memory.restart
+        const files = yield* Effect.orElseSucceed(disk.disk.list("/data"), (): ReadonlyArray<string> => [])
+        const isThere = files.includes("member.json")
+        if (Exit.isSuccess(outcome)) assert.isTrue(isThere)
+        if (isThere) assert.isTrue(Option.getOrThrow(disk.record()).hasLog)
+        outcomes.add(Exit.isSuccess(outcome))
+      }
+    }), 120_000)
+
+  it.effect("is refused if any byte of it is wrong, or missing, or too many", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const whole = Fs.readFileSync(path)
+      assert.strictEqual((yield* read(path, () => Effect.void)).revision, 4)
+      const refusal = Effect.fnUntraced(function*(content: Uint8Array) {
+        Fs.writeFileSync(path, content)
+        const error = yield* Effect.flip(read(path, () => Effect.void))
+        assert.match(error.message, /^this (backup is damaged|file is not a backup|backup has format)/)
+      })
+      for (let at = 0; at < whole.length; at += at < 300 ? 1 : 97) {
+        const damaged = Buffer.from(whole)
+        damaged[at]! ^= 1
+        // Three bytes of the head are not used yet.
+        if (at < 5 || at > 7) yield* refusal(damaged)
+        yield* refusal(whole.subarray(0, at))
+      }
+      yield* refusal(Buffer.concat([whole, Buffer.of(0)]))
+    }), 120_000)
+
+  it.effect("is not restored over the data of another member", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const disk = yield* makeFaultyDisk
+      yield* restore(path, disk)
+      assert.match((yield* Effect.flip(restore(path, disk))).message, /there is the data of member dkv-0 already/)
+    }))
+
+  it.live("leaves no mark of an interrupted restore in a directory, whether it was restored there or refused", () =>
+    Effect.gen(function*() {
+      const path = yield* Effect.provide(saved, TestClock.layer())
+      const dataDirectory = `${Path.dirname(path)}/data`
+      const restored = Effect.provide(NodeRestore.run(path, { name: "dkv-0", dataDirectory }), NodeFileSystem.layer)
+      yield* restored
+      assert.match((yield* Effect.flip(restored)).message, /there is the data of member dkv-0 already/)
+      assert.notInclude(Fs.readdirSync(dataDirectory), MemberRecordFile.restoringName)
+    }))
+
+  it.live("is restored into a data directory that holds only backups", () =>
+    Effect.gen(function*() {
+      const path = yield* Effect.provide(saved, TestClock.layer())
+      const dataDirectory = `${Path.dirname(path)}/data`
+      const copy = `${dataDirectory}/backups/copy.dkv`
+      Fs.cpSync(path, copy)
+      yield* Effect.provide(NodeRestore.run(copy, { name: "dkv-0", dataDirectory }), NodeFileSystem.layer)
+      assert.isTrue(Fs.existsSync(copy))
+    }))
+
+  it.effect("that cannot be read is refused with the reason of the system", () =>
+    Effect.gen(function*() {
+      const path = yield* temporaryFile
+      const restored = NodeRestore.run(path, { name: "dkv-0", dataDirectory: `${path}.data` })
+      const { message } = yield* Effect.flip(Effect.provide(restored, NodeFileSystem.layer))
+      assert.match(message, /^ENOENT: no such file or directory/)
+    }))
+})
