@@ -1,4 +1,4 @@
-/** Bugs of other stores, by their numbers in `docs/testing.md`. */
+/** Bugs of other stores, by their numbers in `tools/e2e/test/known/Bugs.md`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"

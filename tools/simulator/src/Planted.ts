@@ -1,6 +1,6 @@
 /**
  * Bugs that the simulator has to find. Each is a patch for a copy of the sources, so the shipped code has no switch for
- * it. Many are bugs of other systems ("Historic bugs" in `docs/testing.md`). The simulator first found the others in
+ * it. Many are bugs of other systems (`tools/e2e/test/known/Bugs.md`). The simulator first found the others in
  * this code.
  */
 import * as Protocol from "./Protocol.ts"

@@ -1,5 +1,5 @@
 /**
- * A data directory is used for the wrong member. Number 33 of the historic bugs in the table of `docs/testing.md`
+ * A data directory is used for the wrong member. Number 33 of the historic bugs in `tools/e2e/test/known/Bugs.md`
  * (dragonboat's deployment id, etcd's "cluster ID mismatch").
  */
 import { assert, describe, it } from "@effect/vitest"

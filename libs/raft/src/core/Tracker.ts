@@ -45,7 +45,7 @@ export const broadcastHeartbeat = (core: Core): void => {
   for (const progress of core.progress.values()) sendHeartbeat(core, progress)
 }
 
-/** The commit index in a heartbeat never exceeds what the member is known to have (rule 16 in `docs/testing.md`). */
+/** The commit index in a heartbeat never exceeds what the member is known to have (rule 16 in `tools/e2e/test/known/Rules.md`). */
 export const sendHeartbeat = (core: Core, progress: Progress): void => {
   const commit = Math.min(progress.match, core.commitIndex)
   progress.sentCommit = Math.max(progress.sentCommit, commit)

@@ -1,6 +1,6 @@
 /**
  * Historic disk bugs, tested with whole members on segment files. Each test is named after the symptom in the other
- * system, with its number in the table of `docs/testing.md`.
+ * system, with its number in `tools/e2e/test/known/Bugs.md`.
  */
 import { LogStore, Transport } from "@dkv/raft"
 import * as Codec from "@dkv/raft/codec/PeerMessageCodec"
