@@ -9,6 +9,7 @@ import { install, root } from "./install.mjs"
 import { systemLibraries } from "./libraries.mjs"
 import { run } from "./run.mjs"
 import { tasks } from "./tasks.mjs"
+import { format, profilePath, takeProfile } from "./TestTimes.mjs"
 
 const main = async () => {
   const [name, ...rest] = process.argv.slice(2)
@@ -25,16 +26,25 @@ const main = async () => {
       return 1
     }
   }
-  if (task.tests) forget()
+  if (task.tests) {
+    forget()
+    process.env.NX_PROFILE = profilePath
+  }
+  const times = []
   let code = 0
   for (const [index, [command, ...fixed]] of task.commands.entries()) {
     const last = index === task.commands.length - 1
+    const started = performance.now()
     const status = await run(command, [...fixed, ...(last ? task.withDefaults?.(rest) ?? rest : [])], {
       cwd: root,
       replace: last && !task.tests && code === 0
     })
     if (status !== 0 && code === 0) code = status
+    if (!task.tests) continue
+    const seconds = (performance.now() - started) / 1000
+    times.push(...takeProfile() ?? [{ name: fixed.join(" "), seconds, status: status === 0 ? "success" : "failure" }])
   }
+  if (task.tests) console.log(`\nTime of each project:\n${format(times)}\n`)
   if (task.tests && code !== 0) {
     console.error(failures() ?? "No failed test was reported: the output above shows why the run ended.")
   }

@@ -5,17 +5,21 @@
  * - `build`      compiles `src/` to `dist/` with declarations, and runs the Effect diagnostics
  * - `typecheck`  the same, and checks `test/` and `bench/`
  * - `lint`       oxlint
- * - `test`       vitest, if there is a `test/`
+ * - `test`       vitest, if there is a `test/`. The named input `readByTests` lists other files that the tests read
+ * - `test-long`  the files `*.long.test.ts`, which `test` leaves out
  * - `pack`       a publishable tarball under `dist/` (libraries)
  * - `serve`      runs the program, and restarts it when a source changes (applications)
  *
  * Tests may use projects that depend on theirs. So `devDependencies` are taken out of the project graph, where they
  * would form cycles, and only `test` and `typecheck` depend on them.
  */
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 const checked = ["test", "bench"]
+
+const vitest = "vitest run --config ../../tools/workspace/vitest.config.mjs --root ."
+const long = ".long.test.ts"
 
 /** The arguments and the data directory with which `nx serve` starts an application. */
 const serveArguments = {
@@ -60,9 +64,10 @@ const inferred = (root, workspaceRoot) => {
   }
   targets.lint = command("oxlint --config ../../.oxlintrc.json --deny-warnings .")
   if (has("test")) {
-    targets.test = command("vitest run --config ../../tools/workspace/vitest.config.mjs --root .", {
-      inputs: [...inputs, "readByTests"]
-    })
+    targets.test = command(`${vitest} --exclude "**/*${long}"`, { inputs: [...inputs, "readByTests"] })
+    const files = readdirSync(join(workspaceRoot, root, "test"), { recursive: true })
+    // These files mostly wait for their processes, so two run at a time on any machine.
+    if (files.some((file) => file.endsWith(long))) targets["test-long"] = command(`${vitest} --maxWorkers 2 ${long}`)
   }
   if (kind === "libs") {
     targets.pack = command("node ../../tools/workspace/src/pack.ts .", { dependsOn: ["build"], cache: false })

@@ -3,20 +3,24 @@
 const ci = process.env.CI !== undefined && process.env.CI !== "" && process.env.CI !== "false"
 const nxArguments = ["--output-style=stream", ...(ci ? ["--skip-nx-cache"] : [])]
 
+/** Tests of processes often wait, so three projects at a time keep two cores busy. */
 const testsOf = (...selection) => ({
   native: true,
   tests: true,
-  commands: [["nx", "run-many", "--targets=test", ...selection, ...nxArguments]]
+  commands: [["nx", "run-many", "--targets=test", "--parallel=3", ...selection, ...nxArguments]]
 })
+
+const sim = ["node", "tools/simulator/src/main.ts"]
+const testPackage = ["node", "tools/installation/src/main.ts"]
 
 /**
  * A task is a sequence of commands. The arguments of the script are passed to the last one. `native`: the task needs
- * RocksDB. `tests`: the failed tests are listed again at the end. `withDefaults` completes the arguments.
+ * RocksDB. `tests`: the times and the failed tests are listed at the end. `withDefaults` completes the arguments.
  */
 export const tasks = {
   start: { native: true, commands: [["node", "tools/cluster/src/main.ts"]] },
   test: testsOf(),
-  "test-package": { native: true, commands: [["node", "tools/installation/src/main.ts"]] },
+  "test-package": { native: true, commands: [testPackage] },
   check: {
     native: false,
     commands: [[
@@ -33,7 +37,17 @@ export const tasks = {
   },
   build: { native: false, commands: [["nx", "run-many", "--targets=build", ...nxArguments]] },
   bench: { native: true, commands: [["node", "tools/bench/src/main.ts"]] },
-  sim: { native: false, commands: [["node", "tools/simulator/src/main.ts"]] },
+  sim: { native: false, commands: [sim] },
+  "test:long": {
+    native: true,
+    tests: true,
+    commands: [
+      ["nx", "run-many", "--targets=test-long", ...nxArguments],
+      [...sim, "--seeds=1000"],
+      [...sim, "--gossip", "--seeds=100"],
+      testPackage
+    ]
+  },
   unit: testsOf("--projects=tag:kind:libs", "--exclude=testkit"),
   integration: testsOf("--projects=testkit,tag:kind:apps,tag:kind:tools"),
   "coverage:seeds": { native: true, commands: [["node", "tools/workspace/src/coverage.ts"]] },

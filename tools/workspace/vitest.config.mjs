@@ -3,7 +3,6 @@
  * slow machine.
  */
 import { availableParallelism } from "node:os"
-import { basename } from "node:path"
 import { fileURLToPath } from "node:url"
 import FailedTests, { failedTestsPath } from "./FailedTests.mjs"
 
@@ -13,9 +12,6 @@ if (process.env.NO_COLOR !== undefined) delete process.env.FORCE_COLOR
 // The cache halves the time in which the processes of the tests start from their sources.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../.nx/compiled", import.meta.url))
 
-/** The tests of the test kit take as long as all others together, and often wait. On two cores the default is one. */
-const isLongest = basename(process.cwd()) === "testkit"
-
 export default {
   test: {
     include: ["test/**/*.test.ts"],
@@ -23,7 +19,8 @@ export default {
     isolate: false,
     // Node loads the sources itself, as in the product. That makes the simulations a quarter faster.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    ...isLongest && { maxWorkers: Math.max(2, availableParallelism() - 1) },
+    // Several projects are tested at a time.
+    maxWorkers: Math.ceil(availableParallelism() / 2),
     testTimeout: 120_000,
     hookTimeout: 120_000,
     teardownTimeout: 30_000,

@@ -64,6 +64,20 @@ describe("bootstrap", () => {
     )
   })
 
+  it("the times of the projects are listed, the longest first, with what did not simply pass", () => {
+    const task = (project: string, dur: number, status: string) => ({
+      ph: "X",
+      dur,
+      args: { target: { project }, status }
+    })
+    const events = [{ ph: "M" }, task("a", 2e6, "success"), task("b", 61.4e6, "failure"), task("c", 0, "local-cache")]
+    const { stdout } = evaluate(`
+      const { format, timesOf } = await import("./TestTimes.mjs")
+      console.log(JSON.stringify(format(timesOf(${JSON.stringify(events)}))))
+    `)
+    assert.strictEqual(JSON.parse(stdout), "   61 s  b (failure)\n    2 s  a\n    0 s  c (local-cache)")
+  })
+
   it("failed tests, suites and files are listed again with position and reason", () => {
     const directory = mkdtempSync(join(tmpdir(), "dkv-failed-tests-"))
     try {

@@ -43,6 +43,28 @@ describe("the npm scripts", () => {
     )
   })
 
+  it("test:long has the projects with files that npm test leaves out", () => {
+    const files = globSync("{apps,libs,tools}/*/test/**/*.long.test.ts", { cwd: root })
+    assert.isNotEmpty(files)
+    assert.sameMembers(
+      JSON.parse(run("nx", ["show", "projects", "--json", "--with-target=test-long"])),
+      [...new Set(files.map((path) => `@dkv/${path.split("/")[1]}`))]
+    )
+  })
+
+  it("the types of tests are checked after the build of all that they use, which is also their input", () => {
+    const { implicitDependencies, targets } = JSON.parse(run("nx", ["show", "project", "@dkv/transport", "--json"]))
+    const projects = ["@dkv/testkit"]
+    assert.deepStrictEqual(implicitDependencies, ["!@dkv/testkit"])
+    assert.deepInclude(targets.typecheck.dependsOn, { target: "build", projects })
+    for (const { inputs } of [targets.test, targets.typecheck]) {
+      assert.includeDeepMembers(inputs, [
+        { input: "production", projects },
+        { input: "production", projects, dependencies: true }
+      ])
+    }
+  })
+
   it("001.20: certs makes the certificates of three members and a user", () => {
     const directory = temporary()
     run("node", ["tools/workspace/bootstrap.mjs", "certs", "--dir", directory])
