@@ -530,7 +530,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: believe a progress that was sent before the watch began",
     breaks: delivered,
-    file: "libs/client/src/watch/Watches.ts",
+    file: "libs/client/src/watch/WatchTable.ts",
     find: "if (watch.isServed && !except.has(id))",
     replace: "if (watch.next > 0 && !except.has(id))"
   },

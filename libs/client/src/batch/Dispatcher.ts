@@ -2,21 +2,21 @@
  * Keeps one connection to one of the endpoints as long as there are calls. Changes to the next endpoint when the member
  * fails, asks its clients to leave, or does not answer. The old connection stays open until all its calls have replies.
  *
- * A client that keeps writing through a follower gets a second connection, to the leader, if that is among the
- * endpoints. This saves its writes a hop. Its reads stay on the first connection, so that the reads of many clients are
- * spread over the members.
+ * It also checks the deadlines of the calls, and runs `LeaderSearch` and `SessionOpening`.
  */
 import { Signal } from "@dkv/protocol"
-import { Cause, Deferred, Effect, Exit, Random } from "effect"
+import { Cause, Deferred, Effect, Exit } from "effect"
 import type { Scope } from "effect"
 import type { AdminCalls } from "../admin/AdminCalls.ts"
-import { BatchSession } from "./BatchSession.ts"
-import type { Call } from "./Call.ts"
-import { lanes } from "./Call.ts"
-import { Calls } from "./Calls.ts"
 import { ClientError } from "../ClientError.ts"
+import * as Backoff from "../connection/Backoff.ts"
 import type { Greeter } from "../connection/Greeter.ts"
+import { until } from "../connection/Until.ts"
 import * as Limits from "../Limits.ts"
+import { BatchConnections } from "./BatchConnections.ts"
+import { Calls } from "./Calls.ts"
+import * as LeaderSearch from "./LeaderSearch.ts"
+import * as SessionOpening from "./SessionOpening.ts"
 
 export interface Needs {
   readonly greeter: Greeter
@@ -31,86 +31,53 @@ export interface Dispatcher {
   readonly endpoint: () => string
 }
 
-const writes = ["write"] as const
-const reads = ["linearizable", "bounded", "stale"] as const
-
 export const make = Effect.fnUntraced(function*(
   endpoints: ReadonlyArray<string>,
   { admin, greeter, nowUnsafe, withSession }: Needs
 ): Effect.fn.Return<Dispatcher, never, Scope.Scope> {
   const scope = yield* Effect.scope
   const calls = new Calls(nowUnsafe, { withSession, hasOthers: endpoints.length > 1 })
-  const sessions = new Set<BatchSession>()
-  const queued = new Signal()
-  const ended = new Signal()
+  const connections = new BatchConnections(endpoints, { calls, greeter, nowUnsafe, scope })
   const leaderWanted = new Signal()
-  const leaderChanged = new Signal()
-  /** The connection in use, and the one to the leader, which takes the writes while there is one. */
-  let home: BatchSession | undefined
-  let leader: BatchSession | undefined
-  let position = 0
+
+  const sweep = Effect.suspend(() =>
+    calls.size === 0 && !connections.isWaiting
+      ? calls.started.wait
+      : Effect.map(Effect.sleep(Limits.sweepMillis), () => {
+        const now = nowUnsafe()
+        connections.check(now)
+        calls.sweep(now, connections.callsOut())
+        if (LeaderSearch.isWanted(connections)) leaderWanted.raise()
+      })
+  )
+
+  // runs after the fibers below and their connections have ended
+  yield* Effect.addFinalizer((exit) =>
+    Effect.sync(() => {
+      for (const batch of connections.callsOut()) calls.lost(batch, "the client was closed", nowUnsafe())
+      const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
+      calls.close(error instanceof ClientError ? error.message : undefined)
+    })
+  )
+  yield* Effect.forkScoped(Effect.forever(failover(calls, connections, greeter)))
+  yield* Effect.forkScoped(LeaderSearch.run(connections, greeter, leaderWanted))
+  yield* Effect.forkScoped(SessionOpening.run(calls, connections, { admin, greeter }))
+  yield* Effect.forkScoped(Effect.forever(sweep))
+
+  return { calls, endpoint: () => endpoints[connections.position]! }
+})
+
+/** Each run of the result waits for calls, serves them at one endpoint until that fails, and moves to the next endpoint. */
+const failover = (calls: Calls, connections: BatchConnections, greeter: Greeter): Effect.Effect<void> => {
+  const { endpoints } = connections
   /** Failed connections in a row, and those of them that the member refused as incompatible. */
   let failures = 0
   let refusals = 0
-
-  const homeLanes = () => leader === undefined ? lanes : reads
-
-  /** Assigns each lane to a connection. */
-  const route = (): void => {
-    if (home?.isReady === true) home.serve(homeLanes())
-    else {
-      for (const lane of homeLanes()) calls.filled[lane] = queued
-      queued.raise()
-    }
-    leader?.serve(writes)
-  }
-
-  const changed = (session: BatchSession): void => {
-    const isNews = session === home && (home.isLeading || home.leadershipReports > 1)
-    if (isNews) leaderChanged.raise()
-    if (leader !== undefined && (isNews || (session === leader && !leader.isLeading))) {
-      leader.leave()
-      leader = undefined
-    }
-    route()
-  }
-
-  /** Opens a connection, which serves nothing before `route`. `onEnd` gets the error that ended it. */
-  const open = (endpoint: string, onEnd: (error: ClientError | undefined, why: string) => void) => {
-    const session = new BatchSession(endpoint, calls, nowUnsafe, changed)
-    sessions.add(session)
-    const end = (error: ClientError | undefined): void => {
-      const why = `${endpoint}: ${error?.message ?? "the member asked its clients to leave"}`
-      sessions.delete(session)
-      for (const batch of session.callsOut()) calls.lost(batch, why, nowUnsafe())
-      onEnd(error, why)
-      session.leave()
-      ended.raise()
-    }
-    const serve = Effect.flatMap(greeter.open(endpoint, "batch"), session.run).pipe(
-      Effect.scoped,
-      // A defect ends this connection, and the next one serves the calls.
-      Effect.catchDefect((defect) =>
-        Effect.fail(new ClientError({ reason: "Unavailable", message: `the connection broke: ${String(defect)}` }))
-      ),
-      Effect.match({ onFailure: end, onSuccess: () => end(undefined) })
-    )
-    return Effect.as(Effect.forkIn(serve, scope), session)
-  }
-
-  const until = (condition: () => boolean, signal: Signal): Effect.Effect<void> =>
-    Effect.suspend(() => condition() ? Effect.void : Effect.andThen(signal.wait, until(condition, signal)))
-
-  const backoff = Effect.fnUntraced(function*(doublings: number, maxMillis: number) {
-    const waitMillis = Math.min(Limits.backoffMinMillis * 2 ** doublings, maxMillis)
-    yield* Effect.sleep(Math.ceil(waitMillis * (0.5 + 0.5 * (yield* Random.next))))
-  })
-
-  const next = Effect.gen(function*() {
-    route()
-    yield* until(() => calls.hasQueued(homeLanes()), queued)
-    yield* until(() => sessions.size < Limits.connectionsMax, ended)
-    home = yield* open(endpoints[position]!, (error, why) => {
+  return Effect.gen(function*() {
+    connections.route()
+    yield* until(() => calls.hasQueued(connections.homeLanes), connections.queued)
+    yield* until(() => connections.hasRoom, connections.ended)
+    connections.home = yield* connections.open(endpoints[connections.position]!, (error, why) => {
       refusals = error?.reason === "Incompatible" ? refusals + 1 : 0
       // All members have the same users.
       const isDenied = greeter.hasLogin && error?.detail === "Untrusted"
@@ -119,115 +86,10 @@ export const make = Effect.fnUntraced(function*(
         calls.failQueued(new ClientError({ reason, message: why, ...detail !== undefined && { detail } }))
       } else calls.unreachable(why)
     })
-    yield* Deferred.await(home.left)
-    failures = home.hasAnswered ? 0 : failures + 1
-    home = undefined
-    position = (position + 1) % endpoints.length
-    yield* backoff(Math.floor(failures / endpoints.length), Limits.backoffMaxMillis)
+    yield* Deferred.await(connections.home.left)
+    failures = connections.home.hasAnswered ? 0 : failures + 1
+    connections.home = undefined
+    connections.position = (connections.position + 1) % endpoints.length
+    yield* Backoff.exponential(Math.floor(failures / endpoints.length))
   })
-
-  const wantsLeader = () =>
-    endpoints.length > 1 && leader === undefined && home !== undefined && home.leadershipReports > 0 &&
-    !home.isLeading &&
-    home.detours >= Limits.detoursMax
-
-  /** Connects to the other endpoints one by one. */
-  const findLeader = Effect.gen(function*() {
-    for (
-      let offset = 1;
-      offset < endpoints.length && sessions.size < Limits.connectionsMax && wantsLeader();
-      offset++
-    ) {
-      const session = yield* open(endpoints[(position + offset) % endpoints.length]!, () => {})
-      yield* Effect.timeoutOption(Deferred.await(session.reported), greeter.connectMillis)
-      if (session.isLeading && !session.hasLeft && wantsLeader()) return session
-      session.leave()
-    }
-    return undefined
-  })
-
-  const follow = Effect.gen(function*() {
-    let attempts = 0
-    while (true) {
-      yield* until(wantsLeader, leaderWanted)
-      const found = yield* findLeader
-      if (found !== undefined) {
-        attempts = 0
-        leader = found
-        route()
-        yield* Deferred.await(found.left)
-        if (leader === found) leader = undefined
-        route()
-      }
-      if (home !== undefined) home.detours = 0
-      const hasNews = yield* Effect.raceFirst(
-        Effect.as(backoff(attempts++, Limits.searchMaxMillis), false),
-        Effect.as(leaderChanged.wait, true)
-      )
-      if (hasNews) attempts = 0
-    }
-  })
-
-  const openSession = Effect.gen(function*() {
-    let attempts = 0
-    let at = 0
-    while (true) {
-      yield* until(() => calls.needsSession, calls.sessionWanted)
-      at = attempts === 0 ? position : (at + 1) % endpoints.length
-      const opened = yield* Effect.result(admin.call([endpoints[at]!], {
-        // if a session opens and the reply is lost, the session does no harm
-        kind: "question",
-        timeoutMillis: Limits.attemptMillis + (greeter.hasLogin ? Limits.loginMillis : 0),
-        // Most clients make no other admin call, and should not take a second place at the port.
-        keepMillis: 0,
-        isOnce: true,
-        use: (client, timeoutMillis) => client.SessionOpen({ timeoutMillis })
-      }))
-      if (opened._tag === "Success") {
-        attempts = 0
-        const { index, term } = opened.success
-        calls.sessionOpened({ index, term })
-      } else {
-        const { detail, message } = opened.failure
-        if (detail === "PermissionDenied" || (detail === "Untrusted" && greeter.hasLogin)) {
-          calls.failQueued(opened.failure)
-        } else calls.unreachable(message)
-        yield* backoff(Math.floor(attempts++ / endpoints.length), Limits.backoffMaxMillis)
-      }
-    }
-  })
-
-  const callsOut = function*(): Iterable<ReadonlyArray<Call>> {
-    for (const session of sessions) yield* session.callsOut()
-  }
-  const isWaiting = () => {
-    for (const session of sessions) if (session.isWaiting) return true
-    return false
-  }
-  const sweep = Effect.suspend(() =>
-    calls.size === 0 && !isWaiting()
-      ? calls.started.wait
-      : Effect.map(Effect.sleep(Limits.sweepMillis), () => {
-        const now = nowUnsafe()
-        const mayLeave = endpoints.length > 1 && sessions.size < Limits.connectionsMax
-        for (const session of sessions) session.check(now, mayLeave)
-        calls.sweep(now, callsOut())
-        if (wantsLeader()) leaderWanted.raise()
-      })
-  )
-
-  // runs after the fibers below and their connections have ended
-  yield* Effect.addFinalizer((exit) =>
-    Effect.sync(() => {
-      for (const batch of callsOut()) calls.lost(batch, "the client was closed", nowUnsafe())
-      const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
-      calls.close(error instanceof ClientError ? error.message : undefined)
-    })
-  )
-  yield* Effect.forkScoped(Effect.forever(next))
-  yield* Effect.forkScoped(follow)
-  yield* Effect.forkScoped(openSession)
-  yield* Effect.forkScoped(Effect.forever(sweep))
-
-  return { calls, endpoint: () => endpoints[position]! }
-})
+}
