@@ -502,16 +502,16 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "leases: renew without a majority",
     breaks: [held],
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
+    file: "libs/kv/src/expiry/LeaseRenewal.ts",
     find: "    yield* raft.readBarrier({ timeoutMillis })\n    while (true) {",
     replace: "    while (true) {"
   },
   {
     name: "leases: renew one that is being ended",
     breaks: [held],
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
-    find: "watch.isEnding ? undefined : renewed",
-    replace: "watch.id === 0 ? undefined : renewed"
+    file: "libs/kv/src/expiry/LeaseRenewal.ts",
+    find: "deadline.isEnding ? undefined : renewed",
+    replace: "deadline.id === 0 ? undefined : renewed"
   },
   {
     name: "leases: let a time to live end within its last second",
@@ -523,9 +523,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "leases: forget to end them",
     breaks: liveness,
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
-    find: "      yield* endDue(reign)\n",
-    replace: "      reign.takeDue(now())\n"
+    file: "libs/kv/src/expiry/LeaseExpiry.ts",
+    find: "      yield* endDue(context, deadlines)\n",
+    replace: "      deadlines.takeDue(now())\n"
   },
   {
     name: "watches: believe a progress that was sent before the watch began",
@@ -551,7 +551,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: go on after a compaction",
     breaks: delivered,
-    file: "libs/kv/src/watch/WatchStream.ts",
+    file: "libs/kv/src/watch/WatchCatchUp.ts",
     find: "watch.next >= revision",
     replace: "watch.next >= 0"
   },

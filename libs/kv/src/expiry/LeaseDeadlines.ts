@@ -1,8 +1,8 @@
-/** What a leader knows about the time of the leases, for one term. Mutable, owned by `LeaseKeeper`. */
+/** The deadlines of the leases by the leader's clock, for one term. Mutable, owned by `LeaseExpiry`. */
 import { isTimed, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 
-export interface Watch {
+export interface Deadline {
   readonly id: number
   /** `Terms.index` of the lease. */
   readonly index: number
@@ -12,7 +12,7 @@ export interface Watch {
   /** It is being ended, and cannot be renewed any more. */
   isEnding: boolean
   /** The number of checkpoints that the leader has proposed, and how many of them a renewal has removed. */
-  notes: number
+  checkpoints: number
   cleared: number
   slot: number
 }
@@ -20,9 +20,9 @@ export interface Watch {
 export class LeaseDeadlines {
   readonly term: number
   readonly table: LeaseTable
-  private readonly watches = new Map<number, Watch>()
+  private readonly deadlines = new Map<number, Deadline>()
   /** Leases by the time at which they have to be looked at. One that was renewed meanwhile is planned again then. */
-  private readonly slots = new Map<number, Set<Watch>>()
+  private readonly slots = new Map<number, Set<Deadline>>()
   private nextSlot: number
   private nextCheckpoint: number
   /** The store's clock in milliseconds, and when it was last moved; undefined while no keys need it. */
@@ -38,27 +38,27 @@ export class LeaseDeadlines {
     this.nextCheckpoint = now + Limits.leaseCheckpointMillis
   }
 
-  get(id: number): Watch | undefined {
-    const watch = this.watches.get(id)
-    return watch?.index === this.table.get(id)?.index ? watch : undefined
+  get(id: number): Deadline | undefined {
+    const deadline = this.deadlines.get(id)
+    return deadline?.index === this.table.get(id)?.index ? deadline : undefined
   }
 
   /** Takes note of a lease that began, ended, or is new to this leader. */
   follow(id: number, now: number): void {
     if (isTimed(id)) return
     const terms = this.table.get(id)
-    const before = this.watches.get(id)
+    const before = this.deadlines.get(id)
     if (before !== undefined && before.index === terms?.index) return
     if (before !== undefined) {
-      this.watches.delete(id)
+      this.deadlines.delete(id)
       this.leave(before)
     }
     if (terms === undefined) return
     const { index, leftMillis, ttlMillis } = terms
     const end = now + (leftMillis > 0 ? Math.min(leftMillis, ttlMillis) : ttlMillis)
-    const watch = { id, index, ttlMillis, end, isEnding: false, notes: 0, cleared: 0, slot: 0 }
-    this.watches.set(id, watch)
-    this.plan(watch, end)
+    const deadline = { id, index, ttlMillis, end, isEnding: false, checkpoints: 0, cleared: 0, slot: 0 }
+    this.deadlines.set(id, deadline)
+    this.plan(deadline, end)
   }
 
   /** After a time without leases, the slots of that time are passed over. */
@@ -67,32 +67,32 @@ export class LeaseDeadlines {
   }
 
   /** Looks at the lease after this time. */
-  plan(watch: Watch, at: number): void {
-    if (this.watches.get(watch.id) !== watch) return
-    this.leave(watch)
-    watch.slot = Math.max(slotOf(at) + 1, this.nextSlot)
-    const slot = this.slots.get(watch.slot)
-    if (slot === undefined) this.slots.set(watch.slot, new Set([watch]))
-    else slot.add(watch)
+  plan(deadline: Deadline, at: number): void {
+    if (this.deadlines.get(deadline.id) !== deadline) return
+    this.leave(deadline)
+    deadline.slot = Math.max(slotOf(at) + 1, this.nextSlot)
+    const slot = this.slots.get(deadline.slot)
+    if (slot === undefined) this.slots.set(deadline.slot, new Set([deadline]))
+    else slot.add(deadline)
   }
 
-  private leave(watch: Watch): void {
-    const slot = this.slots.get(watch.slot)
-    if (slot?.delete(watch) === true && slot.size === 0) this.slots.delete(watch.slot)
+  private leave(deadline: Deadline): void {
+    const slot = this.slots.get(deadline.slot)
+    if (slot?.delete(deadline) === true && slot.size === 0) this.slots.delete(deadline.slot)
   }
 
   /** Leases whose time is over, up to a limit. */
-  takeDue(now: number): ReadonlyArray<Watch> {
-    const due: Array<Watch> = []
+  takeDue(now: number): ReadonlyArray<Deadline> {
+    const due: Array<Deadline> = []
     for (const last = slotOf(now); this.nextSlot <= last && due.length < Limits.leaseEndsMax;) {
-      for (const watch of this.slots.get(this.nextSlot) ?? []) {
+      for (const deadline of this.slots.get(this.nextSlot) ?? []) {
         if (due.length === Limits.leaseEndsMax) return due
-        if (watch.end > now) {
-          this.plan(watch, watch.end)
+        if (deadline.end > now) {
+          this.plan(deadline, deadline.end)
           continue
         }
-        this.leave(watch)
-        due.push(watch)
+        this.leave(deadline)
+        due.push(deadline)
       }
       this.nextSlot++
     }
@@ -151,13 +151,15 @@ export class LeaseDeadlines {
   }
 
   /** Long leases that were not renewed for some time, each time that this time has passed. */
-  takeUnrenewed(now: number): ReadonlyArray<Watch> {
+  takeUnrenewed(now: number): ReadonlyArray<Deadline> {
     if (now < this.nextCheckpoint) return []
     this.nextCheckpoint = now + Limits.leaseCheckpointMillis
-    const old: Array<Watch> = []
-    for (const watch of this.watches.values()) {
-      const renewedAt = watch.end - watch.ttlMillis
-      if (!watch.isEnding && watch.end > now && now - renewedAt >= Limits.leaseCheckpointMillis) old.push(watch)
+    const old: Array<Deadline> = []
+    for (const deadline of this.deadlines.values()) {
+      const renewedAt = deadline.end - deadline.ttlMillis
+      if (!deadline.isEnding && deadline.end > now && now - renewedAt >= Limits.leaseCheckpointMillis) {
+        old.push(deadline)
+      }
     }
     return old
   }

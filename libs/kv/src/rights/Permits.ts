@@ -1,6 +1,9 @@
 /**
- * Whether rights are enough for an operation. Everything that it may do counts: all conditions and both branches of a
- * transaction, those within it, previous values, and the keys of leases.
+ * Where a right on keys is checked: whether the rights of a user are enough for an operation. Everything that it may do
+ * counts: all conditions and both branches of a transaction, those within it, previous values, and the keys of leases.
+ *
+ * Reads (`Kv`) and watches (`WatchStream`) use these checks. Writes use them twice: before they are proposed
+ * (`Proposals`), and when they are applied (`BatchApplier`), because rights may change in between.
  */
 import type { Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"

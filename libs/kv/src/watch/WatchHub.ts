@@ -1,6 +1,6 @@
 /**
  * Gives each applied change to the watches that want it. A watch is either live, and gets changes from here, or it is
- * behind, and its line reads them from the history until it is live again (`WatchStream`).
+ * behind, and its line reads them from the history until it is live again (`WatchCatchUp`).
  *
  * All watches get the changes of a revision together. Mutable; all on one thread.
  */

@@ -1,6 +1,7 @@
 /**
  * The watches of one client, and what waits for it. A watch is in `behind` while its next changes have to be read from
- * the history. That is done when the client has received everything else, so a slow client costs no memory.
+ * the history (`WatchCatchUp`). That is done when the client has received everything else, so a slow client costs no
+ * memory.
  *
  * Mutable; all on one thread.
  */
@@ -10,15 +11,16 @@ import { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import * as Access from "../users/Access.ts"
 import { compare } from "../format/Bytes.ts"
-import * as Changes from "./Changes.ts"
+import type * as Changes from "./Changes.ts"
 import * as Checks from "../command/Checks.ts"
 import * as Denial from "../rights/Denial.ts"
-import { Found, Revision } from "./WatchBatch.ts"
+import { Revision } from "./WatchBatch.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
 import { OpenWatch } from "./OpenWatch.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Failure } from "../format/StoreFailure.ts"
+import * as WatchCatchUp from "./WatchCatchUp.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 import type { StateWatchStream } from "./Watches.ts"
 import type { Rights } from "../users/Rights.ts"
@@ -28,13 +30,13 @@ export class WatchStream implements StateWatchStream {
   /** Raised when there is something to do for `next`. */
   readonly filled = new Signal()
   readonly behind = new Set<OpenWatch>()
+  readonly store: WatchedStore
+  readonly queue: WatchQueue
   /** The revision whose changes are being added, and whether there is room for them. */
   revision = 0
   isOpen = true
 
   private readonly watches = new Map<number, OpenWatch>()
-  private readonly store: WatchedStore
-  private readonly queue: WatchQueue
   private present: Revision | undefined
   private isStopped = false
   private readonly caller: () => Access.Caller
@@ -130,6 +132,12 @@ export class WatchStream implements StateWatchStream {
     this.drop(watch)
   }
 
+  /** Ends a watch whose next changes are compacted, after those that wait for the client. */
+  endCompacted(watch: OpenWatch, revision: number): void {
+    this.drop(watch)
+    this.tell({ _tag: "Compacted", id: watch.request.id, revision })
+  }
+
   /** Adds nothing more for the watch. The client still gets what waits. */
   private drop(watch: OpenWatch): void {
     const { watches } = this.store
@@ -197,82 +205,14 @@ export class WatchStream implements StateWatchStream {
       : this.takeOrWait
   )
 
+  private readonly catchUp = Effect.suspend(() => WatchCatchUp.step(this))
+
   private readonly takeOrWait: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
     if (!this.queue.isEmpty) {
       return Effect.flatMap(this.queue.take, (taken) => taken.length > 0 ? Effect.succeed(taken) : this.next)
     }
     const wait = this.behind.size > 0 ? Effect.yieldNow : Effect.andThen(this.filled.wait, Effect.yieldNow)
     return Effect.andThen(wait, this.next)
-  })
-
-  /** Gives the watches that are behind their next changes. Those that have all become live. */
-  private readonly catchUp: Effect.Effect<void, Failure> = Effect.suspend(() => {
-    const { begun, recent } = this.store.watches
-    const far: Array<OpenWatch> = []
-    const near: Array<OpenWatch> = []
-    for (const watch of this.behind) {
-      if (watch.next > begun) this.rejoin(watch)
-      else (watch.next >= recent!.first ? near : far).push(watch)
-    }
-    if (near.length > 0) this.catchUpFromMemory(near)
-    return far.length === 0 ? Effect.void : this.catchUpFromStorage(far)
-  })
-
-  private rejoin(watch: OpenWatch): void {
-    this.behind.delete(watch)
-    this.store.watches.join(watch)
-  }
-
-  private catchUpFromMemory(watches: ReadonlyArray<OpenWatch>): void {
-    const { begun, recent } = this.store.watches
-    const found = new Found(watches)
-    let next = begun + 1
-    let passed = 0
-    search: for (let row = recent!.find(found.first); row < recent!.end; row++) {
-      for (const change of recent!.changes(row)) {
-        if (change.revision > begun) break search
-        const isEnough = found.bytes > Limits.lineBytesMax || passed++ > Limits.watchStretchMax
-        if (isEnough && change.revision !== found.last) {
-          next = change.revision
-          break search
-        }
-        found.look(change)
-      }
-    }
-    for (const revision of found.revisions) this.queue.push(revision)
-    for (const watch of watches) {
-      watch.next = Math.max(watch.next, next)
-      if (watch.next > begun) this.rejoin(watch)
-    }
-  }
-
-  private readonly catchUpFromStorage = Effect.fnUntraced({ self: this }, function*(
-    watches: ReadonlyArray<OpenWatch>
-  ) {
-    const { store } = this
-    yield* store.readable.await
-    const { replacements } = store
-    const { begun } = store.watches
-    const first = watches.reduce((first, watch) => Math.min(first, watch.next), begun)
-    let { changes, next } = yield* Changes.read(store.storage, first)
-    if (changes.length === 0) {
-      // They may not be stored yet. A new store has a revision without changes, and a damaged one may have several.
-      yield* store.settled
-      ;({ changes, next } = yield* Changes.read(store.storage, first))
-      if (changes.length === 0) next = begun + 1
-    }
-    if (store.replacements !== replacements) return
-    const { compactedRevision: revision } = store.meta
-    const left = watches.filter((watch) => {
-      if (!watch.isOpen || watch.next >= revision) return watch.isOpen
-      this.drop(watch)
-      this.tell({ _tag: "Compacted", id: watch.request.id, revision })
-      return false
-    })
-    const found = new Found(left)
-    for (const change of changes) found.look(change)
-    for (const each of found.revisions) this.queue.push(each)
-    for (const watch of left) watch.next = Math.max(watch.next, next)
   })
 }
 
