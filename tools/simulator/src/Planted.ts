@@ -151,7 +151,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "forget the vote on restart",
     breaks: votes,
-    file: "libs/raft/src/node/Node.ts",
+    file: "libs/raft/src/node/Assembly.ts",
     find: "hardState: log.hardState,",
     replace: "hardState: { term: log.hardState.term, vote: \"\" },"
   },

@@ -1,0 +1,42 @@
+/** The status of a member, as its callers see it. */
+import { Option } from "effect"
+import * as ClusterLevel from "../core/ClusterLevel.ts"
+import type { Core } from "../core/Core.ts"
+import type { MemberId } from "../core/Entry.ts"
+import * as Lease from "../core/Lease.ts"
+import * as Quorum from "../core/Quorum.ts"
+import type { NodeContext } from "../loop/NodeContext.ts"
+import type { Status } from "../RaftService.ts"
+
+export const statusOf = (member: NodeContext, time: number): Status => {
+  const { core } = member
+  const damage = member.damagedState.error
+  return {
+    id: core.id,
+    role: core.role,
+    term: core.term,
+    leader: leaderOf(core),
+    commitIndex: core.commitIndex,
+    appliedIndex: core.appliedIndex,
+    lastIndex: core.log.lastIndex,
+    previousIndex: core.log.previousIndex,
+    configuration: core.configuration,
+    level: levelOf(core),
+    levelHeldBackBy: ClusterLevel.heldBackBy(core),
+    copies: Quorum.copies(core.configuration),
+    peers: Array.from(core.role === "Leader" ? core.progress.values() : [], (progress) => ({
+      id: progress.id,
+      matchIndex: progress.match,
+      active: progress.isActive(time, core.settings.electionTimeoutMillis)
+    })),
+    hasLease: Lease.holds(core, time),
+    removed: member.removed,
+    ...damage === undefined ? {} : { damage: damage.message }
+  }
+}
+
+/** The level that is committed, and so can no longer be undone. */
+export const levelOf = (core: Core): number => ClusterLevel.of(core.configurations[0]!.configuration)
+
+export const leaderOf = (core: Core): Option.Option<MemberId> =>
+  core.leader === "" ? Option.none() : Option.some(core.leader)
