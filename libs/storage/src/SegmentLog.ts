@@ -8,14 +8,15 @@
  *
  * Conflicting entries are not erased. The entries that replace them are appended (Raft paper §5.3).
  */
-import { type LogIndex, LogStore } from "@dkv/raft"
-import { Duration, Effect, Latch, Layer, type Scope, Semaphore } from "effect"
+import { LogStore } from "@dkv/raft"
+import { Effect, Layer, type Scope, Semaphore } from "effect"
 import { Disk, type DiskError } from "./Disk.ts"
+import { IdleMarks } from "./IdleMarks.ts"
 import * as Limits from "./Limits.ts"
-import * as LogFormat from "./LogFormat.ts"
 import { recover, toLogError } from "./LogRecovery.ts"
-import { file, type Segment } from "./Segment.ts"
 import * as PendingSnapshotFile from "./PendingSnapshotFile.ts"
+import type { Segment } from "./Segment.ts"
+import { dropSegments, startBehind } from "./SegmentCompaction.ts"
 import * as SegmentReader from "./SegmentReader.ts"
 import { type Change, SegmentWriter } from "./SegmentWriter.ts"
 
@@ -69,9 +70,7 @@ export const make: (
      */
     let failure: LogStore.LogStoreError | undefined
     let durableLast = shape.lastIndex
-    let batches = 0
-    let markWanted = false
-    const markLatch = yield* Latch.make()
+    const idleMarks = new IdleMarks()
 
     const poison = (error: DiskError): Effect.Effect<never, LogStore.LogStoreError> => {
       failure = toLogError(error)
@@ -85,31 +84,10 @@ export const make: (
       return Effect.die(cause)
     }
 
-    const settle = (changes: ReadonlyArray<Change>, encodedBytes: number): void => {
-      const active = segments[segments.length - 1]!
-      let offset = active.bytes + LogFormat.markBytes
-      for (const change of changes) {
-        switch (change._tag) {
-          case "Append":
-            for (const entry of change.entries) {
-              file(segments, entry.index, offset, entry.bytes)
-              offset += LogFormat.entryBytes(entry.bytes)
-            }
-            break
-          case "HardState":
-            offset += LogFormat.hardStateBytes(change.hardState)
-            break
-          case "Reset":
-            for (const segment of segments) segment.cut(0)
-            offset += LogFormat.positionBytes
-            break
-          case "Start":
-            offset += LogFormat.positionBytes
-        }
-      }
-      active.bytes += encodedBytes
+    const settle = (changes: ReadonlyArray<Change>, writtenBytes: number): void => {
+      writer.settle(changes, writtenBytes)
       durableLast = shape.lastIndex
-      batches++
+      idleMarks.countBatch()
     }
 
     const commit = (changes: ReadonlyArray<Change>): Effect.Effect<void, LogStore.LogStoreError> =>
@@ -126,48 +104,12 @@ export const make: (
     const exclusive = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
       Effect.uninterruptible(oneAtATime.withPermit(effect))
 
-    /**
-     * Removes the oldest segments that contain no live entries. This needs no sync: the log contains its new start, and
-     * a segment that reappears after a crash is removed on start.
-     */
-    const dropSegments = Effect.fnUntraced(function*() {
-      const kept = segments.findIndex((segment, at) =>
-        at === segments.length - 1 || (segment.count > 0 && segment.last > shape.previousIndex)
-      )
-      for (const segment of segments.slice(0, kept)) {
-        yield* disk.unlink(segment.path)
-        segments.shift()
-        segment.dropped = true
-        yield* SegmentReader.closeDropped(segment)
-      }
-    })
-    const dropGivenUp = Effect.suspend(() => Effect.catch(dropSegments(), poison))
+    const dropCompacted = Effect.suspend(() => Effect.catch(dropSegments(disk, segments, shape), poison))
 
-    const mark = exclusive(commit([]))
-    /**
-     * Writes a mark unless there was another batch. A write may take longer than `idleMarkMillis`; its batch is then
-     * marked later.
-     */
-    const markUnlessBusy = (seen: number) =>
-      exclusive(Effect.suspend(() => {
-        if (batches !== seen) return Effect.void
-        markLatch.closeUnsafe()
-        markWanted = false
-        return commit([])
-      }))
-    const idleMarks = Effect.gen(function*() {
-      while (true) {
-        yield* markLatch.await
-        const seen = batches
-        yield* Effect.sleep(Duration.millis(Limits.idleMarkMillis))
-        if (batches === seen) yield* markUnlessBusy(seen)
-      }
-    })
-
-    if (segments.length > 0) yield* dropGivenUp
-    if (segments.length === 0 || unmarked) yield* mark
+    if (segments.length > 0) yield* dropCompacted
+    if (segments.length === 0 || unmarked) yield* exclusive(commit([]))
     // A failure is stored in `failure`, and the next call returns it.
-    yield* Effect.forkScoped(Effect.ignore(idleMarks))
+    yield* Effect.forkScoped(Effect.ignore(idleMarks.run(exclusive, commit([]))))
 
     const recovered: LogStore.Recovered = {
       hardState: shape.hardState,
@@ -183,12 +125,9 @@ export const make: (
       write: (writes) =>
         exclusive(Effect.suspend(() => {
           if (writes.length === 0 && failure === undefined) return Effect.void
-          if (!markWanted) {
-            markWanted = true
-            markLatch.openUnsafe()
-          }
+          idleMarks.want()
           const written = commit(writes)
-          return writes.some((write) => write._tag === "Reset") ? Effect.andThen(written, dropGivenUp) : written
+          return writes.some((write) => write._tag === "Reset") ? Effect.andThen(written, dropCompacted) : written
         })),
       read: (from, to, bytesMax) =>
         Effect.suspend(() => {
@@ -204,7 +143,7 @@ export const make: (
           const start = startBehind(segments, Math.min(index, durableLast))
           if (start === undefined || start <= shape.previousIndex) return Effect.sync(position)
           return commit([{ _tag: "Start", index: start, term: shape.termAt(start) }]).pipe(
-            Effect.andThen(dropGivenUp),
+            Effect.andThen(dropCompacted),
             Effect.map(position)
           )
         })),
@@ -216,14 +155,3 @@ export const make: (
 
 export const layer = (options: Options): Layer.Layer<LogStore.LogStore, LogStore.LogStoreError, Disk> =>
   Layer.effect(LogStore.LogStore, make(options))
-
-/** Returns the last entry of the segments that contain no entry after `index`. */
-const startBehind = (segments: ReadonlyArray<Segment>, index: LogIndex): LogIndex | undefined => {
-  let start: LogIndex | undefined
-  for (const segment of segments.slice(0, -1)) {
-    if (segment.count === 0) continue
-    if (segment.last > index) break
-    start = segment.last
-  }
-  return start
-}

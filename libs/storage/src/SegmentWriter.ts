@@ -10,7 +10,7 @@ import { Disk, type DiskError } from "./Disk.ts"
 import * as Limits from "./Limits.ts"
 import * as LogFormat from "./LogFormat.ts"
 import type { LogShape } from "./LogShape.ts"
-import { Segment } from "./Segment.ts"
+import { file, Segment } from "./Segment.ts"
 
 /** A write to the log, or a new start of the log after compaction. */
 export type Change = LogStore.LogWrite | { readonly _tag: "Start"; readonly index: number; readonly term: number }
@@ -94,6 +94,33 @@ export class SegmentWriter {
     const filled = Math.max(end, Math.min(step, this.#options.segmentBytes))
     active.filledBytes = filled
     return active.file.write(active.bytes, filled === end ? [encoded] : [encoded, zeros.subarray(0, filled - end)])
+  }
+
+  /** Adds a batch that was written to the segments, so that its entries can be read. */
+  settle(changes: ReadonlyArray<Change>, writtenBytes: number): void {
+    const segments = this.#segments
+    const active = this.#active!
+    let offset = active.bytes + LogFormat.markBytes
+    for (const change of changes) {
+      switch (change._tag) {
+        case "Append":
+          for (const entry of change.entries) {
+            file(segments, entry.index, offset, entry.bytes)
+            offset += LogFormat.entryBytes(entry.bytes)
+          }
+          break
+        case "HardState":
+          offset += LogFormat.hardStateBytes(change.hardState)
+          break
+        case "Reset":
+          for (const segment of segments) segment.cut(0)
+          offset += LogFormat.positionBytes
+          break
+        case "Start":
+          offset += LogFormat.positionBytes
+      }
+    }
+    active.bytes += writtenBytes
   }
 
   /** Removes the part of a batch that a full disk has accepted, so that it does not reappear after a restart. */
