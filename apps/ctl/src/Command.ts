@@ -1,6 +1,5 @@
 /** The command `dkvctl` with its subcommands. */
 import { Command } from "effect/cli"
-import * as AccountCommands from "./admin/AccountCommands.ts"
 import { backupSave, backupVerify } from "./admin/BackupCommands.ts"
 import * as CertCommands from "./cert/CertCommands.ts"
 import { compact } from "./keys/CompactCommand.ts"
@@ -14,6 +13,10 @@ import { exportKeys, importKeys } from "./transfer/TransferCommands.ts"
 import { transaction } from "./keys/TransactionCommand.ts"
 import * as LockCommands from "./leases/LockCommands.ts"
 import { watch } from "./keys/WatchCommand.ts"
+import * as AuthCommands from "./users/AuthCommands.ts"
+import * as LoginCommands from "./users/LoginCommands.ts"
+import * as RoleCommands from "./users/RoleCommands.ts"
+import * as UserCommands from "./users/UserCommands.ts"
 
 /** Help indents the first line only. */
 const description = `Reads and writes the keys of a dkv cluster, and manages its members.
@@ -64,7 +67,10 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       CertCommands.create,
       CertCommands.user,
       CertCommands.revoke,
-      ...AccountCommands.commands,
+      ...AuthCommands.commands,
+      ...UserCommands.commands,
+      ...RoleCommands.commands,
+      ...LoginCommands.commands,
       gossip
     ]),
     Command.withExamples([

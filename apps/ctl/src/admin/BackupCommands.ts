@@ -15,6 +15,7 @@ import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
 import * as CallDeadline from "../cluster/CallDeadline.ts"
 import * as WholeFile from "../terminal/WholeFile.ts"
+import * as ClusterAnswers from "./ClusterAnswers.ts"
 
 const file = (description: string) => Argument.String("file").pipe(Argument.withDescription(description))
 
@@ -71,7 +72,10 @@ export const backupSave = Command.make(
         ({ cause, message, reason }) =>
           Effect.fail(new ClusterError({ reason, message: `nothing was saved: ${message}`, cause }))
       ))
-      yield* Answer.print(format, Answer.backup(about, `${path} has revision ${about.revision}, ${sizeText(bytes)}\n`))
+      yield* Answer.print(
+        format,
+        ClusterAnswers.backup(about, `${path} has revision ${about.revision}, ${sizeText(bytes)}\n`)
+      )
     }))
 ).pipe(
   Command.withDescription(
@@ -94,7 +98,7 @@ export const backupVerify = Command.make(
     const { member, revision, savedAt, version } = about
     yield* Answer.print(
       format,
-      Answer.backup(
+      ClusterAnswers.backup(
         about,
         `${path} is whole: revision ${revision}, saved by ${member} (dkv ${version}) at ${savedAt}\n`
       )

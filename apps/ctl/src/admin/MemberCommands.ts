@@ -8,6 +8,8 @@ import { Failure } from "../Failure.ts"
 import * as Limits from "../Limits.ts"
 import * as Session from "../Session.ts"
 import { defaultPort, UsageError } from "../Settings.ts"
+import * as ClusterAnswers from "./ClusterAnswers.ts"
+import * as StatusAnswers from "./StatusAnswers.ts"
 
 const defaultPeerPort = 2380
 
@@ -23,7 +25,7 @@ export const list = Command.make(
   {},
   () =>
     Session.run(({ format }, cluster) =>
-      Effect.flatMap(cluster.members, (members) => Answer.print(format, Answer.members(members)))
+      Effect.flatMap(cluster.members, (members) => Answer.print(format, ClusterAnswers.members(members)))
     )
 ).pipe(
   Command.withDescription(
@@ -87,7 +89,7 @@ export const join = Command.make(
       })
       yield* Answer.printChange(
         format,
-        Answer.member(
+        ClusterAnswers.member(
           joined,
           `${joined.name} (${joined.id}) is a ${joined.role} now${whatNext(joined)}`
         )
@@ -110,7 +112,7 @@ export const leave = Command.make(
     Session.run(({ format }, cluster) =>
       Effect.flatMap(
         cluster.leave(given.member, given.force),
-        (members) => Answer.printChange(format, Answer.members(members))
+        (members) => Answer.printChange(format, ClusterAnswers.members(members))
       )
     )
 ).pipe(
@@ -128,7 +130,7 @@ export const promote = Command.make(
     Session.run(({ format }, cluster) =>
       Effect.flatMap(
         cluster.promote(given.member, given.force),
-        (members) => Answer.printChange(format, Answer.members(members))
+        (members) => Answer.printChange(format, ClusterAnswers.members(members))
       )
     )
 ).pipe(
@@ -161,7 +163,7 @@ export const update = Command.make(
       }
       const members = yield* cluster.update(given.member, { priority })
       const simple = `${given.member} has priority ${priority} now\n`
-      yield* Answer.printChange(format, { ...Answer.members(members), simple })
+      yield* Answer.printChange(format, { ...ClusterAnswers.members(members), simple })
     }))
   })
 ).pipe(
@@ -188,7 +190,7 @@ export const transfer = Command.make(
     Session.run(({ format }, cluster) =>
       Effect.flatMap(
         cluster.transfer(given.member),
-        (leader) => Answer.printChange(format, Answer.member(leader, `${leader.name} (${leader.id}) leads now`))
+        (leader) => Answer.printChange(format, ClusterAnswers.member(leader, `${leader.name} (${leader.id}) leads now`))
       )
     )
 ).pipe(
@@ -211,13 +213,15 @@ export const status = Command.make(
         endpoints,
         (endpoint) =>
           cluster.status(endpoint).pipe(
-            Effect.map((found): Answer.Health => ({ endpoint, status: found })),
-            Effect.catch((error) => Effect.succeed<Answer.Health>({ endpoint, status: { error: error.message } }))
+            Effect.map((found): StatusAnswers.Health => ({ endpoint, status: found })),
+            Effect.catch((error) =>
+              Effect.succeed<StatusAnswers.Health>({ endpoint, status: { error: error.message } })
+            )
           ),
         { concurrency: Limits.statusConcurrency }
       )
-      yield* Answer.print(format, Answer.health(all))
-      const clusters = Answer.clustersOf(all)
+      yield* Answer.print(format, StatusAnswers.health(all))
+      const clusters = StatusAnswers.clustersOf(all)
       if (clusters.size > 1) {
         const places = Array.from(clusters.values(), (endpoints) => endpoints.join(" and "))
         return yield* Failure.of(

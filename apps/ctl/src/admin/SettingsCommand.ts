@@ -7,6 +7,7 @@ import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
+import * as ClusterAnswers from "./ClusterAnswers.ts"
 
 /** The size of the flag. Warns if the unit seems to be missing. */
 const spaceOf = Effect.fnUntraced(function*(text: string) {
@@ -88,7 +89,7 @@ export const settings = Command.make(
         ...Option.isSome(historyRevisions) && { historyRevisions: historyRevisions.value },
         ...Option.isSome(spaceLimit) && { spaceBytesMax: yield* spaceOf(spaceLimit.value) }
       }
-      const answer = Answer.settings(yield* cluster.settings({ ...changes, ...history }))
+      const answer = ClusterAnswers.settings(yield* cluster.settings({ ...changes, ...history }))
       yield* Object.keys({ ...changes, ...history }).length > 0
         ? Answer.printChange(format, answer)
         : Answer.print(format, answer)

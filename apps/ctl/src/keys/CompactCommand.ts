@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import * as Session from "../Session.ts"
 
@@ -16,7 +17,7 @@ export const compact = Command.make(
   Effect.fnUntraced(function*(given) {
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const revision = yield* ReadFlags.valueOf("compact", given.revision)
-      yield* Answer.printChange(format, Answer.compacted(yield* cluster.compact(revision)))
+      yield* Answer.printChange(format, KeyAnswers.compacted(yield* cluster.compact(revision)))
     }))
   })
 ).pipe(

@@ -8,6 +8,7 @@ import { Failure } from "../Failure.ts"
 import * as Habits from "../Habits.ts"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import { Screen } from "../terminal/Screen.ts"
@@ -54,7 +55,7 @@ export const get = Command.make(
           `there is no key ${given.key}${Habits.ifPattern(given.key, "range")}`
         )
       }
-      yield* Answer.print(format, Answer.keyValue(found, notation))
+      yield* Answer.print(format, KeyAnswers.keyValue(found, notation))
     }))
   })
 ).pipe(
@@ -147,7 +148,7 @@ export const set = Command.make(
         ...lasting,
         ...expected !== undefined && { ifRevision: expected }
       })
-      yield* Answer.printChange(format, Answer.changed(revision, Option.none()))
+      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.none()))
     }))
   })
 ).pipe(
@@ -204,7 +205,7 @@ const deleteKey = Command.make(
         ...end !== undefined && { end },
         ...expected !== undefined && { ifRevision: expected }
       })
-      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
+      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.some(deleted)))
       const advice = deleted === 0 && Option.isSome(given.key) ? Habits.ifPattern(given.key.value, "delete") : ""
       if (advice !== "") yield* warn(`there is no such key${advice}`)
     }))

@@ -5,6 +5,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import * as ReadFlags from "./ReadFlags.ts"
@@ -124,10 +125,10 @@ export const range = Command.make(
           { ...bounds, limit: 0, reverse, details: { ...details, countOnly } },
           consistency
         )
-        return yield* Answer.print(format, Answer.count(count))
+        return yield* Answer.print(format, KeyAnswers.count(count))
       }
       const print = (kvs: ReadonlyArray<Operation.KeyValue>, revision: number) =>
-        Answer.print(format, Answer.keyValues(kvs, revision, notation, given.keysOnly))
+        Answer.print(format, KeyAnswers.keyValues(kvs, revision, notation, given.keysOnly))
       if (details.sortBy !== undefined) {
         const page = yield* cluster.range(
           { ...bounds, limit: limit === Infinity ? 0 : limit, reverse, details },

@@ -6,6 +6,7 @@ import * as Answer from "../Answer.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as TransactionText from "./TransactionText.ts"
 
 export const transaction = Command.make(
@@ -19,7 +20,7 @@ export const transaction = Command.make(
       const parsed = TransactionText.parse(text)
       if (Result.isFailure(parsed)) return yield* new UsageError({ message: parsed.failure })
       const result = yield* cluster.transact(parsed.success)
-      yield* Answer.printChange(format, Answer.transaction(result))
+      yield* Answer.printChange(format, KeyAnswers.transaction(result))
     }))
   })
 ).pipe(

@@ -9,6 +9,7 @@ import { behind, behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import type { Bounds } from "../cluster/KeyBounds.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import { revisionFlag, valueOf } from "./ReadFlags.ts"
@@ -108,7 +109,7 @@ export const watch = Command.make(
       const changes = given.initial ? presentFirst(cluster, bounds, watching) : watching(after)
       yield* Effect.forkScoped(CallDeadline.report(settings))
       if (program.length === 0) {
-        return yield* Stream.runForEach(changes, (event) => Answer.print(format, Answer.changes(event, notation)))
+        return yield* Stream.runForEach(changes, (event) => Answer.print(format, KeyAnswers.changes(event, notation)))
       }
       yield* Stream.runForEach(changes, (event) =>
         Effect.forEach(event.changes, (change) =>

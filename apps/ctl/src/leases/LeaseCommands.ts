@@ -4,10 +4,12 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as KeyAnswers from "../keys/KeyAnswers.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
+import * as LeaseAnswers from "./LeaseAnswers.ts"
 
 const id = Argument.Int("id").pipe(Argument.withDescription("The id of the lease, as lease-grant prints it"))
 
@@ -49,7 +51,7 @@ export const grant = Command.make(
       const ttlMillis = yield* leaseTimeOf(given.time, "lease-grant")
       yield* Answer.printChange(
         format,
-        Answer.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
+        LeaseAnswers.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
       )
     }))
   })
@@ -70,7 +72,7 @@ export const revoke = Command.make(
   Effect.fnUntraced(function*({ id }) {
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { deleted, revision } = yield* cluster.revokeLease(id)
-      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
+      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.some(deleted)))
     }))
   })
 ).pipe(
@@ -100,7 +102,7 @@ export const keepAlive = Command.make(
           Schedule.spaced("500 millis").pipe(Schedule.upTo({ duration: lastMillis }))
         )
         if (ttlMillis === 0) return yield* ended(id)
-        yield* Answer.print(format, Answer.granted({ id, ttlMillis }))
+        yield* Answer.print(format, LeaseAnswers.granted({ id, ttlMillis }))
         if (once) return
         lastMillis = ttlMillis
         yield* Effect.sleep(ttlMillis / 3)
@@ -123,7 +125,7 @@ export const show = Command.make(
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const lease = yield* cluster.lease(id)
       if (Option.isNone(lease)) return yield* ended(id)
-      yield* Answer.print(format, Answer.lease(id, lease.value))
+      yield* Answer.print(format, LeaseAnswers.lease(id, lease.value))
       if (lease.value.more) {
         yield* warn("these are only the first keys of the lease, as many as one reply holds")
       }
@@ -141,6 +143,6 @@ export const list = Command.make(
   {},
   () =>
     Session.run(Effect.fnUntraced(function*({ format }, cluster) {
-      yield* Answer.print(format, Answer.leases(yield* cluster.leases))
+      yield* Answer.print(format, LeaseAnswers.leases(yield* cluster.leases))
     }))
 ).pipe(Command.withDescription("Prints the ids of all leases."), Command.withShortDescription("List the leases"))

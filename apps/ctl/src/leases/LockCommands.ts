@@ -7,6 +7,7 @@ import { ClusterError } from "../cluster/Cluster.ts"
 import type { Cluster, Turn, TurnOptions } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as LeaseAnswers from "./LeaseAnswers.ts"
 import { leaseTimeOf, lifeOf } from "./LeaseCommands.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
@@ -74,7 +75,7 @@ const hold = Effect.fnUntraced(function*(
     (error) => new ClusterError({ ...error, message: `${name} is lost: ${error.message}` })
   )
   if (program.length === 0) {
-    yield* Answer.print(format, Answer.turn(name, token))
+    yield* Answer.print(format, LeaseAnswers.held(name, token))
     return yield* end
   }
   const exitCode = yield* Effect.raceFirst(
@@ -139,7 +140,7 @@ export const elect = Command.make(
         if (given.args.length > 0) return yield* wrong("--listen takes only the name of the election")
         return yield* Stream.runForEach(
           cluster.leaders(given.name),
-          (leader) => Answer.print(format, Answer.leader(given.name, leader))
+          (leader) => Answer.print(format, LeaseAnswers.leader(given.name, leader))
         )
       }
       if (value === undefined) return yield* wrong("elect needs the value that the others see: dkvctl elect NAME VALUE")

@@ -6,6 +6,7 @@ import { ClusterError } from "../cluster/Cluster.ts"
 import type { Cluster } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as KeyAnswers from "../keys/KeyAnswers.ts"
 import * as FileTrouble from "../terminal/FileTrouble.ts"
 import * as ForeignExport from "./ForeignExport.ts"
 import type { ImportRecord, Pair } from "../cluster/ImportRecord.ts"
@@ -179,7 +180,7 @@ export const importKeys = Command.make(
             Effect.fail(Failure.of(ExitCode.failed, `nothing was imported: ${path}, line ${line}: ${message}`))
         )
       }
-      yield* Answer.printChange(format, Answer.count(yield* putAll(cluster, Stream.tap(pairs, warningOnce()))))
+      yield* Answer.printChange(format, KeyAnswers.count(yield* putAll(cluster, Stream.tap(pairs, warningOnce()))))
     }))
   })
 ).pipe(
