@@ -4,7 +4,7 @@
  *
  * The rule: a cluster is founded only once. Only the first listed member founds it, and only when all others have
  * answered that they belong to no cluster. So a member that lost its disk, even the first one, finds the others in a
- * cluster and asks to be added again.
+ * cluster. `takePart` notices the loss, and the member asks to be added again (`LostDisk`).
  */
 import { Configuration } from "@dkv/raft"
 import { Option } from "effect"
@@ -109,6 +109,7 @@ export const takePart = (
       answers.some(({ answer }) => answer.initialCluster?.includes(listText([options])[0]!))
     if (options.joins !== true && !(isListed && removed !== undefined)) return wait(unknownToCluster(options))
   }
+  // Unless this member is new, the cluster has its name with another id: it has lost its disk.
   return { _tag: "Rejoin", clusterId, via: answers.map(({ listed }) => listed.peerAddress), configuration, isNew }
 }
 

@@ -8,6 +8,7 @@ import { Control } from "@dkv/transport"
 import { Effect, Option } from "effect"
 import type { Scope } from "effect"
 import * as Admission from "../membership/Admission.ts"
+import * as LostDisk from "../membership/LostDisk.ts"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import type { Answer, Request } from "../control/ControlMessage.ts"
 import * as LeaseForwarding from "./LeaseForwarding.ts"
@@ -200,7 +201,7 @@ const join = Effect.fnUntraced(function*(self: MemberIdentity, request: ControlM
   const status = yield* node.status
   if (status.role === "Leader") {
     const unreachable = request.isNew === true ? yield* Admission.dialBack(self, request.member) : undefined
-    return unreachable ?? (yield* Admission.readmit(self, node, yield* node.status, request))
+    return unreachable ?? (yield* LostDisk.readmit(self, node, yield* node.status, request))
   }
   const leader = Option.flatMapNullishOr(status.leader, (id) => Configuration.find(status.configuration, id))
   if (request.forwarded || Option.isNone(leader)) return ControlMessage.refused("NotReady", "no leader is known")

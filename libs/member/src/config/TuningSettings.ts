@@ -1,0 +1,122 @@
+/** The settings that tune a member: backups, timeouts, the size of its Raft log, and its log level. */
+import { SizeText, TimeText } from "@dkv/protocol"
+import { Result } from "effect"
+import * as Limits from "../Limits.ts"
+import { type Given, type MemberConfigError, wrong } from "./GivenSettings.ts"
+import { logLevels, settings } from "./MemberSettings.ts"
+import type { Setting, SettingKey } from "./MemberSettings.ts"
+
+const electionTimeoutMillisMax = 60_000
+const logMaxBytesMin = 64 * 1024
+
+type LogLevelName = (typeof logLevels)[number]
+
+export interface Tuning {
+  readonly backupInterval?: number
+  readonly backupDirectory?: string
+  readonly electionTimeoutMillis: number
+  readonly heartbeatMillis: number
+  readonly logMaxBytes: number
+  readonly logRetainEntries: number
+  readonly logLevel: LogLevelName
+}
+
+export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
+  Result.gen(function*() {
+    return {
+      ...yield* backups(given),
+      ...yield* timeouts(given),
+      logMaxBytes: yield* size(given, "logMaxBytes", logMaxBytesMin),
+      logRetainEntries: yield* count(given, "logRetainEntries", 0),
+      logLevel: yield* logLevel(given)
+    }
+  })
+
+const time = (given: Given, key: SettingKey): Result.Result<number, MemberConfigError> => {
+  const text = given.text(key)
+  const parsed = TimeText.parse(text)
+  return parsed === undefined
+    ? wrong(`${given.from(key)} "${text}" is no time: write for example ${(settings[key] as Setting).default}`)
+    : Result.succeed(parsed.millis)
+}
+
+const count = (given: Given, key: SettingKey, min: number): Result.Result<number, MemberConfigError> => {
+  const text = given.text(key)
+  const value = Number(text)
+  return /^\d{1,12}$/.test(text) && value >= min
+    ? Result.succeed(value)
+    : wrong(
+      `${given.from(key)} "${text}" is no number from ${min} up: write for example ${
+        (settings[key] as Setting).default
+      }`
+    )
+}
+
+const size = (given: Given, key: SettingKey, min: number): Result.Result<number, MemberConfigError> => {
+  const text = given.text(key)
+  const bytes = SizeText.parse(text)
+  return bytes !== undefined && bytes >= min
+    ? Result.succeed(bytes)
+    : wrong(`${given.from(key)} "${text}" is no size from ${min} bytes up: write for example 64MiB or 1GB`)
+}
+
+const backups = (
+  given: Given
+): Result.Result<Pick<Tuning, "backupInterval" | "backupDirectory">, MemberConfigError> =>
+  Result.gen(function*() {
+    const [from, text] = [given.from("backupInterval"), given.text("backupInterval")]
+    // A script may have a variable `DKV_BACKUP_DIR` of its own, so only the flag is refused.
+    if (!given.has("backupInterval") && given.has("backupDir") && given.from("backupDir").startsWith("--")) {
+      return yield* wrong("--backup-dir needs --backup-interval: add for example --backup-interval 1h")
+    }
+    const backupInterval = TimeText.parse(text)?.millis
+    if (backupInterval === 0) return {}
+    if (backupInterval === undefined || backupInterval < Limits.backupIntervalMillisMin) {
+      return yield* wrong(
+        `${from} "${text}" is no time from ${Limits.backupIntervalMillisMin} ms up: write for example 1h, or 0 for no backups`
+      )
+    }
+    return { backupInterval, ...given.has("backupDir") && { backupDirectory: given.text("backupDir") } }
+  })
+
+const timeouts = (
+  given: Given
+): Result.Result<Pick<Tuning, "electionTimeoutMillis" | "heartbeatMillis">, MemberConfigError> =>
+  Result.gen(function*() {
+    const electionTimeoutMillis = yield* time(given, "electionTimeout")
+    const heartbeatMillis = yield* time(given, "heartbeatInterval")
+    const [election, heartbeat] = [given.from("electionTimeout"), given.from("heartbeatInterval")]
+    if (heartbeatMillis < 1) return yield* wrong(`${heartbeat} ${heartbeatMillis} is too short: at least 1 ms`)
+    if (electionTimeoutMillis < 5 * heartbeatMillis) {
+      return yield* wrong(
+        `${election} ${electionTimeoutMillis} ms is too short for ${heartbeat} ${heartbeatMillis} ms: at least 5 times as long`
+      )
+    }
+    if (electionTimeoutMillis > electionTimeoutMillisMax) {
+      return yield* wrong(
+        `${election} ${electionTimeoutMillis} ms is too long: at most ${electionTimeoutMillisMax} ms`
+      )
+    }
+    return { electionTimeoutMillis, heartbeatMillis }
+  })
+
+/** Names that other programs use for the same levels. */
+const levelNames: Readonly<Record<string, LogLevelName>> = {
+  all: "trace",
+  information: "info",
+  warning: "warn",
+  err: "error",
+  fatal: "error",
+  panic: "error",
+  off: "none",
+  silent: "none"
+}
+
+const logLevel = (given: Given): Result.Result<LogLevelName, MemberConfigError> => {
+  const text = given.text("logLevel")
+  const name = text.toLowerCase()
+  const level = logLevels.find((each) => each === name) ?? levelNames[name]
+  return level === undefined
+    ? wrong(`${given.from("logLevel")} "${text}" is unknown: it is one of ${logLevels.join(", ")}`)
+    : Result.succeed(level)
+}
