@@ -1,5 +1,5 @@
 /** A result in the three formats of `-w`: for people and pipes, for programs, and as a table. */
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import { Screen } from "./terminal/Screen.ts"
@@ -37,3 +37,11 @@ export const printChange = (format: Format, answer: Answer): Effect.Effect<void,
     ({ message }) =>
       Failure.of(ExitCode.unknown, `the change was made, but its answer could not be printed: ${message}`)
   )
+
+/** A change of keys: the revision after it, and the number of deleted keys. */
+export const changed = (revision: number, deleted: Option.Option<number>): Answer => ({
+  simple: Option.match(deleted, { onNone: () => "OK\n", onSome: (count) => `${count}\n` }),
+  json: { revision, ...(Option.isSome(deleted) && { deleted: deleted.value }) },
+  head: Option.isSome(deleted) ? ["revision", "deleted"] : ["revision"],
+  rows: [[String(revision), ...Option.match(deleted, { onNone: () => [], onSome: (count) => [String(count)] })]]
+})

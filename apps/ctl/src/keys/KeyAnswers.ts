@@ -92,14 +92,6 @@ export const compacted = ({ compactedRevision, revision }: Admin.CompactView): A
   rows: [[String(revision), String(compactedRevision)]]
 })
 
-/** A change of keys: the revision after it, and the number of deleted keys. */
-export const changed = (revision: number, deleted: Option.Option<number>): Answer => ({
-  simple: Option.match(deleted, { onNone: () => "OK\n", onSome: (count) => `${count}\n` }),
-  json: { revision, ...(Option.isSome(deleted) && { deleted: deleted.value }) },
-  head: Option.isSome(deleted) ? ["revision", "deleted"] : ["revision"],
-  rows: [[String(revision), ...Option.match(deleted, { onNone: () => [], onSome: (count) => [String(count)] })]]
-})
-
 /** The path that was taken, and the results of its operations in order. */
 export const transaction = ({ results, revision, succeeded }: Operation.TransactionResult): Answer => {
   const lines = results.flatMap((result) => {

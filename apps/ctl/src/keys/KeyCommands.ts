@@ -148,7 +148,7 @@ export const set = Command.make(
         ...lasting,
         ...expected !== undefined && { ifRevision: expected }
       })
-      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.none()))
+      yield* Answer.printChange(format, Answer.changed(revision, Option.none()))
     }))
   })
 ).pipe(
@@ -205,7 +205,7 @@ const deleteKey = Command.make(
         ...end !== undefined && { end },
         ...expected !== undefined && { ifRevision: expected }
       })
-      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.some(deleted)))
+      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
       const advice = deleted === 0 && Option.isSome(given.key) ? Habits.ifPattern(given.key.value, "delete") : ""
       if (advice !== "") yield* warn(`there is no such key${advice}`)
     }))

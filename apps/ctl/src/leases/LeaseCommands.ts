@@ -4,7 +4,6 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as KeyAnswers from "../keys/KeyAnswers.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
@@ -72,7 +71,7 @@ export const revoke = Command.make(
   Effect.fnUntraced(function*({ id }) {
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { deleted, revision } = yield* cluster.revokeLease(id)
-      yield* Answer.printChange(format, KeyAnswers.changed(revision, Option.some(deleted)))
+      yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
     }))
   })
 ).pipe(
