@@ -98,7 +98,7 @@ export const shared = {
   ),
   loginToken: typed("login-token", described("login-token", "TOKEN", "Log in with a token of dkvctl login")),
   plainLogin: Flag.Boolean("plain-login").pipe(
-    Flag.withDescription("Log in at other machines without TLS, too: everybody on the way can read the password"),
+    Flag.withDescription("Log in at other machines without TLS, too: anyone on the network path can read the password"),
     Flag.withDefault(false)
   ),
   writeOut: typed(

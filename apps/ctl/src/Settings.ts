@@ -146,7 +146,7 @@ export const time = (
 const valueOf = (given: Option.Option<Typed> | undefined): Typed | undefined =>
   given?._tag === "Some" && given.value.text.trim() !== "" ? given.value : undefined
 
-/** The user and his password, as `NAME:PASSWORD` or apart, or a token. */
+/** The user and the password, as `NAME:PASSWORD` or apart, or a token. */
 const loginOf = (given: Given): Result.Result<Pick<Settings, "login" | "user" | "plainLogin">, UsageError> => {
   const plainLogin = given.plainLogin === true ? { plainLogin: true } : {}
   const [user, password, token] = [valueOf(given.user), valueOf(given.password), valueOf(given.loginToken)]

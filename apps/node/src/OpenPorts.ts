@@ -23,7 +23,7 @@ export const of = (
   const isMoving = peerTls !== undefined || clientTls !== undefined
   return ports.length === 0
     ? undefined
-    : `plain connections are accepted: everybody who reaches the port for ${
+    : `plain connections are accepted: anyone who reaches the port for ${
       ports.join(" and for ")
     } can read and change all data: ` +
       (isMoving

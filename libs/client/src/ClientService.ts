@@ -149,8 +149,8 @@ export class Client extends Context.Service<Client, AccessCalls & {
    */
   readonly follow: (range: FollowOptions) => Stream.Stream<ReadonlyMap<string, KeyValue>, ClientError>
   /**
-   * Gives up all revisions before `revision`, or else before the newest one, so that they take no disk space. They can
-   * no longer be read.
+   * Compacts the history: removes all revisions before `revision`, or else before the newest one, so that they take no
+   * disk space. They can no longer be read.
    */
   readonly compact: (revision?: number, options?: CallOptions) => Effect.Effect<Admin.CompactView, ClientError>
   /**
@@ -200,7 +200,9 @@ export interface Options {
   readonly tls?: TlsFiles | undefined
   /** The user of this client, if it has no certificate. */
   readonly login?: LoginOptions.LoginOptions | undefined
-  /** Log in at other machines without TLS, too. Everybody on the way can then read the password. Default false. */
+  /**
+   * Log in at other machines without TLS, too. Anyone on the network path can then read the password. Default false.
+   */
   readonly plainLogin?: boolean | undefined
   /** Deadline of calls without their own, as any `Duration.Input`. Default 5 seconds. */
   readonly timeout?: Duration.Input | undefined

@@ -35,7 +35,7 @@ export abstract class Connection implements Frames {
   protected lastId = 0
   protected streamsMax = Infinity
   private readonly socket: Duplex
-  /** Streams with data and credit of their own, in the order of their turns. */
+  /** Streams with data and credit of their own, in the order in which they send. */
   private readonly ready = new Set<Http2Stream>()
   private isPumping = false
   private sendWindow = initialWindowBytes
@@ -165,7 +165,7 @@ export abstract class Connection implements Frames {
     this.output.frame(Type.data, flags, id, bytes)
   }
 
-  /** Gives a stream with queued data its turns. */
+  /** Adds a stream with queued data to those that send. */
   schedule(stream: Http2Stream): void {
     this.ready.add(stream)
     this.pump()
@@ -244,7 +244,7 @@ export abstract class Connection implements Frames {
     }
   }
 
-  /** Sends one frame of each stream in turn, so that a large message does not hold up small ones. */
+  /** Sends one frame of each stream, round-robin, so that a large message does not hold up small ones. */
   private pump(): void {
     if (this.isPumping || this.ready.size === 0) return
     this.isPumping = true

@@ -38,7 +38,7 @@ const make = Effect.gen(function*() {
 
   // Without a state there is nothing to read, and the other members check what this one proposes.
   const access = () => reader.access?.() ?? Access.initial
-  const line: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys ?? [] }
+  const accessSource: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys ?? [] }
 
   const readState = (ops: ReadonlyArray<RangeOp>, answerBytesMax: number | undefined) =>
     Effect.mapError(reader.read(ops, answerBytesMax), stopped)
@@ -96,7 +96,7 @@ const make = Effect.gen(function*() {
     })
 
   const isLed = yield* watchLeader(raft)
-  const { change, compactTo, operations, send } = newOperations(raft, isLed, line)
+  const { change, compactTo, operations, send } = newOperations(raft, isLed, accessSource)
   yield* Effect.forkScoped(AutoCompaction.run(raft, reader, compactTo))
   if (reader.access !== undefined) yield* Effect.forkScoped(UsersOnly.run(raft, reader.access))
   yield* Effect.forkScoped(SpaceCount.run(raft, reader, (bytes) =>
@@ -104,7 +104,7 @@ const make = Effect.gen(function*() {
       send(bytes, { timeoutMillis: Limits.spaceCheckMillis }),
       (refusal) => refusal === undefined ? Effect.void : Effect.fail(refusal)
     )))
-  const write = propose(raft, isLed, line, writes)
+  const write = propose(raft, isLed, accessSource, writes)
   /** Whether this member has had everything that was acknowledged, since it last found a leader. */
   let isCurrent = false
   yield* Effect.forkScoped(Stream.runForEach(raft.leader, () =>
@@ -171,7 +171,7 @@ const loading = <Op, A>(
     ? effect
     : Effect.andThen(prefetch(ops.flatMap(keysOf)), effect)
 
-/** A range is not loaded before its turn. */
+/** A range is not loaded in advance. */
 const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>
   "end" in op && op.end.length > 0 ? [] : [toText(op.key, 0, op.key.length)]
 

@@ -49,12 +49,12 @@ export class KvReader extends Context.Service<KvReader, {
   readonly access?: () => Access | undefined
 
   /**
-   * Optional: opens a line of watches, which has to be closed. Undefined while there is no state. `caller` is as in
+   * Optional: opens a stream of watches, which has to be closed. Undefined while there is no state. `caller` is as in
    * `Watches`.
    */
   readonly watch?: (caller?: () => Caller) => StateWatchStream | undefined
 
-  /** Optional: tells all lines how far they are, once they have every change that is applied now. */
+  /** Optional: tells all streams how far they are, once they have every change that is applied now. */
   readonly watchProgress?: Effect.Effect<void>
 
   /** Optional: the present state as the bytes of a backup (`BackupFile` of @dkv/protocol). */

@@ -22,8 +22,8 @@ import type { Watches } from "./watch/Watches.ts"
 
 export interface CallerOption {
   /**
-   * The user who calls, or an empty text if nobody has logged in. His rights are checked while authorization is on. Without
-   * this, the program itself calls, which may do everything.
+   * The user who calls, or an empty text without a login. The user's rights are checked while authorization is on.
+   * Without this, the program itself calls, which may do everything.
    */
   readonly caller?: Caller
 }
@@ -49,8 +49,8 @@ export class Kv extends Context.Service<Kv, {
   ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
 
   /**
-   * Gives up all revisions before `revision`, so that they no longer take disk space. Without this method a member has
-   * no compaction.
+   * Compacts the history: removes all revisions before `revision`, so that they no longer take disk space. Without this
+   * method a member has no compaction.
    */
   readonly compact?: (
     revision: number,

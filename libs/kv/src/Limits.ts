@@ -126,7 +126,7 @@ export const currentRowBytesMax = 68 * 1024
 export const salvageStepsMax = 100_000
 
 /** Watches of one client connection, and of a member. A further one is refused. One takes about 1 KB. */
-export const lineWatchesMax = 100_000
+export const streamWatchesMax = 100_000
 export const watchesMax = 500_000
 
 /** Changes that are kept in memory while there are watches, so that those which are a little behind catch up at once. */
@@ -145,9 +145,9 @@ export const watchPageBytes = 256 * 1024
  * Changes that wait for one client. Above this limit its watches continue later, from memory or the storage. If those of
  * all clients together reach the second limit, this holds from the third one on.
  */
-export const lineBytesMax: number = 1024 * 1024
-export const linesBytesMax: number = 256 * 1024 * 1024
-export const lineFloorBytes = 16 * 1024
+export const streamBytesMax: number = 1024 * 1024
+export const streamsBytesMax: number = 256 * 1024 * 1024
+export const streamFloorBytes = 16 * 1024
 
 /** Changes that a client gets at once. A larger revision comes in parts. */
 export const deliveryBytes = 256 * 1024
@@ -163,11 +163,11 @@ export const watchStretchMax = 10_000
 
 /**
  * A member confirms this often that it still follows the cluster, and tells all clients with watches. A client that
- * hears nothing for longer uses another member.
+ * receives nothing for longer uses another member.
  */
 export const watchProgressMillis = 1000
 
-/** After this many failed confirmations in a row, about two seconds each, the lines that need a leader end. */
+/** After this many failed confirmations in a row, about two seconds each, the streams that need a leader end. */
 export const watchMissesMax = 3
 
 /**
@@ -363,3 +363,15 @@ export const arenaBlockBytes = 64 * 1024
  */
 export const usersOnlyMillis = 500
 export const usersOnlyLooks = 20
+
+/** @deprecated Use `streamWatchesMax`. */
+export const lineWatchesMax: typeof streamWatchesMax = streamWatchesMax
+
+/** @deprecated Use `streamBytesMax`. */
+export const lineBytesMax: number = streamBytesMax
+
+/** @deprecated Use `streamsBytesMax`. */
+export const linesBytesMax: number = streamsBytesMax
+
+/** @deprecated Use `streamFloorBytes`. */
+export const lineFloorBytes: typeof streamFloorBytes = streamFloorBytes

@@ -141,7 +141,7 @@ export const comparedRevisionCheckMillis = 50
 export const leaseQuestionMillis = 1000
 
 /** The connection for these questions is closed after this time without one, before the leader would close it. */
-export const leaseLineIdleMillis = 25_000
+export const leaseConnectionIdleMillis = 25_000
 
 /** With `disableAuth`, a member tries for this time to turn authorization off, and pauses as long before the next attempt. */
 export const disableAuthMillis = 5_000

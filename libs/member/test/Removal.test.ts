@@ -116,6 +116,6 @@ describe("a member without a leader", () => {
       yield* TestClock.adjust(Limits.removalCheckMillis + Limits.probeTimeoutMillis)
       assert.isUndefined(watch.pollUnsafe(), "it may be back in a moment")
       yield* TestClock.adjust("10 seconds")
-      assert.match((yield* Fiber.join(watch)).message, /dkv-2 .* was given up: dkv-0 has taken its cluster over/)
+      assert.match((yield* Fiber.join(watch)).message, /dkv-2 .* was dropped: dkv-0 has taken its cluster over/)
     }))
 })

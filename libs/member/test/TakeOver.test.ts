@@ -186,7 +186,7 @@ describe("a take-over", () => {
       yield* until(isUp(old))
       const { dkv } = yield* services(old)
       const why = yield* passing(Effect.flip(dkv.stopped))
-      assert.match(why.message, /dkv-0 .* was given up: dkv-1 has taken its cluster over.*remove its data directory/)
+      assert.match(why.message, /dkv-0 .* was dropped: dkv-1 has taken its cluster over.*remove its data directory/)
     }))
 
   it.effect("does not stop members that find a quorum of the old cluster, with or without a leader", () =>

@@ -44,9 +44,9 @@ export const proposalsMax = 100_000
 export const proposalBytesMax = 64 * 1024 * 1024
 
 /**
- * Groups whose commands are larger than this on average take turns, so that they do not delay small commands. At most
- * so many of their bytes are under way at a time, or one group that is larger. A group that has waited for this share
- * of its timeout is refused as `Busy`.
+ * Groups whose commands are larger than this on average wait in a queue, so that they do not delay small commands. At
+ * most so many of their bytes are under way at a time, or one group that is larger. A group that has waited for this
+ * share of its timeout is refused as `Busy`.
  */
 export const largeCommandBytes = 16 * 1024
 export const largeBytesUnderWayMax = 8 * 1024 * 1024

@@ -88,7 +88,7 @@ export const adoptState = Effect.fnUntraced(function*(member: Configuration.Memb
   })
 })
 
-/** The same as `takeOver`, of a state whose log is given up: the log at hand is empty, and begins behind the state. */
+/** The same as `takeOver`, of a state whose log is discarded: the log at hand is empty, and begins behind the state. */
 export const takeOverState = Effect.fnUntraced(function*(
   id: MemberId,
   commands: ReadonlyArray<Uint8Array> = []

@@ -64,7 +64,7 @@ export const recover = Effect.fnUntraced(function*(
   for (let at = 0; at < headers.length; at++) yield* replaySegment(replay, headers[at]!, headers[at + 1])
   const missing = replay.finish()
   if (missing !== undefined) return yield* corrupt(headers[0]!.path, 0, missing)
-  for (const name of [...names.givenUp.map(LogFormat.fileName), ...names.halfMade]) {
+  for (const name of [...names.compacted.map(LogFormat.fileName), ...names.halfMade]) {
     yield* Effect.mapError(disk.unlink(`${directory}/${name}`), toLogError)
   }
   yield* Effect.mapError(disk.syncDirectory(directory), toLogError)
@@ -82,7 +82,7 @@ export const findFiles = Effect.fnUntraced(function*(directory: string) {
   const start = numbers.findLastIndex((number, at) => numbers[at - 1] !== number - 1)
   return {
     present: numbers.slice(Math.max(start, 0)),
-    givenUp: numbers.slice(0, Math.max(start, 0)),
+    compacted: numbers.slice(0, Math.max(start, 0)),
     halfMade: names.filter((name) =>
       name.endsWith(temporarySuffix) && LogFormat.parseFileName(name.slice(0, -temporarySuffix.length)) !== undefined
     )

@@ -73,7 +73,9 @@ export class Tree {
     this.pending = waiting
   }
 
-  /** Keeps or loses each unsynced change at random. Calls `onTorn` for each file that keeps only a part of its writes. */
+  /**
+   * Keeps or loses each unsynced change at random. Calls `onTorn` for each file that keeps only a part of its writes.
+   */
   readonly crash = Effect.fnUntraced({ self: this }, function*(onTorn: () => void) {
     const kept = new Map<string, number>()
     for (const { directory } of this.pending) kept.set(directory, (kept.get(directory) ?? 0) + 1)

@@ -236,10 +236,10 @@ describe("dkv recover", () => {
         yield* own.put("after", "recovery")
         assert.isAbove((yield* Driver.statusOf(survivor)).term, before.term)
 
-        // A member with its old data gets the message that it was given up.
+        // A member with its old data gets the message that it was dropped.
         const old = yield* cluster.start(first)
         assert.strictEqual((yield* old.ended).code, 3)
-        assert.match(cluster.logTail(first), /was given up: dkv-2 has taken its cluster over/)
+        assert.match(cluster.logTail(first), /was dropped: dkv-2 has taken its cluster over/)
         first.running = Option.none()
 
         for (const seat of [first, second]) {

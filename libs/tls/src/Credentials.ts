@@ -277,7 +277,7 @@ export const secretsOf = ({ ca, cert, key, trusted }: Material): Tls.SecureConte
 const warnOfOpenKey = Effect.fnUntraced(function*(fileSystem: FileSystem.FileSystem, { keyFile }: Files) {
   if (keyFile === undefined) return
   const mode = yield* Effect.match(fileSystem.stat(keyFile), { onFailure: () => 0, onSuccess: ({ mode }) => mode })
-  // Everybody may read it.
+  // The file is world-readable.
   if ((mode & 0o004) !== 0) {
     yield* Effect.logWarning(`every user of this machine can read the key "${keyFile}": run chmod 600 ${keyFile}`)
   }

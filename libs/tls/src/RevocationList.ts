@@ -2,7 +2,7 @@
  * Lists of revoked certificates (RFC 5280, §5).
  *
  * A list counts until a newer one replaces it, also after the time at which it was to be replaced. Otherwise a forgotten
- * update would lock out everybody. An authority without a list has revoked nothing.
+ * update would lock out all peers. An authority without a list has revoked nothing.
  */
 import { Clock, Duration, Effect, Result } from "effect"
 import type * as Crypto from "node:crypto"
@@ -36,8 +36,8 @@ export const read = (
  * Whether one of the lists has this certificate. An authority with a new key also lists certificates that it has signed
  * with the old one, so its name is enough. Where the name is written differently, the signature tells.
  *
- * An authority cannot revoke itself: whoever has its key could take the entry back. To distrust it, remove it from the CA
- * file.
+ * An authority cannot revoke itself: anyone with its key could take the entry back. To distrust it, remove it from the
+ * CA file.
  */
 export const has = (lists: ReadonlyArray<RevocationList>, certificate: Crypto.X509Certificate): boolean =>
   lists.some(({ authority, serials }) =>

@@ -104,7 +104,7 @@ export const make: (
       raw.once("close", closed)
       handshake.done = (socket) => {
         end()
-        // An error without a listener would end the process. Whoever reads the socket gets it, too.
+        // An error without a listener would end the process. The reader of the socket gets it, too.
         socket.on("error", () => {})
         resume(Effect.succeed(socket))
       }
@@ -195,7 +195,7 @@ const dialingContext = (material: Material): Tls.SecureContext =>
 const makeServer = ({ asksForCertificate, choose }: Options): Tls.Server =>
   Tls.createServer({
     requestCert: asksForCertificate,
-    // The fault of a certificate is for whoever accepts the connection, who can tell the client.
+    // The fault of a certificate is left to the code that accepts the connection, which can report it to the client.
     rejectUnauthorized: false,
     ALPNCallback: ({ protocols }) => choose === undefined ? protocols[0] : choose(protocols)
   })

@@ -128,7 +128,7 @@ export const keysCheckMillis = 1_500
 
 /**
  * Time to wait for the addresses of host names in `authorized_keys`. After it, the last known ones are used, and a name that
- * was never resolved lets nobody in.
+ * was never resolved matches no peer.
  */
 export const nameMillisMax = 1_000
 

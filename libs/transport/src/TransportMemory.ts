@@ -1,6 +1,6 @@
 /**
- * Raft's `Transport` directly on a `MemoryNetwork`. Frames are passed to the peer in one batch per turn, without
- * connections, headers or checksums. For clusters inside one program, and for simulations.
+ * Raft's `Transport` directly on a `MemoryNetwork`. Frames are passed to the peer in one batch per turn of the event
+ * loop, without connections, headers or checksums. For clusters inside one program, and for simulations.
  *
  * A lane is up while both members serve and each has the other in its list of peers. A blocked link loses frames, but
  * the lane stays up. `reset` takes the lane down and up again.

@@ -52,7 +52,7 @@ const delivered = [
   "a watch delivers what was written"
 ]
 
-const turns = "a lock has one holder at a time, and a new token for each"
+const oneHolder = "a lock has one holder at a time, and a new token for each"
 
 const errors = "a call fails only with documented errors"
 
@@ -590,14 +590,14 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "locks: take one without waiting",
-    breaks: [turns],
+    breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
     find: "return isAlone\n",
     replace: "return token > 0\n"
   },
   {
-    name: "locks: wait only for the last in line",
-    breaks: [turns],
+    name: "locks: wait only for the last in the queue",
+    breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
     find: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n",
     replace: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n    return revision\n"

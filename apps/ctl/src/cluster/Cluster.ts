@@ -15,7 +15,7 @@ export class ClusterError extends Schema.TaggedError<ClusterError>()("ClusterErr
   cause: Schema.optional(Schema.Defect())
 }) {}
 
-export interface TurnOptions {
+export interface HoldOptions {
   readonly ttlMillis: number
   readonly graceMillis: number
   readonly value?: string
@@ -61,7 +61,7 @@ export interface WatchOptions {
 }
 
 /** A lock or a leadership that is held. */
-export interface Turn {
+export interface Hold {
   readonly token: number
   /** Fails when it is lost. */
   readonly lost: Effect.Effect<never, ClusterError>
@@ -112,16 +112,16 @@ export class Cluster extends Context.Service<Cluster, {
    */
   readonly take: (
     name: string,
-    options: TurnOptions
-  ) => Effect.Effect<Turn, ClusterError, Scope.Scope>
+    options: HoldOptions
+  ) => Effect.Effect<Hold, ClusterError, Scope.Scope>
   /** The same without a wait. None if the cluster has shown that another program has it. */
   readonly tryTake: (
     name: string,
-    options: TurnOptions
-  ) => Effect.Effect<Option.Option<Turn>, ClusterError, Scope.Scope>
+    options: HoldOptions
+  ) => Effect.Effect<Option.Option<Hold>, ClusterError, Scope.Scope>
   /** The present leader, and again whenever it changes. */
   readonly leaders: (name: string) => Stream.Stream<Option.Option<Operation.KeyValue>, ClusterError>
-  /** Gives up all revisions before the given one, or before the newest one. */
+  /** Compacts the history: removes all revisions before the given one, or before the newest one. */
   readonly compact: (revision: number | undefined) => Effect.Effect<Admin.CompactView, ClusterError>
   /** The bytes of a backup of the whole store. */
   readonly backup: Stream.Stream<Uint8Array, ClusterError>
@@ -146,3 +146,6 @@ export class Cluster extends Context.Service<Cluster, {
   /** The state of the member at one endpoint. */
   readonly status: (endpoint: string) => Effect.Effect<Admin.StatusView, ClusterError>
 }>()("@dkv/ctl/Cluster") {}
+
+/** @deprecated Use `Hold`. */
+export type Turn = Hold

@@ -4,7 +4,7 @@ import type { ClientError, Lease, Watch } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
 import { fromClient } from "./ClientFailure.ts"
 import { ClusterError } from "./Cluster.ts"
-import type { Cluster, Turn } from "./Cluster.ts"
+import type { Cluster, Hold } from "./Cluster.ts"
 import type { Settings } from "../Settings.ts"
 import * as CallDeadline from "./CallDeadline.ts"
 
@@ -21,7 +21,7 @@ const toClusterError = (error: Failure): ClusterError =>
     cause: error
   })
 
-const turnOf = ({ lost, token }: Lock.Lock): Turn => ({ token, lost: Effect.mapError(lost, toClusterError) })
+const holdOf = ({ lost, token }: Lock.Lock): Hold => ({ token, lost: Effect.mapError(lost, toClusterError) })
 
 /** `ready` fails soon if the cluster does not answer. */
 export const coordination = (
@@ -43,12 +43,12 @@ export const coordination = (
     take: (name, { graceMillis: grace, ttlMillis: ttl, value }) =>
       taking(Effect.map(
         value === undefined ? Lock.make(name, { ttl, grace }) : Election.campaign(name, value, { ttl, grace }),
-        turnOf
+        holdOf
       )),
     tryTake: (name, { graceMillis: grace, ttlMillis: ttl, value }) =>
       taking(Effect.map(
         value === undefined ? Lock.tryMake(name, { ttl, grace }) : Election.tryCampaign(name, value, { ttl, grace }),
-        Option.map(turnOf)
+        Option.map(holdOf)
       )),
     leaders: (name) => stream(Stream.provideService(Election.observe(name), Client.Client, client))
   }

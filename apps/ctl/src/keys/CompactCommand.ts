@@ -1,4 +1,4 @@
-/** The command that gives up old revisions. */
+/** The command that compacts the history. */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
@@ -22,9 +22,9 @@ export const compact = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Gives up all revisions before the given one, so that they take no disk space. Present values stay. The space is given back in the background."
+    "Compacts the history: removes all revisions before the given one, so that they take no disk space. Present values stay. The space is given back in the background."
   ),
-  Command.withShortDescription("Give up old revisions"),
+  Command.withShortDescription("Compact the history"),
   Command.withExamples([
     { command: "dkvctl compact", description: "Keep only what is there now" },
     { command: "dkvctl compact 1000", description: "Revision 1000 and later ones can still be read" }

@@ -4,7 +4,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import * as ChildCommand from "../child/ChildCommand.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
-import type { Cluster, Turn, TurnOptions } from "../cluster/Cluster.ts"
+import type { Cluster, Hold, HoldOptions } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import * as LeaseAnswers from "./LeaseAnswers.ts"
@@ -40,34 +40,34 @@ const timesOf = Effect.fnUntraced(function*(ttl: string) {
 })
 
 /**
- * Takes the turn, or gives up after the time that the user is willing to wait. Only the cluster can say that another program has
- * the turn, so a wait begins and ends with one try.
+ * Takes the lock or the leadership, or fails after the time that the user is willing to wait. Only the cluster can
+ * confirm that another program holds it, so a wait begins and ends with one try.
  */
 const taking = Effect.fnUntraced(function*(
   cluster: Cluster["Service"],
   name: string,
   wait: Option.Option<string>,
-  options: TurnOptions
+  options: HoldOptions
 ) {
   const isOnce = Option.exists(wait, (text) => /^\s*0\s*(?:ms|s|m)?\s*$/.test(text))
   const millis = isOnce || Option.isNone(wait) ? Infinity : yield* lifeOf(wait.value, "--wait")
-  let turn = yield* cluster.tryTake(name, options)
-  if (Option.isNone(turn) && !isOnce) {
+  let held = yield* cluster.tryTake(name, options)
+  if (Option.isNone(held) && !isOnce) {
     const noticed = Effect.delay(warn(`waiting for ${name}: another program has it`), Limits.noticeMillis)
-    turn = yield* Effect.timeoutOption(
+    held = yield* Effect.timeoutOption(
       Effect.raceFirst(cluster.take(name, options), Effect.andThen(noticed, Effect.never)),
       millis
     )
-    if (Option.isNone(turn)) turn = yield* cluster.tryTake(name, options)
+    if (Option.isNone(held)) held = yield* cluster.tryTake(name, options)
   }
-  return Option.isSome(turn) ? turn.value : yield* Failure.of(ExitCode.taken, `another program has ${name}`)
+  return Option.isSome(held) ? held.value : yield* Failure.of(ExitCode.taken, `another program has ${name}`)
 })
 
-/** Runs the program while the turn lasts, or prints the token and holds on until Ctrl-C. */
+/** Runs the program while the lock or the leadership is held, or prints the token and holds on until Ctrl-C. */
 const hold = Effect.fnUntraced(function*(
   format: Format,
   name: string,
-  { lost, token }: Turn,
+  { lost, token }: Hold,
   { graceMillis: stopMillis, program }: { readonly graceMillis: number; readonly program: ReadonlyArray<string> }
 ) {
   const end = Effect.mapError(
@@ -99,7 +99,7 @@ export const lock = Command.make(
       yield* Effect.scoped(
         Effect.flatMap(
           taking(cluster, given.name, given.wait, times),
-          (turn) => hold(format, given.name, turn, { ...times, program })
+          (held) => hold(format, given.name, held, { ...times, program })
         )
       )
     }))
@@ -113,7 +113,7 @@ export const lock = Command.make(
   Command.withShortDescription("Run a program while a lock is held"),
   Command.withExamples([
     { command: "dkvctl lock backup -- ./backup.sh", description: "On one machine at a time" },
-    { command: "dkvctl lock backup --wait 0s -- ./backup.sh", description: "Only if nobody else runs it now" },
+    { command: "dkvctl lock backup --wait 0s -- ./backup.sh", description: "Only if it is not running elsewhere" },
     { command: "dkvctl lock backup --ttl 1m", description: "Hold it until Ctrl-C" }
   ])
 )
@@ -151,14 +151,14 @@ export const elect = Command.make(
       yield* Effect.scoped(
         Effect.flatMap(
           taking(cluster, given.name, given.wait, { ...times, value }),
-          (turn) => hold(format, given.name, turn, { ...times, program })
+          (held) => hold(format, given.name, held, { ...times, program })
         )
       )
     }))
   })
 ).pipe(
   Command.withDescription(
-    "Waits until this candidate leads, and holds on until Ctrl-C, or until a program after -- has ended. When it stops or dies, the next in line leads."
+    "Waits until this candidate leads, and holds on until Ctrl-C, or until a program after -- has ended. When it stops or dies, the next in the queue leads."
   ),
   Command.withShortDescription("Lead, or wait for that"),
   Command.withExamples([

@@ -12,7 +12,7 @@ const open = (): number | undefined => {
   }
 }
 
-/** Undefined if there is no terminal, or if the user has given up with Ctrl-C or Ctrl-D. */
+/** Undefined if there is no terminal, or if the user has cancelled with Ctrl-C or Ctrl-D. */
 export const ask = (question: string): Effect.Effect<string | undefined> =>
   Effect.callback((resume) => {
     const terminal = open()

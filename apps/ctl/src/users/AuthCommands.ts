@@ -11,7 +11,7 @@ const authEnable = Command.make(
   () => change({ _tag: "Enable" }, "authorization is on: calls without a user are refused")
 ).pipe(
   Command.withDescription(
-    `Turns authorization on: from now on, only users are served, each with the permissions of his roles. Before that:
+    `Turns authorization on: from now on, only users are served, with the permissions of their roles. Before that:
 
   dkvctl user add root                    (or --no-password, with a certificate for root)
   dkvctl user grant-role root root
@@ -28,7 +28,7 @@ const authDisable = Command.make(
   () => change({ _tag: "Disable" }, "authorization is off: every client may do everything")
 ).pipe(
   Command.withDescription("Turns authorization off. Users and roles stay."),
-  Command.withShortDescription("Serve everybody")
+  Command.withShortDescription("Serve all clients")
 )
 
 const authStatus = Command.make(

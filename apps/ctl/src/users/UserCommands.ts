@@ -43,7 +43,7 @@ const userAdd = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Adds a user. Asks for his password, or reads it from the input. A client with a certificate is the user whose name the certificate has, and needs none."
+    "Adds a user. Asks for the password, or reads it from the input. A client with a certificate is the user whose name the certificate has, and needs none."
   ),
   Command.withShortDescription("Add a user"),
   Command.withExamples([
@@ -63,7 +63,7 @@ const userPassword = Command.make(
     )
   })
 ).pipe(
-  Command.withDescription("Changes the password of a user. His tokens and connections with the old one end."),
+  Command.withDescription("Changes the password of a user. Tokens and connections with the old one end."),
   Command.withShortDescription("Change a password")
 )
 
@@ -71,7 +71,7 @@ const userDelete = Command.make(
   "user-delete",
   { user },
   (given) => change({ _tag: "DeleteUser", user: given.user }, `the user ${given.user} was deleted`)
-).pipe(Command.withDescription("Deletes a user. His logins end."), Command.withShortDescription("Delete a user"))
+).pipe(Command.withDescription("Deletes a user. The user's logins end."), Command.withShortDescription("Delete a user"))
 
 const userGrantRole = Command.make(
   "user-grant-role",

@@ -24,9 +24,9 @@ export type Ask = <A>(isChange: boolean, options: CallOptions | undefined, use: 
 
 export interface AdminCalls {
   /**
-   * Tries the endpoints one by one until one answers, each with its share of the time. A change that may have taken effect
-   * is not sent to another endpoint. Fails when no endpoint can be reached. If a reachable member asks to try later, the
-   * call is repeated until the deadline.
+   * Tries the endpoints one by one until one answers, each with its share of the time. A change that may have taken
+   * effect is not sent to another endpoint. Fails when no endpoint can be reached. If a reachable member asks to try
+   * later, the call is repeated until the deadline.
    */
   readonly call: <A>(endpoints: ReadonlyArray<string>, request: Request<A>) => Effect.Effect<A, ClientError>
   /**

@@ -34,7 +34,7 @@ export const make = Effect.fnUntraced(function*(
   }
   const find = (endpoint: string, keepMillis: number): AdminConnection => {
     if (isClosed) return open(endpoint)
-    // A silent connection stays until it gives up: if the port is full, no new one can take its place.
+    // A silent connection stays until it times out: if the port is full, no new one can take its place.
     const usable = kept.get(endpoint)?.filter(({ isUsable }) => isUsable) ?? []
     let connection = usable.find(({ isSilent }) => !isSilent)
     if (connection === undefined) usable.push(connection = open(endpoint))

@@ -39,7 +39,8 @@ export class BatchSession {
   version = 1
   /** The lanes that it takes calls from; `serve` changes them. */
   private lanes: ReadonlyArray<Lane> = []
-  private turns = 0
+  /** Goes up with each batch, so that the lanes are served round-robin. */
+  private laneOffset = 0
   private readonly out = new Map<number, Batch>()
   private readonly calls: Calls
   private readonly nowUnsafe: () => number
@@ -164,8 +165,8 @@ export class BatchSession {
   }
 
   /**
-   * Waits until there is something to send, room for it, and the end of the turn, so that calls made together are sent
-   * together.
+   * Waits until there is something to send, room for it, and the end of this turn of the event loop, so that calls made
+   * together are sent together.
    */
   private readonly nextTurn: Effect.Effect<void> = Effect.suspend(() => {
     if (this.isOver || this.probe === "wanted") return Effect.void
@@ -179,7 +180,7 @@ export class BatchSession {
       this.probe = "sent"
       return writer.write(this.encode([], 0, now, Limits.silenceMillis))
     }
-    const calls = this.isLeaving ? [] : this.calls.take(this.lanes, this.turns++, this)
+    const calls = this.isLeaving ? [] : this.calls.take(this.lanes, this.laneOffset++, this)
     if (calls.length === 0) return Effect.void
     if (calls[0]!.isWrite && !this.isLeading) this.detours++
     let bytes = 0

@@ -56,8 +56,8 @@ export class Calls {
   private parked: Array<Call> = []
   private count = 0
   private closedFor: string | undefined
-  /** The time, read once for all calls of a turn; 0 when it has to be read again. */
-  private turn = 0
+  /** The time, read once for all calls in a turn of the event loop; 0 when it has to be read again. */
+  private turnTime = 0
 
   constructor(nowUnsafe: () => number, options: { readonly withSession: boolean; readonly hasOthers: boolean }) {
     this.nowUnsafe = nowUnsafe
@@ -126,8 +126,16 @@ export class Calls {
     return Effect.callback<A, ClientError>((resume) => {
       const refusal = this.refusal(timeoutMillis)
       if (refusal !== undefined) return resume(refusal)
-      if (this.count === 0 || this.turn === 0) this.turn = this.nowUnsafe()
-      const call = new Call(operation, lane, maxStalenessMillis, timeoutMillis, this.turn + timeoutMillis, read, resume)
+      if (this.count === 0 || this.turnTime === 0) this.turnTime = this.nowUnsafe()
+      const call = new Call(
+        operation,
+        lane,
+        maxStalenessMillis,
+        timeoutMillis,
+        this.turnTime + timeoutMillis,
+        read,
+        resume
+      )
       if (this.count++ === 0) this.started.raise()
       if (call.bytes > operationBytesMax) return this.settle(call, tooLarge)
       this.queues[lane].calls.push(call)
@@ -142,7 +150,7 @@ export class Calls {
    * from the next one that has calls.
    */
   take(lanes: ReadonlyArray<Lane>, first: number, member: Member): ReadonlyArray<Call> {
-    this.turn = 0
+    this.turnTime = 0
     const taken: Array<Call> = []
     for (let tried = 0; tried < lanes.length && taken.length === 0; tried++) {
       const lane = lanes[(first + tried) % lanes.length]!
@@ -265,7 +273,7 @@ export class Calls {
    * batches.
    */
   sweep(now: number, out: Iterable<ReadonlyArray<Call>>): void {
-    this.turn = 0
+    this.turnTime = 0
     const waiting: Array<Call> = []
     for (const call of this.parked) {
       if (call.state === "done") continue

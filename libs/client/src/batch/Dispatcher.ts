@@ -67,7 +67,9 @@ export const make = Effect.fnUntraced(function*(
   return { calls, endpoint: () => endpoints[connections.position]! }
 })
 
-/** Each run of the result waits for calls, serves them at one endpoint until that fails, and moves to the next endpoint. */
+/**
+ * Each run of the result waits for calls, serves them at one endpoint until that fails, and moves to the next endpoint.
+ */
 const failover = (calls: Calls, connections: BatchConnections, greeter: Greeter): Effect.Effect<void> => {
   const { endpoints } = connections
   /** Failed connections in a row, and those of them that the member refused as incompatible. */

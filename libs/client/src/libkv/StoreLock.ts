@@ -1,6 +1,6 @@
 /**
- * The locks of a `Store`. Callers wait in the same line as those of `Lock`, and only that line decides who holds the lock.
- * The holder also writes its value to the key of the lock, with the lease of its place in the line.
+ * The locks of a `Store`. Callers wait in the same queue as those of `Lock`, and only that queue decides who holds the
+ * lock. The holder also writes its value to the key of the lock, with the lease of its place in the queue.
  */
 import { Context, Deferred, Effect, Exit, Fiber, Latch, Scope, Stream } from "effect"
 import type { Duration } from "effect"
@@ -133,7 +133,7 @@ const acquire = Effect.fnUntraced(function*(
   { renewUntil = Effect.never, ttl = 0, value = "" }: LockOptions
 ): Effect.fn.Return<Acquired, StoreError, Scope.Scope> {
   const abandoned = yield* Latch.make(false)
-  const turn = yield* LockQueue.take(key, value, {
+  const holder = yield* LockQueue.take(key, value, {
     ttl: millisOf(ttl) === 0 ? Limits.storeLockMillis : ttl,
     renewUntil: Effect.raceFirst(renewUntil, abandoned.await)
   }).pipe(
@@ -141,17 +141,17 @@ const acquire = Effect.fnUntraced(function*(
     Effect.catch((error) => error._tag === "LeaseLost" ? wasLost(key, error.message) : Effect.fail(toStoreError(error)))
   )
   const whileHeld = Effect.fnUntraced(function*(steps: Record<string, Transaction.Step<unknown>>) {
-    const { revision, succeeded } = yield* client.transact({ if: [turn.isHeld], then: steps })
+    const { revision, succeeded } = yield* client.transact({ if: [holder.isHeld], then: steps })
     return succeeded ? revision : yield* wasLost(key, "its lease has ended, or its keys were deleted")
   }, Effect.mapError(toStoreError))
-  const place = Transaction.put(turn.key, value, { lease: turn.lease })
-  const revision = yield* whileHeld({ place, own: Transaction.put(key, value, { lease: turn.lease }) })
-  const isHeld = Transaction.modRevision(turn.key, "=", revision)
+  const place = Transaction.put(holder.key, value, { lease: holder.lease })
+  const revision = yield* whileHeld({ place, own: Transaction.put(key, value, { lease: holder.lease }) })
+  const isHeld = Transaction.modRevision(holder.key, "=", revision)
   // Another write to the place makes `isHeld` false, and still keeps the next holder waiting.
   const fence = LockQueue.patiently(Effect.suspend(() => client.transact({ if: [isHeld], then: { place } })))
 
   const ended = yield* Deferred.make<string>()
-  yield* turn.whileHeld(Effect.andThen(untilChanged(client, key, revision), fence)).pipe(
+  yield* holder.whileHeld(Effect.andThen(untilChanged(client, key, revision), fence)).pipe(
     Effect.match({ onSuccess: () => "its key was changed or deleted", onFailure: ({ message }) => message }),
     Effect.flatMap((why) => Deferred.succeed(ended, why)),
     Effect.forkScoped({ startImmediately: true })
@@ -161,11 +161,11 @@ const acquire = Effect.fnUntraced(function*(
   yield* Effect.addFinalizer(() => notify)
   const lost = Deferred.await(ended)
   return {
-    held: { token: turn.token, isHeld, lost },
+    held: { token: holder.token, isHeld, lost },
     stopRenewal: abandoned.open,
     release: Effect.flatMap(notify, (wasHeld) =>
       wasHeld
-        ? Effect.asVoid(whileHeld({ revoke: Transaction.revoke(turn.lease) }))
+        ? Effect.asVoid(whileHeld({ revoke: Transaction.revoke(holder.lease) }))
         : Effect.flatMap(lost, (why) => wasLost(key, why)))
   }
 })

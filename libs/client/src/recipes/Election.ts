@@ -1,6 +1,6 @@
 /**
  * One leader among many candidates. The first candidate leads until it resigns or its lease ends, and then the next in
- * line. What holds for locks holds here, too: see `Lock` about the `token`.
+ * the queue. What holds for locks holds here, too: see `Lock` about the `token`.
  *
  * **Example** (Lead, or wait for that)
  *
@@ -28,9 +28,9 @@ import * as LockQueue from "./LockQueue.ts"
 export type Options = LockQueue.Options
 
 export interface Leader extends LockQueue.Turn {
-  /** Changes the value that the others see. Fails with `LeaseLost` if somebody else leads. */
+  /** Changes the value that the others see. Fails with `LeaseLost` if another candidate leads. */
   readonly proclaim: (value: Bytes) => Effect.Effect<void, ClientError | LeaseLost>
-  /** Gives the leadership up before the scope closes. */
+  /** Ends the leadership before the scope closes. */
   readonly resign: Effect.Effect<void>
 }
 
@@ -59,16 +59,16 @@ export const tryCampaign = Effect.fnUntraced(function*(
 const leaderOf = (
   client: Client["Service"],
   name: string,
-  [turn, scope]: readonly [LockQueue.Turn, Scope.Closeable]
+  [holder, scope]: readonly [LockQueue.Turn, Scope.Closeable]
 ): Leader => {
   const proclaim = Effect.fnUntraced(function*(value: Bytes) {
     const { succeeded } = yield* client.transact({
-      if: [turn.isHeld],
-      then: { put: Transaction.put(turn.key, value, { lease: turn.lease }) }
+      if: [holder.isHeld],
+      then: { put: Transaction.put(holder.key, value, { lease: holder.lease }) }
     })
     if (!succeeded) return yield* new LeaseLost({ message: `the leadership of ${name} is lost` })
   })
-  return { ...turn, proclaim, resign: Scope.close(scope, Exit.void) }
+  return { ...holder, proclaim, resign: Scope.close(scope, Exit.void) }
 }
 
 /** Runs an effect while this candidate leads, and interrupts it when the leadership is lost. */
@@ -83,7 +83,7 @@ export const withLeadership = <A, E, R>(
     (leader) => leader.whileHeld(typeof use === "function" ? use(leader) : use)
   ))
 
-/** The present leader with its value. None if nobody leads. */
+/** The present leader with its value. None if no candidate leads. */
 export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, ClientError, Client> =>
   Effect.flatMap(Client, (client) =>
     client.stream({ prefix: LockQueue.prefixOf(name) }).pipe(

@@ -132,7 +132,10 @@ interface State {
   now: "asked" | "granted" | "lost"
 }
 
-/** Grants a lease, and revokes it when the scope closes. Nobody waits for that if it was interrupted, or is lost. */
+/**
+ * Grants a lease, and revokes it when the scope closes. If it was interrupted, or is lost, that happens in the
+ * background.
+ */
 const grant = Effect.fnUntraced(function*(
   client: Client["Service"],
   ttl: Duration.Input,

@@ -1,5 +1,5 @@
 /**
- * One holder at a time, and the others wait in line. A lock is lost when the cluster has not heard of its holder for the
+ * One holder at a time, and the others wait in a queue. A lock is lost when its holder has not renewed it for the
  * time of its lease. The holder gets to know that by its own clock, but a process that was frozen may still do something
  * before it notices. So what the lock protects should check the `token`: it refuses a token below the highest that it has
  * seen. Keys in the same cluster can be protected with `isHeld` as a condition.
@@ -18,7 +18,7 @@
  *       if: [lock.isHeld],
  *       then: { put: Transaction.put("reports/nightly", report) }
  *     })
- *     if (!succeeded) yield* Effect.logWarning("somebody else has the lock now")
+ *     if (!succeeded) yield* Effect.logWarning("another program has the lock now")
  *   })
  * )
  * ```
@@ -45,7 +45,7 @@ export const make = (
 
 /**
  * Takes the lock if it is free, and holds it until the scope closes. Returns none if another program has it, and leaves no place
- * in the line. Fails with `Unavailable` if the cluster does not answer.
+ * in the queue. Fails with `Unavailable` if the cluster does not answer.
  */
 export const tryMake = (
   name: string,

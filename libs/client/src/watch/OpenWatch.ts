@@ -92,7 +92,7 @@ export class OpenWatch {
     }
     if (this.failure !== undefined) return Effect.fail(this.failure)
     if (this.isParked) this.resume(this)
-    // Without the second turn the program would run on the stack of the connection.
+    // Without `yieldNow` the program would run on the stack of the connection.
     return Effect.andThen(this.filled.wait, Effect.andThen(Effect.yieldNow, this.take))
   })
 }

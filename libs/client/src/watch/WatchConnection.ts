@@ -1,4 +1,6 @@
-/** One connection for the watches of a client: writes their frames, reads the deliveries, and notices a silent member. */
+/**
+ * One connection for the watches of a client: writes their frames, reads the deliveries, and notices a silent member.
+ */
 import { Frame, Limits as WireLimits, WatchCodec } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Scope } from "effect"
@@ -16,7 +18,9 @@ export interface Needs {
   readonly now: () => number
 }
 
-/** Serves all watches at the endpoint `to`, until that fails or there are no watches. Calls `answered` for each message. */
+/**
+ * Serves all watches at the endpoint `to`, until that fails or there are no watches. Calls `answered` for each message.
+ */
 export const serve = Effect.fnUntraced(function*(
   { greeter, now, table }: Needs,
   to: string,

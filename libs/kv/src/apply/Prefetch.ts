@@ -38,14 +38,14 @@ const load = (
     store.cache.get(name) === undefined && AppliedBatches.find(confirmed, name) === undefined
   )
   if (names.length === 0 || store.replacing || store.failure !== undefined) return undefined
-  const { turns } = store.cache
+  const { generation } = store.cache
   return Effect.flatMap(fromStorage(store.storage.getMany(names.map(Layout.currentKey))), (found) => {
     if (store.replacing || store.replacements !== replacements) return Effect.void
     for (const [at, name] of names.entries()) {
       const bytes = found[at]
       const row = bytes === undefined ? CurrentRow.absent : CurrentRow.decode(bytes)
       if (row === undefined) return Effect.fail(corrupt("a current row cannot be read"))
-      store.remember(name, row, turns, false)
+      store.remember(name, row, generation, false)
     }
     return Effect.void
   })

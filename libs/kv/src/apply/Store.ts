@@ -159,12 +159,12 @@ export class Store {
   }
 
   /**
-   * Caches a row, or its value, that was read from the storage. `turns` is the value of `cache.turns` before the read.
-   * If the key has changed since, the newer row is still in the cache. If the cache has dropped too much to be sure of
-   * that, the row is not cached. `isWanted` is whether its value is worth keeping.
+   * Caches a row, or its value, that was read from the storage. `generation` is the value of `cache.generation` before
+   * the read. If the key has changed since, the newer row is still in the cache. If the cache has dropped too much to
+   * be sure of that, the row is not cached. `isWanted` is whether its value is worth keeping.
    */
-  remember(key: string, row: CurrentRow.CurrentRow, turns: number, isWanted = true): void {
-    if (this.cache.turns > turns + 1) return
+  remember(key: string, row: CurrentRow.CurrentRow, generation: number, isWanted = true): void {
+    if (this.cache.generation > generation + 1) return
     const cached = this.cache.get(key) ?? new Cached(key, row)
     if (isWanted) cached.wanted = true
     if (cached.row.main === row.main && cached.row.sub === row.sub) this.cache.set(cached, row)
@@ -201,7 +201,7 @@ export class Store {
     const { endedTokens, revision } = this.access
     this.access = access
     if (access.revision === revision && access.endedTokens === endedTokens) return
-    for (const line of this.watches.lines) line.checkRights()
+    for (const stream of this.watches.streams) stream.checkRights()
   }
 
   private readonly loadLeases: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {

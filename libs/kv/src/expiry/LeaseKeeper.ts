@@ -1,12 +1,12 @@
 /**
- * The `Leases` service of a member. Only the leader has the deadlines of leases (`LeaseExpiry`, `LeaseRenewal`), so other
- * members forward questions about time to it. The keys of a lease come from the local state.
+ * The `Leases` service of a member. Only the leader has the deadlines of leases (`LeaseExpiry`, `LeaseRenewal`), so
+ * other members forward questions about time to it. The keys of a lease come from the local state.
  */
 import { Monotonic } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
 import { fromText, toText } from "../format/Bytes.ts"
-import { LeaderLine, type Leases, type Question } from "../lease/Leases.ts"
+import { LeaseForwarder, type Leases, type Question } from "../lease/Leases.ts"
 import { isOpen, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import type { Access } from "../users/Access.ts"
@@ -25,7 +25,7 @@ export const make = Effect.fnUntraced(function*(
   accessOf?: () => Access | undefined
 ) {
   const now = yield* Monotonic.reader
-  const line = yield* LeaderLine
+  const forward = yield* LeaseForwarder
   const context: LeaseContext = { raft, now, tableOf, accessOf }
   const answer = LeaseRenewal.make(context, yield* LeaseExpiry.start(context))
 
@@ -34,7 +34,7 @@ export const make = Effect.fnUntraced(function*(
     const deadline = now() + timeoutMillis
     while (true) {
       const { leader, role } = yield* raft.status
-      if (role !== "Leader" && line === undefined) {
+      if (role !== "Leader" && forward === undefined) {
         return yield* noLeader("this member does not lead, and cannot ask the leader: use another one")
       }
       const left = { timeoutMillis: Math.max(1, Math.min(Math.ceil(deadline - now()), Limits.leaseAskMillis)) }
@@ -42,7 +42,7 @@ export const make = Effect.fnUntraced(function*(
         ? answer(question, left)
         : Option.isNone(leader)
         ? Effect.fail(noLeader("there is no leader that could be asked about leases"))
-        : line!(leader.value, question, left)
+        : forward!(leader.value, question, left)
       const result = yield* Effect.result(lives)
       if (result._tag === "Success") return result.success
       const { reason } = result.failure

@@ -170,7 +170,7 @@ export class LeaseDraft {
   private readonly links = new Map<number, Map<string, boolean>>()
   /** The number of keys of each lease whose keys have changed. */
   private readonly counts = new Map<number, number>()
-  /** Is told of each lease that ends. A closure instead would keep the whole batch in memory. */
+  /** Called for each lease that ends. A closure instead would keep the whole batch in memory. */
   logins: { readonly endLease: (id: number) => void } | undefined
   /** How many more leases there are than before, without those of keys with a time to live. */
   private begun = 0

@@ -56,7 +56,10 @@ export type AskLeader = (
 ) => Effect.Effect<ReadonlyArray<Life>, RaftError>
 
 /** How to ask the leader. Without it, only the leader answers calls about the time of leases. */
-export const LeaderLine: Context.Reference<AskLeader | undefined> = Context.Reference<AskLeader | undefined>(
+export const LeaseForwarder: Context.Reference<AskLeader | undefined> = Context.Reference<AskLeader | undefined>(
   "@dkv/kv/LeaderLine",
   { defaultValue: () => undefined }
 )
+
+/** @deprecated Use `LeaseForwarder`. */
+export const LeaderLine: typeof LeaseForwarder = LeaseForwarder

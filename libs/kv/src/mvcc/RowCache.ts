@@ -22,8 +22,8 @@ export class Cached {
   batch = 0
   /** The row was read since its last change. */
   wanted = false
-  /** The value of `turns` when it was put into the cache. */
-  turn = -2
+  /** The generation in which it was put into the cache. */
+  generation = -2
 
   constructor(key: string, row: CurrentRow) {
     this.key = key
@@ -33,8 +33,8 @@ export class Cached {
 }
 
 export class RowCache {
-  /** How often rows were dropped. A row that was set at turn n is certainly present up to turn n + 1. */
-  turns = 0
+  /** How often rows were dropped. A row that was set in generation n is certainly present up to generation n + 1. */
+  generation = 0
 
   private recent = new Map<string, Cached>()
   private older = new Map<string, Cached>()
@@ -77,10 +77,10 @@ export class RowCache {
    * key was not read since its last change.
    */
   set(cached: Cached, row: CurrentRow): void {
-    if (cached.turn === this.turns) {
+    if (cached.generation === this.generation) {
       this.recentBytes -= cost(cached)
     } else {
-      cached.turn = this.turns
+      cached.generation = this.generation
       this.recent.set(cached.key, cached)
     }
     cached.row = kept(row, cached.wanted)
@@ -89,11 +89,11 @@ export class RowCache {
     if (this.packedBytes < this.recentBytes) this.pack(this.recentBytes)
     if (this.recentBytes >= this.halfBytes) {
       this.pack(Infinity)
-      this.turn()
+      this.rotate()
     }
   }
 
-  /** Packs rows of the older map until it has packed this many bytes since the last turn. */
+  /** Packs rows of the older map until it has packed this many bytes since the last rotation. */
   private pack(bytes: number): void {
     while (this.packedBytes < bytes) {
       const { done, value } = this.unpacked.next()
@@ -103,18 +103,18 @@ export class RowCache {
       }
       this.packedBytes += cost(value)
       // Otherwise it is in the newer map, too.
-      if (value.turn < this.turns) this.packed.set(value.key, value.row)
+      if (value.generation < this.generation) this.packed.set(value.key, value.row)
     }
   }
 
   clear(): void {
-    this.turn()
-    this.turn()
+    this.rotate()
+    this.rotate()
     this.packed.clear()
   }
 
-  private turn(): void {
-    this.turns++
+  private rotate(): void {
+    this.generation++
     this.older = this.recent
     this.unpacked = this.older.values()
     this.packedBytes = 0

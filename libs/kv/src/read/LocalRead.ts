@@ -110,7 +110,7 @@ const fromStore = Effect.fnUntraced(function*(store: Store, ops: ReadonlyArray<R
 /** Reads single keys in bulk. Undefined if the state was replaced in the meantime. */
 const keys = Effect.fnUntraced(function*(store: Store, ops: ReadonlyArray<RangeOp>, bytesMax: number) {
   const { confirmed, replacements } = store
-  const turns = store.cache.turns
+  const generation = store.cache.generation
   const names = ops.map((op) => toText(op.key, 0, op.key.length))
   const rows = names.map((name) => store.lookup(name))
   const missing = rows.flatMap((row, i) => row === undefined || CurrentRow.lacksInline(row) ? [i] : [])
@@ -122,7 +122,7 @@ const keys = Effect.fnUntraced(function*(store: Store, ops: ReadonlyArray<RangeO
       const row = found[j] === undefined ? CurrentRow.absent : CurrentRow.decode(found[j]!)
       if (row === undefined) return yield* corrupt("a current row cannot be read")
       rows[part[j]!] = row
-      store.remember(names[part[j]!]!, row, turns)
+      store.remember(names[part[j]!]!, row, generation)
     }
   }
   if (confirmed.next !== undefined) {
@@ -143,7 +143,7 @@ const finishKeys = Effect.fnUntraced(function*(
   budget: Budget
 ) {
   const fits = rows.map((row, i) => spend(budget, ops[i]!, row))
-  const turns = store.cache.turns
+  const generation = store.cache.generation
   const keyAt = (at: number) => {
     const { key } = ops.filter((_, i) => fits[i])[at]!
     return toText(key, 0, key.length)
@@ -153,7 +153,7 @@ const finishKeys = Effect.fnUntraced(function*(
   return rows.map((row, i): RangeResult => {
     if (!fits[i]) return answerTooLarge
     const whole = complete[next++]!
-    if (whole !== row) store.remember(toText(ops[i]!.key, 0, ops[i]!.key.length), whole, turns)
+    if (whole !== row) store.remember(toText(ops[i]!.key, 0, ops[i]!.key.length), whole, generation)
     return single(revision, ops[i]!, whole)
   })
 })

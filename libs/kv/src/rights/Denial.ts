@@ -8,7 +8,7 @@ import * as Limits from "../Limits.ts"
 
 const refuse = (message: string): Invalid => ({ _tag: "Invalid", reason: "PermissionDenied", message })
 
-const nobody = refuse(
+const notLoggedIn = refuse(
   "this cluster serves only its users: log in with a certificate, or with a user and password. A token may have ended"
 )
 
@@ -26,10 +26,10 @@ export const deed = (op: object, isRead: boolean): string =>
 
 export const of = ({ users }: Access, caller: string, deed = "do this"): Invalid =>
   caller === ""
-    ? nobody
+    ? notLoggedIn
     : users.has(caller)
     ? refuse(`${caller} may not ${deed}: an administrator can allow it with dkvctl role grant-permission`)
-    : refuse(`there is no user ${caller}: an administrator can add him with dkvctl user add`)
+    : refuse(`there is no user ${caller}: an administrator can add one with dkvctl user add`)
 
 export const notRoot = (access: Access, caller: string): Invalid =>
   caller === "" || !access.users.has(caller)

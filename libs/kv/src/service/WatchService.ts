@@ -1,4 +1,4 @@
-/** Opens lines of watches, and confirms regularly that this member still follows the cluster. */
+/** Opens streams of watches, and confirms regularly that this member still follows the cluster. */
 import { RaftError, type RaftNode } from "@dkv/raft"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
@@ -31,18 +31,18 @@ export const make = Effect.fnUntraced(function*(
   { watch, watchProgress }: KvReader["Service"]
 ) {
   if (watch === undefined || watchProgress === undefined) return undefined
-  let lines = 0
+  let streamCount = 0
   let misses = 0
   const needLeader = new Set<StateWatchStream>()
   const missed = Effect.sync(() => {
     if (++misses < Limits.watchMissesMax) return
-    for (const line of needLeader) {
-      needLeader.delete(line)
-      line.close()
+    for (const stream of needLeader) {
+      needLeader.delete(stream)
+      stream.close()
     }
   })
   const confirm = Effect.suspend(() =>
-    lines === 0
+    streamCount === 0
       ? Effect.void
       : Effect.andThen(raft.readBarrier({ timeoutMillis: Limits.watchProgressMillis }), watchProgress)
   ).pipe(Effect.map(() => void (misses = 0)))
@@ -51,33 +51,33 @@ export const make = Effect.fnUntraced(function*(
     Effect.andThen(Effect.sleep(Limits.watchProgressMillis), Effect.catch(confirm, () => missed))
   ))
   const openFor: Watches["openFor"] = Effect.fnUntraced(function*(caller: () => Caller, { needsLeader = false } = {}) {
-    const line = yield* Effect.acquireRelease(
+    const stream = yield* Effect.acquireRelease(
       Effect.suspend(() => {
-        const line = watch(caller)
-        if (line === undefined) return Effect.fail(notNow)
-        lines++
-        if (needsLeader) needLeader.add(line)
-        return Effect.succeed(line)
+        const stream = watch(caller)
+        if (stream === undefined) return Effect.fail(notNow)
+        streamCount++
+        if (needsLeader) needLeader.add(stream)
+        return Effect.succeed(stream)
       }),
-      (line) =>
+      (stream) =>
         Effect.sync(() => {
-          lines--
-          if (!needsLeader || needLeader.delete(line)) line.close()
+          streamCount--
+          if (!needsLeader || needLeader.delete(stream)) stream.close()
         })
     )
     return {
       begin: Effect.fnUntraced(function*(watches, { timeoutMillis }) {
         if (watches.some(({ from }) => from === 0)) yield* raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 })
-        for (const each of watches) if (!line.begin(each)) return yield* full
+        for (const each of watches) if (!stream.begin(each)) return yield* full
       }),
-      end: (id) => line.end(id),
-      next: line.next.pipe(
-        Effect.mapError((error) => needsLeader && !needLeader.has(line) ? cutOff : stopped(error)),
+      end: (id) => stream.end(id),
+      next: stream.next.pipe(
+        Effect.mapError((error) => needsLeader && !needLeader.has(stream) ? cutOff : stopped(error)),
         Effect.tap((deliveries) => {
           const denial = deliveries.find((delivery) => delivery._tag === "Denied")
           return denial?._tag !== "Denied" ? Effect.void : Effect.flatMap(
             Denial.confirm(raft, caller(), denial.message),
-            () => line.denialsHold?.() === false ? Effect.fail(deniedTooEarly) : Effect.void
+            () => stream.denialsHold?.() === false ? Effect.fail(deniedTooEarly) : Effect.void
           )
         })
       )

@@ -49,7 +49,7 @@ export const initial: Access = {
   known: new Map()
 }
 
-/** The user with whom a cluster is secured. He has the role of the same name. */
+/** The user with whom a cluster is secured. It has the role of the same name. */
 export const rootUser = "root"
 
 /** The name of a client session in `Access.sessions`. Those that began earlier come first. */
@@ -60,7 +60,7 @@ export const sessionOf = ({ index, term }: { readonly index: number; readonly te
   return toText(bytes, 0, 16)
 }
 
-/** Who calls: `undefined` is the program itself, which may do everything. Empty: nobody has logged in. */
+/** Who calls: `undefined` is the program itself, which may do everything. Empty: a client without a login. */
 export type Caller = string | undefined
 
 /**

@@ -16,7 +16,8 @@ export interface Accounts {
   /** Waits until this member has everything that was acknowledged before the call. */
   readonly confirm: (options: Timeout) => Effect.Effect<void, RaftError>
   /**
-   * Why the caller may not do something that needs a login, the role `root`, or to read some keys. Undefined if he may.
+   * Why the caller may not do something that needs a login, the role `root`, or to read some keys. Undefined if it is
+   * allowed.
    */
   readonly denialOf: (
     caller: Access.Caller,

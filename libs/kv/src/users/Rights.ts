@@ -1,6 +1,6 @@
 /**
- * What a user may do: the union of the permissions of his roles. They are for single keys and for ranges, as in etcd. A
- * range is allowed if the permissions together cover all of it.
+ * What a user may do: the union of the permissions of the user's roles. They are for single keys and for ranges, as in
+ * etcd. A range is allowed if the permissions together cover all of it.
  *
  * Keys are strings with one character per byte.
  */

@@ -1,4 +1,4 @@
-/** One watch of a client, and where it is. Mutable; changed by its line and the hub. */
+/** One watch of a client, and where it is. Mutable; changed by its stream and the hub. */
 import type { Watch } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import type { Change } from "./Changes.ts"
@@ -7,7 +7,7 @@ import { endOfKeys, type Range } from "../format/KeyRange.ts"
 import type { WatchStream } from "./WatchStream.ts"
 
 export class OpenWatch {
-  readonly line: WatchStream
+  readonly stream: WatchStream
   readonly request: Watch.Watch
   readonly range: Range
   /** The next revision that it has to get. A live watch gets all after `WatchHub.begun`, too. */
@@ -16,10 +16,10 @@ export class OpenWatch {
   /** False after it has ended. */
   isOpen = true
 
-  constructor(line: WatchStream, request: Watch.Watch, next: number) {
+  constructor(stream: WatchStream, request: Watch.Watch, next: number) {
     const { end, key } = request
     const from = toText(key, 0, key.length)
-    this.line = line
+    this.stream = stream
     this.request = request
     this.range = {
       from,

@@ -13,7 +13,7 @@ export interface Given {
 /** What a change takes in memory and in a message, with the ids of its watches. */
 export const sizeOf = ({ change, watches }: Given): number => change.bytes + Limits.watchIdBytes * watches.length
 
-/** All changes of one revision for the watches of a line. */
+/** All changes of one revision for the watches of a stream. */
 export class Revision {
   readonly _tag = "Revision"
   readonly revision: number

@@ -37,7 +37,7 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
   search: for (let row = recent!.find(found.first); row < recent!.end; row++) {
     for (const change of recent!.changes(row)) {
       if (change.revision > begun) break search
-      const isEnough = found.bytes > Limits.lineBytesMax || passed++ > Limits.watchStretchMax
+      const isEnough = found.bytes > Limits.streamBytesMax || passed++ > Limits.watchStretchMax
       if (isEnough && change.revision !== found.last) {
         next = change.revision
         break search

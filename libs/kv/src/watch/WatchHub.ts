@@ -1,6 +1,6 @@
 /**
  * Gives each applied change to the watches that want it. A watch is either live, and gets changes from here, or it is
- * behind, and its line reads them from the history until it is live again (`WatchCatchUp`).
+ * behind, and its stream reads them from the history until it is live again (`WatchCatchUp`).
  *
  * All watches get the changes of a revision together. Mutable; all on one thread.
  */
@@ -20,8 +20,8 @@ import type { WatchStream } from "./WatchStream.ts"
 export class WatchHub {
   /** What was given to the live watches. Undefined while there are no clients with watches. */
   recent: RecentChanges | undefined
-  readonly lines = new Set<WatchStream>()
-  /** The number of watches of all lines. */
+  readonly streams = new Set<WatchStream>()
+  /** The number of watches of all streams. */
   watches = 0
   /** Changes that wait for clients. */
   queuedBytes = 0
@@ -40,22 +40,22 @@ export class WatchHub {
   /** The revision of the store. */
   private last = 0
   private readonly found: Array<OpenWatch> = []
-  /** The lines that get changes of the present revision, and the live watches that have fallen behind. */
+  /** The streams that get changes of the present revision, and the live watches that have fallen behind. */
   private touched: Array<WatchStream> = []
   private fallen: Array<OpenWatch> = []
   private readonly woken = new Set<WatchStream>()
   private isProgressWanted = false
 
   /** `revision` is the present one of the store. */
-  open(line: WatchStream, revision: number): void {
+  open(stream: WatchStream, revision: number): void {
     if (this.recent === undefined) this.restart(revision)
-    this.lines.add(line)
+    this.streams.add(stream)
   }
 
-  close(line: WatchStream): void {
+  close(stream: WatchStream): void {
     this.dropFallen()
-    this.lines.delete(line)
-    if (this.lines.size > 0) return
+    this.streams.delete(stream)
+    if (this.streams.size > 0) return
     this.recent = undefined
     this.clear()
   }
@@ -81,7 +81,7 @@ export class WatchHub {
     const { done } = this
     this.dropFallen()
     this.touched = []
-    for (const line of this.lines) line.fallBehind(done + 1)
+    for (const stream of this.streams) stream.fallBehind(done + 1)
     this.skip()
   }
 
@@ -104,7 +104,7 @@ export class WatchHub {
     const { done } = this
     this.dropFallen()
     this.restart(revision)
-    for (const line of this.lines) line.fallBehind(done + 1)
+    for (const stream of this.streams) stream.fallBehind(done + 1)
   }
 
   private restart(revision: number): void {
@@ -133,13 +133,13 @@ export class WatchHub {
     this.liveCount--
   }
 
-  /** Delivers changes as they are published. When it is interrupted, all lines fail. */
+  /** Delivers changes as they are published. When it is interrupted, all streams fail. */
   readonly run: Effect.Effect<never> = Effect.forever(
     Effect.suspend(() => this.deliver() ? Effect.yieldNow : Effect.andThen(this.filled.wait, Effect.yieldNow))
   ).pipe(
     Effect.onExit(() =>
       Effect.sync(() => {
-        for (const line of this.lines) line.stop()
+        for (const stream of this.streams) stream.stop()
       })
     )
   )
@@ -171,12 +171,12 @@ export class WatchHub {
     }
     if (this.isProgressWanted) {
       this.isProgressWanted = false
-      for (const line of this.lines) {
-        line.noteProgress()
-        this.woken.add(line)
+      for (const stream of this.streams) {
+        stream.noteProgress()
+        this.woken.add(stream)
       }
     }
-    for (const line of this.woken) line.filled.raise()
+    for (const stream of this.woken) stream.filled.raise()
     this.woken.clear()
     return isMore
   }
@@ -202,13 +202,13 @@ export class WatchHub {
 
   private giveTo(watches: ReadonlyArray<OpenWatch>, change: Change): void {
     for (const watch of watches) {
-      const { line } = watch
+      const { stream } = watch
       if (!watch.isLive || !watch.wants(change)) continue
-      if (line.revision !== change.revision) {
-        line.beginRevision(change.revision)
-        this.touched.push(line)
+      if (stream.revision !== change.revision) {
+        stream.beginRevision(change.revision)
+        this.touched.push(stream)
       }
-      if (line.isOpen) line.add(change, watch)
+      if (stream.isOpen) stream.add(change, watch)
       else {
         watch.isLive = false
         watch.next = change.revision
@@ -220,9 +220,9 @@ export class WatchHub {
   private endRevision(): void {
     this.done = this.begun
     if (this.touched.length === 0) return
-    for (const line of this.touched) {
-      line.endRevision()
-      this.woken.add(line)
+    for (const stream of this.touched) {
+      stream.endRevision()
+      this.woken.add(stream)
     }
     this.touched = []
     this.dropFallen()
@@ -231,7 +231,7 @@ export class WatchHub {
   private dropFallen(): void {
     for (const watch of this.fallen) {
       this.leave(watch)
-      if (watch.isOpen) watch.line.behind.add(watch)
+      if (watch.isOpen) watch.stream.behind.add(watch)
     }
     this.fallen = []
   }

@@ -89,8 +89,8 @@ export class WatchStream implements StateWatchStream {
     }
     if (!puts && !deletes) return "a watch without puts and deletes would never deliver anything"
     if (this.watches.has(id)) return `the id ${id} is in use by another watch of this connection`
-    return this.watches.size >= Limits.lineWatchesMax
-      ? `this connection has ${Limits.lineWatchesMax} watches, as many as one may have: end some, or watch a prefix`
+    return this.watches.size >= Limits.streamWatchesMax
+      ? `this connection has ${Limits.streamWatchesMax} watches, as many as one may have: end some, or watch a prefix`
       : undefined
   }
 
@@ -179,7 +179,8 @@ export class WatchStream implements StateWatchStream {
   beginRevision(revision: number): void {
     const { queuedBytes } = this.store.watches
     this.revision = revision
-    this.isOpen = this.queue.bytes < (queuedBytes < Limits.linesBytesMax ? Limits.lineBytesMax : Limits.lineFloorBytes)
+    this.isOpen =
+      this.queue.bytes < (queuedBytes < Limits.streamsBytesMax ? Limits.streamBytesMax : Limits.streamFloorBytes)
   }
 
   add(change: Changes.Change, watch: OpenWatch): void {

@@ -28,14 +28,14 @@ export interface StreamOptions {
 export interface Watches {
   /** All its watches end with the scope. */
   readonly open: Effect.Effect<WatchStream, RaftError, Scope.Scope>
-  /** The same for a caller, whose watches are refused, or end, if he may not read the keys. */
+  /** The same for a caller, whose watches are refused, or end, without the right to read the keys. */
   readonly openFor?: (
     caller: () => Caller,
     options?: StreamOptions
   ) => Effect.Effect<WatchStream, RaftError, Scope.Scope>
 }
 
-/** A line on the state of one member. */
+/** A stream of watches on the state of one member. */
 export interface StateWatchStream {
   /** Begins a watch at the present state. Returns false if the member has as many as it takes. */
   readonly begin: (watch: Watch.Watch) => boolean

@@ -309,7 +309,7 @@ export const settings = {
     metavar: "true|false",
     default: "false",
     description:
-      "Turn authorization off for the whole cluster, if nobody can log in as root any more. Start one member once with this"
+      "Turn authorization off for the whole cluster, if no user can log in as root any more. Start one member once with this"
   },
   gossip: {
     flag: "gossip",

@@ -84,7 +84,7 @@ export const probeListed = (self: MemberIdentity): Effect.Effect<ReadonlyArray<R
     (listed) =>
       Effect.match(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis), {
         onSuccess: (answer): Reply => ({ listed, answer: Option.some(answer) }),
-        // A member refuses with `NotReady` for a moment while it starts: that is no reason worth a line.
+        // A member refuses with `NotReady` for a moment while it starts: that is no reason worth a log line.
         onFailure: ({ message }): Reply => ({
           listed,
           answer: Option.none(),

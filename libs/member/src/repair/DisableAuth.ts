@@ -1,4 +1,4 @@
-/** Turns authorization off, for a cluster to which nobody can log in as root any more. */
+/** Turns authorization off, for a cluster to which no user can log in as root any more. */
 import { Kv } from "@dkv/kv"
 import { Effect } from "effect"
 import * as Limits from "../Limits.ts"

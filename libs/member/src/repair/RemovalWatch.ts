@@ -86,7 +86,7 @@ const removed = ({ options: { name, peerAddress }, record }: MemberIdentity): Me
       `start it as before, and run: dkvctl member-join ${name} ${peerAddress}`
   })
 
-const givenUp = (
+const droppedByTakeOver = (
   { options: { name, peerAddress }, record }: MemberIdentity,
   by: string,
   clusterId: string
@@ -94,7 +94,7 @@ const givenUp = (
   new MemberStopped({
     reason: "Removed",
     message:
-      `${name} (member ${record().memberId}) was given up: ${by} has taken its cluster over as ${clusterId}, after the loss of the quorum. ` +
+      `${name} (member ${record().memberId}) was dropped: ${by} has taken its cluster over as ${clusterId}, after the loss of the quorum. ` +
       `To add it there, remove its data directory, start it again, and run: dkvctl member-join ${name} ${peerAddress}`
   })
 
@@ -154,7 +154,7 @@ const findDenial = Effect.fnUntraced(
       return undefined
     }
     const heir = others.find(({ formerClusters }) => formerClusters?.includes(clusterId.value) === true)
-    if (heir !== undefined) return { what: heir.clusterId, reason: givenUp(self, heir.name, heir.clusterId) }
+    if (heir !== undefined) return { what: heir.clusterId, reason: droppedByTakeOver(self, heir.name, heir.clusterId) }
     const [only, ...more] = new Set(others.map((other) => other.clusterId))
     const isElsewhere = others.length === answers.length && only !== undefined && only !== clusterId.value &&
       more.length === 0

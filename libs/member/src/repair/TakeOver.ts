@@ -34,7 +34,7 @@ export interface Survivor {
   readonly memberId: string
   readonly clusterId: string
   readonly inspection: Offline.Inspection
-  /** The damaged part of the data, which will be given up, and the damage. The cluster starts from the other part. */
+  /** The damaged part of the data, which will be discarded, and the damage. The cluster starts from the other part. */
   readonly damaged?: { readonly part: "log" | "state"; readonly message: string }
   /** The decision was made before, but a crash interrupted the steps that follow. */
   readonly isDecided: boolean

@@ -111,17 +111,17 @@ export const open = Effect.fnUntraced(
   }
 )
 
-/** The same line of watches, which reports damage that it finds. */
+/** The same stream of watches, which reports damage that it finds. */
 const noting = (
-  line: StateWatchStream | undefined,
+  stream: StateWatchStream | undefined,
   noteDamage: (error: StateMachine.StateMachineError) => Effect.Effect<unknown>
 ): StateWatchStream | undefined =>
-  line && {
-    begin: (watch) => line.begin(watch),
-    end: (id) => line.end(id),
-    close: () => line.close(),
-    denialsHold: () => line.denialsHold?.() ?? true,
-    next: Effect.tapError(line.next, noteDamage)
+  stream && {
+    begin: (watch) => stream.begin(watch),
+    end: (id) => stream.end(id),
+    close: () => stream.close(),
+    denialsHold: () => stream.denialsHold?.() ?? true,
+    next: Effect.tapError(stream.next, noteDamage)
   }
 
 /** Whether the state can be rebuilt from the log: for the only member of a cluster, while the log has all entries. */

@@ -1,6 +1,6 @@
 /** Calls about the time of leases, from the member that a client uses to the leader. */
 import type { Leases, Life, Question } from "@dkv/kv"
-import { Kv, LeaderLine } from "@dkv/kv"
+import { Kv, LeaseForwarder } from "@dkv/kv"
 import { Configuration, RaftError, RaftNode } from "@dkv/raft"
 import type { RaftError as RaftErrorType } from "@dkv/raft"
 import { Limits as WireLimits, Signal } from "@dkv/protocol"
@@ -14,7 +14,7 @@ const noLeader = (message: string): RaftErrorType => new RaftError({ reason: "No
 
 type Exchange = Control.Exchange
 
-/** A question that waits for its turn. */
+/** A question that waits to be sent. */
 interface Waiting {
   readonly leader: string
   readonly question: Question
@@ -26,7 +26,7 @@ interface Waiting {
  * the same kind that wait. Callers only add their question, and one fiber asks.
  */
 export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.Control | RaftNode.RaftNode> =>
-  Layer.effect(LeaderLine)(Effect.gen(function*() {
+  Layer.effect(LeaseForwarder)(Effect.gen(function*() {
     const control = yield* Control.Control
     const node = yield* RaftNode.RaftNode
     const waiting = new Set<Waiting>()
@@ -95,7 +95,7 @@ export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.C
           resume(Exit.map(answer, ({ lives }) => lives.slice(start, end).map((life) => life ?? undefined)))
         }
         if (Exit.isFailure(answer) || answer.value.staysOpen !== true) return
-        first = Option.getOrUndefined(yield* Effect.timeoutOption(next, Limits.leaseLineIdleMillis))
+        first = Option.getOrUndefined(yield* Effect.timeoutOption(next, Limits.leaseConnectionIdleMillis))
       }
     })
     yield* Effect.forkScoped(Effect.forever(Effect.scoped(askOnOneConnection)))

@@ -12,7 +12,7 @@ import { Progress } from "./Progress.ts"
 import * as RoleChange from "./RoleChange.ts"
 
 /**
- * Brings the set of members that this leader replicates to in line with the configuration. A member that leaves stays
+ * Makes the set of members that this leader replicates to match the configuration. A member that leaves stays
  * in the set until it has the commit index of its removal, but at most for one election timeout.
  */
 export const followConfiguration = (core: Core): void => {

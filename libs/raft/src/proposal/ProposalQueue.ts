@@ -1,10 +1,11 @@
 /**
- * Proposal groups that are not proposed yet: new ones, large ones that wait for their turn, and parked ones that wait
+ * Proposal groups that are not proposed yet: new ones, large ones that wait for room, and parked ones that wait
  * for a leader.
  *
  * The log is written, sent and applied in order, so a small command waits for everything that was appended before it.
- * Groups of large commands therefore take turns: only a few are under way at a time, and small groups pass them. So two
- * calls of a client may take effect in either order, unless the client waits for the first before it makes the second.
+ * Groups of large commands therefore wait in a queue: only a few are under way at a time, and small groups pass them.
+ * So two calls of a client may take effect in either order, unless the client waits for the first before it makes the
+ * second.
  *
  * Mutable; part of `Proposals`.
  */
@@ -17,7 +18,7 @@ export class ProposalQueue {
   private readonly bell: Wakeup
   private arrived: Array<Group> = []
   private parked: Array<Group> = []
-  /** Groups of large commands that wait for their turn, in order. */
+  /** Groups of large commands that wait for room, in order. */
   private readonly large = new Set<Group>()
   /** Large groups that were taken, but are not in this member's log: they are being appended, or were forwarded. */
   private readonly taken = new Set<Group>()
@@ -64,9 +65,9 @@ export class ProposalQueue {
   }
 
   /**
-   * Groups that have waited for their turn for most of their timeout. If they were proposed now, they would take effect
-   * after their callers have stopped waiting and have sent them again. If the first one has room, it does not wait for
-   * its turn: it was just added, perhaps after it had waited for a leader.
+   * Groups that have waited for room for most of their timeout. If they were proposed now, they would take effect
+   * after their callers have stopped waiting and have sent them again. If the first one has room, it is not
+   * overdue: it was just added, perhaps after it had waited for a leader.
    */
   overdue(now: number): ReadonlyArray<Group> {
     const [first] = this.large
