@@ -52,7 +52,7 @@ const delivered = [
   "a watch delivers what was written"
 ]
 
-const turns = "a lock has one holder at a time, and a new token for each"
+const oneHolder = "a lock has one holder at a time, and a new token for each"
 
 const errors = "a call fails only with documented errors"
 
@@ -151,7 +151,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "forget the vote on restart",
     breaks: votes,
-    file: "libs/raft/src/node/Node.ts",
+    file: "libs/raft/src/node/Assembly.ts",
     find: "hardState: log.hardState,",
     replace: "hardState: { term: log.hardState.term, vote: \"\" },"
   },
@@ -502,16 +502,16 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "leases: renew without a majority",
     breaks: [held],
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
+    file: "libs/kv/src/expiry/LeaseRenewal.ts",
     find: "    yield* raft.readBarrier({ timeoutMillis })\n    while (true) {",
     replace: "    while (true) {"
   },
   {
     name: "leases: renew one that is being ended",
     breaks: [held],
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
-    find: "watch.isEnding ? undefined : renewed",
-    replace: "watch.id === 0 ? undefined : renewed"
+    file: "libs/kv/src/expiry/LeaseRenewal.ts",
+    find: "deadline.isEnding ? undefined : renewed",
+    replace: "deadline.id === 0 ? undefined : renewed"
   },
   {
     name: "leases: let a time to live end within its last second",
@@ -523,14 +523,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "leases: forget to end them",
     breaks: liveness,
-    file: "libs/kv/src/expiry/LeaseKeeper.ts",
-    find: "      yield* endDue(reign)\n",
-    replace: "      reign.takeDue(now())\n"
+    file: "libs/kv/src/expiry/LeaseExpiry.ts",
+    find: "      yield* endDue(context, deadlines)\n",
+    replace: "      deadlines.takeDue(now())\n"
   },
   {
     name: "watches: believe a progress that was sent before the watch began",
     breaks: delivered,
-    file: "libs/client/src/watch/Watches.ts",
+    file: "libs/client/src/watch/WatchTable.ts",
     find: "if (watch.isServed && !except.has(id))",
     replace: "if (watch.next > 0 && !except.has(id))"
   },
@@ -551,7 +551,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "watches: go on after a compaction",
     breaks: delivered,
-    file: "libs/kv/src/watch/WatchStream.ts",
+    file: "libs/kv/src/watch/WatchCatchUp.ts",
     find: "watch.next >= revision",
     replace: "watch.next >= 0"
   },
@@ -590,14 +590,14 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "locks: take one without waiting",
-    breaks: [turns],
+    breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
     find: "return isAlone\n",
     replace: "return token > 0\n"
   },
   {
-    name: "locks: wait only for the last in line",
-    breaks: [turns],
+    name: "locks: wait only for the last in the queue",
+    breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
     find: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n",
     replace: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n    return revision\n"

@@ -8,6 +8,7 @@ import { Failure } from "../Failure.ts"
 import * as Habits from "../Habits.ts"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
+import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import { Screen } from "../terminal/Screen.ts"
@@ -54,7 +55,7 @@ export const get = Command.make(
           `there is no key ${given.key}${Habits.ifPattern(given.key, "range")}`
         )
       }
-      yield* Answer.print(format, Answer.keyValue(found, notation))
+      yield* Answer.print(format, KeyAnswers.keyValue(found, notation))
     }))
   })
 ).pipe(

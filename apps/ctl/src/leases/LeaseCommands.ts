@@ -8,6 +8,7 @@ import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
+import * as LeaseAnswers from "./LeaseAnswers.ts"
 
 const id = Argument.Int("id").pipe(Argument.withDescription("The id of the lease, as lease-grant prints it"))
 
@@ -49,7 +50,7 @@ export const grant = Command.make(
       const ttlMillis = yield* leaseTimeOf(given.time, "lease-grant")
       yield* Answer.printChange(
         format,
-        Answer.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
+        LeaseAnswers.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
       )
     }))
   })
@@ -100,7 +101,7 @@ export const keepAlive = Command.make(
           Schedule.spaced("500 millis").pipe(Schedule.upTo({ duration: lastMillis }))
         )
         if (ttlMillis === 0) return yield* ended(id)
-        yield* Answer.print(format, Answer.granted({ id, ttlMillis }))
+        yield* Answer.print(format, LeaseAnswers.granted({ id, ttlMillis }))
         if (once) return
         lastMillis = ttlMillis
         yield* Effect.sleep(ttlMillis / 3)
@@ -123,7 +124,7 @@ export const show = Command.make(
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const lease = yield* cluster.lease(id)
       if (Option.isNone(lease)) return yield* ended(id)
-      yield* Answer.print(format, Answer.lease(id, lease.value))
+      yield* Answer.print(format, LeaseAnswers.lease(id, lease.value))
       if (lease.value.more) {
         yield* warn("these are only the first keys of the lease, as many as one reply holds")
       }
@@ -141,6 +142,6 @@ export const list = Command.make(
   {},
   () =>
     Session.run(Effect.fnUntraced(function*({ format }, cluster) {
-      yield* Answer.print(format, Answer.leases(yield* cluster.leases))
+      yield* Answer.print(format, LeaseAnswers.leases(yield* cluster.leases))
     }))
 ).pipe(Command.withDescription("Prints the ids of all leases."), Command.withShortDescription("List the leases"))
