@@ -56,7 +56,9 @@ export const make = (faults: Faults, tree: Tree, locks: Set<string>): Disk["Serv
         if (gone.length === 0) return undefined
         for (const directory of gone) tree.directories.delete(directory)
         const undo = () => gone.forEach((directory) => tree.directories.add(directory))
-        const apply = (map: Map<string, Content>) => removed.forEach((one) => forget(map, one))
+        // Files whose removal was never synced go with their directory too.
+        const all = [...removed, ...tree.durableWithin(path)]
+        const apply = (map: Map<string, Content>) => all.forEach((one) => forget(map, one))
         tree.change({ directory: parentOf(path), apply, undo, moves: { from: path, to: undefined } })
         return faults.step(path)
       }),

@@ -34,6 +34,10 @@ export class Tree {
     this.pending.push(entryChange)
   }
 
+  durableWithin(directory: string): ReadonlyArray<readonly [path: string, content: Content]> {
+    return [...this.durableEntries].filter(([path]) => isWithin(path, directory))
+  }
+
   putDurably(path: string, content: Content): void {
     this.entries.set(path, content)
     this.durableEntries.set(path, content)

@@ -50,9 +50,9 @@ describe("MemoryDisk", () => {
   for (const fate of ["removed", "renamed"] as const) {
     it.effect(`what was done in a directory that was ${fate} since does nothing to another one in its place`, () =>
       Effect.gen(function*() {
-        const write = Effect.fnUntraced(function*(disk: Disk["Service"], directory: string, byte: number) {
+        const write = Effect.fnUntraced(function*(disk: Disk["Service"], directory: string, byte: number, name = "a") {
           yield* disk.makeDirectory(directory)
-          const file = yield* disk.open(`${directory}/a`, { access: "write", create: "new" })
+          const file = yield* disk.open(`${directory}/${name}`, { access: "write", create: "new" })
           yield* file.write(0, [filled(10, byte)])
           yield* file.sync
           yield* disk.syncDirectory(directory)
@@ -60,15 +60,17 @@ describe("MemoryDisk", () => {
         const found = yield* outcomes(
           Effect.fnUntraced(function*(disk) {
             yield* write(disk, "/d/log", 1)
+            yield* write(disk, "/d/log", 1, "b")
             yield* disk.unlink("/d/log/a")
+            yield* disk.unlink("/d/log/b")
             yield* fate === "removed" ? disk.remove("/d/log") : disk.rename("/d/log", "/d/old")
             yield* write(disk, "/d/next", 2)
             yield* disk.rename("/d/next", "/d/log")
             yield* disk.syncDirectory("/d")
           }),
-          present("/d/log/a")
+          (memory) => ["a", "b"].map((name) => present(`/d/log/${name}`)(memory)).join()
         )
-        assert.deepStrictEqual([...found], ["2"])
+        assert.deepStrictEqual([...found], ["2,absent"])
       }))
   }
 

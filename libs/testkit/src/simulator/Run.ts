@@ -133,7 +133,8 @@ const live = <Services>(
     )
     if (settled !== undefined) return settled
     let areCompared = false
-    Aftermath.compare(serving.filter(({ isRetired }) => !isRetired), watch.rules, () => areCompared = true)
+    // A removal that was under way may have been completed since.
+    Aftermath.compare(healing.serving.filter(({ isRetired }) => !isRetired), watch.rules, () => areCompared = true)
     return within(() => since, () => areCompared, () => "a member does not return its state")
   }
 
