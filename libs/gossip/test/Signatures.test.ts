@@ -6,7 +6,7 @@ import * as Signature from "../src/ed25519/Signature.ts"
 import * as Entity from "../src/grants/Entity.ts"
 import * as Signatures from "../src/grants/Signatures.ts"
 import * as SignatureThread from "../src/grants/SignatureThread.ts"
-import { bytesOf, claimOf, craft, numberFor, order, Point, prime, torsion, withS } from "./ed25519/crafting.ts"
+import { bytesOf, claimOf, craft, numberFor, order, Point, prime, torsion, withS } from "./crafting.ts"
 import { dice } from "./signing.ts"
 
 const vectors = JSON.parse(Fs.readFileSync(new URL("vectors.json", import.meta.url), "utf8"))

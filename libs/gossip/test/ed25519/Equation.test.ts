@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Batch from "../../src/ed25519/Batch.ts"
 import * as Straus from "../../src/ed25519/Straus.ts"
-import { bytesOf, numberFor, order, Point, prime, torsion } from "./crafting.ts"
+import { bytesOf, numberFor, order, Point, prime, torsion } from "../crafting.ts"
 
 const holds = (terms: ReadonlyArray<readonly [Uint8Array, bigint]>) =>
   Batch.holds(Buffer.concat(terms.flatMap(([point, scalar]) => [point, bytesOf(scalar)])))

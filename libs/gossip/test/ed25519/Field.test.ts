@@ -3,7 +3,7 @@ import { Assembler, i32 } from "../../src/ed25519/Assembler.ts"
 import { instantiate } from "../../src/ed25519/Equation.ts"
 import * as Field from "../../src/ed25519/Field.ts"
 import { dice } from "../signing.ts"
-import { numberFor, prime } from "./crafting.ts"
+import { numberFor, prime } from "../crafting.ts"
 
 const { boundMax, limbCount, pairBytes, startOf } = Field
 const limbs = Array.from({ length: limbCount }, (_, at) => at)

@@ -2,7 +2,7 @@
 import { ed25519, ED25519_TORSION_SUBGROUP } from "@noble/curves/ed25519.js"
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js"
 import * as Crypto from "node:crypto"
-import * as Entity from "../../src/grants/Entity.ts"
+import * as Entity from "../src/grants/Entity.ts"
 
 export const { Point } = ed25519
 export const [prime, order] = [Point.Fp.ORDER, Point.Fn.ORDER]
