@@ -77,13 +77,16 @@ export const signaturesMax = 16_384
 /** Signatures that go to the thread at once. Senders take turns within them. */
 export const turnSignaturesMax = 512
 
-/** The same without WebAssembly, where a wrong signature takes about 10 ms. */
+/** The same for a layer of `Signatures` that reports `isSlow`. */
 export const slowTurnSignaturesMax = 8
 
-/** Wrong signatures of one sender. Above this rate, all its input is refused as `Busy`. */
+/**
+ * Wrong signatures of one sender. Above this rate, all its input is refused as `Busy`. It is also the rate of slow
+ * checks for one sender, and half that for all together. An item that needs a further one is refused as `Busy`.
+ */
 export const wrongSignaturesPerSecond = 50
 
-/** Senders whose wrong signatures are counted. The oldest is forgotten. */
+/** Senders whose wrong signatures and slow checks are counted. The oldest is forgotten. */
 export const sendersMax = 1024
 
 /** Results of verifications. A full cache is emptied. */

@@ -57,7 +57,7 @@ it("random rules in any order give the same active rules, and the rights that tr
   }
 })
 
-it("a delegate who has filled the table of rules can be revoked by his issuer, and that makes room", () => {
+it("a delegate that has filled the table of rules can be revoked by its issuer, and that makes room", () => {
   const chain = [grant(root, alice, "/a", passOn), grant(alice, bob, "/a", passOn)]
   const junk = grant(bob, carol, "/a")
   const flood = Array.from({ length: Limits.rulesMax }, (_, at) => ({ ...junk, id: sha256(String(at)) }))

@@ -143,7 +143,7 @@ describe("the end of a grant", () => {
       }
     }))
 
-  it.effect("an issuer cannot revoke the grants of another by giving him a grant", () =>
+  it.effect("an issuer cannot revoke the grants of another by giving it a grant", () =>
     Effect.gen(function*() {
       const { calls, put, read } = yield* node()
       yield* put(good)

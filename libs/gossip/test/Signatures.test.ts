@@ -1,8 +1,8 @@
+import { ed25519 } from "@noble/curves/ed25519.js"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Logger } from "effect"
+import { Effect, Exit, Fiber } from "effect"
 import * as Fs from "node:fs"
-import * as Batch from "../src/ed25519/Batch.ts"
-import * as Signature from "../src/ed25519/Signature.ts"
+import * as Ed25519 from "../src/grants/Ed25519.ts"
 import * as Entity from "../src/grants/Entity.ts"
 import * as Signatures from "../src/grants/Signatures.ts"
 import * as SignatureThread from "../src/grants/SignatureThread.ts"
@@ -16,11 +16,18 @@ const signedBy = (signer: Entity.Entity, text: string): Entity.Claim => {
   const message = Buffer.from(text)
   return { signer: signer.publicKey, message, signature: Entity.sign(signer, message) }
 }
-const signers = Array.from({ length: Batch.signaturesMax }, (_, at) => Entity.fromSeed(bytesOf(BigInt(at))))
+const signers = Array.from({ length: 512 }, (_, at) => Entity.fromSeed(bytesOf(BigInt(at))))
 const right = signers.map((signer, at) => signedBy(signer, "m".repeat(at)))
 const rsa = signedBy(Entity.generate("rsa", 2048), "m")
 const [a, r] = [numberFor("a") % order, numberFor("r") % order]
 const [A, R] = [Point.BASE.multiply(a), Point.BASE.multiply(r)]
+
+const notCanonical = [prime, prime + 1n, ...[1n, prime - 1n, prime, prime + 1n].map((y) => 2n ** 255n + y)]
+
+/** Whether the equation without the cofactor holds depends on the hash, so there are several messages. */
+const weak = [...torsion.map((T) => T.toBytes()), ...notCanonical.map(bytesOf)].flatMap((T) =>
+  ["0", "1", "2", "3"].flatMap((text) => [craft(0n, T, r, R.toBytes(), text), craft(a, A.toBytes(), 0n, T, text)])
+)
 
 const verify = (claims: ReadonlyArray<Entity.Claim>) => Signatures.Signatures.use(({ verify }) => verify(claims))
 
@@ -49,18 +56,27 @@ it.layer(Signatures.layerWorker, { excludeTestServices: true })("members and cli
       true
     ))
 
-  it.effect("that a key or an R of small order is wrong, in each encoding, although the equation holds", () => {
-    const others = [
-      prime,
-      prime + 1n,
-      2n ** 255n + 1n,
-      2n ** 255n + prime - 1n,
-      2n ** 255n + prime,
-      2n ** 255n + prime + 1n
-    ]
-    const weak = [...torsion.map((T) => T.toBytes()), ...others.map(bytesOf)]
-    return expectAll(weak.flatMap((T) => [craft(0n, T, r, R.toBytes()), craft(a, A.toBytes(), 0n, T)]), false)
-  })
+  it.effect("that a key or an R of small order is wrong, in each encoding, although the equation holds", () =>
+    expectAll(weak, false))
+
+  it.effect("that those are wrong before a library decides, because @noble/curves and older Nodes accept some", () =>
+    Effect.gen(function*() {
+      const { verifyFast } = yield* Signatures.Signatures
+      assert.deepStrictEqual(yield* verifyFast!(weak), weak.map(() => false))
+      assert.isTrue(
+        weak.some(({ message, signature, signer }) =>
+          ed25519.verify(signature, message, Entity.ed25519KeyOf(signer)!, { zip215: false })
+        )
+      )
+    }))
+
+  it.effect("and the fast check leaves open only well-formed Ed25519 signatures that OpenSSL refuses", () =>
+    Effect.gen(function*() {
+      const { verifyFast } = yield* Signatures.Signatures
+      const crafted = craft(a, A.toBytes(), r, R.add(torsion[1]!).toBytes())
+      const claims = [right[0]!, rsa, crafted, withS(right[0]!, 1n), weak[0]!, { ...rsa, message: Buffer.of(0) }]
+      assert.deepStrictEqual(yield* verifyFast!(claims), [true, true, undefined, undefined, false, false])
+    }))
 
   it.effect("that S + L is wrong, and so is a signature of another size", () => {
     const claim = right[1]!
@@ -101,53 +117,14 @@ it.layer(Signatures.layerWorker, { excludeTestServices: true })("members and cli
     }))
 })
 
-const equationOf = (claims: ReadonlyArray<Entity.Claim>) => {
-  const keys = new Map(claims.map(({ signer }) => [signer.id, Entity.ed25519KeyOf(signer)!]))
-  return Batch.equationOf(
-    claims.map(({ message, signature, signer }) => Signature.parse(keys.get(signer.id)!, message, signature)!)
-  )
-}
-
 it("S = L and each y from p on are refused before any arithmetic", () => {
-  const isTaken = (y: bigint, S: bigint) =>
-    Signature.parse(bytesOf(y), Buffer.of(), Buffer.concat([R.toBytes(), bytesOf(S)])) !== undefined
+  const isTaken = (y: bigint, S: bigint) => Ed25519.isWellFormed(bytesOf(y), Buffer.concat([R.toBytes(), bytesOf(S)]))
   assert.deepStrictEqual([isTaken(prime - 2n, order - 1n), isTaken(prime - 2n, order)], [true, false])
   for (let y = prime; y < 2n ** 255n; y++) assert.isFalse(isTaken(y, 1n) || isTaken(y + 2n ** 255n, 1n))
 })
 
-describe("a batch", () => {
-  const holds = (claims: ReadonlyArray<Entity.Claim>) => Batch.holds(equationOf(claims))
-
-  it("of right signatures holds, so that they are not checked one by one", () => {
-    const crafted = torsion.map((T) => craft(a, A.add(T).toBytes(), r, R.add(T).toBytes()))
-    for (const count of [2, 100, right.length]) assert.isTrue(holds(right.slice(0, count)))
-    assert.isTrue(holds([...crafted, ...crafted, ...right.slice(0, 3)]))
-  })
-
-  it("does not hold with one wrong signature, in whichever place", () => {
-    for (const at of [0, 1, 2, 255, 510, 511]) assert.isFalse(holds(right.with(at, withS(right[at]!, 1n))))
-  })
-
-  it("does not hold with two errors that cancel each other", () => {
-    assert.isFalse(holds([withS(right[0]!, 1n), withS(right[1]!, -1n)]))
-    assert.isFalse(holds([withS(right[0]!, 1n), withS(right[0]!, -1n)]))
-  })
-
-  it("has new factors of 128 bits each time, because a forger who knows them can cancel his errors", () => {
-    const factors = [2, 3, 512, 512].flatMap((count) => {
-      const terms = equationOf(right.slice(0, count))
-      return Array.from(
-        { length: count },
-        (_, at) => Signature.readNumber(new DataView(terms.buffer, terms.byteOffset), 64 * at + 32, 32)
-      )
-    })
-    assert.strictEqual(new Set(factors).size, factors.length)
-    assert.deepStrictEqual([factors.reduce((x, y) => x | y), factors.reduce((x, y) => x & y)], [2n ** 128n - 1n, 0n])
-  })
-})
-
 describe("the thread", () => {
-  const [holding, failing] = [equationOf(right), equationOf(right.with(0, withS(right[0]!, 1n)))]
+  const [holding, failing] = [right[0]!, withS(right[0]!, 1n)]
 
   it.live("gives each caller its own answer, also after an interrupted one", () =>
     Effect.gen(function*() {
@@ -157,13 +134,6 @@ describe("the thread", () => {
       assert.deepStrictEqual(answers, [[false], [true, false], [true]])
     }))
 
-  it.live("takes the largest equation, in which each signature has a key of its own", () =>
-    Effect.gen(function*() {
-      const thread = yield* SignatureThread.make
-      assert.strictEqual(holding.length, 64 * (2 * Batch.signaturesMax + 1))
-      assert.deepStrictEqual(yield* thread([holding, failing, holding]), [true, false, true])
-    }))
-
   it.live("starts again after a failure", () =>
     Effect.gen(function*() {
       const thread = yield* SignatureThread.make
@@ -171,21 +141,3 @@ describe("the thread", () => {
       assert.deepStrictEqual(yield* thread([holding, rsa]), [true, true])
     }))
 })
-
-it.live("a process that cannot run the WebAssembly program warns once, and verifies with pauses", () =>
-  Effect.gen(function*() {
-    const log: Array<string> = []
-    const breakOrMend = Effect.sync(() => Batch.program()[0]! ^= 1)
-    yield* Effect.acquireRelease(breakOrMend, () => breakOrMend)
-    const results = yield* Effect.replicateEffect(verify([right[0]!, withS(right[1]!, 1n)]), 2).pipe(
-      Effect.provideService(Logger.CurrentLoggers, new Set([Logger.make(({ message }) => log.push(String(message)))]))
-    )
-    assert.deepStrictEqual(results, [[true, false], [true, false]])
-    assert.strictEqual(log.length, 1)
-    assert.include(log[0], "verified slowly")
-    assert.isTrue((yield* Signatures.Signatures).isSlow?.())
-    const turns = { count: 0 }
-    yield* Effect.forkChild(Effect.forever(Effect.map(Effect.sleep(1), () => turns.count++)))
-    yield* verify(Array(40).fill(withS(right[1]!, 1n)))
-    assert.isAbove(turns.count, 0)
-  }).pipe(Effect.provide(Signatures.layerWorker)))

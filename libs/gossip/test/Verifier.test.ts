@@ -26,15 +26,6 @@ const make = Effect.fnUntraced(function*(isSlow = false) {
   return { batches, verify: (sender: string, texts: ReadonlyArray<string>) => verifier(sender, texts.map(claimOf)) }
 })
 
-it.effect("a sender that has sent a wrong signature shares no batch with the others", () =>
-  Effect.gen(function*() {
-    const { batches, verify } = yield* make()
-    yield* verify("b", ["wrong"])
-    const calls = [verify("a", ["a"]), verify("b", ["b", "wrong again"]), verify("c", ["c"])]
-    assert.deepStrictEqual(yield* Effect.all(calls, { concurrency: 3 }), [[true], [true, false], [true]])
-    assert.deepStrictEqual(batches, [["wrong"], ["a", "c"], ["b", "wrong again"]])
-  }))
-
 it.effect("the cache answers for a known claim, until it is full", () =>
   Effect.gen(function*() {
     const { batches, verify } = yield* make()

@@ -1,4 +1,4 @@
-/** Makes unusual Ed25519 signatures, with the arithmetic of an independent library. */
+/** Makes unusual Ed25519 signatures, with the arithmetic of `@noble/curves`. */
 import { ed25519, ED25519_TORSION_SUBGROUP } from "@noble/curves/ed25519.js"
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js"
 import * as Crypto from "node:crypto"
@@ -22,7 +22,13 @@ export const claimOf = (key: Uint8Array, message: Uint8Array, signature: Uint8Ar
 })
 
 /** Signs as if `A` were [a]B and `R` were [r]B. */
-export const craft = (a: bigint, A: Uint8Array, r: bigint, R: Uint8Array, text = "crafted"): Entity.Claim => {
+export const craft = (
+  a: bigint,
+  A: Uint8Array,
+  r: bigint,
+  R: Uint8Array,
+  text: string | Uint8Array = "crafted"
+): Entity.Claim => {
   const message = Buffer.from(text)
   const S = (r + numberFor(Buffer.concat([R, A, message])) * a) % order
   return claimOf(A, message, Buffer.concat([R, bytesOf(S)]))

@@ -51,12 +51,14 @@ export const make = (replica: Replica["Service"]): Writes => {
   }
 }
 
-/** The error of a denied value also says if a grant that came with it has a wrong signature. */
+/** The error of a denied value also says if the signature of a grant that came with it was refused. */
 const errorFor = (item: Rule.Rule | Value.Value, refused: Refusals): GossipError => {
   const { message, reason } = refused.get(item)!
-  const cause = reason === "Denied" ? refused.values().find((other) => other.reason === "Invalid") : undefined
+  const cause = reason === "Denied"
+    ? refused.values().find((other) => other.reason === "Invalid" || other.reason === "Busy")
+    : undefined
   return new GossipError({
-    reason,
+    reason: cause?.reason === "Busy" ? "Busy" : reason,
     message: cause === undefined ? message : `${message}. A grant that came with it was refused: ${cause.message}`
   })
 }

@@ -2,12 +2,11 @@
  * An entity is a key pair: Ed25519 (RFC 8032), or RSA with PKCS #1 v1.5 and SHA-256 (RFC 8017, 8.2). A public key has
  * exactly one encoding, so that its hash identifies it.
  */
-import { ed25519 } from "@noble/curves/ed25519.js"
 import { Result } from "effect"
 import * as Crypto from "node:crypto"
 import { attempt, bufferOf, type Hash, hex, Malformed, sha256 } from "../Bytes.ts"
-import * as Signature from "../ed25519/Signature.ts"
 import * as Limits from "../Limits.ts"
+import * as Ed25519 from "./Ed25519.ts"
 
 export type KeyType = "ed25519" | "rsa"
 
@@ -90,18 +89,11 @@ export const shortId = (id: Hash): string => hex(id.slice(0, 8))
 export const sign = ({ privateKey }: Entity, message: Uint8Array): Uint8Array =>
   Crypto.sign(privateKey.asymmetricKeyType === "rsa" ? "sha256" : null, message, privateKey)
 
-/** On this thread, and with none of our own arithmetic. Members use `Signatures`. */
+/** On this thread. A wrong Ed25519 signature takes about 2 ms. Members use `Signatures`. */
 export const verify = ({ message, signature, signer }: Claim): boolean => {
   const key = ed25519KeyOf(signer)
-  if (key === undefined) {
-    return Crypto.verify("sha256", message, { key: bufferOf(signer.der), format: "der", type: "spki" }, signature)
-  }
-  if (Signature.parse(key, message, signature) === undefined) return false
-  // OpenSSL reads a JWK several times faster than DER.
-  const jwk = { kty: "OKP", crv: "Ed25519", x: key.toString("base64url") }
-  // OpenSSL leaves out the cofactor, so it refuses some crafted signatures that are right. The second check is slow.
-  return Crypto.verify(null, message, { key: jwk, format: "jwk" }, signature) ||
-    ed25519.verify(signature, message, key, { zip215: false })
+  if (key !== undefined) return Ed25519.verify(key, message, signature)
+  return Crypto.verify("sha256", message, { key: bufferOf(signer.der), format: "der", type: "spki" }, signature)
 }
 
 /** The 32 bytes of RFC 8032. Undefined for an RSA key. */

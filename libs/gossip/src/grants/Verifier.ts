@@ -4,8 +4,9 @@ import type { Scope } from "effect"
 import { bufferOf, type Hash } from "../Bytes.ts"
 import { GossipError } from "../GossipError.ts"
 import * as Limits from "../Limits.ts"
-import { Rate } from "../Pace.ts"
-import type * as Entity from "./Entity.ts"
+import * as Pace from "../Pace.ts"
+import { Budgets } from "./Budgets.ts"
+import * as Entity from "./Entity.ts"
 import { Signatures } from "./Signatures.ts"
 
 export interface Claim extends Entity.Claim {
@@ -20,17 +21,20 @@ export const withHash = (bodyHash: Hash, { message, signature, signer }: Entity.
   signer
 })
 
-/** One result for each claim. Fails as `Busy` if the sender is over its budget. */
+/** Whether a signature is right. Undefined if it needs the slow check, and the budget for that is used up. */
+export type Verdict = boolean | undefined
+
+/** One verdict for each claim. Fails as `Busy` if the sender has sent too many signatures, or too many wrong ones. */
 export type Verifier = (
   sender: string,
   claims: ReadonlyArray<Claim>
-) => Effect.Effect<ReadonlyArray<boolean>, GossipError>
+) => Effect.Effect<ReadonlyArray<Verdict>, GossipError>
 
 interface Request {
   readonly sender: string
   readonly count: number
-  readonly results: Array<boolean>
-  readonly resume: (result: Effect.Effect<ReadonlyArray<boolean>, GossipError>) => void
+  readonly results: Array<Verdict>
+  readonly resume: (result: Effect.Effect<ReadonlyArray<Verdict>, GossipError>) => void
 }
 
 interface Task {
@@ -43,17 +47,16 @@ const busy = (why: string) => Effect.fail(new GossipError({ reason: "Busy", mess
 /** The latest signature of a body. It is cached before it has its result, so that it is verified once. */
 interface Known {
   readonly signature: string
-  isRight: boolean
+  isRight: Verdict
 }
 
 export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Effect.gen(function*() {
   const signatures = yield* Signatures
-  const clock = yield* Clock.Clock
+  const budgets = new Budgets(yield* Clock.Clock)
   const hasWork = yield* Latch.make()
   // These two are replaced, not emptied: V8 would keep their former entries until a full garbage collection.
   let queues = new Map<string, Array<Task>>()
   let cache = new Map<Hash, Known>()
-  const wrong = new Map<string, Rate>()
   const tooMany = busy("too many signatures wait to be verified")
   const tooManyWrong = busy("this sender has sent too many wrong signatures")
   const closed = Effect.fail(new GossipError({ reason: "Unavailable", message: "the gossip member has stopped" }))
@@ -74,12 +77,6 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
     return tasks
   }
 
-  const charge = (sender: string): void => {
-    const rate = wrong.get(sender) ?? new Rate(clock, Limits.wrongSignaturesPerSecond)
-    rate.spend(1)
-    if (wrong.set(sender, rate).size > Limits.sendersMax) wrong.delete(wrong.keys().next().value!)
-  }
-
   const verifyAll = Effect.fnUntraced(function*(tasks: ReadonlyArray<Task>) {
     if (cache.size > Limits.cachedSignaturesMax) cache = new Map()
     const unknown: Array<Claim> = []
@@ -88,17 +85,22 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
       const signature = bufferOf(claim.signature).toString("latin1")
       const known = cache.get(claim.bodyHash)
       if (known?.signature === signature) return known
-      const answer = { signature, isRight: false }
+      const answer: Known = { signature, isRight: undefined }
       cache.set(claim.bodyHash, answer)
       unknown.push(claim)
       added.push(answer)
       return answer
     })
-    const results = unknown.length === 0 ? [] : yield* signatures.verify(unknown)
-    added.forEach((answer, at) => answer.isRight = results[at] === true)
+    const results = unknown.length === 0 ? [] : yield* signatures.verifyFast?.(unknown) ?? signatures.verify(unknown)
+    added.forEach((answer, at) => answer.isRight = results[at])
+    yield* Pace.forEach(tasks.keys().filter((at) => answers[at]!.isRight === undefined), (at) => {
+      const { claim, request } = tasks[at]!
+      if (budgets.takeSlowCheck(request.sender)) answers[at]!.isRight = Entity.verify(claim)
+    })
     tasks.forEach(({ request }, at) => {
       const { isRight } = answers[at]!
-      if (!isRight) charge(request.sender)
+      if (isRight === false) budgets.chargeWrong(request.sender)
+      if (isRight === undefined) budgets.chargeUndecided(request.sender)
       if (request.results.push(isRight) === request.count) request.resume(Effect.succeed(request.results))
     })
   })
@@ -112,10 +114,8 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   )
   yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Effect.andThen(hasWork.await, Effect.yieldNow), () => {
     tasks = takeTurn()
-    // A wrong signature slows its whole batch. So senders that have sent one get batches of their own.
-    const parts = Map.groupBy(tasks, ({ request }) => wrong.has(request.sender)).values()
     return Effect.catchDefect(
-      Effect.forEach(parts, verifyAll, { discard: true }),
+      verifyAll(tasks),
       (defect) =>
         Effect.map(Effect.logError("gossip: signatures could not be verified", defect), () => {
           cache = new Map()
@@ -125,12 +125,12 @@ export const make: Effect.Effect<Verifier, never, Signatures | Scope.Scope> = Ef
   })))
 
   return (sender, claims) =>
-    Effect.callback<ReadonlyArray<boolean>, GossipError>((resume) => {
+    Effect.callback<ReadonlyArray<Verdict>, GossipError>((resume) => {
       const count = claims.length
       const queue = queues.get(sender) ?? []
       if (isClosed) return resume(closed)
       if (count === 0) return resume(Effect.succeed([]))
-      if ((wrong.get(sender)?.waitMillis ?? 0) > 0) return resume(tooManyWrong)
+      if (budgets.isBlocked(sender)) return resume(tooManyWrong)
       if (queue.length + count > Limits.senderSignaturesMax || waitingCount + count > Limits.signaturesMax) {
         return resume(tooMany)
       }

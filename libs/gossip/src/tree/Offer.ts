@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Hash } from "../Bytes.ts"
 import { type GossipError, type Refusal, refusal } from "../GossipError.ts"
 import type { Authority } from "../grants/Authority.ts"
-import { shortId } from "../grants/Entity.ts"
+import { type PublicKey, shortId } from "../grants/Entity.ts"
 import * as Rule from "../grants/Rule.ts"
 import * as Value from "../grants/Value.ts"
 import { type Verifier, withHash } from "../grants/Verifier.ts"
@@ -64,7 +64,7 @@ export const check = (content: Content, verify: Verifier, offer: Offer): Effect.
     return Effect.map(Effect.flatMap(selecting, () => verify(offer.sender, claims)), (results) => {
       const isSigned = (item: Rule.Rule | Value.Value, at: number): boolean => {
         if (results[at] === true) return true
-        refused.set(item, refusal("Invalid", `the signature is wrong, or is for another root than ${shortId(root.id)}`))
+        refused.set(item, results[at] === false ? wrongFor(root) : undecided)
         return false
       }
       return {
@@ -75,6 +75,11 @@ export const check = (content: Content, verify: Verifier, offer: Offer): Effect.
       }
     })
   })
+
+const wrongFor = (root: PublicKey): Refusal =>
+  refusal("Invalid", `the signature is wrong, or is for another root than ${shortId(root.id)}`)
+
+const undecided = refusal("Busy", "the signature is wrong or unusual, and too many of these have come: try again later")
 
 /** The new rules to which a chain leads, if their signatures are right. */
 const linked = (authority: Authority, offered: ReadonlyArray<Rule.Rule>, now: number, refused: Refusals) => {
