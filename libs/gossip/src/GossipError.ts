@@ -26,7 +26,9 @@ export class GossipError extends Schema.TaggedError<GossipError>()("GossipError"
     "Unavailable",
     "Unknown"
   ]),
-  message: Schema.String
+  message: Schema.String,
+  /** The `StorageError` that has stopped a member, in its own process. */
+  cause: Schema.optional(Schema.Defect())
 }) {}
 
 export type Reason = GossipError["reason"]

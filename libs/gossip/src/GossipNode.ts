@@ -1,23 +1,26 @@
-/** A gossip member on the disk and the sockets of this machine. Its directory has `tree/` (RocksDB) and the file `id`. */
-import { AtomicFile, Disk, Storage } from "@dkv/storage"
+/** A gossip member on the disk and the sockets of this machine. `GossipDirectory.ts` describes its files. */
+import { type Disk, Storage } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
 import { RocksDbStorage } from "@dkv/storage/rocksdb"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Context, Effect, Layer } from "effect"
-import { randomBytes } from "node:crypto"
+import type { Scope } from "effect"
 import * as ControlPort from "./control/ControlPort.ts"
 import * as Gossip from "./Gossip.ts"
+import * as GossipDirectory from "./GossipDirectory.ts"
 import type { GossipError } from "./GossipError.ts"
 import { type PublicKey, shortId } from "./grants/Entity.ts"
 import * as Signatures from "./grants/Signatures.ts"
 import * as KeyFile from "./KeyFile.ts"
 import type { Members } from "./members/Members.ts"
+import * as Proxies from "./supervisor/Proxies.ts"
+import * as Supervisor from "./supervisor/Supervisor.ts"
 import { type Report, Sessions } from "./sync/Sessions.ts"
 import * as KeyRing from "./wire/KeyRing.ts"
 import { nameBytesMax } from "./wire/Limits.ts"
 import type { Network } from "./wire/Network.ts"
 import * as NodeNetwork from "./wire/NodeNetwork.ts"
-import { Wire } from "./wire/Wire.ts"
+import { Wire, type WireError } from "./wire/Wire.ts"
 
 export interface Options {
   /** Created if missing, and locked: one process at a time. */
@@ -48,6 +51,25 @@ export type StartError = Gossip.StartError | GossipError | Disk.DiskError
 export const layer = (options: Options): Layer.Layer<Gossip.Services | Members, StartError> =>
   compose(Gossip.layer, listening(options), options)
 
+/**
+ * The same for a process that must go on without gossip. It fails only because of its options. If the storage fails, now
+ * or later, `onFailure` gets the reason, calls fail as `Unavailable`, and the member starts again after a pause. Damaged
+ * data is set aside. Calls then fail until the other members have sent it again.
+ */
+export const layerSupervised = (
+  options: Options,
+  onFailure: (message: string) => Effect.Effect<void>
+): Layer.Layer<Gossip.Services | Members, GossipError | WireError> =>
+  withControl(options, (keys) =>
+    Effect.flatMap(
+      Supervisor.start({
+        directory: options.directory,
+        member: Layer.fresh(Layer.effectContext(open(Gossip.layer, listening(options), options, keys))),
+        onFailure
+      }),
+      (current) => Proxies.make(current, keys.root)
+    ))
+
 /** With gossip turned off: it synchronizes only when it or another member is asked to. */
 export const layerManual = (options: Omit<Options, "join">): Layer.Layer<Gossip.Services, StartError> =>
   compose(Gossip.layerManual, listening(options), options)
@@ -65,35 +87,66 @@ export const sync = (
 const listening = ({ advertiseAddress, listenAddress = "127.0.0.1:9021" }: Options) =>
   NodeNetwork.layer({ listen: listenAddress, advertise: advertiseAddress })
 
+type Member<A> = (options: Gossip.Options) => Layer.Layer<Gossip.Services | A, Gossip.StartError, Gossip.Parts>
+
+interface Keys {
+  readonly root: PublicKey
+  readonly ring: Context.Context<KeyRing.KeyRing>
+}
+
 const compose = <A>(
-  member: (options: Gossip.Options) => Layer.Layer<Gossip.Services | A, Gossip.StartError, Gossip.Parts>,
+  member: Member<A>,
   network: Layer.Layer<Network>,
-  { control, directory, keyRingFile, openFilesMax = Infinity, ...options }: Options
+  options: Options
 ): Layer.Layer<Gossip.Services | A, StartError> =>
-  Layer.effectContext(
-    Effect.gen(function*() {
-      const root = typeof options.root === "string" ? yield* KeyFile.readRoot(options.root) : options.root
-      if (control !== undefined) yield* ControlPort.check(control)
-      const ring = yield* Layer.build(keyRingFile === undefined ? KeyRing.layerNone : KeyRing.layerFile(keyRingFile))
-      yield* claim(directory)
-      const storage = yield* Layer.build(RocksDbStorage.layer({ directory: `${directory}/tree`, openFilesMax }))
-      const name = options.name ?? nameOf(options.namePrefix ?? "agent", yield* idOf(directory))
-      const services = yield* Layer.build(Layer.provide(member({ name, root, seeds: options.join }), [
-        Layer.succeedContext(Context.merge(ring, storage)),
-        network,
-        Signatures.layerWorker
-      ]))
-      const { address } = Context.get(services, Wire).self
-      yield* Effect.logInfo(
-        `gossip member ${name} has the root ${shortId(root.id)}${address && `, peers on ${address}`}`
+  withControl<A, StartError>(
+    options,
+    (keys) =>
+      Effect.catchTag(
+        open(member, network, options, keys),
+        "StorageError",
+        (error) => withRemedy(error, options.directory)
       )
-      if (control !== undefined) yield* Effect.provideContext<Gossip.Services>(services)(ControlPort.serve(control))
-      return services
-    }).pipe(Effect.catchTag("StorageError", (error) => withRemedy(error, directory)))
-  ).pipe(
+  )
+
+/** Checks the options and reads the keys, then starts the member, and then opens its control port. */
+const withControl = <A, E>(
+  { control, keyRingFile, ...options }: Options,
+  start: (keys: Keys) => Effect.Effect<Context.Context<Gossip.Services | A>, E, Disk.Disk | Scope.Scope>
+): Layer.Layer<Gossip.Services | A, E | GossipError | WireError> =>
+  Layer.effectContext(Effect.gen(function*() {
+    const root = typeof options.root === "string" ? yield* KeyFile.readRoot(options.root) : options.root
+    if (control !== undefined) yield* ControlPort.check(control)
+    const ring = yield* Layer.build(keyRingFile === undefined ? KeyRing.layerNone : KeyRing.layerFile(keyRingFile))
+    const services = yield* start({ root, ring })
+    if (control !== undefined) yield* Effect.provideContext<Gossip.Services>(services)(ControlPort.serve(control))
+    return services
+  })).pipe(
     Layer.provide([NodeDisk.layer, NodeFileSystem.layer]),
     Layer.fresh
   )
+
+/** Opens the directory, and starts the member on it. */
+const open = Effect.fnUntraced(function*<A>(
+  member: Member<A>,
+  network: Layer.Layer<Network>,
+  { directory, openFilesMax = Infinity, ...options }: Options,
+  { ring, root }: Keys
+) {
+  yield* GossipDirectory.claim(directory)
+  const storage = yield* Layer.build(
+    RocksDbStorage.layer({ directory: GossipDirectory.treePath(directory), openFilesMax })
+  )
+  const name = options.name ?? nameOf(options.namePrefix ?? "agent", yield* GossipDirectory.id(directory))
+  const services = yield* Layer.build(Layer.provide(member({ name, root, seeds: options.join }), [
+    Layer.succeedContext(Context.merge(ring, storage)),
+    network,
+    Signatures.layerWorker
+  ]))
+  const { address } = Context.get(services, Wire).self
+  yield* Effect.logInfo(`gossip member ${name} has the root ${shortId(root.id)}${address && `, peers on ${address}`}`)
+  return services
+})
 
 const withRemedy = (error: Storage.StorageError, directory: string): Storage.StorageError =>
   error.reason !== "Corrupt" ? error : new Storage.StorageError({
@@ -102,30 +155,6 @@ const withRemedy = (error: Storage.StorageError, directory: string): Storage.Sto
       "the other members send it again, except for writes that only this member has",
     cause: error
   })
-
-/** A mistyped path must not mix the data with other files. */
-const claim = Effect.fnUntraced(function*(directory: string) {
-  const disk = yield* Disk.Disk
-  const names = yield* Effect.mapError(
-    Effect.andThen(disk.makeDirectory(directory), disk.list(directory)),
-    (cause) => new Storage.StorageError({
-      reason: "Io",
-      message: `${directory} cannot hold the gossip data (${cause.message}): name a directory that this user may write`,
-      cause
-    })
-  )
-  const other = names.includes("tree") ? undefined : names.find((name) => name !== "id" && name !== "lost+found")
-  if (other === undefined) return
-  const message = `${directory} is not a gossip directory, it contains ${other}: choose another one, or an empty one`
-  return yield* new Storage.StorageError({ reason: "Foreign", message })
-})
-
-/** The directory must be locked. */
-const idOf = Effect.fnUntraced(function*(directory: string) {
-  const path = `${directory}/id`
-  if (!(yield* (yield* Disk.Disk).list(directory)).includes("id")) yield* AtomicFile.write(path, randomBytes(6))
-  return Buffer.from(yield* AtomicFile.read(path, 6)).toString("hex")
-})
 
 /** Shortens the prefix if the name would be too long. */
 const nameOf = (prefix: string, id: string): string =>

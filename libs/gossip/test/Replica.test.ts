@@ -465,7 +465,7 @@ describe("the storage", () => {
       const { read, replica, storage } = yield* node()
       yield* storage.write([{ _tag: "Put", key: Buffer.from("h/k"), value: Buffer.of(1) }])
       assert.strictEqual(yield* outcome(read("/k")), "Unavailable")
-      assert.include((yield* Effect.flip(replica.running)).message, "Move its gossip directory away")
+      assert.include((yield* Effect.flip(replica.running)).message, "move its gossip directory away")
     }))
 
   it.effect("that of another root is refused", () =>

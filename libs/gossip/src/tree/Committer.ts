@@ -65,16 +65,20 @@ export const make = Effect.fnUntraced(function*(
     jobs.splice(0, taken.length).forEach((job, at) => job.resume(Effect.succeed(outcomes[at]!)))
   })
 
-  const stop = (message: string) =>
-    Effect.map(Deferred.fail(stopped, new GossipError({ reason: "Unavailable", message })), () => {
+  const stop = (message: string, cause?: Storage.StorageError) =>
+    Effect.map(Deferred.fail(stopped, new GossipError({ reason: "Unavailable", message, cause })), () => {
       for (const { resume } of jobs.splice(0)) resume(Effect.fail(new GossipError({ reason: "Unknown", message })))
     })
 
   yield* Effect.addFinalizer(() => stop("the gossip member has stopped"))
   yield* Effect.forever(turn).pipe(
     Effect.catchCause((cause) => {
-      const why = cause.reasons.find(Cause.isFailReason)?.error.message ?? Cause.pretty(cause)
-      return stop(`gossip has stopped, because it cannot store changes. Mend the cause, then restart it: ${why}`)
+      const error = cause.reasons.find(Cause.isFailReason)?.error
+      return stop(
+        `gossip has stopped, because it cannot store changes (${error?.message ?? Cause.pretty(cause)}). ` +
+          "Mend the cause. A member with Raft then goes on by itself, and an agent needs a restart",
+        error
+      )
     }),
     Effect.forkScoped
   )

@@ -81,13 +81,15 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
     }))
 
   // The digests do not show damage, so no other member would repair it.
-  const unreadable = ({ message, reason }: Storage.StorageError): GossipError => {
+  const unreadable = (cause: Storage.StorageError): GossipError => {
+    const { message, reason } = cause
     const remedy = reason === "Corrupt"
-      ? ". Move its gossip directory away and restart it: the others send the data again"
+      ? ". A member with Raft repairs that by itself. For an agent, move its gossip directory away and restart it"
       : ""
     const error = new GossipError({
       reason: "Unavailable",
-      message: `the member cannot read its gossip data: ${message}${remedy}`
+      message: `the member cannot read its gossip data: ${message}${remedy}`,
+      cause
     })
     if (reason === "Corrupt") Deferred.doneUnsafe(stopped, Effect.fail(error))
     return error

@@ -1,10 +1,10 @@
-/** Gossip beside Raft in one process. It starts first, and neither waits for Raft nor stops it later. */
-import { type Gossip, type Members, Replica } from "@dkv/gossip"
+/** Gossip beside Raft in one process. It starts first and does not wait for Raft. No failure of its storage stops Raft. */
+import type { Gossip, Members } from "@dkv/gossip"
 import { GossipNode } from "@dkv/gossip/node"
 import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
 import { NodeDisk } from "@dkv/storage/node"
 import { Context, Effect, Layer, Option } from "effect"
-import * as AuthorizationMark from "./AuthorizationMark.ts"
+import * as GossipAuthorization from "./GossipAuthorization.ts"
 import * as Limits from "../Limits.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
 import { MemberRecord, MemberRecordError } from "../identity/MemberRecord.ts"
@@ -27,14 +27,6 @@ interface Member extends Pick<MemberOptions, "name" | "join" | "initialClusterSt
   readonly gossip: Options
 }
 
-const unstarted = (cause: GossipNode.StartError): MemberRecordError =>
-  new MemberRecordError({
-    message: cause._tag === "StorageError" || cause._tag === "DiskError"
-      ? `${cause.message}. Without --gossip, Raft can start meanwhile`
-      : cause.message,
-    cause
-  })
-
 export const around = <A, E>(
   member: (parts: Parts<E, never>) => Layer.Layer<A, E>,
   parts: Parts<E, never>,
@@ -48,14 +40,14 @@ export const around = <A, E>(
     const filesMax = Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.gossipFilesShare)
     let gateways: Gateways.Gateways["Service"] | undefined
     const logins = () => gateways?.logins?.()
-    const isAuthorizationOn = yield* AuthorizationMark.make({
+    const isAuthorizationOn = yield* GossipAuthorization.make({
       path: `${dataDirectory}/gossip/authorization`,
       look: UserGate.isAuthorizationOn(logins),
       confirm: UserGate.hasCaughtUp(logins),
       // A cluster that exists already may have users.
       isOnAtFirst: Option.isSome(clusterId) || join !== undefined || initialClusterState === "existing"
-    }).pipe(Effect.provide(NodeDisk.layer), Effect.mapError(unstarted))
-    const services = yield* Layer.build(GossipNode.layer({
+    }).pipe(Effect.provide(NodeDisk.layer))
+    const layer = GossipNode.layerSupervised({
       ...gossip,
       directory: `${dataDirectory}/gossip`,
       namePrefix: name,
@@ -67,10 +59,10 @@ export const around = <A, E>(
         connectionsMax: filesMax,
         logins: (client) => UserGate.make(logins, isAuthorizationOn, client)
       }
-    })).pipe(Effect.mapError(unstarted))
-    yield* Context.get(services, Replica.Replica).stopped.pipe(
-      Effect.catch(({ message }) => Effect.logError(`Raft goes on without gossip: ${message}`)),
-      Effect.forkScoped
+    }, (message) => Effect.logError(`Raft goes on without gossip: ${message}`))
+    const services = yield* Effect.mapError(
+      Layer.build(layer),
+      (cause) => new MemberRecordError({ message: cause.message, cause })
     )
     const noted = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
     const clientPort = Layer.provide(parts.clientPort, noted)
