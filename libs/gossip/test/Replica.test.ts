@@ -143,7 +143,7 @@ describe("the end of a grant", () => {
       }
     }))
 
-  it.effect("an issuer cannot revoke the grants of another by giving him a grant", () =>
+  it.effect("an issuer cannot revoke the grants of another by giving it a grant", () =>
     Effect.gen(function*() {
       const { calls, put, read } = yield* node()
       yield* put(good)
@@ -465,7 +465,7 @@ describe("the storage", () => {
       const { read, replica, storage } = yield* node()
       yield* storage.write([{ _tag: "Put", key: Buffer.from("h/k"), value: Buffer.of(1) }])
       assert.strictEqual(yield* outcome(read("/k")), "Unavailable")
-      assert.include((yield* Effect.flip(replica.running)).message, "Move its gossip directory away")
+      assert.include((yield* Effect.flip(replica.running)).message, "move its gossip directory away")
     }))
 
   it.effect("that of another root is refused", () =>
