@@ -2,18 +2,23 @@
  * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
  * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
  */
-import { Monotonic, Operation } from "@dkv/protocol"
+import { Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
 import { Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
+import { groupBytesMax } from "./Batches.ts"
 import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
 import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
 import type { Store } from "./Parts.ts"
+import * as Sizes from "./Sizes.ts"
 
 export interface KeyGroups {
   /** Returns the group of the call, unless it was refused. */
   readonly add: (item: Item) => Group | undefined
 }
+
+/** So many keys of the largest size fit into the answer that the leader forwards for one group. */
+const keysForwardedMax = Math.floor(groupBytesMax / (WireLimits.keyBytesMax + WireLimits.valueBytesMax))
 
 export const make = Effect.fnUntraced(function*(
   store: Store,
@@ -23,7 +28,8 @@ export const make = Effect.fnUntraced(function*(
   const runtime: Runtime = { budget, account: new Account(), now, fork: yield* FiberSet.makeRuntime() }
   const write: Kind = {
     busyCount: Limits.apiBusyWrites,
-    callsMax: Infinity,
+    weightOf: () => 1,
+    weightMax: Infinity,
     isRead: false,
     keyOf: ({ user }) => user,
     permitOf: () => undefined,
@@ -47,13 +53,14 @@ export const make = Effect.fnUntraced(function*(
   const readingTransactions = new Lane({
     ...transaction,
     busyCount: Infinity,
-    callsMax: Limits.rangeTransactionsMax,
+    weightOf: Sizes.keysReturned,
+    weightMax: keysForwardedMax,
     permitOf: () => "transaction"
   }, runtime)
   const gets = new Lane(get, runtime)
   const scans = new Lane({
     ...get,
-    callsMax: Limits.scanReadsMax,
+    weightMax: Limits.scanReadsMax,
     // The ranges of a group are read one after the other. So a slow one delays only its own client.
     keyOf: (item) => `${numberOf(item.connection ?? item)} ${readerOf(item)}`,
     permitOf: ({ consistency }) => readKindOf(consistency),

@@ -37,7 +37,9 @@ export interface Item {
 export interface Kind {
   /** While this many calls are under way, new ones collect for a moment, because a larger group costs hardly more. */
   readonly busyCount: number
-  readonly callsMax: number
+  /** The calls of a group weigh at most `weightMax` together. A heavier one is a group of its own. */
+  readonly weightOf: (operation: Operation.Operation) => number
+  readonly weightMax: number
   readonly isRead: boolean
   /** The same for calls that may share a group. */
   readonly keyOf: (item: Item) => unknown
@@ -54,6 +56,7 @@ export interface Kind {
 export class Group {
   readonly items: Array<Item> = []
   bytes = 0
+  weight = 0
   /** Only of a group that changes nothing. */
   reading: Fiber.Fiber<void> | undefined
 
@@ -92,23 +95,21 @@ export class Lane {
     const { account, budget } = this.runtime
     if (!budget.mayRead(account)) return void item.waiter.fail(busy)
     const bytes = Sizes.ofOperation(item.operation) + Limits.apiCallOverheadBytes
+    const weight = this.kind.weightOf(item.operation)
     const key = this.kind.keyOf(item)
-    let group = this.open.get(key)
-    if (group === undefined || group.items.length >= this.kind.callsMax || group.bytes + bytes > Limits.apiGroupBytes) {
-      if (this.open.size === 0) setImmediate(this.endTurn)
-      const full = group
-      this.open.set(key, group = new Group())
-      this.join(group, item, bytes)
-      if (full !== undefined) this.start(full)
-    } else this.join(group, item, bytes)
-    return group
-  }
-
-  private join(group: Group, item: Item, bytes: number): void {
-    const { account, budget } = this.runtime
+    const present = this.open.get(key)
+    const fits = present !== undefined && present.weight + weight <= this.kind.weightMax &&
+      present.bytes + bytes <= Limits.apiGroupBytes
+    const group = fits ? present : new Group()
     group.items.push(item)
     group.bytes += bytes
+    group.weight += weight
     budget.hold(account, account.held + bytes)
+    if (fits) return group
+    if (this.open.size === 0) setImmediate(this.endTurn)
+    this.open.set(key, group)
+    if (present !== undefined) this.start(present)
+    return group
   }
 
   private readonly endTurn = (): void => {
@@ -165,7 +166,9 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, al
     const cut = yield* Effect.result(
       permit === undefined
         ? attempt(kind, items, leftMillis)
-        : budget.withPermit(permit, leftMillis, (millis) => attempt(kind, items.filter(waits), millis, budget.pace))
+        : budget.withPermit(permit, leftMillis, (millis) =>
+          // With only the rest of its time, the outcome of a change would often be unknown.
+          attempt(kind, items.filter(waits), kind.isRead ? millis : leftMillis, budget.pace))
     )
     if (Result.isFailure(cut)) {
       failure = errorOf(cut.failure, all[0]!.user)

@@ -7,6 +7,7 @@ import { Limits as WireLimits } from "@dkv/protocol"
 import type { Login } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { isUtf8 } from "node:buffer"
+import { wrongSoFar } from "../auth/Authenticator.ts"
 import * as Caller from "../auth/Caller.ts"
 import { RequestLogins } from "../auth/RequestLogins.ts"
 import type { Connection } from "../Gateways.ts"
@@ -43,8 +44,11 @@ export class HttpPeer {
     const known = this.known(headers)
     if (known !== undefined) return Effect.succeed(known)
     const header = headers.get("authorization")!
+    const own = Caller.on(this.connection)
     return Effect.mapBoth(this.requests.identify(this.logins()!, header, loginOf(header) ?? noLogin), {
-      onSuccess: (proof) => Caller.of(proof, this.connection.remote),
+      // A proxy may add a header of its own. While authorization is off, the certificate then still counts.
+      onSuccess: (proof) =>
+        proof === wrongSoFar && Caller.userOf(own) !== "" ? own : Caller.of(proof, this.connection.remote),
       onFailure: statusOf
     })
   }

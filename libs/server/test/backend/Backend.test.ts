@@ -4,6 +4,8 @@ import type { Operation } from "@dkv/protocol"
 import { RaftError } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Option, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { setImmediate } from "node:timers/promises"
 import * as Caller from "../../src/auth/Caller.ts"
 import type { Calls } from "../../src/backend/Backend.ts"
 import { single, transactionOf } from "../../src/backend/Keys.ts"
@@ -79,11 +81,28 @@ describe.each(Object.entries({ ...kinds, reading }))("calls of the kind %s", (_,
 })
 
 describe("groups", () => {
-  it.live("of transactions that return keys are small enough for one reply", () =>
+  it.live("of transactions that return keys are small enough for one forwarded answer", () =>
     Effect.gen(function*() {
       const { groups, start } = yield* open()
-      yield* Fiber.joinAll(yield* Effect.replicateEffect(start(reading), Limits.rangeTransactionsMax + 1))
-      assert.deepStrictEqual(groups, [`ann ${Limits.rangeTransactionsMax}`, "ann 1"])
+      const three = transactionOf({ success: [{ ...put, previous: true }, { ...scan, limit: 2 }], failure: [scan] })
+      const unbounded = transactionOf({ failure: [{ ...scan, limit: 0 }] })
+      const all = [reading, reading, reading, reading, three, reading, unbounded, reading, three, three]
+      yield* Fiber.joinAll(yield* Effect.forEach(all, (transaction) => start(transaction)))
+      assert.deepStrictEqual(groups, ["ann 4", "ann 2", "ann 1", "ann 2", "ann 1"])
+    }))
+
+  it.effect("of changes get their full time after they have waited for a permit", () =>
+    Effect.gen(function*() {
+      const { as, budget } = yield* backendOver({
+        transact: (_, { timeoutMillis }) =>
+          Effect.succeed([{ _tag: "Transaction", revision: timeoutMillis, succeeded: true, results: [] }])
+      })
+      yield* budget.scans.transaction.take(Limits.scanReadsMax)
+      const call = yield* Effect.forkChild(as(Caller.program).keys.run(reading), { startImmediately: true })
+      yield* Effect.promise(() => setImmediate())
+      yield* TestClock.adjust(Limits.apiTimeoutMillis - 1)
+      yield* budget.scans.transaction.release(1)
+      assert.strictEqual((yield* Fiber.join(call)).revision, Limits.apiTimeoutMillis)
     }))
 
   it.live("of large transactions are small enough for one proposal", () =>
