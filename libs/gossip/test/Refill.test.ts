@@ -5,7 +5,6 @@ import * as GossipDirectory from "../src/GossipDirectory.ts"
 import { GossipError } from "../src/GossipError.ts"
 import { Members } from "../src/members/Members.ts"
 import * as Refill from "../src/supervisor/Refill.ts"
-import { Tally } from "../src/sync/Initiator.ts"
 import { Sessions } from "../src/sync/Sessions.ts"
 import { pass } from "./nodes.ts"
 
@@ -19,9 +18,9 @@ it.effect("a refill needs whole sessions with more than half of the other member
       distanceMillis: () => undefined
     })
     const sessions = Layer.mock(Sessions, {
-      sync: (address) =>
+      once: (address) =>
         reachable.has(address)
-          ? Effect.succeed(new Tally())
+          ? Effect.void
           : new GossipError({ reason: "Unavailable", message: "cut" })
     })
     const refill = yield* Effect.forkChild(Effect.provide(Refill.run("/gossip"), [members, sessions]))

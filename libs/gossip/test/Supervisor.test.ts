@@ -12,6 +12,8 @@ import { Calls } from "../src/control/Calls.ts"
 import * as GossipDirectory from "../src/GossipDirectory.ts"
 import * as GossipNode from "../src/GossipNode.ts"
 import { Members } from "../src/members/Members.ts"
+import { Tally } from "../src/sync/Initiator.ts"
+import { Sessions } from "../src/sync/Sessions.ts"
 import { Wire } from "../src/wire/Wire.ts"
 import { outcome, text } from "./nodes.ts"
 import { alice, root, signed } from "./signing.ts"
@@ -43,6 +45,7 @@ const member = Effect.fnUntraced(function*(directory: string, options: Partial<G
     calls: Context.get(services, Calls),
     failures,
     members: Context.get(services, Members),
+    sessions: Context.get(services, Sessions),
     self: Context.get(services, Wire).self,
     damageLines: () => log.filter((line) => line.includes("damaged")),
     read: (key: string) => Effect.map(client.get(key), (found) => text(Option.getOrUndefined(found)?.value)),
@@ -127,6 +130,21 @@ describe("damaged data", () => {
       assert.strictEqual(yield* outcome(calls.putTransaction(write)), "Denied")
       assert.deepStrictEqual((yield* client.status).digests, (yield* other.client.status).digests)
       assert.deepStrictEqual([self.name, Fs.existsSync(`${directory}/refill`)], [first.self.name, false])
+    }))
+
+  it.live("of two members at once is filled from a third one, and not from each other", () =>
+    Effect.gen(function*() {
+      const damaged = Effect.tap(filled, (directory) => Effect.sync(() => damage(directory, /\.sst$/, scramble)))
+      const one = yield* member(yield* damaged)
+      const two = yield* member(yield* damaged, { join: [one.self.address] })
+      for (const [from, to] of [[one, two], [two, one]] as const) {
+        const tally = new Tally()
+        const session = Effect.ignore(from.sessions.once(to.self.address, tally))
+        yield* Effect.repeat(session, { until: () => tally.isPeerIncomplete === true, schedule: Schedule.spaced(20) })
+        assert.strictEqual(yield* outcome(to.read("/a")), "Unavailable")
+      }
+      yield* member(yield* filled, { join: [one.self.address] })
+      for (const { read } of [one, two]) assert.strictEqual(yield* eventually(read("/a")), "1")
     }))
 
   it.live("that a read finds is set aside too, and subscriptions, events and query handlers go on", () =>

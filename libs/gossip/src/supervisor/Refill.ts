@@ -7,11 +7,12 @@ import { Effect, Random, Result } from "effect"
 import * as GossipDirectory from "../GossipDirectory.ts"
 import * as Limits from "../Limits.ts"
 import { Members } from "../members/Members.ts"
+import { Tally } from "../sync/Initiator.ts"
 import { Sessions } from "../sync/Sessions.ts"
 
 /**
- * Ends after a whole session with more than half of the other live members, because one of them may be empty too. It
- * also ends when an operator removes the file `refill`.
+ * Ends after a whole session with more than half of the other live members, because one of them may be new and empty.
+ * Those that are being filled again too do not count. It also ends when an operator removes the file `refill`.
  */
 export const run = Effect.fnUntraced(function*(
   directory: string
@@ -19,13 +20,19 @@ export const run = Effect.fnUntraced(function*(
   const members = yield* Members
   const sessions = yield* Sessions
   const done = new Set<string>()
+  const incomplete = new Set<string>()
   while (yield* GossipDirectory.needsRefill(directory)) {
     const peers = members.peers()
-    const left = peers.filter(({ name }) => !done.has(name))
-    if (2 * left.length < peers.length) return yield* GossipDirectory.endRefill(directory)
-    const [peer] = yield* Random.shuffle(left)
+    const sources = peers.filter(({ name }) => !incomplete.has(name))
+    if (2 * sources.filter(({ name }) => done.has(name)).length > sources.length) {
+      return yield* GossipDirectory.endRefill(directory)
+    }
+    const [peer] = yield* Random.shuffle(peers.filter(({ name }) => !done.has(name)))
     if (peer !== undefined) {
-      const result = yield* Effect.result(sessions.sync(peer.address))
+      const tally = new Tally()
+      const result = yield* Effect.result(sessions.once(peer.address, tally))
+      if (tally.isPeerIncomplete === true) incomplete.add(peer.name)
+      else incomplete.delete(peer.name)
       if (Result.isSuccess(result)) done.add(peer.name)
       else yield* Effect.logDebug(result.failure.message)
     }

@@ -6,6 +6,7 @@ import type * as Gossip from "../Gossip.ts"
 import * as GossipDirectory from "../GossipDirectory.ts"
 import type { Members } from "../members/Members.ts"
 import { monotonicMillis } from "../Pace.ts"
+import { IsIncomplete } from "../sync/Completeness.ts"
 import { Replica } from "../tree/Replica.ts"
 import type { WireError } from "../wire/Wire.ts"
 import { Current } from "./Current.ts"
@@ -34,8 +35,9 @@ export const start = Effect.fnUntraced(function*(
   let hasLoggedDamage = false
 
   const run = Effect.gen(function*() {
-    const services = yield* Layer.build(member)
-    const needsRefill = yield* GossipDirectory.needsRefill(directory)
+    let needsRefill = true
+    const services = yield* Effect.provideService(Layer.build(member), IsIncomplete, () => needsRefill)
+    needsRefill = yield* GossipDirectory.needsRefill(directory)
     if (needsRefill && !hasLoggedDamage) yield* Effect.logWarning(incomplete)
     reported = undefined
     yield* Effect.acquireRelease(
@@ -46,6 +48,7 @@ export const start = Effect.fnUntraced(function*(
     const { stopped } = Context.get(services, Replica)
     if (!needsRefill) return yield* stopped
     yield* Effect.raceFirst(Effect.provideContext(Refill.run(directory), services), stopped)
+    needsRefill = false
     current.serve()
     yield* Effect.logInfo("the refill of the gossip data has ended, and this member serves gossip clients again")
     return yield* stopped

@@ -27,6 +27,8 @@ export class Tally {
   refusal: string | undefined
   /** Full pieces of large messages, in both directions. */
   pieceCount = 0
+  /** The other member has refused the session, because it is being filled again. */
+  isPeerIncomplete?: boolean
 }
 
 export interface Session {
@@ -52,6 +54,10 @@ export const run: (session: Session) => Effect.Effect<void, WireError | GossipEr
   function*(session) {
     for (const part of ["rules", "values"] as const) {
       const { digests, isBusy } = yield* ask(session, Messages.hello, {})
+      if (isBusy && digests.rules === Messages.incomplete.rules) {
+        session.tally.isPeerIncomplete = true
+        return yield* new GossipError({ reason: "Busy", message: "its data is being filled again: try again later" })
+      }
       if (isBusy) return yield* new GossipError({ reason: "Busy", message: "it has other sessions: try again later" })
       if (digests[part] !== session.replica.digests()[part]) yield* reconcile(session, part)
     }

@@ -5,6 +5,7 @@ import * as Value from "../grants/Value.ts"
 import * as Limits from "../Limits.ts"
 import type { Digests } from "../tree/Content.ts"
 import * as DigestTree from "../tree/DigestTree.ts"
+import { emptyHash } from "../tree/DigestTree.ts"
 import type { Items } from "../tree/Offer.ts"
 
 export interface Codec<A> {
@@ -110,6 +111,11 @@ export const differs: Message<Digests> = { type: 2, ...digests }
 
 /** A packet with new rules and values. */
 export const push: Message<Items> = { type: 3, ...items }
+
+const noHash = "\xff".repeat(emptyHash.length)
+
+/** With `isBusy`, these digests say that the member is being filled again, and serves no session until then. */
+export const incomplete: Digests = { rules: noHash, values: noHash }
 
 /** The first request of a session. It can be repeated to get the present digests. */
 export const hello: Request<object, { readonly isBusy: boolean; readonly digests: Digests }> = {

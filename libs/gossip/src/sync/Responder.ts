@@ -41,6 +41,9 @@ export const answer = (replica: Replica["Service"], sender: string, request: Uin
 export const greet = (replica: Replica["Service"], request: Uint8Array, isBusy: boolean): Answer =>
   reply(Messages.hello, request, () => Effect.succeed({ isBusy, digests: replica.digests() }))
 
+export const greetAsIncomplete = (request: Uint8Array): Answer =>
+  reply(Messages.hello, request, () => Effect.succeed({ isBusy: true, digests: Messages.incomplete }))
+
 const reply = <A, B>(
   request: Messages.Request<A, B>,
   bytes: Uint8Array,

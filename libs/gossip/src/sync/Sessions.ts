@@ -6,12 +6,13 @@ import * as Limits from "../Limits.ts"
 import { monotonicMillis, Rate } from "../Pace.ts"
 import { Replica } from "../tree/Replica.ts"
 import { type Channel, Wire, WireError } from "../wire/Wire.ts"
+import { IsIncomplete } from "./Completeness.ts"
 import * as Initiator from "./Initiator.ts"
 import * as Pieces from "./Pieces.ts"
 import { Places } from "./Places.ts"
 import * as Responder from "./Responder.ts"
 
-export type Report = Readonly<Omit<Initiator.Tally, "pieceCount">>
+export type Report = Readonly<Omit<Initiator.Tally, "isPeerIncomplete" | "pieceCount">>
 
 export class Sessions extends Context.Service<Sessions, {
   /** One session with the member at this address. Fails as `Busy` if either side has no room for it. */
@@ -32,6 +33,7 @@ const unlessLong = within(Limits.slowSessionMillisMax, "the session has reached 
 const make = Effect.gen(function*() {
   const replica = yield* Replica
   const wire = yield* Wire
+  const isIncomplete = yield* IsIncomplete
   const log = yield* LogLimit.make
   const clock = yield* Clock.Clock
   const rate = new Rate(clock, Limits.syncBytesPerSecond)
@@ -63,6 +65,7 @@ const make = Effect.gen(function*() {
     let renew = (): void => {}
     const { peer, receive, send } = limited(channel, () => renew())
     const request = yield* receive
+    if (isIncomplete()) return yield* send(yield* Responder.greetAsIncomplete(request))
     const place = yield* places.takeIncoming(peer)
     if (place === undefined) return yield* send(yield* Responder.greet(replica, request, true))
     renew = () => places.renew(place)
@@ -114,7 +117,7 @@ const make = Effect.gen(function*() {
       }),
       Effect.retry({ while: hasMoved })
     )
-    const { pieceCount: _, ...report } = tally
+    const { isPeerIncomplete: _flag, pieceCount: _count, ...report } = tally
     return report
   })
 
