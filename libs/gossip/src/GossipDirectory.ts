@@ -47,11 +47,16 @@ export const claim = Effect.fnUntraced(function*(
   return yield* new Storage.StorageError({ reason: "Foreign", message })
 })
 
-/** The tree must be open, because that locks the directory. */
+const idBytes = 6
+
+/** The tree must be open, because that locks the directory. An id that was cut short is replaced. */
 export const id = Effect.fnUntraced(function*(directory: string): Effect.fn.Return<string, Disk.DiskError, Disk.Disk> {
   const path = `${directory}/id`
-  if (!(yield* contains(directory, "id"))) yield* AtomicFile.write(path, randomBytes(6))
-  return Buffer.from(yield* AtomicFile.read(path, 6)).toString("hex")
+  const stored = (yield* contains(directory, "id")) ? yield* AtomicFile.read(path, idBytes) : undefined
+  if (stored?.length === idBytes) return Buffer.from(stored).toString("hex")
+  const made = randomBytes(idBytes)
+  yield* AtomicFile.write(path, made)
+  return made.toString("hex")
 })
 
 export const needsRefill = (directory: string): Effect.Effect<boolean, Disk.DiskError, Disk.Disk> =>

@@ -198,6 +198,15 @@ describe("damaged data", () => {
       assert.deepStrictEqual(yield* setAside("third"), ["third"])
     }).pipe(Effect.provide(NodeDisk.layer)))
 
+  it.live("in the file id gives the member a new name", () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      Fs.writeFileSync(`${directory}/id`, "")
+      const id = yield* GossipDirectory.id(directory)
+      assert.match(id, /^[0-9a-f]{12}$/)
+      assert.strictEqual(yield* GossipDirectory.id(directory), id)
+    }).pipe(Effect.provide(NodeDisk.layer)))
+
   it.live("is not moved while another process has it open", () =>
     Effect.gen(function*() {
       const directory = yield* filled
