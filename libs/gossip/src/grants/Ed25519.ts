@@ -18,6 +18,9 @@ export const verify = (key: Buffer, message: Uint8Array, signature: Uint8Array):
     ed25519.verify(signature, message, key, { zip215: false })
 }
 
+/** Lets `@noble/curves` build its tables. Otherwise its first check does that, and takes about 60 ms. */
+export const prepare = (): void => void ed25519.Point.BASE.multiplyUnsafe(2n)
+
 /** The signature has 64 bytes, its S is below the order of the group, and neither its R nor the key is weak. */
 export const isWellFormed = (key: Uint8Array, signature: Uint8Array): boolean =>
   signature.length === 64 && bytesToNumberLE(signature.subarray(32)) < ed25519.Point.Fn.ORDER &&

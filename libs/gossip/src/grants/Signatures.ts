@@ -32,6 +32,8 @@ export const layerInline: Layer.Layer<Signatures> = Layer.succeed(Signatures, {
 export const layerWorker: Layer.Layer<Signatures> = Layer.effect(
   Signatures,
   Effect.map(SignatureThread.make, (thread) => {
+    // Later, this would hold up a running member.
+    Ed25519.prepare()
     const verifyFast = (claims: ReadonlyArray<Entity.Claim>) =>
       Effect.map(thread(claims), (answers) => claims.map((claim, at) => resultOf(claim, answers[at] === true)))
     const verify = Effect.fnUntraced(function*(claims: ReadonlyArray<Entity.Claim>) {
