@@ -1,6 +1,6 @@
 /**
  * Finds the cause of an error of RocksDB. Its messages do not reliably distinguish damage from a full disk or missing
- * access rights. So this file tests whether the disk has space and whether this process can open the files. If both
+ * access rights. So this file tests whether the disk has space and whether this process can open and create files. If both
  * work, the database is damaged.
  */
 import { Effect, Semaphore } from "effect"
@@ -76,6 +76,10 @@ const mayOpen = Effect.fnUntraced(
       const file = yield* disk.open(`${directory}/${name}`, { access: "write" })
       yield* file.close
     }
+    // RocksDB also creates files there.
+    const trial = `${directory}/trial${temporarySuffix}`
+    yield* (yield* disk.open(trial, { access: "write", create: "missing" })).close
+    yield* disk.unlink(trial)
   },
   Effect.catch((error) => {
     const found = ofFile(error)
