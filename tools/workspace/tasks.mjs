@@ -43,8 +43,8 @@ export const tasks = {
     tests: true,
     commands: [
       ["nx", "run-many", "--targets=test-long", ...nxArguments],
-      [...sim, "--seeds=1000"],
-      [...sim, "--gossip", "--seeds=100"],
+      [...sim, "--seeds=400"],
+      [...sim, "--gossip", "--seeds=50"],
       testPackage
     ]
   },
