@@ -8,7 +8,10 @@ import type { Kv } from "@dkv/kv"
 import { Exit, Option } from "effect"
 import type { Effect } from "effect"
 import { againMillis, ClientLoad } from "./ClientLoad.ts"
-import type { Options } from "./Options.ts"
+import { name } from "./Names.ts"
+import { type Options, withDeposedLeaders } from "./Options.ts"
+import type { Prng } from "./Prng.ts"
+import type { SimClient } from "./SimClient.ts"
 import type { SimCluster } from "./SimCluster.ts"
 
 /** One seed in 10 is such a run. */
@@ -16,9 +19,19 @@ const share = 10
 
 export const isFor = (seed: number): boolean => seed % share === 7
 
+/** A deposed leader must not renew a lease. That shows only if the next leader stays until the lease ends. */
+export const adapt = (options: Options, prng: Prng): Options =>
+  prng.chance(0.3) ? withDeposedLeaders(options, 6000) : options
+
 const holders = 40
 const timeoutMillis = 3000
 const prefix = "held/"
+
+/** The interval at which the load looks for a deposed leader. */
+const deposedMillis = 100
+
+/** How long before the end of its promise a holder looks at its key after a renewal by a deposed leader. */
+const lastLookMillis = 60
 
 interface Holder {
   readonly id: number
@@ -35,6 +48,10 @@ interface Holder {
 export class LeaseLoad extends ClientLoad {
   private active = 0
   private isEmpty = false
+  /** The holders of leases that go on. */
+  private readonly holding = new Set<Holder>()
+  /** A client for each member, which knows no other member. */
+  private readonly loyal = new Map<string, SimClient>()
 
   constructor(cluster: SimCluster<Kv.Kv>, options: Options) {
     super(cluster, options, "Leases")
@@ -42,6 +59,7 @@ export class LeaseLoad extends ClientLoad {
       this.active++
       cluster.world.after(this.prng.between(0, options.millis), () => this.begin(id))
     }
+    this.renewAtDeposed()
   }
 
   get probed(): boolean {
@@ -90,44 +108,69 @@ export class LeaseLoad extends ClientLoad {
           { timeoutMillis }
         )
         : service.put(holder.key, "", { ttl: ttlMillis, timeoutMillis }), (exit) => {
-      if (exit === undefined || Exit.isFailure(exit)) return this.end()
+      if (exit === undefined || Exit.isFailure(exit)) return this.end(holder)
       holder.promised = promised
+      if (isLease) this.holding.add(holder)
       this.later(holder)
     })
   }
 
-  private end(): void {
+  /** Sends renewals to each member that still believes that it leads, although a later term has a leader. */
+  private renewAtDeposed(): void {
+    const { members, watch, world } = this.cluster
+    for (const member of members) {
+      const status = member.status()
+      if (status?.role !== "Leader" || status.term === watch.termLed) continue
+      let client = this.loyal.get(member.address)
+      if (client === undefined) {
+        client = this.client(`loyal.${name(member.id)}`, () => [member.address])
+        this.loyal.set(member.address, client)
+        client.boot()
+      }
+      for (const holder of this.holding) this.renew(holder, client, (isRenewed) => isRenewed && this.lookLast(holder))
+    }
+    if (this.active > 0) world.after(deposedMillis, () => this.renewAtDeposed())
+  }
+
+  private lookLast(holder: Holder): void {
+    const { world } = this.cluster
+    world.after(Math.max(0, holder.promised - lastLookMillis - world.now), () => this.look(holder, () => {}))
+  }
+
+  private end(holder: Holder): void {
+    this.holding.delete(holder)
     this.active--
   }
 
   private later(holder: Holder): void {
-    if (holder.left-- === 0) return this.end()
+    if (holder.left-- === 0) return this.end(holder)
     const left = Math.max(0, holder.promised - this.cluster.world.now)
     // Often close to the end.
     const wait = left * (this.prng.chance(0.5) ? this.prng.next() : this.prng.between(0.8, 1))
+    const next = (goesOn: boolean | undefined): void => goesOn === false ? this.end(holder) : this.later(holder)
     this.cluster.world.after(
       wait,
-      () => holder.isLease && this.prng.chance(0.5) ? this.renew(holder) : this.look(holder)
+      () => holder.isLease && this.prng.chance(0.5) ? this.renew(holder, this.some(), next) : this.look(holder, next)
     )
   }
 
-  private look(holder: Holder): void {
+  /** `done` gets whether the key exists, or `undefined` if the call failed. */
+  private look(holder: Holder, done: (isThere: boolean | undefined) => void): void {
     this.call(this.some(), "get", (service) => service.get(holder.key, { timeoutMillis }), (exit) => {
-      if (exit === undefined || Exit.isFailure(exit)) return this.later(holder)
+      if (exit === undefined || Exit.isFailure(exit)) return done(undefined)
       this.check(holder, Option.isSome(exit.value), "its key is gone")
-      if (Option.isSome(exit.value)) this.later(holder)
-      else this.end()
+      done(Option.isSome(exit.value))
     })
   }
 
-  private renew(holder: Holder): void {
+  /** `done` gets whether the lease was renewed, or `undefined` if the call failed. */
+  private renew(holder: Holder, client: SimClient, done: (isRenewed: boolean | undefined) => void): void {
     const promised = this.promise(holder.ttlMillis)
-    this.call(this.some(), "renew", (service) => service.renewLease(holder.id, { timeoutMillis }), (exit) => {
-      if (exit === undefined || Exit.isFailure(exit)) return this.later(holder)
+    this.call(client, "renew", (service) => service.renewLease(holder.id, { timeoutMillis }), (exit) => {
+      if (exit === undefined || Exit.isFailure(exit)) return done(undefined)
       this.check(holder, exit.value > 0, "it cannot be renewed")
-      if (exit.value === 0) return this.end()
-      holder.promised = promised
-      this.later(holder)
+      if (exit.value > 0) holder.promised = Math.max(holder.promised, promised)
+      done(exit.value > 0)
     }, "rare")
   }
 

@@ -237,6 +237,14 @@ const turbulent = (prng: Prng, options: Options): Options => {
   }
 }
 
+/** The options of a run in which a leader is deposed after about `meanMillis`, and still believes that it leads. */
+export const withDeposedLeaders = (options: Options, meanMillis: number): Options => ({
+  ...options,
+  members: Math.max(3, options.members),
+  witnesses: 0,
+  meanMillis: { ...none, freeze: meanMillis }
+})
+
 const drawSteady = (prng: Prng): Options => {
   const orNone = (value: number) => prng.chance(0.5) ? value : 0
   const share = prng.pick(shares)

@@ -60,7 +60,9 @@ const runStack = <Services>(
   stack: Stack.Stack<Services>,
   { trace, without: left = [] }: Pick<RunOptions, "trace" | "without">
 ): Report => {
-  const options = without(draw(new Prng(seed)), left)
+  const prng = new Prng(seed)
+  const drawn = draw(prng)
+  const options = without(stack.adapt?.(drawn, prng) ?? drawn, left)
   const cluster = new SimCluster(seed, stack, options, trace)
   cluster.say(`options ${JSON.stringify(options)}`)
   for (const member of cluster.members) member.boot()

@@ -12,6 +12,7 @@ import * as LeaseLoad from "./LeaseLoad.ts"
 import type { Load } from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
 import type { Options } from "./Options.ts"
+import type { Prng } from "./Prng.ts"
 import * as RightsLoad from "./RightsLoad.ts"
 import type { SimCluster } from "./SimCluster.ts"
 import * as SimClientPort from "./SimClientPort.ts"
@@ -89,6 +90,8 @@ export interface Stack<Services = never> {
   readonly state: (place: Place) => State<Services>
   readonly transport: (port: Port) => Layer.Layer<Transport.Transport>
   readonly load: (cluster: SimCluster<Services>, options: Options) => Load<Services>
+  /** Changes the options that a seed has drawn, for a hard case of this load. */
+  readonly adapt?: (options: Options, prng: Prng) => Options
 }
 
 /** For a part that loses nothing in a crash. */
@@ -206,7 +209,7 @@ export const kv: Stack<Kv.Kv> = {
 /** The same with clients that hold leases, watch keys, wait for locks or log in, in one seed of ten each. */
 export const of = (seed: number): Stack<Kv.Kv> =>
   LeaseLoad.isFor(seed)
-    ? { ...kv, load: (cluster, options) => new LeaseLoad.LeaseLoad(cluster, options) }
+    ? { ...kv, load: (cluster, options) => new LeaseLoad.LeaseLoad(cluster, options), adapt: LeaseLoad.adapt }
     : WatchLoad.isFor(seed)
     ? { ...kv, load: (cluster, options) => new WatchLoad.WatchLoad(cluster, options) }
     : LockLoad.isFor(seed)
