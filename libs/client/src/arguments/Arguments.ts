@@ -119,9 +119,11 @@ export const object = (fields: Checks, example: string): Check => {
 export const each = (check: Check, container: Check): Check => (value) => {
   const fault = container(value)
   if (fault !== undefined) return fault
-  for (const name in value as object) {
-    const fault = check((value as Record<string, unknown>)[name])
-    if (fault !== undefined) return `${Array.isArray(value) ? `[${name}]` : `.${name}`}${fault}`
+  const members = Array.isArray(value) ? value : Object.values(value as object)
+  for (let at = 0; at < members.length; at++) {
+    const fault = check(members[at])
+    if (fault === undefined) continue
+    return `${Array.isArray(value) ? `[${at}]` : `.${Object.keys(value as object)[at]}`}${fault}`
   }
   return undefined
 }
