@@ -8,6 +8,7 @@ import { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
 import { RaftNode } from "@dkv/raft"
 import type { MemberStopped } from "@dkv/raft"
+import { Metrics } from "@dkv/telemetry"
 import { Control, MemoryNetwork } from "@dkv/transport"
 import { Context, Effect, Layer, Option } from "effect"
 import * as ControlHandlers from "./run/ControlHandlers.ts"
@@ -73,7 +74,8 @@ export const layer = <E, R>(
       : Effect.scoped(Effect.raceFirst(bootstrap, WaitingMember.serve(full, self, parts.clientPort)))
     return composed(full, parts, self)
   })).pipe(
-    Layer.provide(Layer.mergeAll(parts.record, Layer.provideMerge(Control.Control.layer, parts.peerPort)))
+    Layer.provide(Layer.mergeAll(parts.record, Layer.provideMerge(Control.Control.layer, parts.peerPort))),
+    Layer.provide(Metrics.layerOwn())
   )
 
 /**

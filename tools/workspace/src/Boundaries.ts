@@ -17,26 +17,27 @@ const scope = "@dkv/"
 
 /** The projects that the `src/` of each project may import. `"*"` means all libraries. Tools may import all projects. */
 export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "libs/raft": [],
-  "libs/storage": ["raft"],
-  "libs/transport": ["raft", "tls"],
-  "libs/kv": ["raft", "storage", "protocol"],
+  "libs/telemetry": [],
+  "libs/raft": ["telemetry"],
+  "libs/storage": ["raft", "telemetry"],
+  "libs/transport": ["raft", "tls", "telemetry"],
+  "libs/kv": ["raft", "storage", "protocol", "telemetry"],
   "libs/protocol": [],
   "libs/cli": [],
-  "libs/tls": [],
-  "libs/http2": [],
-  "libs/server": ["kv", "raft", "protocol", "tls", "http2"],
-  "libs/client": ["protocol", "tls"],
-  "libs/gossip": ["storage", "transport", "tls", "http2"],
-  "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip"],
+  "libs/tls": ["telemetry"],
+  "libs/http2": ["telemetry"],
+  "libs/server": ["kv", "raft", "protocol", "tls", "http2", "telemetry"],
+  "libs/client": ["protocol", "tls", "telemetry"],
+  "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
+  "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "telemetry"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
-  "apps/node": ["cli", "member", "gossip", "ctl"],
+  "apps/node": ["cli", "member", "gossip", "ctl", "telemetry"],
   "apps/ctl": ["cli", "client", "protocol", "tls", "gossip"]
 }
 
-/** Libraries that may import only `effect`, and not even Node's modules. */
-export const pure: ReadonlyArray<string> = ["libs/raft", "libs/protocol"]
+/** Libraries whose only outside package is `effect`. They may not even import Node's modules. */
+export const pure: ReadonlyArray<string> = ["libs/telemetry", "libs/raft", "libs/protocol"]
 
 /** What generated codecs import. It does no input or output either. */
 const codecs = "@bufbuild/protobuf"

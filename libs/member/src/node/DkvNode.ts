@@ -17,6 +17,7 @@
  */
 import { Address } from "@dkv/protocol"
 import type { PortSecurity } from "@dkv/server"
+import { Metrics } from "@dkv/telemetry"
 import type { PeerTls } from "@dkv/transport/node"
 import type { PeerSsh } from "@dkv/transport/ssh"
 import { Config, Effect, Layer } from "effect"
@@ -45,7 +46,7 @@ export interface Options extends MemberOptions, NodeBackups.Options {
   readonly listenClientAddress?: string | undefined
   /** Further addresses to listen on for clients. Each serves all protocols. Default: none. */
   readonly moreClientAddresses?: ReadonlyArray<string> | undefined
-  /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health` and `/version`. Default: none. */
+  /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health`, `/version` and `/metrics`. Default: none. */
   readonly listenHealthAddress?: string | undefined
   /** TLS between the members, each of which needs it. Default: none. */
   readonly peerTls?: PeerTls.Options | undefined
@@ -61,7 +62,7 @@ export interface Options extends MemberOptions, NodeBackups.Options {
 export const layer = (options: Options): Layer.Layer<Dkv.Services, Dkv.DkvError | NodeParts.NodePartsError> => {
   if (options.gossip !== undefined) return layerWithGossip({ ...options, gossip: options.gossip })
   const full = withAddresses(options)
-  return onParts(full)(NodeParts.make(full))
+  return Layer.provide(onParts(full)(NodeParts.make(full)), Metrics.layerOwn())
 }
 
 /**
@@ -75,7 +76,7 @@ export const layerWithGossip = (
   return Layer.unwrap(Effect.map(
     Effect.promise(() => import("./NodeGossip.ts")),
     ({ around }) => around(onParts(full), NodeParts.make(full), full)
-  ))
+  )).pipe(Layer.provide(Metrics.layerOwn()))
 }
 
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>

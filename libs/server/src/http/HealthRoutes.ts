@@ -5,8 +5,8 @@
  */
 import { Effect, Layer, Option } from "effect"
 import * as Backend from "../backend/Backend.ts"
-import { HttpRoutes, json, text } from "./HttpRoutes.ts"
-import type { Answer, Handler, Request } from "./HttpRoutes.ts"
+import { HttpRoutes, json, notFound, onlyGet, text, whole } from "./HttpRoutes.ts"
+import type { Answer, Request } from "./HttpRoutes.ts"
 import type { MemberInfo } from "../backend/MemberInfo.ts"
 
 /** `run` returns what is wrong, or none. */
@@ -36,15 +36,6 @@ const versionOf = ({ name, version }: MemberInfo["Service"]) => {
   const compatible = version.replace(/^(\d+\.\d+).*$/, "$1.0")
   return { etcdserver: version, etcdcluster: compatible, storage: compatible, dkv: version, name }
 }
-
-const onlyGet = (handler: Handler): Handler => (request) =>
-  request.method === "GET" || request.method === "HEAD"
-    ? handler(request)
-    : Effect.succeed(text(405, "use GET\n", { allow: "GET, HEAD" }))
-
-const whole = (handler: Handler): Handler => (request) => request.rest.length > 0 ? notFound : handler(request)
-
-const notFound: Effect.Effect<Answer> = Effect.succeed(text(404, "not found\n"))
 
 const health = (url: URL, serving: Check, following: Check): Effect.Effect<Answer> => {
   const asked = url.searchParams.get("serializable") === "true" ? [serving] : [serving, following]

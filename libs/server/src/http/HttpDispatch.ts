@@ -21,7 +21,7 @@ export interface HttpDispatch {
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
-const forProbes: ReadonlyArray<string> = ["health", "livez", "readyz", "version"]
+const forProbes: ReadonlyArray<string> = ["health", "livez", "metrics", "readyz", "version"]
 const probeMethods: ReadonlyArray<string> = ["/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List"]
 
 export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | Scope.Scope> = Effect.gen(function*() {

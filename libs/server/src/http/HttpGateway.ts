@@ -12,6 +12,7 @@ import * as HealthRoutes from "./HealthRoutes.ts"
 import * as Http1Server from "./Http1Server.ts"
 import * as HttpDispatch from "./HttpDispatch.ts"
 import { HttpRoutes } from "./HttpRoutes.ts"
+import * as MetricsRoute from "./MetricsRoute.ts"
 
 /**
  * Serves the routes in `HttpRoutes`, and what `Apis.layer` adds. It passes the allowed origins on to the port, which
@@ -39,8 +40,9 @@ export const layerRoutes: Layer.Layer<never, never, Gateways | HttpRoutes> = Lay
   })
 ).pipe(Layer.provide(Endpoints.layer))
 
-/** Serves health and version, and the routes that other layers add to `HttpRoutes.layer`. */
+/** Serves health, version and metrics, and the routes that other layers add to `HttpRoutes.layer`. */
 export const layer: Layer.Layer<never, never, Parts.ForMembers> = Layer.mergeAll(
   layerRoutes,
+  MetricsRoute.layer,
   Layer.provide(HealthRoutes.layer, Backend.layerOfGateway)
 ).pipe(Layer.provide(HttpRoutes.layer))

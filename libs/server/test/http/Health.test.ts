@@ -173,6 +173,6 @@ describe("HTTP", () => {
       assert.strictEqual(answer.status, 201)
       assert.deepStrictEqual(JSON.parse(answer.body), { method: "PUT", rest: ["a", "b"], search: "?c=d" })
       assert.strictEqual((yield* ask(port, "/livez")).status, 200)
-      assert.include((yield* ask(port, "/")).body, "/echo /health /livez /readyz /version")
+      assert.include((yield* ask(port, "/")).body, "/echo /health /livez /metrics /readyz /version")
     }).pipe(Effect.scoped))
 })

@@ -1,0 +1,2 @@
+export { Durations } from "./Durations.ts"
+export * as Metrics from "./Metrics.ts"
