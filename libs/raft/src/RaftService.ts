@@ -36,6 +36,11 @@ export interface Status {
   readonly copies: number
   /** On the leader: the match index of each other member, and whether it answered within the last election timeout. */
   readonly peers: ReadonlyArray<{ readonly id: MemberId; readonly matchIndex: LogIndex; readonly active: boolean }>
+  /**
+   * Each other member. `silentMillis` is how long it has not answered this leader, or has had no connection from this
+   * member if that does not lead. It is absent while there is contact, and counts at most from the start of this member.
+   */
+  readonly contacts?: ReadonlyArray<{ readonly id: MemberId; readonly silentMillis?: number }>
   /** On the leader: whether it has a lease, so that reads need no round of heartbeats. */
   readonly hasLease: boolean
   /** A committed configuration no longer contains this member. */

@@ -22,6 +22,7 @@ import type { Completer } from "../actor/Completer.ts"
 import type { Proposals } from "../proposal/Proposals.ts"
 import type { MemberStopped } from "../RaftError.ts"
 import type { Readers } from "../request/Readers.ts"
+import type { Disconnections } from "../peer/Disconnections.ts"
 import type { Encoded, Slot } from "../peer/Replicator.ts"
 import type { SnapshotReceiver } from "../peer/SnapshotReceiver.ts"
 import type { Transfer } from "../peer/SnapshotSender.ts"
@@ -84,6 +85,7 @@ export interface NodeContext {
   /** Voters to write a log line about: true if silent, false if they answer again. */
   readonly silences: Map<MemberId, boolean>
   readonly silencesWakeup: Wakeup
+  readonly disconnections: Disconnections
   /** Rung when a call begins to wait. The actor that watches deadlines waits for it. */
   readonly deadlinesWakeup: Wakeup
   /** The log may have been dropped up to here. */

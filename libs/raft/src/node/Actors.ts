@@ -37,8 +37,14 @@ export const start = Effect.fnUntraced(function*(member: NodeContext, options: O
   yield* Scope.provide(
     transport.serve({
       onFrame: (from, _lane, frame) => void mailbox.receive(from, frame),
-      onUp: (peer) => mailbox.complete({ _tag: "Connected", peer }),
-      onDown: (peer) => mailbox.complete({ _tag: "Unreachable", peer }),
+      onUp: (peer) => {
+        member.disconnections.up(peer)
+        mailbox.complete({ _tag: "Connected", peer })
+      },
+      onDown: (peer) => {
+        member.disconnections.down(peer, now(member))
+        mailbox.complete({ _tag: "Unreachable", peer })
+      },
       onAnnounced: (peer, level) => mailbox.complete({ _tag: "Announced", peer, level })
     }),
     actors
@@ -84,6 +90,7 @@ const followPeers = (member: NodeContext) =>
       const present = peers(member, known)
       known = new Map(present.map(({ address, id }) => [id, address]))
       const others = new Set(known.keys())
+      member.disconnections.follow(others, now(member))
       member.forwards.retain(others)
       member.changeRequests.retain(others)
       return Effect.andThen(member.transport.setPeers(present), followLevel(member))

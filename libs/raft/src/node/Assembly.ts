@@ -20,6 +20,7 @@ import * as LogWriter from "../log/LogWriter.ts"
 import { LogStore } from "../LogStore.ts"
 import type { NodeContext } from "../loop/NodeContext.ts"
 import { now } from "../loop/NodeContext.ts"
+import { Disconnections } from "../peer/Disconnections.ts"
 import * as Replicator from "../peer/Replicator.ts"
 import * as SnapshotReceiver from "../peer/SnapshotReceiver.ts"
 import { Forwards } from "../proposal/Forwards.ts"
@@ -158,6 +159,7 @@ export const assemble = Effect.fnUntraced(function*(options: Options) {
     commitWakeup: yield* Wakeup.make,
     silences: new Map(),
     silencesWakeup: yield* Wakeup.make,
+    disconnections: new Disconnections(),
     deadlinesWakeup: yield* Wakeup.make,
     capacity,
     appendedBytes: 0,

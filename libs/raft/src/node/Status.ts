@@ -29,10 +29,25 @@ export const statusOf = (member: NodeContext, time: number): Status => {
       matchIndex: progress.match,
       active: progress.isActive(time, core.settings.electionTimeoutMillis)
     })),
+    contacts: core.configuration.members.filter(({ id }) => id !== core.id).map(({ id }) => {
+      const since = silentSince(member, id, time)
+      return since === undefined ? { id } : { id, silentMillis: Math.floor(time - since) }
+    }),
     hasLease: Lease.holds(core, time),
     removed: member.removed,
     ...damage === undefined ? {} : { damage: damage.message }
   }
+}
+
+const silentSince = ({ core, disconnections }: NodeContext, id: MemberId, time: number): number | undefined => {
+  const disconnectedAt = disconnections.sinceOf(id, time)
+  const progress = core.role === "Leader" ? core.progress.get(id) : undefined
+  if (progress === undefined) return disconnectedAt
+  if (progress.isActive(time, core.settings.electionTimeoutMillis)) return undefined
+  // The silence may have begun before this member was elected.
+  return progress.answeredAt === -Infinity
+    ? Math.min(progress.watchedSince, disconnectedAt ?? time)
+    : progress.answeredAt
 }
 
 /** The level that is committed, and so can no longer be undone. */
