@@ -8,6 +8,20 @@ export interface Watched {
   readonly path: string
 }
 
+/** By the wall clock. */
+export interface Times {
+  readonly warningMillis: number
+  readonly endMillis: number
+}
+
+/** Undefined if the times are damaged. The other side refuses such a certificate. */
+export const timesOf = ({ validFrom, validTo }: Crypto.X509Certificate): Times | undefined => {
+  const [from, to] = [Date.parse(validFrom), Date.parse(validTo)]
+  return Number.isNaN(to - from)
+    ? undefined
+    : { warningMillis: to - Math.min((to - from) * Limits.expiryShare, Limits.expiryMillisMax), endMillis: to }
+}
+
 /** Mutable: remembers when it has warned. */
 export class Expiry {
   private readonly warnedAt = new Map<string, number>()
@@ -18,16 +32,15 @@ export class Expiry {
   ) {
     const now = yield* Clock.currentTimeMillis
     for (const { certificate, path } of all) {
-      const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
-      // The times are damaged. The other side refuses the certificate.
-      if (Number.isNaN(to - from)) continue
-      const early = Math.min((to - from) * Limits.expiryShare, Limits.expiryMillisMax)
+      const times = timesOf(certificate)
+      if (times === undefined) continue
+      const { endMillis, warningMillis } = times
       const before = this.warnedAt.get(certificate.fingerprint256)
-      if (now < to - early || (before !== undefined && now < before + Limits.expiryRepeatMillis)) continue
+      if (now < warningMillis || (before !== undefined && now < before + Limits.expiryRepeatMillis)) continue
       this.warnedAt.set(certificate.fingerprint256, now)
-      const day = DateTime.formatIsoDateUtc(DateTime.makeUnsafe(to))
+      const day = DateTime.formatIsoDateUtc(DateTime.makeUnsafe(endMillis))
       yield* Effect.logWarning(
-        now < to
+        now < endMillis
           ? `the certificate in ${path} ends on ${day}: replace the file before then, it is read while dkv runs`
           : `the certificate in ${path} has ended on ${day}: connections are refused until the file is replaced`
       )

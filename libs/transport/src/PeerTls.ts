@@ -1,6 +1,6 @@
 /** Mutual TLS between members: both sides of each connection show a certificate of the authority for members. */
 import { Transport } from "@dkv/raft"
-import { Credentials, Peek, SecureSockets } from "@dkv/tls"
+import { CertificateMetrics, Credentials, Peek, SecureSockets } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"
 import type { Scope } from "effect"
@@ -29,6 +29,7 @@ export const make: (options: Options) => Effect.Effect<PeerSecurity, Transport.T
       Effect.provide(NodeFileSystem.layer),
       Effect.mapError(({ cause, message }) => new Transport.TransportError({ message, cause }))
     )
+    yield* CertificateMetrics.publish(credentials, "peer")
     const sockets = yield* SecureSockets.make(credentials, { asksForCertificate: true })
     return {
       open: Effect.fnUntraced(function*(raw, refuse) {

@@ -1,6 +1,6 @@
 /** TLS on the client port: who may connect, and whether plain connections are accepted beside. */
 import { Limits as WireLimits } from "@dkv/protocol"
-import { Credentials, SecureSockets } from "@dkv/tls"
+import { CertificateMetrics, Credentials, SecureSockets } from "@dkv/tls"
 import type { TlsError } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"
@@ -45,6 +45,7 @@ export const make: (
 ) => Effect.Effect<PortSecurity, TlsError, Scope.Scope> = Effect.fnUntraced(
   function*(options, servesHttp2 = () => false) {
     const credentials = yield* Effect.provide(Credentials.make(options, "server"), NodeFileSystem.layer)
+    yield* CertificateMetrics.publish(credentials, "client")
     const asksForCertificate = options.trustedCaFile !== undefined
     const isRequired = asksForCertificate && options.clientCert !== "optional"
     const sockets = yield* SecureSockets.make(credentials, {
