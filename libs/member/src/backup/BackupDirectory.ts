@@ -81,6 +81,37 @@ export const add = Effect.fnUntraced(function*<E>(
   return path
 })
 
+/** The file is hidden, so that a script that copies the newest file gets a backup. */
+const unchangedPathOf = (directory: BackupDirectory): string =>
+  `${directory.path}/.${prefixOf(directory)}${directory.clusterId}.unchanged`
+
+/** Notes that the newest backup still has the present state. The note is not synced: without it, the backup only seems older. */
+export const noteUnchanged = Effect.fnUntraced(function*(
+  directory: BackupDirectory
+): Effect.fn.Return<void, Disk.DiskError, Disk.Disk> {
+  const disk = yield* Disk.Disk
+  const time = new TextEncoder().encode(DateTime.formatIso(yield* DateTime.now))
+  yield* Effect.acquireUseRelease(
+    disk.open(unchangedPathOf(directory), { access: "write", create: "missing" }),
+    (file) => file.write(0, [time]),
+    (file) => file.close
+  )
+})
+
+/** The time of the last `noteUnchanged`, by the wall clock; 0 if there is no whole note. */
+export const unchangedAtMillis = Effect.fnUntraced(function*(
+  directory: BackupDirectory
+): Effect.fn.Return<number, Disk.DiskError, Disk.Disk> {
+  const disk = yield* Disk.Disk
+  const time = yield* Effect.acquireUseRelease(
+    disk.open(unchangedPathOf(directory), { access: "read" }),
+    (file) => file.read(0, "2000-01-01T00:00:00.000Z".length),
+    (file) => file.close
+  ).pipe(Effect.catchIf(({ reason }) => reason === "NotFound", () => Effect.succeed(new Uint8Array(0))))
+  const text = new TextDecoder().decode(time)
+  return (text.endsWith("Z") && Date.parse(text)) || 0
+})
+
 const fill = Effect.fnUntraced(function*<E>(
   { freeBytes, path }: BackupDirectory,
   file: Disk.File,

@@ -2,6 +2,7 @@
 import type { Kv } from "@dkv/kv"
 import { Disk } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
+import { Metrics } from "@dkv/telemetry"
 import { Context, Duration, Effect, Layer, Option } from "effect"
 import * as Fs from "node:fs/promises"
 import { Dkv } from "../Dkv.ts"
@@ -47,7 +48,7 @@ export const around = <A, E, R>(
         Effect.catchDefect((defect) => Effect.logError("backups have stopped: restart this member", defect)),
         Effect.forkScoped
       )
-  )
+  ).pipe(Layer.provide(Metrics.layerOwn()))
 }
 
 const freeBytesOf = (path: string): Effect.Effect<number, Disk.DiskError> =>

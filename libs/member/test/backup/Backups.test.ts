@@ -1,7 +1,8 @@
 import { Kv } from "@dkv/kv"
 import { Disk, MemoryDisk } from "@dkv/storage"
+import { Metrics } from "@dkv/telemetry"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Logger, Random, Stream } from "effect"
+import { Clock, Effect, Exit, Fiber, Logger, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import * as BackupDirectory from "../../src/backup/BackupDirectory.ts"
 import * as Limits from "../../src/Limits.ts"
@@ -111,10 +112,33 @@ describe("backups at intervals", () => {
       memory.setCapacity(Infinity)
       free.bytes = Limits.backupReserveBytes
       yield* logged(/would leave less than 512 MiB free/)
-      assert.lengthOf(yield* disk.list("/backups"), 1)
+      assert.lengthOf((yield* disk.list("/backups")).filter((name) => !name.startsWith(".")), 1)
       yield* write
       free.bytes = Infinity
       yield* logged(/saved in .*a-000002/)
+    }))
+
+  it.effect("the series count failures, and an unchanged state is a success that survives a restart", () =>
+    Effect.gen(function*() {
+      const { free, logged, numbers, run, write } = yield* withMember
+      const own = yield* Metrics.own
+      const valueOf = (name: string) => Metrics.samplesOf(own, `dkv_backup_${name}`)[0]?.value
+      free.bytes = 0
+      const first = yield* run(100_000)
+      yield* until(Effect.sync(() => valueOf("consecutive_failures") === 2), 200)
+      assert.deepStrictEqual([valueOf("interval_seconds"), valueOf("last_success_timestamp_seconds")], [100, 0])
+      free.bytes = Infinity
+      yield* write
+      yield* logged(/saved in/, 200)
+      const savedAt = (yield* Clock.currentTimeMillis) / 1000
+      yield* until(Effect.sync(() => valueOf("last_success_timestamp_seconds")! > savedAt + 50), 200)
+      const success = valueOf("last_success_timestamp_seconds")
+      assert.deepStrictEqual([yield* numbers, valueOf("consecutive_failures")], [[1], 0])
+      yield* Fiber.interrupt(first)
+      assert.isUndefined(valueOf("interval_seconds"))
+      yield* run(100_000)
+      yield* TestClock.adjust(1000)
+      assert.strictEqual(valueOf("last_success_timestamp_seconds"), success)
     }))
 
   it.effect("a restart does not begin the interval anew", () =>
