@@ -77,7 +77,26 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   differing: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The size of the store in bytes, once it was counted, and its limit; 0 for no limit. */
   spaceBytes: Schema.optionalKey(Schema.Number),
-  spaceBytesMax: Schema.optionalKey(Schema.Number)
+  spaceBytesMax: Schema.optionalKey(Schema.Number),
+  /**
+   * Each other member, and for how long it has not answered this leader, or has had no connection from this member if that
+   * does not lead. Older versions of dkv send neither this field nor those below.
+   */
+  contacts: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ id: Schema.String, silentMillis: Schema.optionalKey(Schema.Int) }))
+  ),
+  /** The slowest sync of the log in the last one to two minutes. */
+  slowestSyncMillis: Schema.optionalKey(Schema.Int),
+  /** The free space on the disk of the data directory. */
+  diskFreeBytes: Schema.optionalKey(Schema.Number),
+  /** The certificate that ends first in each file. `use` is `peer`, `peer_ca`, `client` or `client_ca`. */
+  certificates: Schema.optionalKey(Schema.Array(
+    Schema.Struct({ use: Schema.String, endsAt: Schema.String, leftMillis: Schema.Int, endsSoon: Schema.Boolean })
+  )),
+  /** Backups at intervals, if they are on: the failures since the last success, and the time since then. */
+  backups: Schema.optionalKey(
+    Schema.Struct({ intervalMillis: Schema.Int, failures: Schema.Int, ageMillis: Schema.optionalKey(Schema.Int) })
+  )
 }) {}
 
 /** The settings of the cluster. They are replicated with the list of members. */

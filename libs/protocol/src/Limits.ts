@@ -80,3 +80,18 @@ export const tokenBytes = 32
 
 /** A client whose login is longer is refused. */
 export const loginBytesMax: number = 2 + tokenBytes + userBytesMax + passwordBytesMax
+
+/** From this share of its limit on, the store counts as nearly full. */
+export const spaceWarningShare = 0.8
+
+/** A disk counts as nearly full with less free space than this, or than the size of the store. */
+export const diskFreeBytesMin: number = 512 * 1024 * 1024
+
+/** A disk counts as slow after a sync of this time, which is half of the default election timeout. */
+export const slowSyncMillis = 500
+
+/** A member counts as behind if it has not applied so many committed entries. */
+export const behindEntries = 20_000
+
+/** A backup counts as overdue this long after two intervals without a success. A large backup takes minutes. */
+export const backupLateMillis: number = 10 * 60_000

@@ -7,6 +7,7 @@ import { type BackendError, type Failure, refuse } from "../BackendError.ts"
 import { begin, type Call, confirm, type Unguarded, type Within } from "./Call.ts"
 import { statusOf } from "./MemberViews.ts"
 import type { Store } from "./Parts.ts"
+import * as Vitals from "./Vitals.ts"
 
 export type SettingsChanges = Rpc.Payload<
   Rpc.ExtractTag<RpcGroup.Rpcs<typeof Admin.group>, "ClusterSettings">
@@ -27,7 +28,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
   return {
     status: Effect.fnUntraced(function*() {
       const { cluster, differing, fenced, waiting } = info
-      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space })
+      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space, vitals: Vitals.read })
       return statusOf(yield* (yield* node).status, info, more)
     }),
     settings: (changes) => settings(call, changes),

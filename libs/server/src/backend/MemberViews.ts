@@ -4,6 +4,7 @@ import { Configuration } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
 import { Option } from "effect"
 import type { MemberInfo } from "./MemberInfo.ts"
+import type { Vitals } from "./Vitals.ts"
 
 export const viewOf = (status: RaftNode.Status, member: Configuration.Member): Admin.MemberView =>
   new Admin.MemberView({
@@ -27,12 +28,13 @@ export const listOf = (status: RaftNode.Status): Admin.MemberListView =>
 export const statusOf = (
   status: RaftNode.Status,
   info: MemberInfo["Service"],
-  { cluster, differing, fenced, space, waiting }: {
+  { cluster, differing, fenced, space, vitals, waiting }: {
     readonly fenced: Option.Option<string>
     readonly waiting: Option.Option<string>
     readonly space: { readonly bytes: number | undefined; readonly bytesMax: number } | undefined
     readonly differing: ReadonlyArray<string>
     readonly cluster: Option.Option<string>
+    readonly vitals: Vitals
   }
 ): Admin.StatusView => {
   const { configuration } = status
@@ -65,6 +67,8 @@ export const statusOf = (
     ...status.level !== undefined && { level: status.level },
     ...status.levelHeldBackBy !== undefined && { levelHeldBackBy: status.levelHeldBackBy.map(nameOf) },
     ...differing.length > 0 && { differing },
-    ...space?.bytes !== undefined && { spaceBytes: space.bytes, spaceBytesMax: space.bytesMax }
+    ...space?.bytes !== undefined && { spaceBytes: space.bytes, spaceBytesMax: space.bytesMax },
+    ...status.contacts !== undefined && { contacts: status.contacts },
+    ...vitals
   })
 }

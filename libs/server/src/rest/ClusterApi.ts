@@ -28,7 +28,8 @@ const MemberStatus = Schema.Struct({
   fenced: Schema.OptionFromNullOr(String),
   level: optionalKey(Int),
   spaceBytes: optionalKey(Int),
-  spaceBytesMax: optionalKey(Int)
+  spaceBytesMax: optionalKey(Int),
+  diskFreeBytes: optionalKey(Int)
 })
 
 const Settings = Schema.Struct({
