@@ -9,6 +9,7 @@ import * as LeaseCommands from "./leases/LeaseCommands.ts"
 import { range } from "./keys/RangeCommand.ts"
 import { root } from "./Session.ts"
 import * as SettingsCommand from "./admin/SettingsCommand.ts"
+import * as StatusCommand from "./admin/StatusCommand.ts"
 import { exportKeys, importKeys } from "./transfer/TransferCommands.ts"
 import { transaction } from "./keys/TransactionCommand.ts"
 import * as LockCommands from "./leases/LockCommands.ts"
@@ -63,7 +64,7 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       MemberCommands.update,
       MemberCommands.transfer,
       SettingsCommand.settings,
-      MemberCommands.status,
+      StatusCommand.status,
       CertCommands.create,
       CertCommands.user,
       CertCommands.revoke,

@@ -32,6 +32,9 @@ export const lastLookMillis = 300
 /** Endpoints and members whose status is requested at the same time. */
 export const statusConcurrency = 16
 
+/** Without `--timeout`, `status` waits so long for a member that the cluster lists and the user has not given. */
+export const listedMemberMillis = 2000
+
 /** A command that takes long shows its progress this often. */
 export const progressMillis = 2000
 

@@ -520,7 +520,7 @@ describe("members", () => {
       assert.strictEqual(all.exitCode, 1)
       assert.strictEqual(
         all.text,
-        "a:1\tdkv-0\tleader\tterm 7\tleader dkv-0\tcommit 42\tcopies 2\nb:9\tdoes not answer\n"
+        "a:1\tdkv-0\tleader\tterm 7\tleader dkv-0\tcommit 42\tcopies 2\tbehind 0\tversion 0.1.0\nb:9\tdoes not answer\n"
       )
       const json = JSON.parse((yield* type(new FakeCluster(), ["--endpoint=a:1", "status", "-w", "json"])).text)
       assert.deepInclude(json[0], { name: "dkv-0", copiesAcknowledged: 2, fenced: null })
@@ -572,7 +572,7 @@ describe("exit codes", () => {
       const ran = yield* type(cluster, ["--endpoint=a:1", "status"])
       assert.deepStrictEqual(
         [ran.exitCode, ran.text],
-        [1, "a:1\tdkv-0\tleader\tterm 7\tleader unknown\tcommit 42\tcopies 2\n"]
+        [1, "a:1\tdkv-0\tleader\tterm 7\tleader unknown\tcommit 42\tcopies 2\tversion 0.1.0\n"]
       )
     }))
 

@@ -212,6 +212,7 @@ export class FakeCluster {
         : Stream.fromIterable(this.backup)
     )),
     members: this.answer(() => listView),
+    staleMembers: () => this.answer(() => new Admin.MemberListView({ ...listView, members: [memberView(0, true)] })),
     join: (join) =>
       this.answer(() => {
         this.calls.push(["join", join])
@@ -265,7 +266,7 @@ export interface Ran {
 
 /** Runs a command line. */
 export const type = (
-  cluster: FakeCluster,
+  cluster: Pick<FakeCluster, "service" | "settings">,
   args: ReadonlyArray<string>,
   around: {
     readonly env?: Record<string, string>

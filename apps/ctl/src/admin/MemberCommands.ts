@@ -1,15 +1,11 @@
-/** The commands for members: list, join, leave, promote, update, transfer leadership, status. */
+/** The commands for members: list, join, leave, promote, update, transfer leadership. */
 import { Address } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
-import { ExitCode } from "../ExitCode.ts"
-import { Failure } from "../Failure.ts"
-import * as Limits from "../Limits.ts"
 import * as Session from "../Session.ts"
 import { defaultPort, UsageError } from "../Settings.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
-import * as StatusAnswers from "./StatusAnswers.ts"
 
 const defaultPeerPort = 2380
 
@@ -22,10 +18,20 @@ const force = Flag.Boolean("force").pipe(
 
 export const list = Command.make(
   "member-list",
-  {},
-  () =>
+  {
+    stale: Flag.Boolean("stale").pipe(
+      Flag.withDescription(
+        "Ask the member at the endpoint alone: works without a majority, and may miss recent changes"
+      ),
+      Flag.withDefault(false)
+    )
+  },
+  ({ stale }) =>
     Session.run(({ format }, cluster) =>
-      Effect.flatMap(cluster.members, (members) => Answer.print(format, ClusterAnswers.members(members)))
+      Effect.flatMap(
+        stale ? cluster.staleMembers() : cluster.members,
+        (members) => Answer.print(format, ClusterAnswers.members(members))
+      )
     )
 ).pipe(
   Command.withDescription(
@@ -201,52 +207,6 @@ export const transfer = Command.make(
   Command.withExamples([
     { command: "dkvctl leader-transfer", description: "To the most up-to-date voter" },
     { command: "dkvctl leader-transfer dkv-1", description: "To a certain member" }
-  ])
-)
-
-export const status = Command.make(
-  "status",
-  {},
-  () =>
-    Session.run(Effect.fnUntraced(function*({ endpoints, format }, cluster) {
-      const all = yield* Effect.forEach(
-        endpoints,
-        (endpoint) =>
-          cluster.status(endpoint).pipe(
-            Effect.map((found): StatusAnswers.Health => ({ endpoint, status: found })),
-            Effect.catch((error) =>
-              Effect.succeed<StatusAnswers.Health>({ endpoint, status: { error: error.message } })
-            )
-          ),
-        { concurrency: Limits.statusConcurrency }
-      )
-      yield* Answer.print(format, StatusAnswers.health(all))
-      const clusters = StatusAnswers.clustersOf(all)
-      if (clusters.size > 1) {
-        const places = Array.from(clusters.values(), (endpoints) => endpoints.join(" and "))
-        return yield* Failure.of(
-          ExitCode.failed,
-          `the endpoints lead to ${clusters.size} separate clusters: ${places.join("; ")}`
-        )
-      }
-      if (
-        !all.every(({ status }) => !("error" in status) && Option.isSome(status.leader) && !status.differing?.length)
-      ) {
-        return yield* Failure.of(ExitCode.failed, "")
-      }
-    }))
-).pipe(
-  Command.withDescription(
-    "Prints the status of the member at each endpoint: role, term, leader, commit index, and the least number of members that have an acknowledged write. A member that waits to " +
-      "found or join a cluster shows what it waits for. Exit code 1 if one of them does not answer or has no leader, if the data of members differs, or if they are of separate clusters."
-  ),
-  Command.withShortDescription("Show the status of members"),
-  Command.withExamples([
-    { command: "dkvctl status", description: "One member" },
-    {
-      command: "dkvctl --endpoint=localhost:3000,localhost:3001,localhost:3002 status -w table",
-      description: "All members of a local cluster"
-    }
   ])
 )
 

@@ -1,25 +1,74 @@
-/** What `dkvctl status` prints: the health of each member. */
-import type { Admin } from "@dkv/protocol"
+/** What `dkvctl status` prints: a row for each member, and the findings. */
+import { Phrases } from "@dkv/protocol"
+import type { Admin, Findings } from "@dkv/protocol"
 import { Option } from "effect"
 import type { Answer } from "../Answer.ts"
+import type { Reply } from "./Survey.ts"
 
-/** The status of a member, or why it has none. */
-export interface Health {
-  readonly endpoint: string
-  readonly status: Admin.StatusView | { readonly error: string }
+export interface StatusAnswer {
+  /** Its lines and its JSON array have one element for each given endpoint. Its table has all members. */
+  readonly answer: Answer
+  /** The lines of the members that were not given. */
+  readonly otherLines: ReadonlyArray<string>
+  /** One line for each finding. */
+  readonly sentences: ReadonlyArray<string>
 }
 
-/**
- * The clusters of the members, each with the endpoints that lead to it. Members that name no cluster are left out: they
- * are too old, or in none yet.
- */
-export const clustersOf = (all: ReadonlyArray<Health>): ReadonlyMap<string, ReadonlyArray<string>> => {
-  const clusters = new Map<string, ReadonlyArray<string>>()
-  for (const { endpoint, status } of all) {
-    if ("error" in status || status.cluster === undefined) continue
-    clusters.set(status.cluster, [...clusters.get(status.cluster) ?? [], endpoint])
+/** `state` is undefined for an endpoint that leads to no member of the list. */
+interface Row extends Reply {
+  readonly state: Findings.MemberState | undefined
+}
+
+const head = [
+  "endpoint",
+  "name",
+  "id",
+  "role",
+  "term",
+  "leader",
+  "voters/members",
+  "copies",
+  "commit",
+  "lag",
+  "level",
+  "space",
+  "behind",
+  "size",
+  "version"
+]
+
+export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Findings.Report): StatusAnswer => {
+  const given = replies.map(({ endpoint, status }): Row => ({
+    endpoint,
+    status,
+    state: members.find(({ member }) => "error" in status ? member.clientAddress === endpoint : member.id === status.id)
+  }))
+  const others = members.filter((state) => !given.some((row) => row.state === state)).map((state): Row => ({
+    endpoint: state.member.clientAddress,
+    status: state.status ?? { error: state.error ?? "" },
+    state
+  }))
+  const [first, ...rest] = given.map(jsonOf)
+  return {
+    answer: {
+      simple: given.map((row) => `${lineOf(row)}\n`).join(""),
+      json: [{ ...first, others: others.map(jsonOf), findings }, ...rest],
+      head,
+      rows: [...given, ...others].map(cellsOf)
+    },
+    otherLines: others.map((row) =>
+      "error" in row.status ? [row.endpoint, row.state?.member.name, absenceOf(row.state)].join("\t") : lineOf(row)
+    ),
+    sentences: findings.map(({ advice, message, severity }) => `${severity}: ${message} ${advice}`)
   }
-  return clusters
+}
+
+/** What the other members report of one that has given no status. */
+const absenceOf = (state: Findings.MemberState | undefined): string | undefined => {
+  if (state === undefined) return undefined
+  const { member, presence, silentMillis } = state
+  if (presence !== "silent") return `${member.role}, ${presence === "active" ? "active, " : ""}no status from here`
+  return silentMillis === undefined ? "no answer" : `no answer for ${Phrases.time(silentMillis)}`
 }
 
 const lag = (status: Admin.StatusView): string => String(status.lastIndex - status.appliedIndex)
@@ -42,27 +91,54 @@ const levelOf = ({ level, levelHeldBackBy = [] }: Admin.StatusView): string =>
 const spaceOf = ({ spaceBytes, spaceBytesMax = 0 }: Admin.StatusView): string =>
   spaceBytes === undefined || spaceBytesMax === 0 ? "" : `${Math.floor(100 * spaceBytes / spaceBytesMax)}%`
 
-const healthRow = ({ endpoint, status }: Health): ReadonlyArray<string> =>
-  "error" in status
-    ? [endpoint, "", "", status.error, "", "", "", "", "", "", "", ""]
-    : [
-      endpoint,
-      status.name,
-      status.id,
-      roleOf(status),
-      String(status.term),
-      status.leaderName,
-      `${status.voters}/${status.members}`,
-      String(status.copies),
-      String(status.commitIndex),
-      lag(status),
-      levelOf(status),
-      spaceOf(status)
-    ]
+const sizeOf = ({ spaceBytes }: Admin.StatusView): string => spaceBytes === undefined ? "" : Phrases.size(spaceBytes)
 
-const healthJson = ({ endpoint, status }: Health) =>
+const cellsOf = ({ endpoint, state, status }: Row): ReadonlyArray<string> => {
+  const behind = String(state?.behindEntries ?? "")
+  if ("error" in status) {
+    const { id = "", name = "" } = state?.member ?? {}
+    const known: Readonly<Record<string, string>> = {
+      endpoint,
+      name,
+      id,
+      role: absenceOf(state) ?? status.error,
+      behind
+    }
+    return head.map((column) => known[column] ?? "")
+  }
+  return [
+    endpoint,
+    status.name,
+    status.id,
+    roleOf(status),
+    String(status.term),
+    status.leaderName,
+    `${status.voters}/${status.members}`,
+    String(status.copies),
+    String(status.commitIndex),
+    lag(status),
+    levelOf(status),
+    spaceOf(status),
+    behind,
+    sizeOf(status),
+    status.version
+  ]
+}
+
+const stateJsonOf = (state: Findings.MemberState | undefined) => ({
+  presence: state?.presence ?? "unknown",
+  silentMillis: state?.silentMillis ?? null,
+  behindEntries: state?.behindEntries ?? null
+})
+
+const jsonOf = ({ endpoint, state, status }: Row) =>
   "error" in status
-    ? { endpoint, error: status.error }
+    ? {
+      endpoint,
+      error: status.error,
+      ...state && { id: state.member.id, name: state.member.name },
+      ...stateJsonOf(state)
+    }
     : {
       endpoint,
       id: status.id,
@@ -89,11 +165,15 @@ const healthJson = ({ endpoint, status }: Health) =>
       spaceBytesMax: status.spaceBytesMax ?? null,
       fenced: Option.getOrNull(status.fenced),
       waiting: status.waiting ?? null,
-      peers: status.peers.map(({ active, id, matchIndex, name }) => ({ id, name, matchIndex, active }))
+      peers: status.peers.map(({ active, id, matchIndex, name }) => ({ id, name, matchIndex, active })),
+      slowestSyncMillis: status.slowestSyncMillis ?? null,
+      diskFreeBytes: status.diskFreeBytes ?? null,
+      certificates: status.certificates ?? [],
+      backups: status.backups ?? null,
+      ...stateJsonOf(state)
     }
 
-const healthLine = (one: Health): string => {
-  const { endpoint, status } = one
+const lineOf = ({ endpoint, state, status }: Row): string => {
   const columns = "error" in status
     ? [endpoint, status.error]
     : status.waiting !== undefined
@@ -101,33 +181,16 @@ const healthLine = (one: Health): string => {
     : [
       endpoint,
       status.name,
-      healthRow(one)[3],
+      roleOf(status),
       `term ${status.term}`,
       `leader ${status.leaderName || "unknown"}`,
       `commit ${status.commitIndex}`,
       `copies ${status.copies}`,
       ...status.level === undefined ? [] : [`level ${levelOf(status)}`],
-      ...spaceOf(status) === "" ? [] : [`space ${spaceOf(status)}`]
+      ...spaceOf(status) === "" ? [] : [`space ${spaceOf(status)}`],
+      ...state?.behindEntries === undefined ? [] : [`behind ${state.behindEntries}`],
+      ...sizeOf(status) === "" ? [] : [`size ${sizeOf(status)}`],
+      `version ${status.version}`
     ]
-  return `${columns.join("\t")}\n`
+  return columns.join("\t")
 }
-
-export const health = (all: ReadonlyArray<Health>): Answer => ({
-  simple: all.map(healthLine).join(""),
-  json: all.map(healthJson),
-  head: [
-    "endpoint",
-    "name",
-    "id",
-    "role",
-    "term",
-    "leader",
-    "voters/members",
-    "copies",
-    "commit",
-    "lag",
-    "level",
-    "space"
-  ],
-  rows: all.map(healthRow)
-})

@@ -11,6 +11,8 @@ import type { Settings } from "../Settings.ts"
 export interface Options {
   /** The call may change something, so its outcome matters more than a quick end. */
   readonly isChange: boolean
+  /** One member answers the call alone, so a missing leader does not explain a delay. */
+  readonly isLocal?: boolean
   /** Closes the client. Calls that were not sent fail, and sent ones without a reply fail with `Unknown`. */
   readonly close: Effect.Effect<void>
 }
@@ -22,16 +24,17 @@ export interface Options {
  */
 export const run = <A>(
   { isPatient = false, timeoutMillis, ...reached }: Diagnosis.Reached & Pick<Settings, "isPatient" | "timeoutMillis">,
-  { close, isChange }: Options,
+  { close, isChange, isLocal = false }: Options,
   call: Effect.Effect<A, ClusterError>
 ): Effect.Effect<A, ClusterError> =>
   Effect.gen(function*() {
     const deadline = (yield* Monotonic.now) + timeoutMillis
     let last: Diagnosis.Diagnosis | undefined
+    const find = Effect.suspend(() => Diagnosis.find(reached, { needsLeader: !isLocal }))
     const look = Effect.gen(function*() {
       yield* Effect.sleep(Limits.suspicionMillis)
       while (true) {
-        const found = yield* Diagnosis.find(reached)
+        const found = yield* find
         if (found !== undefined) {
           const isHopeless = found.kind === "Unreachable" || (found.kind === "NoMajority" && !isChange)
           const isNew = last?.message !== found.message
@@ -48,9 +51,8 @@ export const run = <A>(
     if (outcome._tag === "Success") return outcome.success
     const error = outcome.failure
     if (!isUnavailable(error)) return yield* error
-    const lastLook = Effect.suspend(() => Diagnosis.find(reached))
     const leftMillis = Math.max(deadline - (yield* Monotonic.now), Limits.lastLookMillis)
-    const found = last ?? Option.getOrUndefined(yield* Effect.timeoutOption(lastLook, leftMillis))
+    const found = last ?? Option.getOrUndefined(yield* Effect.timeoutOption(find, leftMillis))
     if (found === undefined) return yield* error
     const end = isChange && found.kind !== "Unreachable" ? "; nothing was written" : ""
     return yield* new ClusterError({ reason: "Failed", message: found.message + end, cause: error })

@@ -127,6 +127,10 @@ export class Cluster extends Context.Service<Cluster, {
   /** The bytes of a backup of the whole store. */
   readonly backup: Stream.Stream<Uint8Array, ClusterError>
   readonly members: Effect.Effect<Admin.MemberListView, ClusterError>
+  /** The members as one member has them, also without a majority: the given one, or the first that answers. */
+  readonly staleMembers: (
+    at?: { readonly endpoint: string; readonly timeoutMillis: number }
+  ) => Effect.Effect<Admin.MemberListView, ClusterError>
   readonly join: (join: Join) => Effect.Effect<Admin.MemberView, ClusterError>
   readonly leave: (member: string, force: boolean) => Effect.Effect<Admin.MemberListView, ClusterError>
   readonly promote: (member: string, force: boolean) => Effect.Effect<Admin.MemberListView, ClusterError>
@@ -144,8 +148,8 @@ export class Cluster extends Context.Service<Cluster, {
   /** A token for the user of this command. It lasts as long as the members choose, or for the given time. */
   readonly logIn: (ttlMillis: number | undefined) => Effect.Effect<Admin.TokenView, ClusterError>
   readonly logOut: (token: Uint8Array) => Effect.Effect<void, ClusterError>
-  /** The state of the member at one endpoint. */
-  readonly status: (endpoint: string) => Effect.Effect<Admin.StatusView, ClusterError>
+  /** The state of the member at one endpoint. The default timeout is that of the command. */
+  readonly status: (endpoint: string, timeoutMillis?: number) => Effect.Effect<Admin.StatusView, ClusterError>
 }>()("@dkv/ctl/Cluster") {}
 
 /** @deprecated Use `Hold`. */

@@ -101,6 +101,18 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
           (error) => Stream.fromEffect(Effect.flip(CallDeadline.explain(settings, fromClient(error))))
         ),
         members: ask(waiting(client.members)),
+        staleMembers: (at) =>
+          at !== undefined
+            ? askAt(
+              { ...settings, timeoutMillis: at.timeoutMillis },
+              at.endpoint,
+              (client) => client.members({ stale: true })
+            )
+            : CallDeadline.run(
+              settings,
+              { isChange: false, isLocal: true, close },
+              Effect.mapError(waiting((options) => client.members({ ...options, stale: true })), fromClient)
+            ),
         join: ({ clientAddress, id, learnerOnly, name, peerAddress, witness }) =>
           change(waiting((options) =>
             client.joinMember({
@@ -131,27 +143,30 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
           return change(waiting((options) => client.logIn({ ...options, ...given, ttl })))
         },
         logOut: (token) => change(waiting((options) => client.logOut(token, options))),
-        status: (endpoint) =>
-          Effect.scoped(
-            Effect.gen(function*() {
-              const scope = yield* Effect.scope
-              const inner = yield* Scope.fork(scope)
-              const context = yield* Layer.buildWithScope(
-                Layer.orDie(Client.layer(optionsOf(settings, [endpoint]))),
-                inner
-              )
-              return yield* CallDeadline.run(
-                { ...settings, endpoints: [endpoint], isPatient: false },
-                { isChange: false, close: Scope.close(inner, Exit.void) },
-                Effect.mapError(Context.get(context, Client.Client).status, fromClient)
-              )
-            })
-          )
+        status: (endpoint, timeoutMillis = settings.timeoutMillis) =>
+          askAt({ ...settings, timeoutMillis }, endpoint, (client) => client.status)
       })
     })
   )
 
-/** Reading it shows whether the cluster answers. */
+/** Asks one member with the TLS and the login of the command. The client refuses to send a login unencrypted. */
+const askAt = Effect.fnUntraced(function*<A>(
+  settings: Settings,
+  endpoint: string,
+  call: (client: Client.Client["Service"]) => Effect.Effect<A, ClientError>
+) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const context = yield* Effect.mapError(
+    Layer.buildWithScope(Client.layer(optionsOf(settings, [endpoint])), scope),
+    fromClient
+  )
+  return yield* CallDeadline.run(
+    { ...settings, endpoints: [endpoint], isPatient: false },
+    { isChange: false, isLocal: true, close: Scope.close(scope, Exit.void) },
+    Effect.mapError(call(Context.get(context, Client.Client)), fromClient)
+  )
+}, Effect.scoped)
+
 /** Whether the cluster answers reads. The caller need not be allowed to read this key. */
 const answering = (client: Client.Client["Service"]): Effect.Effect<void, ClientError> =>
   Effect.catchIf(

@@ -3,7 +3,7 @@
  * Used only when a call takes long or has failed.
  */
 import { Client } from "@dkv/client"
-import { Hello } from "@dkv/protocol"
+import { Hello, Phrases } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import * as Net from "node:net"
@@ -33,7 +33,8 @@ export type Found =
 
 /** `undefined` if no problem was found. */
 export const find = Effect.fnUntraced(function*(
-  { endpoints, ...access }: Reached
+  { endpoints, ...access }: Reached,
+  { needsLeader }: { readonly needsLeader: boolean } = { needsLeader: true }
 ): Effect.fn.Return<Diagnosis | undefined> {
   const found = yield* Effect.forEach(endpoints, (endpoint) => inspect(endpoint, access), {
     concurrency: Limits.statusConcurrency
@@ -49,7 +50,7 @@ export const find = Effect.fnUntraced(function*(
     ]
     return { kind: "Unreachable", message: sentences.filter((each) => each !== "").join("; ") }
   }
-  if (members.some(({ leader }) => Option.isSome(leader))) return undefined
+  if (!needsLeader || members.some(({ leader }) => Option.isSome(leader))) return undefined
   const waiting = members.find((status) => status.waiting !== undefined)
   if (waiting !== undefined) {
     return { kind: "NoLeader", message: `${waiting.name} is in no cluster yet: ${waiting.waiting}` }
@@ -62,9 +63,7 @@ export const find = Effect.fnUntraced(function*(
 })
 
 const sentence = (places: ReadonlyArray<string>, of: (places: string) => string): string =>
-  places.length === 0
-    ? ""
-    : of([places.slice(0, -1).join(", "), places.at(-1)!].filter((part) => part !== "").join(" and "))
+  places.length === 0 ? "" : of(Phrases.list(places))
 
 /** Checks every voter in the member list of the member at `endpoint`. */
 const countVoters = Effect.fnUntraced(function*(

@@ -1,0 +1,28 @@
+import { ProcessCluster } from "@dkv/testkit"
+import { assert, it } from "@effect/vitest"
+import { Effect, Option } from "effect"
+import { dkvctl } from "../Programs.ts"
+import { statusWith } from "./RealStatus.ts"
+
+it.live("with one endpoint, status names a frozen member, and then a lost majority", () =>
+  Effect.gen(function*() {
+    const cluster = yield* ProcessCluster.make({ members: 3 })
+    const { directory, seats } = cluster
+    const [first, second, third] = [seats[0]!, seats[1]!, seats[2]!]
+    yield* Effect.forEach(seats, (seat) => cluster.start(seat))
+    const at = [`--endpoint=${first.clientAddress}`]
+    assert.strictEqual((yield* dkvctl(directory, [...at, "--timeout=2m", "set", "k", "v"])).exitCode, 0)
+    const healthy = yield* statusWith(directory, at, [])
+    assert.sameMembers(healthy.members.map(({ role }) => role), ["Leader", "Follower", "Follower"])
+
+    yield* Option.getOrThrow(third.running).signal("SIGSTOP")
+    const frozen = yield* statusWith(directory, at, ["MajorityAtRisk dkv-2", "MemberSilent dkv-2"])
+    assert.strictEqual(frozen.exitCode, 0)
+    assert.isNumber(frozen.members.find(({ name }) => name === "dkv-2")!.silentMillis)
+    assert.strictEqual((yield* dkvctl(directory, [...at, "status", "--check"])).exitCode, 1)
+
+    yield* cluster.stop(second, "SIGKILL")
+    yield* statusWith(directory, at, ["NoMajority dkv-1 dkv-2", "MemberSilent dkv-1", "MemberSilent dkv-2"])
+    const listed = yield* dkvctl(directory, [...at, "member-list", "--stale", "-w", "json"])
+    assert.lengthOf(JSON.parse(String(listed.output)).members, 3)
+  }), 300_000)
