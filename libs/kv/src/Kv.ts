@@ -78,14 +78,17 @@ const make = Effect.gen(function*() {
       })
     })
 
-  const read: Kv["Service"]["read"] = (ops, { answerBytesMax, caller, consistency, timeoutMillis }) =>
+  const read: Kv["Service"]["read"] = (ops, { answerBytesMax, caller, consistency, timeline, timeoutMillis }) =>
     Effect.suspend(() => {
       const { accepted, results } = sift<RangeOp, RangeResult>(ops, Checks.range)
       if (accepted.length === 0) return Effect.succeed(results)
-      const local = Effect.map(
-        readLocally(accepted, caller, answerBytesMax, consistency === "linearizable" && caller !== Access.unchecked),
-        (answers) => merge(results, answers, (answer) => answer)
-      )
+      const isConfirmed = consistency === "linearizable" && caller !== Access.unchecked
+      const local = Effect.suspend(() => {
+        timeline?.enter("read")
+        const answers = readLocally(accepted, caller, answerBytesMax, isConfirmed)
+        return Effect.map(answers, (all) => merge(results, all, (answer) => answer))
+      })
+      if (consistency !== "stale") timeline?.enter("barrier")
       const barrier = consistency === "stale" ? Effect.void : raft.readBarrier({
         timeoutMillis,
         maxStalenessMillis: consistency === "linearizable" ? 0 : consistency.maxStalenessMillis

@@ -1,5 +1,6 @@
 /** What a member can do with its keys. `Kv` has the layers. */
 import type { RaftError, Session } from "@dkv/raft"
+import type { Timeline } from "@dkv/telemetry"
 import { Context } from "effect"
 import type { Effect, Stream } from "effect"
 import type { Caller } from "./users/Access.ts"
@@ -28,6 +29,11 @@ export interface CallerOption {
   readonly caller?: Caller
 }
 
+interface TimelineOption {
+  /** For dkv's own libraries: it gets the stages of the call. */
+  readonly timeline?: Timeline | undefined
+}
+
 export class Kv extends Context.Service<Kv, {
   /**
    * Replicates the operations in order as one group, and returns one result for each. Each operation is a separate
@@ -36,7 +42,7 @@ export class Kv extends Context.Service<Kv, {
    */
   readonly write: (
     ops: ReadonlyArray<WriteOp>,
-    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
+    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption & TimelineOption
   ) => Effect.Effect<ReadonlyArray<WriteResult>, RaftError>
 
   /**
@@ -45,7 +51,7 @@ export class Kv extends Context.Service<Kv, {
    */
   readonly transact?: (
     transactions: ReadonlyArray<Transaction>,
-    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption
+    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption & TimelineOption
   ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
 
   /**
@@ -100,10 +106,13 @@ export class Kv extends Context.Service<Kv, {
    */
   readonly read: (
     ops: ReadonlyArray<RangeOp>,
-    options: {
-      readonly consistency: Consistency
-      readonly timeoutMillis: number
-      readonly answerBytesMax?: number
-    } & CallerOption
+    options:
+      {
+        readonly consistency: Consistency
+        readonly timeoutMillis: number
+        readonly answerBytesMax?: number
+      } &
+      CallerOption &
+      TimelineOption
   ) => Effect.Effect<ReadonlyArray<RangeResult>, RaftError>
 }>()("@dkv/kv/Kv") {}

@@ -17,6 +17,7 @@ import * as Pages from "./format/Pages.ts"
 import * as Prefetch from "./apply/Prefetch.ts"
 import * as Salvage from "./snapshot/Salvage.ts"
 import * as SpaceCount from "./service/SpaceCount.ts"
+import * as StateMetrics from "./service/StateMetrics.ts"
 import * as Store from "./apply/Store.ts"
 import { fromStorage } from "./format/StoreFailure.ts"
 import * as StoreSnapshot from "./snapshot/StoreSnapshot.ts"
@@ -27,6 +28,7 @@ export type Options = Store.Options
 const make = Effect.fnUntraced(function*(options: Options) {
   const store = yield* Store.make(options)
   const scope = yield* Effect.scope
+  const counts = yield* StateMetrics.publish(store)
 
   yield* Effect.forkScoped(HistoryCleaner.run(store))
   yield* Effect.forkScoped(store.watches.run)
@@ -49,7 +51,10 @@ const make = Effect.fnUntraced(function*(options: Options) {
 
   const machine = StateMachine.StateMachine.of({
     recover,
-    apply: (commands, meta) => store.apply(commands, meta),
+    apply: (commands, meta) => {
+      counts.applied(commands)
+      return store.apply(commands, meta)
+    },
     batchShare: (data, start) => Command.batchShare(data, start, store.small),
     flush: Effect.andThen(store.settled, fromStorage(store.storage.flush)),
     snapshot: StoreSnapshot.reader(store),
@@ -57,7 +62,10 @@ const make = Effect.fnUntraced(function*(options: Options) {
     install: StoreSnapshot.writer(store)
   })
   const reader = KvReader.of({
-    read: (ops, answerBytesMax) => LocalRead.read(store, ops, answerBytesMax),
+    read: (ops, answerBytesMax) => {
+      counts.read(ops.length)
+      return LocalRead.read(store, ops, answerBytesMax)
+    },
     prefetch: Prefetch.make(store, scope),
     revision: Effect.sync(() => store.meta.revision),
     history: Effect.sync(() => ({ ...store.meta.history, compactedRevision: store.meta.compactedRevision })),

@@ -2,7 +2,7 @@
  * A batch of operations in one frame, from client to server. An empty batch is answered at once. Clients use it to
  * check that the server is alive.
  *
- * Layout, big-endian, after the length of the frame: batch id u32 (not 0), reserved u8, number of runs u8, operation
+ * Layout, big-endian, after the length of the frame: batch id u32 (not 0), flags u8, number of runs u8, operation
  * count u16, timeout u32 in milliseconds, maximum staleness of reads u32 in milliseconds (0: linearizable, 2^32 - 1:
  * any).
  *
@@ -20,6 +20,9 @@
  * - 7 `Transaction`: see `TransactionCodec`
  *
  * Ranges with details and transactions need version 2 of the protocol. A batch with transactions has no other writes.
+ *
+ * From version 3 on, the flag 1 says that traces follow the operations: their number u8, and for each the position of its
+ * operation u16, the trace id as 32 hex digits, and the span id as 16.
  */
 import * as Bytes from "./Bytes.ts"
 import { lengthBytes } from "./Frame.ts"
@@ -42,11 +45,22 @@ export interface Batch {
   /** Applies to the writes of the batch. Without a stamp, a write that arrives twice is applied twice. */
   readonly stamp?: Stamp | undefined
   readonly operations: ReadonlyArray<Operation>
+  /** At most 255. They are left out if the frame has no room for them. */
+  readonly traces?: ReadonlyArray<Trace> | undefined
+}
+
+/** The sampled span of the caller of an operation. */
+export interface Trace {
+  readonly position: number
+  readonly traceId: string
+  readonly spanId: string
 }
 
 const headBytes = 16
 const stampHeadBytes = 24
 const runBytes = 10
+const withTraces = 1
+const traceBytes = 50
 const anyStaleness = 0xffff_ffff
 /** Size of the smallest possible operation. */
 const operationBytesMin = 7
@@ -83,17 +97,41 @@ export const encode = (batch: Batch): Uint8Array => {
   const operations = batch.operations
   let length = lengthBytes + headBytes + stampBytes(batch.stamp)
   for (let i = 0; i < operations.length; i++) length += operationBytes(operations[i]!)
+  const tracesBytes = batch.traces === undefined ? 0 : 1 + batch.traces.length * traceBytes
+  const traces = length + tracesBytes <= Limits.requestBytesMax ? batch.traces : undefined
+  if (traces !== undefined) length += tracesBytes
   const writer = new Bytes.Writer(length)
   writer.uint32(length - lengthBytes)
   writer.uint32(batch.id)
-  writer.uint8(0)
+  writer.uint8(traces === undefined ? 0 : withTraces)
   writer.uint8(batch.stamp?.runs.length ?? 0)
   writer.uint16(operations.length)
   writer.uint32(batch.timeoutMillis)
   writer.uint32(stalenessOf(batch.consistency))
   if (batch.stamp !== undefined) encodeStamp(writer, batch.stamp)
   for (let i = 0; i < operations.length; i++) encodeOperation(writer, operations[i]!)
+  if (traces !== undefined) encodeTraces(writer, traces)
   return writer.bytes
+}
+
+const encodeTraces = (writer: Bytes.Writer, traces: ReadonlyArray<Trace>): void => {
+  writer.uint8(traces.length)
+  for (const { position, spanId, traceId } of traces) {
+    writer.uint16(position)
+    writer.put(Bytes.message(traceId + spanId))
+  }
+}
+
+/** Undefined if one of them is not valid. */
+const decodeTraces = (reader: Bytes.Reader, operations: number): ReadonlyArray<Trace> | undefined => {
+  const traces: Array<Trace> = []
+  for (let left = reader.uint8(); left > 0; left--) {
+    const position = reader.uint16()
+    const ids = Bytes.text(reader.take(traceBytes - 2))
+    if (position >= operations || !/^[\da-f]{48}$/.test(ids)) return undefined
+    traces.push({ position, traceId: ids.slice(0, 32), spanId: ids.slice(32) })
+  }
+  return reader.failed ? undefined : traces
 }
 
 const stalenessOf = (consistency: Consistency): number =>
@@ -189,7 +227,7 @@ const pair = (writer: Bytes.Writer, a: Uint8Array, b: Uint8Array): void => {
 export const decode = (frame: Uint8Array): Batch | Violation => {
   const reader = new Bytes.Reader(frame)
   const id = reader.uint32()
-  const reserved = reader.uint8()
+  const flags = reader.uint8()
   const runs = reader.uint8()
   const count = reader.uint16()
   const timeoutMillis = reader.uint32()
@@ -197,7 +235,7 @@ export const decode = (frame: Uint8Array): Batch | Violation => {
   const stamp = runs === 0 ? undefined : decodeStamp(reader, runs)
   if (reader.failed) return malformed("a batch that ends within its header")
   if (id === 0) return malformed("a batch with id 0, which is reserved for notices")
-  if (reserved !== 0) return malformed(`batch ${id} has unknown flags`)
+  if (flags > withTraces) return malformed(`batch ${id} has unknown flags`)
   if (timeoutMillis > Limits.timeoutMillisMax) {
     return malformed(`batch ${id} has a timeout of ${timeoutMillis} ms, the limit is ${Limits.timeoutMillisMax} ms`)
   }
@@ -213,12 +251,16 @@ export const decode = (frame: Uint8Array): Batch | Violation => {
     if (operation === undefined || reader.failed) return malformed(`batch ${id}, operation ${i} cannot be read`)
     operations.push(operation)
   }
+  const traces = flags === withTraces ? decodeTraces(reader, count) : undefined
+  if (flags === withTraces && traces === undefined) return malformed(`the traces of batch ${id} cannot be read`)
   if (reader.remaining > 0) return malformed(`batch ${id} has ${reader.remaining} bytes too many`)
   if (isMixed(operations)) return malformed(`batch ${id} has transactions and other writes: send them in two batches`)
   if (stamp !== undefined && !fits(stamp, operations)) {
     return malformed(`the sequence numbers of batch ${id} do not match the number of its writes`)
   }
-  return { id, consistency: consistencyOf(staleness), timeoutMillis, ...stamp !== undefined && { stamp }, operations }
+  const consistency = consistencyOf(staleness)
+  const batch = { id, consistency, timeoutMillis, ...stamp !== undefined && { stamp }, operations }
+  return traces === undefined ? batch : { ...batch, traces }
 }
 
 const decodeOperation = (reader: Bytes.Reader): Operation | undefined => {

@@ -219,3 +219,6 @@ export const snapshotBlockBytesMax = 4 * 1024 * 1024
  * the member: return smaller chunks.
  */
 export const stateChunkBytesMax = 64 * 1024 * 1024
+
+/** The metrics show the slowest write of the log for one to two of these. */
+export const slowestSyncMillis = 60_000

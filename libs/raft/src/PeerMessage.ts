@@ -2,6 +2,7 @@
  * All messages between members: those of the protocol, and those of the actors around the core (forwarded calls,
  * snapshot chunks).
  */
+import type { Traces } from "@dkv/telemetry"
 import type { MemberId } from "./core/Entry.ts"
 import type { Change } from "./core/Input.ts"
 import type { Message } from "./core/Message.ts"
@@ -17,6 +18,13 @@ export interface Forward {
   readonly timeoutMillis: number
   readonly purpose: Purpose
   readonly commands: ReadonlyArray<Uint8Array>
+}
+
+/** The sampled calls of the `Forward` that follows. Sent only to a member that takes traces (`Transport`). */
+export interface ForwardTraces {
+  readonly _tag: "ForwardTraces"
+  readonly id: number
+  readonly parents: ReadonlyArray<Traces.Parent>
 }
 
 export interface ForwardDone {
@@ -69,6 +77,7 @@ export interface SnapshotProgress {
 export type PeerMessage =
   | Message
   | Forward
+  | ForwardTraces
   | ForwardDone
   | ForwardFailed
   | ChangeRequest

@@ -4,6 +4,7 @@
  *
  * Mutable; owned by the event loop.
  */
+import { Durations, type Timeline } from "@dkv/telemetry"
 import type { LogIndex } from "./core/Entry.ts"
 import * as Limits from "./Limits.ts"
 
@@ -29,40 +30,25 @@ export interface Histogram {
 
 export type Latency = { readonly [S in Stage]: Histogram }
 
-const stepsPerDoubling = 2
-const lowestMillis = 1 / 16
+export const boundsMillis: ReadonlyArray<number> = Durations.boundsMillis
 
-/** From 1/16 ms to 16 s, with two bounds per doubling. */
-export const boundsMillis: ReadonlyArray<number> = Array.from(
-  { length: 18 * stepsPerDoubling + 1 },
-  (_, step) => lowestMillis * 2 ** (step / stepsPerDoubling)
-)
-
-class Durations {
-  private readonly counts = new Float64Array(boundsMillis.length + 1)
-  private sumMillis = 0
-
-  add(millis: number): void {
-    const step = Math.ceil(stepsPerDoubling * Math.log2(Math.max(millis, 0) / lowestMillis))
-    this.counts[Math.min(Math.max(step, 0), boundsMillis.length)]!++
-    this.sumMillis += Math.max(millis, 0)
-  }
-
-  get histogram(): Histogram {
-    const counts = Array.from(this.counts)
-    return { boundsMillis, counts, count: counts.reduce((sum, count) => sum + count, 0), sumMillis: this.sumMillis }
-  }
-}
+const histogramOf = ({ count, counts, sumMillis }: Durations): Histogram => ({
+  boundsMillis,
+  counts: Array.from(counts),
+  count,
+  sumMillis
+})
 
 /** A group in the log: its last index, when it was appended, and when it was committed. */
 interface Tracked {
   readonly lastIndex: LogIndex
   readonly appendedAt: number
+  readonly timeline: Timeline | undefined
   committedAt: number
 }
 
 export class ProposalLatency {
-  private readonly durations = {
+  readonly durations: { readonly [S in Stage]: Durations } = {
     queued: new Durations(),
     persisted: new Durations(),
     committed: new Durations(),
@@ -80,28 +66,33 @@ export class ProposalLatency {
   get latency(): Latency {
     const { applied, committed, persisted, queued } = this.durations
     return {
-      queued: queued.histogram,
-      persisted: persisted.histogram,
-      committed: committed.histogram,
-      applied: applied.histogram
+      queued: histogramOf(queued),
+      persisted: histogramOf(persisted),
+      committed: histogramOf(committed),
+      applied: histogramOf(applied)
     }
   }
 
   /** The group that arrived at `arrivedAt` is in the log, up to `lastIndex`. */
-  appended(lastIndex: LogIndex, arrivedAt: number, now: number): void {
+  appended(lastIndex: LogIndex, arrivedAt: number, now: number, timeline?: Timeline): void {
     this.durations.queued.add(now - arrivedAt)
-    if (this.tracked.length < Limits.trackedGroupsMax) this.tracked.push({ lastIndex, appendedAt: now, committedAt: 0 })
+    timeline?.enter("sync")
+    if (this.tracked.length >= Limits.trackedGroupsMax) return
+    this.tracked.push({ lastIndex, appendedAt: now, timeline, committedAt: 0 })
   }
 
   /** This member's disk has the log up to `durableIndex`, and a quorum has it up to `commitIndex`. */
   progressed(durableIndex: LogIndex, commitIndex: LogIndex, now: number): void {
     const { tracked } = this
     for (; this.persisted < tracked.length && tracked[this.persisted]!.lastIndex <= durableIndex; this.persisted++) {
-      this.durations.persisted.add(now - tracked[this.persisted]!.appendedAt)
+      const group = tracked[this.persisted]!
+      this.durations.persisted.add(now - group.appendedAt)
+      if (this.persisted >= this.committed) group.timeline?.enter("commit")
     }
     for (; this.committed < tracked.length && tracked[this.committed]!.lastIndex <= commitIndex; this.committed++) {
       const group = tracked[this.committed]!
       group.committedAt = now
+      group.timeline?.enter("apply")
       this.durations.committed.add(now - group.appendedAt)
     }
   }

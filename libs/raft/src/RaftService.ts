@@ -1,4 +1,5 @@
 /** What a program can do with its member of a Raft cluster. `RaftNode` has the layer. */
+import type { Timeline } from "@dkv/telemetry"
 import { Context } from "effect"
 import type { Duration, Effect, Option, Stream } from "effect"
 import type { Capacity } from "./Capacity.ts"
@@ -89,6 +90,8 @@ export interface CallOptions {
 export interface ProposeOptions extends CallOptions {
   /** With a session, each command takes effect at most once, however often it is proposed with the same number. */
   readonly session?: Stamp
+  /** For dkv's own libraries: it gets the stages of the group. */
+  readonly timeline?: Timeline | undefined
 }
 
 export interface ReadOptions extends CallOptions {

@@ -51,6 +51,9 @@ export class Transport extends Context.Service<Transport, {
   /** Optional: the level of the cluster. From now on, connect only to peers that know it. */
   readonly setLevel?: (level: number) => Effect.Effect<void>
 
+  /** Optional: whether `peer` has announced that it exports traces. Only then it gets the ids of sampled calls. */
+  readonly takesTraces?: (peer: MemberId) => boolean
+
   /**
    * Queues one frame, made of `chunks` in order, for `peer`; false if it was dropped because the peer is not connected
    * or its queue is full. The chunks must not change afterwards.

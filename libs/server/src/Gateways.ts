@@ -24,7 +24,7 @@ export interface Connection {
   readonly closing: Effect.Effect<void>
   /** Who calls. Without this, it is the program itself. */
   readonly identity?: Identity
-  /** The connection is from the port for probes, which checks no certificate. Serve only health and version on it. */
+  /** The connection is from the port for probes, which checks no certificate. Serve only health, version and metrics on it. */
   readonly onlyHealth?: boolean
 }
 

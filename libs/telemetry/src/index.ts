@@ -1,2 +1,5 @@
 export { Durations } from "./Durations.ts"
+export * as Limits from "./Limits.ts"
 export * as Metrics from "./Metrics.ts"
+export { Stopwatch, type Timeline } from "./Timeline.ts"
+export * as Traces from "./Traces.ts"

@@ -3,8 +3,8 @@
  * Other frames follow only after that.
  *
  * Hello, big-endian: magic "dkvp", lowest and highest supported protocol version u16 each, kind u8, cluster id u64,
- * sender u64, intended receiver u64; at the end 1 as u8 if the sender keeps the cluster at its level. Answer: code u8, lowest and highest supported version u16 each, chosen version
- * u16, explanation UTF-8.
+ * sender u64, intended receiver u64. Two optional u8 follow, each 1 for yes: the sender keeps the cluster at its level, and it
+ * takes traces. Answer: code u8, lowest and highest supported version u16 each, chosen version u16, explanation UTF-8.
  *
  * Versions: both sides use the highest version that both support. If there is none, a newer peer is refused with
  * `VersionTooNew` and an older one with `VersionTooOld`. The refusal contains our range of versions, so both logs name
@@ -44,6 +44,8 @@ export interface Hello {
   readonly to: MemberId
   /** Default false. The sender keeps the cluster at its present level, although it knows a higher one. */
   readonly keepsLevel?: boolean
+  /** Default false. The sender exports traces, and knows the message with the ids of sampled calls. */
+  readonly takesTraces?: boolean
 }
 
 export const unknownId = "0000000000000000"
@@ -91,7 +93,7 @@ const helloBytes = 33
 const answerBytes = 7
 
 export const encodeHello = (hello: Hello): Uint8Array => {
-  const bytes = new Uint8Array(hello.keepsLevel === true ? helloBytes + 1 : helloBytes)
+  const bytes = new Uint8Array(helloBytes + (hello.takesTraces === true ? 2 : hello.keepsLevel === true ? 1 : 0))
   const view = new DataView(bytes.buffer)
   view.setUint32(0, magic)
   view.setUint16(4, hello.versions.min)
@@ -101,6 +103,7 @@ export const encodeHello = (hello: Hello): Uint8Array => {
   writeId(view, 17, hello.from)
   writeId(view, 25, hello.to)
   if (hello.keepsLevel === true) view.setUint8(helloBytes, 1)
+  if (hello.takesTraces === true) view.setUint8(helloBytes + 1, 1)
   return bytes
 }
 
@@ -122,7 +125,8 @@ export const decodeHello = (bytes: Uint8Array): Hello | undefined => {
     clusterId: known ? readId(view, 9) : unknownId,
     from: known ? readId(view, 17) : unknownId,
     to: known ? readId(view, 25) : unknownId,
-    ...(bytes[helloBytes] === 1 ? { keepsLevel: true } : {})
+    ...(bytes[helloBytes] === 1 ? { keepsLevel: true } : {}),
+    ...(bytes[helloBytes + 1] === 1 ? { takesTraces: true } : {})
   }
 }
 

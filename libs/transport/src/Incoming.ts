@@ -25,6 +25,7 @@ export interface Identity {
 
 interface Entry {
   readonly peer: MemberId
+  readonly takesTraces: boolean
   readonly ended: Deferred.Deferred<never, ConnectionError>
   /** Number of connections in a row, including this one, that replaced a connection younger than `steadyPings`. */
   readonly hasty: number
@@ -63,6 +64,10 @@ export class Incoming {
     for (const entry of this.#entries.values()) if (!peers.has(entry.peer)) end(entry, unwelcome)
   }
 
+  takesTraces(peer: MemberId): boolean {
+    return this.#entries.get(`raft ${peer}`)?.takesTraces === true
+  }
+
   admit(hello: Hello): Refused | undefined {
     const { clusterId, memberId } = this.#identity
     if (hello.clusterId !== clusterId) {
@@ -91,6 +96,7 @@ export class Incoming {
       if (before !== undefined) end(before, replaced)
       const entry: Entry = {
         peer: hello.from,
+        takesTraces: hello.takesTraces === true,
         ended: Deferred.makeUnsafe(),
         hasty: before !== undefined && before.pings < steadyPings ? before.hasty + 1 : 0,
         pings: 0,

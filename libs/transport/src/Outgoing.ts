@@ -44,6 +44,8 @@ export interface Events {
   readonly onUp: () => void
   /** Once for each `onUp`. */
   readonly onDown: () => void
+  /** A pong has answered the ping that was queued at this time. */
+  readonly onRoundTrip: (pingedAt: number) => void
   readonly log: LogLimit
 }
 
@@ -65,6 +67,8 @@ export class Outgoing {
   silentPings = 0
   /** Ping intervals since the connection came up. */
   pings = 0
+  /** When the first ping since the last pong was queued, if its time is measured. */
+  pingedAt: number | undefined = undefined
   #idlePings = 0
   #blockedWrite = -1
 
@@ -102,6 +106,7 @@ export class Outgoing {
     this.writing = false
     this.silentPings = 0
     this.pings = 0
+    this.pingedAt = undefined
     this.#idlePings = 0
     this.#blockedWrite = -1
   }
@@ -109,9 +114,9 @@ export class Outgoing {
   /**
    * The transport calls this once per ping interval. It sends a ping, or closes a connection that was silent for too
    * long or a bulk lane that is idle. A blocked write that continues also shows that the peer is alive, because pings
-   * wait in the same queue.
+   * wait in the same queue. With `now`, the round trip is measured.
    */
-  tick(): void {
+  tick(now?: number): void {
     if (this.cut === undefined) return
     this.pings++
     if (this.#blockedWrite !== -1 && this.writes !== this.#blockedWrite) this.silentPings = 0
@@ -121,6 +126,7 @@ export class Outgoing {
     } else if (this.lane === "bulk" && ++this.#idlePings > bulkIdlePings && this.outbox.isEmpty) {
       Deferred.doneUnsafe(this.cut, Exit.fail(idle))
     } else {
+      this.pingedAt ??= now
       this.outbox.offer(FrameType.Ping, [])
     }
   }
@@ -189,6 +195,8 @@ const session = Effect.fnUntraced(function*(
   if (failedBefore) yield* events.log(`Reached member ${link.peer.id} at ${link.peer.address}`, "Info")
   const received = (type: number): boolean => {
     link.silentPings = 0
+    if (link.pingedAt !== undefined) events.onRoundTrip(link.pingedAt)
+    link.pingedAt = undefined
     return type === FrameType.Pong
   }
   return yield* Effect.raceAllFirst([

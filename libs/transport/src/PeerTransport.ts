@@ -4,12 +4,15 @@
  */
 import { Transport } from "@dkv/raft"
 import type { MemberId } from "@dkv/raft"
-import { Context, Effect, Fiber, Layer, Scope } from "effect"
+import { Metrics, Traces } from "@dkv/telemetry"
+import { Clock, Context, Effect, Fiber, Layer, Scope } from "effect"
 import { Incoming } from "./Incoming.ts"
 import { lingerMillisMax, pingMillis } from "./Limits.ts"
 import * as LogLimit from "./LogLimit.ts"
+import * as Monotonic from "./Monotonic.ts"
 import * as Outgoing from "./Outgoing.ts"
 import { PeerPort } from "./PeerPort.ts"
+import { PeerTraffic } from "./PeerTraffic.ts"
 
 import type { Identity } from "./Incoming.ts"
 
@@ -42,7 +45,7 @@ interface Lanes {
   readonly peer: Transport.Peer
   readonly links: Readonly<Record<Transport.Lane, Outgoing.Outgoing>>
   readonly fibers: ReadonlyArray<Fiber.Fiber<void>>
-  isUp: boolean
+  readonly traffic: PeerTraffic
   /** The peer was removed from the configuration, so `onUp` and `onDown` are no longer called for it. */
   retired: boolean
 }
@@ -50,12 +53,16 @@ interface Lanes {
 const make = Effect.fnUntraced(function*(identity: Identity) {
   const port = yield* PeerPort
   const log = yield* LogLimit.make
+  const clock = yield* Clock.Clock
+  const publish = yield* Metrics.publisher
+  const takesTraces = (yield* Traces.spans) !== undefined
   const incoming = new Incoming(identity, log)
   const lanes = new Map<MemberId, Lanes>()
   let peers: ReadonlyMap<MemberId, Transport.Peer> = new Map()
   let serving: Serving | undefined = undefined
 
   const start = Effect.fnUntraced(function*(peer: Transport.Peer, { handlers, scope }: Serving) {
+    const traffic = new PeerTraffic(publish, identity.memberId, peer.id)
     const launch = (link: Outgoing.Outgoing, up: (isUp: boolean) => void) =>
       Outgoing.run(
         link,
@@ -65,11 +72,13 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
           clusterId: identity.clusterId,
           from: identity.memberId,
           to: peer.id,
-          ...(identity.keepLevel === true ? { keepsLevel: true } : {})
+          ...(identity.keepLevel === true ? { keepsLevel: true } : {}),
+          ...(takesTraces ? { takesTraces } : {})
         },
         {
           onUp: () => up(true),
           onDown: () => up(false),
+          onRoundTrip: (pingedAt) => traffic.roundTrips.add(Monotonic.millis(clock) - pingedAt),
           log
         }
       ).pipe(
@@ -78,11 +87,11 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
       )
     const links = { raft: yield* Outgoing.make(peer, "raft"), bulk: yield* Outgoing.make(peer, "bulk") }
     const fibers: Array<Fiber.Fiber<void>> = []
-    const entry: Lanes = { peer, links, fibers, isUp: false, retired: false }
+    const entry: Lanes = { peer, links, fibers, traffic, retired: false }
     lanes.set(peer.id, entry)
     fibers.push(
       yield* launch(links.raft, (isUp) => {
-        entry.isUp = isUp
+        traffic.isUp = isUp
         if (entry.retired || serving === undefined) return
         if (isUp) handlers.onUp(peer.id)
         else handlers.onDown(peer.id)
@@ -97,7 +106,8 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
     entry.retired = true
     entry.links.raft.close()
     entry.links.bulk.close()
-    if (entry.isUp) handlers.onDown(entry.peer.id)
+    entry.traffic.close()
+    if (entry.traffic.isUp) handlers.onDown(entry.peer.id)
     yield* Fiber.awaitAll(entry.fibers).pipe(
       Effect.timeoutOption(lingerMillisMax),
       Effect.andThen(Fiber.interruptAll(entry.fibers)),
@@ -126,19 +136,28 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
     yield* Effect.addFinalizer((exit) =>
       Effect.suspend(() => {
         serving = undefined
+        for (const { traffic } of lanes.values()) traffic.close()
         lanes.clear()
         incoming.closeAll()
         return Scope.close(scope, exit)
       })
     )
     serving = { handlers, scope }
+    const counting: Transport.Handlers = {
+      ...handlers,
+      onFrame: (peer, lane, frame) => {
+        const traffic = lanes.get(peer)?.traffic
+        if (traffic !== undefined) traffic.receivedBytes += frame.length
+        handlers.onFrame(peer, lane, frame)
+      }
+    }
     yield* Scope.provide(
       port.accept(["raft", "bulk"], {
         admit: (hello) => incoming.admit(hello),
         run: (hello, connection) =>
           Effect.suspend(() => {
             lanes.get(hello.from)?.links.raft.kick()
-            return incoming.run(hello.kind === "bulk" ? "bulk" : "raft", hello, connection, handlers)
+            return incoming.run(hello.kind === "bulk" ? "bulk" : "raft", hello, connection, counting)
           })
       }),
       scope
@@ -147,7 +166,7 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
     yield* Effect.sync(() => {
       incoming.tick()
       for (const { links } of lanes.values()) {
-        links.raft.tick()
+        links.raft.tick(Monotonic.millis(clock))
         links.bulk.tick()
       }
     }).pipe(Effect.delay(pingMillis), Effect.forever, Effect.forkIn(scope))
@@ -157,7 +176,13 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
     serve,
     setPeers,
     setLevel: (level) => port.setLevel?.(level) ?? Effect.void,
-    sendUnsafe: (peer, lane, chunks) => lanes.get(peer)?.links[lane].send(chunks) ?? false
+    takesTraces: (peer) => incoming.takesTraces(peer),
+    sendUnsafe: (peer, lane, chunks) => {
+      const entry = lanes.get(peer)
+      const isQueued = entry?.links[lane].send(chunks) ?? false
+      entry?.traffic.sent(chunks, isQueued)
+      return isQueued
+    }
   })
   const status = Effect.sync(() =>
     [...lanes.values()].flatMap(({ links, peer }) =>

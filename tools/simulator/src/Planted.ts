@@ -163,14 +163,14 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "let ordered = 0\n  let term = 0\n",
     and: [{
       file: "libs/raft/src/log/LogWriter.ts",
-      find: "Effect.map(logStore.write(writes), () => mailbox",
+      find: "Effect.map(logStore.write(writes), () => {",
       replace: "Effect.map(\n        Effect.andThen(\n" +
         "          Effect.forEach(writes, (write) => {\n" +
         "            if (write._tag !== \"HardState\") return Effect.void\n" +
         "            const former = term === 0 ? write.hardState.term : term\n" +
         "            term = write.hardState.term\n" +
         "            return logStore.write([{ _tag: \"HardState\", hardState: { term: former, vote: write.hardState.vote } }])\n" +
-        "          }),\n          logStore.write(writes)\n        ), () => mailbox"
+        "          }),\n          logStore.write(writes)\n        ), () => {"
     }]
   },
   {

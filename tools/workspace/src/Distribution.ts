@@ -11,6 +11,9 @@ import * as Package from "./Package.ts"
 import { packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
 
+/** Libraries that the package holds only for the others. They are no entry points. */
+export const internal: ReadonlyArray<string> = ["telemetry"]
+
 /** Returns the libraries of a package: `top` and all its dependencies. */
 export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/member"): ReadonlyArray<Project> => {
   const byName = new Map(projects.map((project) => [project.manifest.name, project]))
@@ -39,7 +42,7 @@ export const wantedManifest = (
     Object.fromEntries(Object.entries(external).filter(([name]) => Package.peers.includes(name) === isPeer))
   return {
     exports: Object.fromEntries([
-      ...members.flatMap((project) =>
+      ...members.filter(({ id }) => !internal.includes(id)).flatMap((project) =>
         Object.entries(Package.publishedExports(project.manifest.exports ?? {})).map(([name, entry]) => [
           `./${posix.join(project.id, name)}`,
           entry === null ? null : { types: moved(project, entry.types), default: moved(project, entry.default) }

@@ -1,6 +1,8 @@
 /** One attempt of an admin call, at one endpoint. `AdminCalls` decides where and how often a call is attempted. */
 import { Hello } from "@dkv/protocol"
+import { Traces } from "@dkv/telemetry"
 import { Effect, Stream } from "effect"
+import { RpcClient } from "effect/rpc"
 import { ClientError, unavailable } from "../ClientError.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as Limits from "../Limits.ts"
@@ -58,7 +60,7 @@ export const call = <A>(
     const mayBeOutdated = greeter.hasLogin && version < Hello.since.outdatedLogins
     if (mayBeOutdated && kind === "change") connection.retire()
     isSent = true
-    const answer = Effect.catchCause(call, (cause) => {
+    const answer = Effect.catchCause(kind === "renewal" ? call : traced(call), (cause) => {
       const error = errorOf(cause, endpoint, failed)
       // The member is stopping, or wants a new login.
       if (error.detail === "Stopped" || (mayBeOutdated && error.detail === "PermissionDenied")) connection.retire()
@@ -79,6 +81,14 @@ export const call = <A>(
     })
   )
 }
+
+/** Sends the sampled span of the caller along. Renewals go on long after the call that began them, so they have none. */
+const traced = <A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.withFiber(({ cache: { span }, context }) =>
+    span?.sampled === true && Traces.spansOf(context) !== undefined
+      ? RpcClient.withHeaders(call, { traceparent: Traces.headerOf(span) })
+      : call
+  )
 
 /** Reads a stream from the member at `endpoint`, on a connection of its own. */
 export const stream = <A>(

@@ -2,12 +2,13 @@
  * One connection for reads and writes. It puts the calls of a turn into one frame, sends further frames before the
  * first reply, and delivers the replies.
  */
-import { BatchReply, BatchRequest, Frame, Limits as WireLimits, Signal } from "@dkv/protocol"
+import { BatchReply, BatchRequest, Frame, Hello, Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import type { Socket } from "effect/socket"
 import type { Call, Lane } from "./Call.ts"
 import type { Calls } from "./Calls.ts"
+import * as CallSpan from "./CallSpan.ts"
 import { ClientError } from "../ClientError.ts"
 import type { Greeted } from "../connection/Greeting.ts"
 import * as Limits from "../Limits.ts"
@@ -214,7 +215,8 @@ export class BatchSession {
       consistency: consistencyOf(calls),
       timeoutMillis: Math.max(1, Math.ceil(timeoutMillis)),
       stamp: calls[0]?.isWrite === true ? this.calls.stamp(calls) : undefined,
-      operations
+      operations,
+      traces: this.version >= Hello.since.traces ? CallSpan.tracesOf(calls) : undefined
     })
   }
 

@@ -1,8 +1,9 @@
 /** One call that waits for an answer, from the caller's fiber to the batch that carries it. */
 import { BatchRequest } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { Exit } from "effect"
+import { Cause, Exit } from "effect"
 import type { ClientError } from "../ClientError.ts"
+import * as CallSpan from "./CallSpan.ts"
 
 /**
  * Calls of one lane can share a batch. Reads have their own lanes, so that their batches can complete while a write
@@ -43,9 +44,11 @@ export class Call {
   readonly version: number
   readonly timeoutMillis: number
   readonly deadline: number
+  readonly trace: CallSpan.CallSpan | undefined
   private readonly read: Read<unknown>
   private readonly resume: (exit: Exit.Exit<never, ClientError>) => void
 
+  /** Make it on the fiber of the caller. */
   constructor(
     operation: Operation.Operation,
     lane: Lane,
@@ -63,6 +66,7 @@ export class Call {
     this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
     this.timeoutMillis = timeoutMillis
     this.deadline = deadline
+    this.trace = CallSpan.begin(operation)
     this.read = read
     this.resume = resume
   }
@@ -85,10 +89,14 @@ export class Call {
       exit = Exit.die(defect)
     }
     // the type of the result is known where the call was made
-    this.resume(exit as Exit.Exit<never, ClientError>)
+    this.finish(exit as Exit.Exit<never, ClientError>)
   }
 
-  fail(exit: Exit.Exit<never, ClientError>): void {
+  finish(exit: Exit.Exit<never, ClientError>): void {
+    this.trace?.end(Exit.isSuccess(exit) ? undefined : reasonOf(exit.cause))
     this.resume(exit)
   }
 }
+
+const reasonOf = ({ reasons }: Cause.Cause<ClientError>): string =>
+  reasons.find(Cause.isFailReason)?.error.reason ?? "Defect"

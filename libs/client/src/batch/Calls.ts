@@ -141,7 +141,10 @@ export class Calls {
       this.queues[lane].calls.push(call)
       this.filled[lane].raise()
       if (this.needsSession) this.sessionWanted.raise()
-      return Effect.sync(() => this.abandon(call))
+      return Effect.sync(() => {
+        call.trace?.end("Interrupted")
+        this.abandon(call)
+      })
     })
   }
 
@@ -374,7 +377,7 @@ export class Calls {
   private settle(call: Call, exit: Exit.Exit<never, ClientError>): void {
     if (call.state === "done") return
     this.abandon(call)
-    call.fail(exit)
+    call.finish(exit)
   }
 
   /** The caller does not wait any more, so a call that was not sent is dropped. */

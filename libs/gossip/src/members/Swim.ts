@@ -1,4 +1,5 @@
 /** Members on a wire: gives the failure detector its rounds, packets and channels. docs/gossip-members.md has the protocol. */
+import { Metrics } from "@dkv/telemetry"
 import { Clock, Effect, FiberSet, Layer, PubSub, Random, Result, Stream } from "effect"
 import { monotonicMillis } from "../Pace.ts"
 import * as Warn from "../wire/Warn.ts"
@@ -48,6 +49,11 @@ const make = Effect.fnUntraced(function*(options: Options) {
   })
   const { roster } = detector
   const exchanges = yield* Exchanges.make(detector)
+  const { gauge } = yield* Metrics.publisher
+  for (const state of ["alive", "suspect", "dead", "left"] as const) {
+    const count = () => roster.all().filter((each) => memberOf(detector, each).state === state).length
+    gauge("dkv_gossip_members", "Gossip members, this one included.", count, { state })
+  }
 
   yield* listen(detector, exchanges, notices, queries)
   yield* Effect.addFinalizer(() => leave(detector))

@@ -1,4 +1,5 @@
 /** Starts and serves sessions, within limits of time and rate. */
+import { Metrics } from "@dkv/telemetry"
 import { LogLimit } from "@dkv/transport"
 import { Clock, Context, Effect, Layer, Schedule } from "effect"
 import { GossipError } from "../GossipError.ts"
@@ -38,6 +39,11 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const rate = new Rate(clock, Limits.syncBytesPerSecond)
   const places = new Places(wire.self.name, clock)
+  const sessions = { ok: 0, busy: 0, failed: 0 }
+  const { counter } = yield* Metrics.publisher
+  for (const result of ["ok", "busy", "failed"] as const) {
+    counter("dkv_gossip_sessions_total", "Sessions that this member has started.", () => sessions[result], { result })
+  }
 
   const pay = (message: Uint8Array) =>
     Effect.suspend(() => {
@@ -102,7 +108,14 @@ const make = Effect.gen(function*() {
           reason: error._tag === "WireError" ? "Unavailable" : error.reason,
           message: `the synchronization with ${address} has not finished: ${error.message}`
         })
-      )
+      ),
+      Effect.mapBoth({
+        onSuccess: () => void sessions.ok++,
+        onFailure: (error) => {
+          sessions[error.reason === "Busy" ? "busy" : "failed"]++
+          return error
+        }
+      })
     )
 
   const sync = Effect.fnUntraced(function*(address: string) {

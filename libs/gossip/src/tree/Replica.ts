@@ -1,5 +1,6 @@
 /** One member's copy of the tree. It needs no network. Each read checks the chain again, at the time of the read. */
 import { Storage } from "@dkv/storage"
+import { Metrics } from "@dkv/telemetry"
 import { Clock, Context, Deferred, Effect, Layer, Stream } from "effect"
 import type { Scope } from "effect"
 import { GossipError } from "../GossipError.ts"
@@ -73,6 +74,13 @@ const make = Effect.fnUntraced(function*(root: PublicKey) {
   const watches = new Watches()
   const listeners = new Set<Listener>()
   let pendingBytes = 0
+  let storedCount = 0
+  const publish = yield* Metrics.publisher
+  publish.counter("dkv_gossip_stored_total", "Values and rules that this member has stored.", () => storedCount)
+  Metrics.usage(publish, "bytes", "gossip_offers", { used: () => pendingBytes, limit: () => Limits.pendingBytesMax })
+  listeners.add((outcomes) => {
+    for (const { added } of outcomes) storedCount += Offer.countOf(added)
+  })
 
   const { commit, stopped } = yield* Committer.make(content, (keys, outcomes) =>
     Effect.suspend(() => {

@@ -82,7 +82,7 @@ export class Store {
     }
   }
 
-  private readonly behind: WriteBehind
+  readonly behind: WriteBehind
   private readonly arena = new Arena()
   private batches = 0
   /** The highest revision that a read may have shown. */

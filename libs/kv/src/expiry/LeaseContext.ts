@@ -12,6 +12,8 @@ export interface LeaseContext {
   /** The leases and the users of the present state. */
   readonly tableOf: () => LeaseTable | undefined
   readonly accessOf: (() => Access | undefined) | undefined
+  /** For metrics. */
+  readonly counts: { renewed: number; expired: number }
 }
 
 export const noLeader = (message: string): RaftError => new RaftError({ reason: "NoLeader", message })

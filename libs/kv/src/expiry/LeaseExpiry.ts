@@ -11,7 +11,7 @@ import type { Scope } from "effect"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 import * as Command from "../command/Command.ts"
 import * as Outcome from "../command/Outcome.ts"
-import type { LeaseTable } from "../lease/LeaseTable.ts"
+import { isOpen, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import * as KeyExpiry from "./KeyExpiry.ts"
 import { type LeaseContext, propose } from "./LeaseContext.ts"
@@ -96,6 +96,7 @@ const endDue = Effect.fnUntraced(function*(context: LeaseContext, deadlines: Lea
   const errors = yield* propose(context, commands)
   yield* Effect.logDebug(`${errors.filter((error) => error === undefined).length} leases have ended`)
   for (const [at, error] of errors.entries()) {
+    if (error === undefined && at < due.length && isOpen(due[at]!.id)) context.counts.expired++
     if (error === undefined) continue
     if (at >= due.length) {
       deadlines.timedAgain()

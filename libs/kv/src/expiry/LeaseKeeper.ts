@@ -4,6 +4,7 @@
  */
 import { Monotonic } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
+import { Metrics } from "@dkv/telemetry"
 import { Effect, Option } from "effect"
 import { fromText, toText } from "../format/Bytes.ts"
 import { LeaseForwarder, type Leases, type Question } from "../lease/Leases.ts"
@@ -26,7 +27,11 @@ export const make = Effect.fnUntraced(function*(
 ) {
   const now = yield* Monotonic.reader
   const forward = yield* LeaseForwarder
-  const context: LeaseContext = { raft, now, tableOf, accessOf }
+  const counts = { renewed: 0, expired: 0 }
+  const { counter } = yield* Metrics.publisher
+  counter("etcd_debugging_lease_renewed_total", "Leases that this member has renewed as leader.", () => counts.renewed)
+  counter("etcd_debugging_server_lease_expired_total", "Leases that it has ended as leader.", () => counts.expired)
+  const context: LeaseContext = { raft, now, tableOf, accessOf, counts }
   const answer = LeaseRenewal.make(context, yield* LeaseExpiry.start(context))
 
   /** Asks the present leader. If it does not answer, asks the next one, until the timeout. */

@@ -55,6 +55,7 @@ export const make = (context: LeaseContext, deadlinesOf: DeadlinesOf): Leases["a
       if (error !== undefined) return yield* error
       for (const { checkpoints, deadline } of part) deadline.cleared = checkpoints
     }
+    if (renews) { for (const life of lives) if (life !== undefined) context.counts.renewed++ }
     return lives
   })
 }

@@ -57,6 +57,9 @@ export class LeaseTable {
   /** The store's clock, in seconds. */
   clock = 0
   timers = new KeyTimers()
+  /** How many leases of clients have begun and ended since the start of this member. */
+  granted = 0
+  ended = 0
   private all = new Map<number, Terms & { readonly keys: Set<string> }>()
   /** The leases of keys with a time to live, by the second at which they end. */
   private timed = new Map<number, Set<number>>()
@@ -118,6 +121,14 @@ export class LeaseTable {
     if (value.length !== 24) return false
     this.set(id, { ttlMillis: getUint64(value, 0), leftMillis: getUint64(value, 8), index: getUint64(value, 16) })
     return true
+  }
+
+  /** Counts the change of a lease to `terms`, before it is made. Without terms it ends, perhaps in the batch that began it. */
+  count(id: number, terms: Terms | undefined): void {
+    const before = this.all.get(id)
+    if (before !== undefined && before.index === terms?.index) return
+    if (terms !== undefined || before === undefined) this.granted++
+    if (terms === undefined || before !== undefined) this.ended++
   }
 
   set(id: number, terms: Terms): void {
@@ -284,6 +295,7 @@ export class LeaseDraft {
     if (this.isEmpty && this.timedPuts.length === 0) return
     const { table } = this
     for (const [id, terms] of this.terms) {
+      if (isOpen(id)) table.count(id, terms)
       if (terms === undefined) table.delete(id)
       else table.set(id, terms)
     }

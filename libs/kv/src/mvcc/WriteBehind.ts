@@ -4,8 +4,10 @@
  * because the log has every entry, and the storage always has a prefix of the batches. After a failed write nothing may
  * continue: the member restarts from what is stored.
  */
+import { Monotonic } from "@dkv/protocol"
 import { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
+import { Durations } from "@dkv/telemetry"
 import { Deferred, Effect, Exit, Latch, Option, type Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
@@ -19,6 +21,8 @@ export class WriteBehind {
   failure: Failure | undefined
   /** Bytes of the batches that are not yet stored. */
   pendingBytes = 0
+  /** How long the writes to the storage took. */
+  readonly durations: Durations = new Durations()
 
   /** Running reads that may still look at the batches after an older confirmed node. */
   private readers = 0
@@ -88,7 +92,9 @@ export class WriteBehind {
       yield* this.linger
       const from = this.confirmed
       const to = this.last
+      const begunAt = yield* Monotonic.now
       const exit = yield* Effect.exit(fromStorage(this.storage.write(writesBetween(from, to))))
+      this.durations.add((yield* Monotonic.now) - begunAt)
       if (Exit.isSuccess(exit)) this.confirm(from, to)
       else this.fail(from, exit)
     }

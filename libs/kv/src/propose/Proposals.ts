@@ -4,6 +4,7 @@
  */
 import { Monotonic } from "@dkv/protocol"
 import { RaftError, type RaftNode, type Session } from "@dkv/raft"
+import type { Timeline } from "@dkv/telemetry"
 import { Effect, Option, Stream } from "effect"
 import * as Access from "../users/Access.ts"
 import type { Caller } from "../users/Access.ts"
@@ -29,6 +30,7 @@ interface WriteOptions {
   readonly session?: Session.Stamp
   /** See `Kv`. */
   readonly caller?: Caller
+  readonly timeline?: Timeline | undefined
 }
 
 /** Where a member finds users and roles. */
@@ -68,7 +70,7 @@ export const propose = <Op, Result>(
   ): ReturnType<Propose<Op, Result>> =>
     Effect.suspend(() => {
       const access = accessOf()
-      const { caller, timeoutMillis } = options
+      const { caller, timeline, timeoutMillis } = options
       const prefix = isPermitted === undefined ? undefined : CallerPrefix.prefixOf(access, caller)
       const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
       const { accepted, results } = sift<Op, Result | Failed>(
@@ -97,12 +99,16 @@ export const propose = <Op, Result>(
           : decode(outcome, accepted[at]!)
       const send = (timeoutMillis: number) =>
         Effect.map(
-          raft.proposeEach(encodeAll(accepted, prefix), { timeoutMillis, ...session === undefined ? {} : { session } }),
+          raft.proposeEach(encodeAll(accepted, prefix), {
+            timeoutMillis,
+            timeline,
+            ...session === undefined ? {} : { session }
+          }),
           (outcomes) => merge(results, outcomes, resultOf)
         )
-      return isLed() || timeoutMillis <= Limits.leaderWaitMillis
-        ? send(timeoutMillis)
-        : Effect.flatMap(untilLed(raft, timeoutMillis), send)
+      if (isLed() || timeoutMillis <= Limits.leaderWaitMillis) return send(timeoutMillis)
+      timeline?.enter("election")
+      return Effect.flatMap(untilLed(raft, timeoutMillis), send)
     })
   return attempt
 }

@@ -4,6 +4,7 @@
  * An append ends with its entries, each as length u32 and the bytes of `Entry`. The entries are encoded separately from
  * the fields, so that one block serves all peers.
  */
+import { Traces } from "@dkv/telemetry"
 import { Schema } from "effect"
 import { EntryKind } from "../core/Entry.ts"
 import type { Append } from "../core/Message.ts"
@@ -34,7 +35,8 @@ const Tag = {
   ChangeRequest: 19,
   ChangeAnswer: 20,
   SnapshotChunk: 21,
-  SnapshotProgress: 22
+  SnapshotProgress: 22,
+  ForwardTraces: 23
 } as const
 
 const appendHeadBytes = 37
@@ -69,6 +71,10 @@ export const encode = (message: Exclude<PeerMessage, Append>): Uint8Array => {
     case "Forward":
       writer.uint64(message.id).uint32(message.timeoutMillis)
       return writeBlobs(writePurpose(writer, message.purpose), message.commands).finish()
+    case "ForwardTraces":
+      writer.uint64(message.id).uint8(message.parents.length)
+      for (const parent of message.parents) writer.string(Traces.headerOf(parent))
+      return writer.finish()
     case "ForwardDone":
       return writeAnswers(writer.uint64(message.id), message.results).finish()
     case "ForwardFailed":
@@ -169,6 +175,11 @@ const decodeTagged = (reader: Reader): PeerMessage => {
       }
     case Tag.Forward:
       return readForward(reader)
+    case Tag.ForwardTraces: {
+      const id = reader.uint64()
+      const parents = Array.from({ length: reader.uint8() }, () => Traces.parentOf(reader.string()))
+      return { _tag: "ForwardTraces", id, parents: parents.filter((parent) => parent !== undefined) }
+    }
     case Tag.ForwardDone:
       return { _tag: "ForwardDone", id: reader.uint64(), results: readAnswers(reader) }
     case Tag.ForwardFailed:

@@ -24,8 +24,8 @@ export const orderWrites = (member: NodeContext, out: Outputs, time: number): vo
     switch (write._tag) {
       case "Proposed": {
         const { firstIndex, term } = write
-        const { arrivedAt, commands, purpose } = proposals.appendedAt(write.group, firstIndex, term)
-        member.stages.appended(firstIndex + commands.length - 1, arrivedAt, time)
+        const { arrivedAt, commands, purpose, timeline } = proposals.appendedAt(write.group, firstIndex, term)
+        member.stages.appended(firstIndex + commands.length - 1, arrivedAt, time, timeline)
         fresh.push(firstOf(firstIndex, term, commands[0]!, purpose))
         for (let i = 1; i < commands.length; i++) {
           fresh.push(Entry.make(firstIndex + i, term, EntryKind.Command, commands[i]!))

@@ -2,6 +2,7 @@
  * The parts of a member that outlive a change of role: the core, the mailbox, and the actors. The event loop and the
  * roles get this as their one argument.
  */
+import type { Stopwatch } from "@dkv/telemetry"
 import { Cause, Deferred, Effect } from "effect"
 import type { Clock, Random } from "effect"
 import type { Applier } from "../apply/Applier.ts"
@@ -19,6 +20,7 @@ import type { LogStore } from "../LogStore.ts"
 import type { LogWriter } from "../log/LogWriter.ts"
 import type { Mailbox } from "../actor/Mailbox.ts"
 import type { Completer } from "../actor/Completer.ts"
+import type { ForwardTraces } from "../PeerMessage.ts"
 import type { Proposals } from "../proposal/Proposals.ts"
 import type { MemberStopped } from "../RaftError.ts"
 import type { Readers } from "../request/Readers.ts"
@@ -53,6 +55,11 @@ export interface NodeContext {
   readonly completer: Completer
   readonly events: Events
   readonly stages: ProposalLatency
+  readonly stopwatch: Stopwatch
+  /** What a peer has sent for the group that it forwards next. */
+  readonly forwardTraces: Map<MemberId, ForwardTraces>
+  /** For metrics. Those of proposals count the commands of this member's own callers. */
+  readonly counts: { leaderChanges: number; proposalsPending: number; proposalsFailed: number; readsFailed: number }
   readonly transport: Transport["Service"]
   readonly stateMachine: StateMachine["Service"]
   readonly receiver: SnapshotReceiver
@@ -79,6 +86,8 @@ export interface NodeContext {
   readonly replicatorsWakeup: Wakeup
   /** Rung when another member leads, or no member does. */
   readonly leaderWakeup: Wakeup
+  /** Rung when the role or the configuration has changed. */
+  readonly metricsWakeup: Wakeup
   /** Rung while a leader has a commit index to send. */
   readonly commitWakeup: Wakeup
   /** Voters to write a log line about: true if silent, false if they answer again. */

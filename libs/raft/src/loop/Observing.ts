@@ -22,10 +22,12 @@ export const completed = (member: NodeContext, input: Input, time: number): void
 export const settled = (member: NodeContext, out: Outputs, time: number): void => {
   const { core, events, known } = member
   member.stages.progressed(core.durableIndex, core.commitIndex, time)
+  if (core.epoch !== known.epoch || out.configurationChanged) member.metricsWakeup.ringUnsafe()
   if (core.epoch !== known.epoch || core.term !== known.term) {
     events.add({ _tag: "Role", role: core.role, term: core.term }, time)
   }
   if (core.leader !== known.leader || core.term !== known.term) {
+    if (core.leader !== "") member.counts.leaderChanges++
     const leader = core.leader === "" ? Option.none() : Option.some(core.leader)
     events.add({ _tag: "Leader", leader, term: core.term }, time)
   }

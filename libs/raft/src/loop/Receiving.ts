@@ -1,9 +1,10 @@
 /** Handles a frame from a peer. Protocol messages go to the core, other messages to the part that they belong to. */
+import { Exit } from "effect"
 import * as Codec from "../codec/PeerMessageCodec.ts"
 import type { MemberId } from "../core/Entry.ts"
 import * as ForwardedAnswers from "../peer/ForwardedAnswers.ts"
 import type { NodeContext } from "./NodeContext.ts"
-import type { PeerMessage } from "../PeerMessage.ts"
+import type { Forward, ForwardFailed, PeerMessage } from "../PeerMessage.ts"
 import type { Group } from "../proposal/Proposals.ts"
 import type { Reason } from "../RaftError.ts"
 
@@ -16,28 +17,10 @@ export const receive = (member: NodeContext, from: MemberId, bytes: Uint8Array, 
     return
   }
   switch (message._tag) {
-    case "Forward": {
-      const { id } = message
-      if (!member.forwards.isNew(from, id)) return
-      const send = (reply: Exclude<PeerMessage, { readonly _tag: "Append" }>) =>
-        member.transport.sendUnsafe(from, "raft", [Codec.encode(reply)])
-      const answer: Group["answer"] = (exit) => {
-        if (exit._tag === "Failure") return void send(failureOf(id, exit.cause.reasons[0]))
-        const results = ForwardedAnswers.fit(exit.value)
-        if (!send({ _tag: "ForwardDone", id, results })) send(failureOf(id, undefined))
-      }
-      const refused = member.proposals.add(
-        message.commands,
-        message.purpose,
-        time,
-        time + message.timeoutMillis,
-        answer,
-        true
-      )
-      if (refused !== undefined) send({ _tag: "ForwardFailed", id, reason: refused.reason, message: refused.message })
-      member.deadlinesWakeup.ringUnsafe()
-      return
-    }
+    case "ForwardTraces":
+      return void member.forwardTraces.set(from, message)
+    case "Forward":
+      return propose(member, from, message, time)
     case "ForwardDone": {
       const group = member.proposals.get(message.id)
       if (group?.forwardedTo === from) member.proposals.succeed(group, message.results)
@@ -87,7 +70,33 @@ export const receive = (member: NodeContext, from: MemberId, bytes: Uint8Array, 
   }
 }
 
-const failureOf = (id: number, reason: unknown): Exclude<PeerMessage, { readonly _tag: "Append" }> => {
+/** Proposes a group that another member has forwarded, and sends the answer back. */
+const propose = (member: NodeContext, from: MemberId, message: Forward, time: number): void => {
+  const { commands, id, purpose, timeoutMillis } = message
+  const traces = member.forwardTraces.get(from)
+  member.forwardTraces.delete(from)
+  if (!member.forwards.isNew(from, id)) return
+  const { spans } = member.stopwatch
+  const timeline = member.stopwatch.start()
+  const calls = (traces?.id === id ? traces.parents : []).flatMap((parent) =>
+    spans?.begin("propose", parent, "server") ?? []
+  )
+  for (const call of calls) timeline.trace(call)
+  const send = (reply: Exclude<PeerMessage, { readonly _tag: "Append" }>) =>
+    member.transport.sendUnsafe(from, "raft", [Codec.encode(reply)])
+  const answer: Group["answer"] = (exit) => {
+    const failure = exit._tag === "Failure" ? failureOf(id, exit.cause.reasons[0]) : undefined
+    timeline.end("forwarded write", commands.length)
+    for (const call of calls) spans!.end(call, failure?.reason)
+    if (exit._tag === "Failure") return void send(failure!)
+    if (!send({ _tag: "ForwardDone", id, results: ForwardedAnswers.fit(exit.value) })) send(failureOf(id, undefined))
+  }
+  const refused = member.proposals.add(commands, purpose, time, time + timeoutMillis, answer, true, timeline)
+  if (refused !== undefined) answer(Exit.fail(refused))
+  member.deadlinesWakeup.ringUnsafe()
+}
+
+const failureOf = (id: number, reason: unknown): ForwardFailed => {
   const failure = reason as { readonly error?: { readonly reason: Reason; readonly message: string } } | undefined
   return {
     _tag: "ForwardFailed",

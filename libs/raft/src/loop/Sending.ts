@@ -50,7 +50,13 @@ export const forward = (member: NodeContext, id: number, time: number): void => 
     purpose: group.purpose,
     commands: group.commands
   })
-  if (member.transport.sendUnsafe(member.core.leader, "raft", [message])) group.forwardedTo = member.core.leader
+  const { core: { leader }, transport } = member
+  const { timeline } = group
+  timeline?.enter("forward")
+  if (timeline !== undefined && timeline.spans.length > 0 && transport.takesTraces?.(leader) === true) {
+    transport.sendUnsafe(leader, "raft", [Codec.encode({ _tag: "ForwardTraces", id, parents: timeline.spans })])
+  }
+  if (transport.sendUnsafe(leader, "raft", [message])) group.forwardedTo = leader
   else member.proposals.park(id, time)
 }
 

@@ -1,4 +1,5 @@
 /** Checks the options of a member, recovers its log and its state, and builds its core and its parts. */
+import { Stopwatch } from "@dkv/telemetry"
 import { Clock, Deferred, Effect, Option, Random } from "effect"
 import { Completer } from "../actor/Completer.ts"
 import * as Mailbox from "../actor/Mailbox.ts"
@@ -132,6 +133,9 @@ export const assemble = Effect.fnUntraced(function*(options: Options) {
     completer: new Completer(yield* Wakeup.make),
     events: yield* Events.make,
     stages: new ProposalLatency(),
+    stopwatch: yield* Stopwatch.make,
+    forwardTraces: new Map(),
+    counts: { leaderChanges: 0, proposalsPending: 0, proposalsFailed: 0, readsFailed: 0 },
     transport,
     stateMachine,
     receiver: yield* SnapshotReceiver.make({
@@ -155,6 +159,7 @@ export const assemble = Effect.fnUntraced(function*(options: Options) {
     peersWakeup: yield* Wakeup.make,
     replicatorsWakeup: yield* Wakeup.make,
     leaderWakeup: yield* Wakeup.make,
+    metricsWakeup: yield* Wakeup.make,
     commitWakeup: yield* Wakeup.make,
     silences: new Map(),
     silencesWakeup: yield* Wakeup.make,

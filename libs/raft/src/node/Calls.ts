@@ -2,6 +2,7 @@
  * The calls that wait for the cluster: proposals, read barriers and changes of membership. Each puts a request into a
  * queue of the member, and the `Completer` resumes its caller.
  */
+import type { Timeline } from "@dkv/telemetry"
 import { Effect, Option } from "effect"
 import * as SessionCodec from "../codec/SessionCodec.ts"
 import * as Configuration from "../core/Configuration.ts"
@@ -31,15 +32,23 @@ export type Calls = Pick<
 
 /** `failureOf` returns why the member has stopped, if it has failed. */
 export const make = (member: NodeContext, failureOf: () => string | undefined): Calls => {
-  const { core } = member
+  const { core, counts } = member
 
-  const add = (commands: ReadonlyArray<Uint8Array>, purpose: Purpose, timeoutMillis: number) =>
+  const add = (commands: ReadonlyArray<Uint8Array>, purpose: Purpose, timeoutMillis: number, timeline?: Timeline) =>
     Effect.callback<ReadonlyArray<Answer>, RaftError>((resume) => {
-      const answer: Group["answer"] = (exit) => member.completer.add(() => resume(exit))
+      const answer: Group["answer"] = (exit) => {
+        counts.proposalsPending -= commands.length
+        if (exit._tag === "Failure") counts.proposalsFailed += commands.length
+        member.completer.add(() => resume(exit))
+      }
       const time = now(member)
-      const refused = member.proposals.add(commands, purpose, time, time + timeoutMillis, answer)
-      if (refused !== undefined) resume(Effect.fail(refused))
-      else member.deadlinesWakeup.ringUnsafe()
+      const refused = member.proposals.add(commands, purpose, time, time + timeoutMillis, answer, false, timeline)
+      if (refused !== undefined) {
+        counts.proposalsFailed += commands.length
+        return resume(Effect.fail(refused))
+      }
+      counts.proposalsPending += commands.length
+      member.deadlinesWakeup.ringUnsafe()
     })
 
   const proposeEach: RaftNode["Service"]["proposeEach"] = (commands, callOptions) => {
@@ -51,7 +60,7 @@ export const make = (member: NodeContext, failureOf: () => string | undefined): 
     }
     return commands.length === 0
       ? Effect.succeed([])
-      : add(commands, stamp ?? "Commands", timeoutOf(callOptions))
+      : add(commands, stamp ?? "Commands", timeoutOf(callOptions), callOptions?.timeline)
   }
 
   const propose: RaftNode["Service"]["propose"] = (commands, callOptions) =>
@@ -71,9 +80,13 @@ export const make = (member: NodeContext, failureOf: () => string | undefined): 
         return resume(Effect.succeed(member.applier.head().index))
       }
       const deadline = time + timeoutOf(callOptions)
-      const refused = member.readers.add(deadline, (exit) => member.completer.add(() => resume(exit)))
-      if (refused !== undefined) resume(Effect.fail(refused))
-      else member.deadlinesWakeup.ringUnsafe()
+      const refused = member.readers.add(deadline, (exit) => {
+        if (exit._tag === "Failure") counts.readsFailed++
+        member.completer.add(() => resume(exit))
+      })
+      if (refused === undefined) return member.deadlinesWakeup.ringUnsafe()
+      counts.readsFailed++
+      resume(Effect.fail(refused))
     })
 
   const change = (wish: ChangeWish, timeoutMillis: number) =>

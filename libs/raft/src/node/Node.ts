@@ -9,6 +9,7 @@ import * as Actors from "./Actors.ts"
 import { assemble } from "./Assembly.ts"
 import * as Calls from "./Calls.ts"
 import * as Gauges from "./Gauges.ts"
+import * as RaftMetrics from "./RaftMetrics.ts"
 import { statusOf } from "./Status.ts"
 
 export const make = Effect.fnUntraced(function*(options: Options) {
@@ -38,6 +39,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     Effect.andThen(Scope.close(actors, Exit.void)),
     Effect.forkIn(scope)
   )
+  yield* Scope.provide(RaftMetrics.publish(member), actors)
   const leader = yield* Actors.start(member, options, actors)
 
   return {

@@ -1,4 +1,5 @@
 /** Commands that were proposed together, and their outcome. */
+import type { Timeline } from "@dkv/telemetry"
 import type { Exit } from "effect"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
 import type { Entry } from "../Entry.ts"
@@ -29,6 +30,7 @@ export interface Group {
   readonly answer: (exit: Exit.Exit<ReadonlyArray<Answer>, RaftError>) => void
   /** Another member has forwarded it. That member waits if there is no leader here. */
   readonly isForwarded: boolean
+  readonly timeline: Timeline | undefined
   /** Position in the log, once appended here. */
   firstIndex: LogIndex
   term: Term

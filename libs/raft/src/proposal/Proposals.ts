@@ -8,6 +8,7 @@
  *
  * Mutable; owned by the event loop. `Completer` answers the callers, in a separate turn.
  */
+import type { Timeline } from "@dkv/telemetry"
 import { Exit } from "effect"
 import * as SessionCodec from "../codec/SessionCodec.ts"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
@@ -56,7 +57,8 @@ export class Proposals {
     now: number,
     deadline: number,
     answer: Group["answer"],
-    isForwarded = false
+    isForwarded = false,
+    timeline?: Timeline
   ): RaftError | undefined {
     if (this.stopped !== undefined) return this.stopped
     if (typeof purpose !== "string" && !Session.isSound(purpose)) {
@@ -90,6 +92,7 @@ export class Proposals {
       deadline,
       answer,
       isForwarded,
+      timeline,
       firstIndex: 0,
       term: 0,
       forwardedTo: "",
@@ -139,6 +142,7 @@ export class Proposals {
       this.groups.set(group.id, group)
     }
     group.forwardedTo = ""
+    group.timeline?.enter("election")
     this.queue.park(group, now + Limits.retryMillis)
   }
 

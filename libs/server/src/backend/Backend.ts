@@ -3,6 +3,7 @@
  * `backend.as(caller)`, and encodes the result. Rights, memory, repeats and errors are here, once for all of them. The model
  * is `Backend` in kine's `pkg/server`, and the interfaces behind etcd's `v3rpc`.
  */
+import { Metrics, Traces } from "@dkv/telemetry"
 import { Context, Effect, Layer, Option } from "effect"
 import type { Scope } from "effect"
 import type { Caller } from "../auth/Caller.ts"
@@ -20,6 +21,7 @@ import * as Locks from "./Locks.ts"
 import * as Maintenance from "./Maintenance.ts"
 import * as Members from "./Members.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
+import * as Monitor from "./Monitor.ts"
 import * as Parts from "./Parts.ts"
 import * as Rights from "./Rights.ts"
 import * as Sessions from "./Sessions.ts"
@@ -45,6 +47,10 @@ export interface CallOptions {
   readonly timeoutMillis?: number
   /** With it, large values are read only as fast as the client takes them. */
   readonly connection?: Connection
+  /** The label of its calls in the metrics. Default `program`. */
+  readonly protocol?: Monitor.Protocol
+  /** The header of that name. If it names a sampled span, each call gets a span below it. */
+  readonly traceparent?: string | undefined
 }
 
 export class Backend extends Context.Service<Backend, {
@@ -64,47 +70,64 @@ class CallerCalls implements Calls {
   }
 
   get keys(): Keys {
-    return new CallerKeys(this.call)
+    return new CallerKeys(this.call, this.call.shared.monitor.ofKeys(this.call.protocol))
   }
   get watches(): Watches.Watches {
-    return Watches.make(this.call)
+    const { refusalOf, ...calls } = Watches.make(this.call)
+    return { ...this.counted("watches", calls), refusalOf }
   }
   get leases(): Leases.Leases {
-    return Rights.guard(this.call, Rights.leases, Leases.make(this.call))
+    return this.counted("leases", Rights.guard(this.call, Rights.leases, Leases.make(this.call)))
   }
   get locks(): Locks.Locks {
-    return Locks.make(this.call)
+    return this.counted("locks", Locks.make(this.call))
   }
   get members(): Members.Members {
-    return Rights.guard(this.call, Rights.members, Members.make(this.call))
+    return this.counted("members", Rights.guard(this.call, Rights.members, Members.make(this.call)))
   }
   get users(): Users.Users {
-    return Rights.guard(this.call, Rights.users, Users.make(this.call))
+    return this.counted("users", Rights.guard(this.call, Rights.users, Users.make(this.call)))
   }
   get maintenance(): Maintenance.Maintenance {
-    return Rights.guard(this.call, Rights.maintenance, Maintenance.make(this.call))
+    return this.counted("maintenance", Rights.guard(this.call, Rights.maintenance, Maintenance.make(this.call)))
   }
   get sessions(): Sessions.Sessions {
-    return Rights.guard(this.call, Rights.sessions, Sessions.make(this.call))
+    return this.counted("sessions", Rights.guard(this.call, Rights.sessions, Sessions.make(this.call)))
   }
   get batches(): Batches.Batches {
     return Batches.make(this.call)
+  }
+
+  private counted<Service extends object>(name: string, service: Service): Service {
+    return Monitor.counted(this.call.shared.monitor, this.call, name, service)
   }
 }
 
 const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = Effect.gen(function*() {
   const parts = yield* Parts.make
   const budget = new MemoryBudget()
+  const monitor = yield* Monitor.make
+  Metrics.usage(monitor.publish, "bytes", "calls", {
+    used: () => budget.bytes,
+    limit: () => Limits.inflightBytesTotalMax
+  })
+  Metrics.usage(monitor.publish, "bytes", "unsent_replies", {
+    used: () => budget.unsent,
+    limit: () => Limits.unsentBytesTotalMax
+  })
   const shared: Shared = {
     ...parts,
-    groups: yield* KeyGroups.make(parts.store, budget),
+    monitor,
+    groups: yield* KeyGroups.make(parts.store, budget, monitor),
     sendBackup: BackupStream.sender()
   }
   return Backend.of({
     as: (caller, options) => {
       const wanted = options?.timeoutMillis ?? Limits.apiTimeoutMillis
       const timeoutMillis = Math.min(Math.max(wanted, 1), Limits.rpcTimeoutMillisMax)
-      return new CallerCalls({ shared, caller, connection: options?.connection, timeoutMillis })
+      const protocol = options?.protocol ?? "program"
+      const parent = monitor.stopwatch.spans && Traces.parentOf(options?.traceparent)
+      return new CallerCalls({ shared, caller, connection: options?.connection, timeoutMillis, protocol, parent })
     },
     info: parts.info,
     health: Health.make(parts),

@@ -2,9 +2,11 @@
 import type { Operation } from "@dkv/protocol"
 import { Limits as RaftLimits } from "@dkv/raft"
 import type { RaftError } from "@dkv/raft"
+import type { Timeline } from "@dkv/telemetry"
 import { Effect } from "effect"
 import { userOf } from "../auth/Caller.ts"
 import type { Call } from "./Call.ts"
+import type { KeyCounters, Monitor } from "./Monitor.ts"
 
 /** A group of changes must stay within these. */
 export const { groupBytesMax, groupCommandsMax } = RaftLimits
@@ -13,12 +15,14 @@ type Results = Effect.Effect<ReadonlyArray<Operation.Result>>
 
 export interface ChangeOptions {
   readonly timeoutMillis: number
+  readonly timeline?: Timeline
   /** With it, an operation that has taken effect is not repeated. */
   readonly session?: Operation.Stamp
 }
 
 export interface ReadOptions {
   readonly timeoutMillis: number
+  readonly timeline?: Timeline
   readonly consistency: Operation.Consistency
   readonly answerBytesMax?: number
 }
@@ -28,9 +32,12 @@ export interface Batches {
   readonly write: (writes: ReadonlyArray<Operation.Write>, options: ChangeOptions) => Results
   readonly transact: (transactions: ReadonlyArray<Operation.Transaction>, options: ChangeOptions) => Results
   readonly read: (ranges: ReadonlyArray<Operation.Range>, options: ReadOptions) => Results
+  /** The gateway knows when a group begins and when a result is final, so it reports both here. */
+  readonly monitor: Monitor
+  readonly counters: KeyCounters
 }
 
-export const make = ({ caller, shared: { store } }: Call): Batches => {
+export const make = ({ caller, protocol, shared: { monitor, store } }: Call): Batches => {
   const asCaller = <Options extends object>(options: Options): Options => {
     const user = userOf(caller)
     return user === undefined ? options : { ...options, caller: user }
@@ -38,7 +45,9 @@ export const make = ({ caller, shared: { store } }: Call): Batches => {
   return {
     write: (writes, options) => orFailed(writes.length, store.write(writes, asCaller(options))),
     transact: (all, options) => orFailed(all.length, store.transact(all, asCaller(options))),
-    read: (ranges, options) => orFailed(ranges.length, store.read(ranges, asCaller(options)))
+    read: (ranges, options) => orFailed(ranges.length, store.read(ranges, asCaller(options))),
+    monitor,
+    counters: monitor.ofKeys(protocol)
   }
 }
 

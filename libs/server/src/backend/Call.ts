@@ -9,15 +9,17 @@ import * as Limits from "../Limits.ts"
 import type { SendBackup } from "./BackupStream.ts"
 import type { KeyGroups } from "./KeyGroups.ts"
 import type { Connection } from "./KeyLane.ts"
+import type { Monitor, Origin } from "./Monitor.ts"
 import type { Parts } from "./Parts.ts"
 
 /** One for all callers. */
 export interface Shared extends Parts {
   readonly groups: KeyGroups
+  readonly monitor: Monitor
   readonly sendBackup: SendBackup
 }
 
-export interface Call {
+export interface Call extends Origin {
   readonly shared: Shared
   readonly caller: Caller
   readonly connection: Connection | undefined

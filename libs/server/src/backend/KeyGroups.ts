@@ -9,6 +9,7 @@ import * as Limits from "../Limits.ts"
 import { groupBytesMax } from "./Batches.ts"
 import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
 import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
+import type { Monitor } from "./Monitor.ts"
 import type { Store } from "./Parts.ts"
 import * as Sizes from "./Sizes.ts"
 
@@ -22,30 +23,33 @@ const keysForwardedMax = Math.floor(groupBytesMax / (WireLimits.keyBytesMax + Wi
 
 export const make = Effect.fnUntraced(function*(
   store: Store,
-  budget: MemoryBudget
+  budget: MemoryBudget,
+  monitor: Monitor
 ): Effect.fn.Return<KeyGroups, never, Scope.Scope> {
   const now = yield* Monotonic.reader
-  const runtime: Runtime = { budget, account: new Account(), now, fork: yield* FiberSet.makeRuntime() }
+  const runtime: Runtime = { budget, account: new Account(), monitor, now, fork: yield* FiberSet.makeRuntime() }
   const write: Kind = {
     busyCount: Limits.apiBusyWrites,
     weightOf: () => 1,
     weightMax: Infinity,
-    isRead: false,
+    name: "write",
     keyOf: ({ user }) => user,
     permitOf: () => undefined,
-    send: (writes, { user }, timeoutMillis) => store.write(writes, { caller: user, timeoutMillis })
+    send: (writes, { user }, timeoutMillis, timeline) => store.write(writes, { caller: user, timeoutMillis, timeline })
   }
   const transaction: Kind = {
     ...write,
-    send: (transactions, { user }, timeoutMillis) => store.transact(transactions, { caller: user, timeoutMillis })
+    name: "transaction",
+    send: (transactions, { user }, timeoutMillis, timeline) =>
+      store.transact(transactions, { caller: user, timeoutMillis, timeline })
   }
   const get: Kind = {
     ...write,
     busyCount: Infinity,
-    isRead: true,
+    name: "read",
     keyOf: readerOf,
-    send: (keys, { consistency, user }, timeoutMillis) =>
-      store.read(keys, { caller: user, consistency, timeoutMillis, answerBytesMax: Limits.answerBytesMax })
+    send: (keys, { consistency, user }, timeoutMillis, timeline) =>
+      store.read(keys, { caller: user, consistency, timeoutMillis, timeline, answerBytesMax: Limits.answerBytesMax })
   }
   const numberOf = numbering()
   const writes = new Lane(write, runtime)
@@ -64,8 +68,8 @@ export const make = Effect.fnUntraced(function*(
     // The ranges of a group are read one after the other. So a slow one delays only its own client.
     keyOf: (item) => `${numberOf(item.connection ?? item)} ${readerOf(item)}`,
     permitOf: ({ consistency }) => readKindOf(consistency),
-    send: (ranges, { consistency, user }, timeoutMillis) =>
-      store.read(ranges, { caller: user, consistency, timeoutMillis })
+    send: (ranges, { consistency, user }, timeoutMillis, timeline) =>
+      store.read(ranges, { caller: user, consistency, timeoutMillis, timeline })
   }, runtime)
 
   const laneOf = (operation: Operation.Operation): Lane => {

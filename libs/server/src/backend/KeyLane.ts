@@ -1,12 +1,14 @@
 /** Collects the calls of one kind into groups, sends each group, repeats it between leaders, and hands out its results. */
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
+import type { Timeline } from "@dkv/telemetry"
 import { Effect, Result } from "effect"
-import type { Fiber } from "effect"
+import type { Fiber, Tracer } from "effect"
 import { setImmediate } from "node:timers"
 import { type BackendError, errorOf, type Failure, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import type { Account, MemoryBudget, ScanKind } from "./MemoryBudget.ts"
+import { cancelled, type Counter, type GroupKind, type Monitor } from "./Monitor.ts"
 import * as Sizes from "./Sizes.ts"
 
 export type Success = Exclude<Operation.Result, Operation.Invalid | Operation.Failed>
@@ -31,6 +33,19 @@ export interface Item {
   readonly user: string | undefined
   readonly connection: Connection | undefined
   readonly waiter: Waiter
+  /** Undefined once the call is counted. */
+  counter: Counter | undefined
+  readonly span: Tracer.Span | undefined
+}
+
+const count = (item: Item, reason: string | undefined): void => {
+  item.counter?.end(reason, item.span)
+  item.counter = undefined
+}
+
+const fail = (item: Item, error: BackendError): void => {
+  count(item, error.reason)
+  item.waiter.fail(error)
 }
 
 /** How the groups of one kind of operation are made and sent. */
@@ -40,7 +55,7 @@ export interface Kind {
   /** The calls of a group weigh at most `weightMax` together. A heavier one is a group of its own. */
   readonly weightOf: (operation: Operation.Operation) => number
   readonly weightMax: number
-  readonly isRead: boolean
+  readonly name: GroupKind
   /** The same for calls that may share a group. */
   readonly keyOf: (item: Item) => unknown
   /** If the results may be large, which permit of the budget a group needs. */
@@ -48,7 +63,8 @@ export interface Kind {
   readonly send: (
     operations: ReadonlyArray<never>,
     first: Item,
-    timeoutMillis: number
+    timeoutMillis: number,
+    timeline: Timeline
   ) => Effect.Effect<ReadonlyArray<Operation.Result>, RaftError>
 }
 
@@ -59,6 +75,11 @@ export class Group {
   weight = 0
   /** Only of a group that changes nothing. */
   reading: Fiber.Fiber<void> | undefined
+  readonly timeline: Timeline
+
+  constructor(timeline: Timeline) {
+    this.timeline = timeline
+  }
 
   /** Call it when one of its calls is over without a result. A read stops with its last caller. */
   left(): void {
@@ -69,6 +90,7 @@ export class Group {
 export interface Runtime {
   readonly budget: MemoryBudget
   readonly account: Account
+  readonly monitor: Monitor
   readonly now: () => number
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
@@ -92,15 +114,16 @@ export class Lane {
 
   /** Returns the group of the call, unless it was refused. */
   add(item: Item): Group | undefined {
-    const { account, budget } = this.runtime
-    if (!budget.mayRead(account)) return void item.waiter.fail(busy)
+    const { account, budget, monitor } = this.runtime
+    if (!budget.mayRead(account)) return void fail(item, busy)
     const bytes = Sizes.ofOperation(item.operation) + Limits.apiCallOverheadBytes
     const weight = this.kind.weightOf(item.operation)
     const key = this.kind.keyOf(item)
     const present = this.open.get(key)
     const fits = present !== undefined && present.weight + weight <= this.kind.weightMax &&
       present.bytes + bytes <= Limits.apiGroupBytes
-    const group = fits ? present : new Group()
+    const group = fits ? present : new Group(monitor.stopwatch.start())
+    if (item.span !== undefined) group.timeline.trace(item.span)
     group.items.push(item)
     group.bytes += bytes
     group.weight += weight
@@ -129,14 +152,16 @@ export class Lane {
   }
 
   private start(group: Group): void {
-    const { account, budget, fork } = this.runtime
+    const { account, budget, fork, monitor } = this.runtime
     this.underWay += group.items.length
-    const fiber = fork(Effect.catchDefect(run(this.kind, this.runtime, group.items), (defect) => {
-      for (const { waiter } of group.items) if (!waiter.isOver) waiter.fail(broken)
+    const fiber = fork(Effect.catchDefect(run(this.kind, this.runtime, group), (defect) => {
+      for (const item of group.items) if (waits(item)) fail(item, broken)
       return Effect.logError("a group of calls failed", defect)
     }))
-    if (this.kind.isRead) group.reading = fiber
+    if (this.kind.name === "read") group.reading = fiber
     fiber.addObserver(() => {
+      monitor.finish(group.timeline, this.kind.name, group.items.length)
+      for (const item of group.items) count(item, cancelled)
       this.underWay -= group.items.length
       budget.hold(account, account.held - group.bytes)
       if (this.open.size > 0) setImmediate(this.endTurn)
@@ -152,7 +177,7 @@ const waits = ({ waiter }: Item): boolean => !waiter.isOver
 
 const mayReceive = ({ connection }: Item): boolean => (connection?.unsentBytes ?? 0) < Limits.answerBytesMax
 
-const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, all: ReadonlyArray<Item>) {
+const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, { items: all, timeline }: Group) {
   const deadline = now() + Limits.apiTimeoutMillis
   const permit = kind.permitOf(all[0]!)
   let waiting = all
@@ -165,14 +190,15 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, al
     const leftMillis = Math.ceil(deadline - now())
     const cut = yield* Effect.result(
       permit === undefined
-        ? attempt(kind, items, leftMillis)
+        ? attempt(kind, items, leftMillis, timeline)
         : budget.withPermit(permit, leftMillis, (millis) =>
           // With only the rest of its time, the outcome of a change would often be unknown.
-          attempt(kind, items.filter(waits), kind.isRead ? millis : leftMillis, budget.pace))
+          attempt(kind, items.filter(waits), kind.name === "read" ? millis : leftMillis, timeline, budget.pace))
     )
     if (Result.isFailure(cut)) {
       failure = errorOf(cut.failure, all[0]!.user)
       if (!isBetweenLeaders(failure)) break
+      timeline.enter("election")
     } else {
       waiting = [...others, ...cut.success]
       areLarge = true
@@ -180,18 +206,20 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, al
     }
     yield* Effect.sleep(Limits.apiRetryMillis)
   }
-  for (const item of waiting) if (waits(item)) item.waiter.fail(failure)
+  for (const item of waiting) if (waits(item)) fail(item, failure)
 })
 
 /** Returns the reads whose results did not fit behind those before them. Each large result waits for `pace`. */
 const attempt = Effect.fnUntraced(function*(
-  { isRead, send }: Kind,
+  { name, send }: Kind,
   items: ReadonlyArray<Item>,
   timeoutMillis: number,
+  timeline: Timeline,
   pace?: Effect.Effect<void>
 ): Effect.fn.Return<ReadonlyArray<Item>, RaftError> {
   if (items.length === 0) return items
-  const results = yield* send(items.map(({ operation }) => operation as never), items[0]!, Math.max(1, timeoutMillis))
+  const operations = items.map(({ operation }) => operation as never)
+  const results = yield* send(operations, items[0]!, Math.max(1, timeoutMillis), timeline)
   const cut: Array<Item> = []
   for (let at = 0; at < items.length; at++) {
     const item = items[at]!
@@ -199,9 +227,10 @@ const attempt = Effect.fnUntraced(function*(
     if (!waits(item)) continue
     if (result._tag !== "Invalid" && result._tag !== "Failed") {
       if (pace !== undefined && Sizes.ofResult(result) > Limits.restLargeBytes) yield* pace
+      count(item, undefined)
       item.waiter.succeed(result)
-    } else if (isRead && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
-    else item.waiter.fail(errorOf(result, item.user))
+    } else if (name === "read" && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
+    else fail(item, errorOf(result, item.user))
   }
   return cut
 })

@@ -7,6 +7,7 @@ import type { BackendError } from "../BackendError.ts"
 import type { Call } from "./Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import type { Group, Waiter } from "./KeyLane.ts"
+import type { KeyCounters } from "./Monitor.ts"
 
 export type ResultOf<Op extends Operation.Operation> = {
   readonly Put: Operation.PutResult
@@ -43,9 +44,12 @@ export interface Keys {
 /** A class, because there is one for each request. */
 export class CallerKeys implements Keys {
   private readonly call: Call
+  private readonly counters: KeyCounters | undefined
 
-  constructor(call: Call) {
+  /** Without `counters`, its operations are parts of another call, and are not counted. */
+  constructor(call: Call, counters?: KeyCounters) {
     this.call = call
+    this.counters = counters
   }
 
   run<Op extends Operation.Operation>(
@@ -71,8 +75,10 @@ export class CallerKeys implements Keys {
     waiter: Waiter<ResultOf<Op>>,
     consistency: Operation.Consistency = "linearizable"
   ): Group | undefined {
-    const { caller, connection, shared } = this.call
-    return shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter })
+    const { caller, connection, parent, shared } = this.call
+    const counter = this.counters?.[operation._tag]
+    const span = counter?.begin(parent)
+    return shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span })
   }
 
   change(

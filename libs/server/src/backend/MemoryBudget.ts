@@ -49,8 +49,9 @@ export class MemoryBudget {
    * heartbeats of raft.
    */
   readonly pace: Effect.Effect<void> = Semaphore.makeUnsafe(1).withPermit(Effect.sleep(1))
-  private bytes = 0
-  private unsent = 0
+  /** The sums of all accounts. */
+  bytes = 0
+  unsent = 0
   private readonly taken = Latch.makeUnsafe(true)
   private readonly waiting = new Set<Account>()
   private favoured: Account | undefined

@@ -82,7 +82,7 @@ const method = (
     if (isText && !(isUtf8(pair.key) && isUtf8(pair.value))) return call.finish(invalid("key and value must be UTF-8"))
     const { exchange, peer } = call
     const caller = peer.known(exchange.headers)
-    if (caller !== undefined) serve(call, pair, backend.as(caller, { connection: exchange.account }).keys)
+    if (caller !== undefined) serve(call, pair, backend.as(caller, HttpCalls.optionsOf(call)).keys)
     else call.run(Effect.map(HttpCalls.of(backend, call), ({ keys }) => serve(call, pair, keys)))
   }
   return { descriptor, start }

@@ -6,6 +6,7 @@ import type * as Backend from "../backend/Backend.ts"
 import type { BackendError } from "../BackendError.ts"
 import { adminStatusOf, statusOf } from "./Failures.ts"
 import type { HttpPeer } from "./HttpPeer.ts"
+import { RestCall } from "./RestCall.ts"
 
 /** A gRPC call or a REST call. */
 export interface HttpCall {
@@ -16,9 +17,15 @@ export interface HttpCall {
 /** The calls of the user who has made this call. Fails if its login is wrong. */
 export const of = (
   backend: Backend.Backend["Service"],
-  { exchange, peer }: HttpCall
+  call: HttpCall
 ): Effect.Effect<Backend.Calls, Status.Status> =>
-  Effect.map(peer.identify(exchange.headers), (caller) => backend.as(caller, { connection: exchange.account }))
+  Effect.map(call.peer.identify(call.exchange.headers), (caller) => backend.as(caller, optionsOf(call)))
+
+export const optionsOf = (call: HttpCall): Backend.CallOptions => ({
+  connection: call.exchange.account,
+  protocol: call instanceof RestCall ? "rest" : "grpc",
+  traceparent: call.exchange.headers.get("traceparent")
+})
 
 export const orStatus = <A, R>(effect: Effect.Effect<A, BackendError, R>): Effect.Effect<A, Status.Status, R> =>
   Effect.mapError(effect, statusOf)

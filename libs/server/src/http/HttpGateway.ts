@@ -1,5 +1,6 @@
 /** The gateways for HTTP/1.1 and HTTP/2. Both serve the same routes and methods, with health and version among them. */
-import { Http2Server } from "@dkv/http2"
+import { Http2Server, Limits as Http2Limits } from "@dkv/http2"
+import { Metrics } from "@dkv/telemetry"
 import { Effect, Layer, Option } from "effect"
 import type { Socket } from "node:net"
 import * as Backend from "../backend/Backend.ts"
@@ -24,6 +25,8 @@ export const layerRoutes: Layer.Layer<never, never, Gateways | HttpRoutes> = Lay
     const gateways = yield* Gateways
     const dispatch = yield* HttpDispatch.make
     const http2 = yield* Http2Server.make
+    const memory = { used: () => http2.memory.bytes, limit: () => Http2Limits.serverBytesMax }
+    Metrics.usage(yield* Metrics.publisher, "bytes", "http_requests", memory)
     const logins = () => gateways.logins?.()
     const handlerOf = (serve: (raw: Socket, peer: HttpPeer) => Effect.Effect<void>): Handler => (connection) =>
       Option.isNone(connection.raw) ? Effect.void : serve(connection.raw.value, new HttpPeer(connection, logins))

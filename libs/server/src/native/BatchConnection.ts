@@ -7,10 +7,11 @@
 import { BatchReply, BatchRequest, Frame, Hello, Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
-import type { Context, Scope } from "effect"
+import type { Context, Scope, Tracer } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import type { Batches } from "../backend/Batches.ts"
+import type { KeyCounters } from "../backend/Monitor.ts"
 import { largeOf, type Pending } from "./BatchGroup.ts"
 import { BatchOutbox } from "./BatchOutbox.ts"
 import { ConnectionLoad } from "./ConnectionLoad.ts"
@@ -37,6 +38,7 @@ export class BatchConnection {
   private seen = { framesRead: 0, writesDone: 0, idleChecks: 0 }
 
   private readonly version: number
+  private readonly counters: KeyCounters
 
   /** `version` is that of the protocol. */
   constructor(
@@ -47,6 +49,7 @@ export class BatchConnection {
     version: number = Hello.versionMax
   ) {
     this.version = version
+    this.counters = batches.counters
     const load = this.load = new ConnectionLoad(budget)
     const outbox = this.outbox = new BatchOutbox((operations, bytes) => {
       load.taken(operations, bytes)
@@ -168,11 +171,32 @@ export class BatchConnection {
     }
     const bytes = frameBytes + operations.length * Limits.operationOverheadBytes
     const groups = (writes > 0 ? 1 : 0) + (operations.length > writes ? 1 : 0)
-    const pending: Pending = { id, operations, consistency, stamp, bytes, writes, results: [], groups }
+    const spans = batch.traces && this.spansOf(operations, batch.traces)
+    const pending: Pending = { id, operations, consistency, stamp, bytes, writes, results: [], spans, groups }
     this.load.requested(operations.length, bytes)
     if (writes > 0 && largeOf(pending) > Limits.rangeTransactionsMax) return this.refuse(pending, tooManyAnswers)
     if (!this.isClosing && groups > 0) return this.runner.add(pending, hasScans, timeoutMillis)
     this.refuse(pending, stopped)
+  }
+
+  private spansOf(
+    operations: ReadonlyArray<Operation.Operation>,
+    traces: ReadonlyArray<BatchRequest.Trace>
+  ): ReadonlyMap<number, Tracer.Span> {
+    const spans = new Map<number, Tracer.Span>()
+    for (const trace of traces) {
+      const span = this.counters[operations[trace.position]!._tag].begin(trace)
+      if (span !== undefined) spans.set(trace.position, span)
+    }
+    return spans
+  }
+
+  private count({ operations, spans }: Pending, results: ReadonlyArray<Operation.Result>): void {
+    for (let i = 0; i < operations.length; i++) {
+      const result = results[i]!
+      const reason = result._tag === "Invalid" || result._tag === "Failed" ? result.reason : undefined
+      this.counters[operations[i]!._tag].end(reason, spans?.get(i))
+    }
   }
 
   private refuse(pending: Pending, why: Operation.Failed): void {
@@ -182,6 +206,7 @@ export class BatchConnection {
   }
 
   private readonly reply = (pending: Pending, results: ReadonlyArray<Operation.Result>): void => {
+    this.count(pending, results)
     const bytes = BatchReply.encode(pending.id, this.version > 1 ? results : results.map(asFirstVersion))
     this.load.replied(pending.bytes, bytes.length)
     this.outbox.add(bytes, pending.operations.length)

@@ -30,7 +30,7 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys> = Layer.effectDisca
       const scope = yield* Effect.scope
       const context = yield* Effect.context<never>()
       const batches = new BatchConnection(
-        backend.as(Caller.on(connection)).batches,
+        backend.as(Caller.on(connection), { protocol: "native" }).batches,
         backend.budget,
         context,
         scope,

@@ -3,6 +3,8 @@
  * batches. A batch with writes and reads is part of two groups.
  */
 import { Operation } from "@dkv/protocol"
+import type { Timeline } from "@dkv/telemetry"
+import type { Tracer } from "effect"
 import { groupBytesMax, groupCommandsMax } from "../backend/Batches.ts"
 import type { ReadKind } from "../backend/MemoryBudget.ts"
 import * as Limits from "../Limits.ts"
@@ -17,6 +19,8 @@ export interface Pending {
   readonly bytes: number
   readonly writes: number
   readonly results: Array<Operation.Result>
+  /** The spans of its sampled operations, by position. */
+  readonly spans: ReadonlyMap<number, Tracer.Span> | undefined
   /** Groups that have not returned their results yet. */
   groups: number
 }
@@ -88,6 +92,14 @@ export class Group {
     if (this.isChange) { for (const run of pending.stamp?.runs ?? []) this.runs.push(run) }
     else if (typeof pending.consistency !== "string") {
       this.maxStalenessMillis = Math.min(this.maxStalenessMillis, pending.consistency.maxStalenessMillis)
+    }
+  }
+
+  /** Adds the sampled operations of this group to `timeline`. */
+  trace(timeline: Timeline): void {
+    for (const { operations, spans } of this.batches) {
+      if (spans === undefined) continue
+      for (const [at, span] of spans) if ((operations[at]!._tag !== "Range") === this.isChange) timeline.trace(span)
     }
   }
 

@@ -5,6 +5,7 @@
  * Mutable; part of a `BatchConnection`.
  */
 import type { Operation } from "@dkv/protocol"
+import type { Timeline } from "@dkv/telemetry"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import type { Context, Scope } from "effect"
 import type { Batches } from "../backend/Batches.ts"
@@ -74,28 +75,42 @@ export class GroupRunner {
 
   private start(group: Group): void {
     const { isHeavy, kind, timeoutMillis } = group
-    const { load } = this.options
+    const { batches: { monitor }, load } = this.options
+    const timeline = monitor.stopwatch.start()
+    group.trace(timeline)
     const effect = isHeavy && kind !== "write"
-      ? load.budget.withPermit(kind, timeoutMillis, (leftMillis) => this.send(group, leftMillis), load.untilSent)
-      : this.send(group, timeoutMillis)
+      ? load.budget.withPermit(kind, timeoutMillis, (left) => this.send(group, left, timeline), load.untilSent)
+      : this.send(group, timeoutMillis, timeline)
     const fiber = Effect.runForkWith(this.options.context)(effect)
-    fiber.addObserver((exit) => this.complete(group, exit))
+    fiber.addObserver((exit) => {
+      monitor.finish(timeline, kind === "write" || kind === "transaction" ? kind : "read", group.operations)
+      this.complete(group, exit)
+    })
     Fiber.runIn(fiber, this.options.scope)
   }
 
-  private send(group: Group, timeoutMillis: number): Effect.Effect<ReadonlyArray<Operation.Result>> {
+  private send(
+    group: Group,
+    timeoutMillis: number,
+    timeline: Timeline
+  ): Effect.Effect<ReadonlyArray<Operation.Result>> {
     const { batches, load } = this.options
     if (group.kind === "write" || group.kind === "transaction") {
       const { stamp } = group
-      const options = { timeoutMillis, ...stamp === undefined ? {} : { session: stamp } }
+      const options = { timeoutMillis, timeline, ...stamp === undefined ? {} : { session: stamp } }
       return group.kind === "write"
         ? batches.write(group.writes, options)
         : batches.transact(group.transactions, options)
     }
     const { consistency, ranges } = group
-    if (group.isHeavy) return batches.read(ranges, { consistency, timeoutMillis })
+    if (group.isHeavy) return batches.read(ranges, { consistency, timeoutMillis, timeline })
     // Keys are read at once, with as much room for the reply as is free now.
-    return batches.read(ranges, { consistency, timeoutMillis, answerBytesMax: group.allowance = load.allow() })
+    return batches.read(ranges, {
+      consistency,
+      timeoutMillis,
+      timeline,
+      answerBytesMax: group.allowance = load.allow()
+    })
   }
 
   private complete(group: Group, exit: Exit.Exit<ReadonlyArray<Operation.Result>, BackendError>): void {

@@ -2,6 +2,7 @@
 import { Admin } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
 import type { Layer } from "effect"
+import type { Headers } from "effect/http"
 import type { Rpc, RpcGroup } from "effect/rpc"
 import * as AdminReasons from "../AdminReasons.ts"
 import * as Backend from "../backend/Backend.ts"
@@ -10,6 +11,7 @@ import { callerOf, RpcCallers } from "./RpcCallers.ts"
 
 interface About {
   readonly client: Rpc.ServerClient
+  readonly headers: Headers.Headers
 }
 
 const encode = ({ message, reason }: BackendError): Admin.AdminError =>
@@ -22,8 +24,8 @@ export const layer: Layer.Layer<
 > = Admin.group.toLayer(Effect.gen(function*() {
   const backend = yield* Backend.Backend
   const callers = yield* RpcCallers
-  const callsOf = (payload: Backend.CallOptions | void, { client }: About): Backend.Calls =>
-    backend.as(callerOf(callers, client.id), payload ?? undefined)
+  const callsOf = (payload: Backend.CallOptions | void, { client, headers }: About): Backend.Calls =>
+    backend.as(callerOf(callers, client.id), { ...payload, protocol: "native", traceparent: headers["traceparent"] })
   const call =
     <Payload extends Backend.CallOptions | void, A>(
       use: (calls: Backend.Calls, payload: Payload) => Effect.Effect<A, BackendError>

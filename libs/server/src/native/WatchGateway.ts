@@ -28,7 +28,10 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
       const leave = (message: string) => farewell(writer, "Leave", message)
       const name = yield* backend.info.cluster
       if (Option.isSome(name)) yield* writer.write(WatchCodec.encode([{ _tag: "Cluster", name: name.value }]))
-      const { watches } = backend.as(Caller.on(connection), { timeoutMillis: Limits.watchBeginMillis })
+      const { watches } = backend.as(Caller.on(connection), {
+        timeoutMillis: Limits.watchBeginMillis,
+        protocol: "native"
+      })
       yield* Effect.flatMap(watches.open(), (stream) =>
         Effect.raceAllFirst([
           Effect.flatMap(read(stream, pull), (message) => farewell(writer, "Malformed", message)),

@@ -31,7 +31,7 @@ export interface Acceptor {
 
 export const make = Effect.fnUntraced(function*(
   connectionsMax: number,
-  options: ConnectionSetup.Options = {}
+  options: ConnectionSetup.Options & { readonly onAccept?: (raw: Net.Socket) => void } = {}
 ): Effect.fn.Return<Acceptor, never, Gateways | Scope.Scope> {
   const gateways = yield* Gateways
   const closing = yield* Deferred.make<void>()
@@ -102,6 +102,7 @@ export const make = Effect.fnUntraced(function*(
     const slot = slots.take(() => raw.destroy())
     if (slot !== undefined) {
       count++
+      options.onAccept?.(raw)
       return start(raw, (remote) => serve(raw, remote, slot), () => {
         count--
         slot.free()

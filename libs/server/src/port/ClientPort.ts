@@ -15,6 +15,7 @@ import { ClientPortError } from "./Listener.ts"
 import { listen } from "./Listener.ts"
 import * as OpenFiles from "./OpenFiles.ts"
 import * as PortSecurity from "./PortSecurity.ts"
+import * as PortTraffic from "./PortTraffic.ts"
 
 export class ClientPort extends Context.Service<ClientPort, {
   /** The addresses that were bound; empty for a port within the process. */
@@ -54,9 +55,8 @@ export const layer = (options: {
         PortSecurity.make(options.tls, () => gateways.find("http2") !== undefined),
         ({ cause, message }) => new ClientPortError({ reason: "Certificates", message, cause })
       )
-      const port = yield* Acceptor.make(yield* connectionsMax(options.connectionsMax ?? Limits.connectionsMax), {
-        security
-      })
+      const most = yield* connectionsMax(options.connectionsMax ?? Limits.connectionsMax)
+      const port = yield* Acceptor.make(most, { security, onAccept: yield* PortTraffic.publish(most) })
       // in its own scope, so that the listeners close before the connections are drained
       const addresses: Array<Address.Address> = []
       for (const address of [options.address, ...options.moreAddresses ?? []]) {

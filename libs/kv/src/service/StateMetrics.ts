@@ -1,0 +1,56 @@
+/** The metrics of the state (`docs/metrics.md`). */
+import type { Entry } from "@dkv/raft"
+import { Metrics } from "@dkv/telemetry"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import type { Store } from "../apply/Store.ts"
+import * as CallerPrefix from "../command/CallerPrefix.ts"
+import { tag } from "../command/Command.ts"
+import * as Space from "../format/Space.ts"
+import * as Limits from "../Limits.ts"
+
+export interface Counts {
+  readonly applied: (commands: ReadonlyArray<Entry.Entry>) => void
+  readonly read: (ranges: number) => void
+}
+
+export const publish = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Counts, never, Scope.Scope> {
+  const { behind, leases, watches } = store
+  const publish = yield* Metrics.publisher
+  const { counter, gauge, histogram } = publish
+  const byTag = new Float64Array(256)
+  let ranges = 0
+  const size = () => store.meta.space.isCounted ? Space.used(store.meta.space) : 0
+  const lagging = () => [...watches.streams].reduce((sum, { behind }) => sum + behind.size, 0)
+  counter("etcd_mvcc_put_total", "Puts.", () => byTag[tag.put]! + byTag[tag.compareAndSwap]!)
+  counter("etcd_mvcc_delete_total", "Deletes.", () => byTag[tag.delete]! + byTag[tag.compareAndDelete]!)
+  counter("etcd_mvcc_txn_total", "Transactions.", () => byTag[tag.transaction]!)
+  counter("etcd_mvcc_range_total", "Reads of a key or a range.", () => ranges)
+  gauge("etcd_mvcc_db_total_size_in_bytes", "The size that counts against the limit of space.", size)
+  gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same as the total size.", size)
+  gauge("etcd_server_quota_backend_bytes", "The limit of space.", () => store.meta.space.bytesMax || Infinity)
+  histogram("etcd_disk_backend_commit_duration_seconds", "Writes of the state.", behind.durations)
+  gauge("etcd_debugging_mvcc_current_revision", "The newest revision.", () => store.meta.revision)
+  gauge("etcd_debugging_mvcc_compact_revision", "The oldest revision.", () => store.meta.compactedRevision)
+  gauge("etcd_debugging_mvcc_watch_stream_total", "Streams of watches.", () => watches.streams.size)
+  gauge("etcd_debugging_mvcc_watcher_total", "Watches.", () => watches.watches)
+  gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that get their changes from the history.", lagging)
+  counter("etcd_debugging_lease_granted_total", "Leases that began.", () => leases.granted)
+  counter("etcd_debugging_lease_revoked_total", "Leases that were revoked or expired.", () => leases.ended)
+  const leaseCount = () => leases.size - leases.timedSize
+  gauge("dkv_leases", "Leases, with those of logins.", leaseCount)
+  Metrics.usage(publish, "items", "leases", { used: leaseCount, limit: () => Limits.leasesMax })
+  Metrics.usage(publish, "items", "watches", { used: () => watches.watches, limit: () => Limits.watchesMax })
+  Metrics.usage(publish, "bytes", "watch_queues", {
+    used: () => watches.queuedBytes,
+    limit: () => Limits.streamsBytesMax
+  })
+  return {
+    applied: (commands) => {
+      for (const { data } of commands) {
+        byTag[data[CallerPrefix.commandStart(data, 0)] ?? 0]!++
+      }
+    },
+    read: (count) => void (ranges += count)
+  }
+})
