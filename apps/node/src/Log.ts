@@ -1,38 +1,27 @@
 /** Writes one line per event to the error output: time, level, message, and annotations. */
 import { LogOutput } from "@dkv/cli"
 import { Cause, Effect, Layer, Logger, LogLevel, References } from "effect"
+import * as LogFormat from "./LogFormat.ts"
+import { textOf } from "./LogLine.ts"
 import type { LogLevelName } from "./Settings.ts"
 
-const text = (part: unknown): string =>
-  typeof part === "string"
-    ? part
-    : part instanceof Error
-    ? part.message
-    : typeof part === "object" && part !== null
-    ? JSON.stringify(part)
-    : String(part)
-
-/** Removes line breaks, which would make one event look like several. */
-const oneLine = (value: string): string => value.replaceAll(/\s*\r?\n\s*/g, " | ")
-
-export const format = (options: Logger.Options<unknown>): string => {
-  const parts = Array.isArray(options.message) ? options.message : [options.message]
-  const annotations = Object.entries(options.fiber.getRef(References.CurrentLogAnnotations))
-  const cause = options.cause.reasons.length > 0 ? `: ${Cause.pretty(options.cause)}` : ""
-  const attached = annotations.map(([key, value]) => ` ${key}=${text(value)}`).join("")
-  const event = oneLine(parts.map(text).join(" ") + cause + attached)
-  return line(options.date, options.logLevel, event)
-}
-
-const line = (date: Date, level: string, event: string): string =>
-  `${date.toISOString()} ${level.toUpperCase().padEnd(5)} ${event}`
+/** The line for an event, in the format of this process. */
+export const format = ({ cause, date, fiber, logLevel, message }: Logger.Options<unknown>): string =>
+  LogFormat.lineOf({
+    date,
+    level: logLevel,
+    message: (Array.isArray(message) ? message : [message]).map(textOf).join(" "),
+    cause: cause.reasons.length > 0 ? Cause.pretty(cause) : undefined,
+    fields: fiber.getRef(References.CurrentLogAnnotations)
+  })
 
 const missedNotice = (missed: number): string =>
-  line(
-    new Date(),
-    "Warn",
-    `${missed} log lines before this one could not be written: the disk was full, or the reader of the log was too slow`
-  )
+  LogFormat.lineOf({
+    date: new Date(),
+    level: "Warn",
+    message:
+      `${missed} log lines before this one could not be written: the disk was full, or the reader of the log was too slow`
+  })
 
 const levels: Record<LogLevelName, LogLevel.LogLevel> = {
   trace: "Trace",

@@ -5,6 +5,7 @@ import { CliConfig, CliError, CliOutput, GlobalFlag } from "effect/cli"
 import { reloadTyped, runTyped } from "./Command.ts"
 import { Arguments, Environment } from "@dkv/cli"
 import { LaunchError } from "./Launch.ts"
+import * as LogFormat from "./LogFormat.ts"
 import { UsageError } from "./Settings.ts"
 
 export const ExitCode = { done: 0, failed: 1, wrongUse: 2, removed: 3 } as const
@@ -34,12 +35,15 @@ const layer = (args: ReadonlyArray<string>) =>
  */
 export const run = (args: ReadonlyArray<string>): Effect.Effect<number> =>
   Effect.gen(function*() {
+    const variables = yield* Environment.Variables
+    LogFormat.choose(args, (name) => variables.get(name)?.value)
     if (args[0] !== "gossip") return yield* Effect.as(runTyped(args, builtIns), ExitCode.done)
     return yield* (yield* Effect.promise(() => import("./gossip/Commands.ts"))).run(args, builtIns)
   }).pipe(
     Effect.provide(layer(args)),
     Effect.exit,
-    Effect.flatMap((exit) => Exit.isSuccess(exit) ? Effect.succeed(exit.value) : explain(exit.cause, args))
+    Effect.flatMap((exit) => Exit.isSuccess(exit) ? Effect.succeed(exit.value) : explain(exit.cause, args)),
+    LogFormat.provideConsole
   )
 
 /**
@@ -49,7 +53,8 @@ export const run = (args: ReadonlyArray<string>): Effect.Effect<number> =>
 export const reload = (args: ReadonlyArray<string>): Effect.Effect<void> =>
   reloadTyped(args, builtIns).pipe(
     Effect.provide(layer(args)),
-    Effect.catchCause((cause) => Console.error(`dkv: SIGHUP changes nothing: ${messageOf(cause)}`))
+    Effect.catchCause((cause) => Console.error(`dkv: SIGHUP changes nothing: ${messageOf(cause)}`)),
+    LogFormat.provideConsole
   )
 
 const messageOf = (cause: Cause.Cause<unknown>): string => {

@@ -8,7 +8,7 @@ import { Console, Effect, Option, Schema } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import { flags } from "./Flags.ts"
 import * as Log from "./Log.ts"
-import { UsageError } from "./Settings.ts"
+import { fromTyped, UsageError } from "./Settings.ts"
 
 /**
  * The recovery failed. Either nothing was changed, or the next start completes it; the message says why and what to do.
@@ -98,6 +98,7 @@ export const command = Command.make(
   "recover",
   {
     dataDir: Flag.map(flags.dataDir, Option.match({ onNone: () => "data", onSome: ({ text }) => text.trim() })),
+    logFormat: flags.logFormat,
     yes: Flag.Boolean("yes").pipe(Flag.withDescription("Do not ask for confirmation"), Flag.withDefault(false)),
     dryRun: Flag.Boolean("dry-run").pipe(
       Flag.withDescription("Show the data of the survivor and what would be lost, and change nothing"),
@@ -105,7 +106,8 @@ export const command = Command.make(
     )
   },
   Effect.fnUntraced(
-    function*({ dataDir, dryRun, yes }) {
+    function*({ dataDir, dryRun, logFormat, yes }) {
+      yield* Effect.fromResult(fromTyped({ logFormat: Option.getOrUndefined(logFormat) }))
       if (dataDir === "") {
         return yield* new UsageError({ message: "--data-dir is empty: give it a value, or leave it out" })
       }

@@ -3,14 +3,18 @@ import { Main } from "@dkv/cli"
 import { Effect, Scheduler } from "effect"
 import { isAgent } from "./gossip/Words.ts"
 import { stopMillisMax } from "./Limits.ts"
+import * as LogFormat from "./LogFormat.ts"
 import { reload, run } from "./Program.ts"
 import * as TurnScheduler from "./TurnScheduler.ts"
 
 const args = process.argv.slice(2)
 const isGossip = args[0] === "gossip"
 const isMember = isGossip ? isAgent(args) : args[0] !== "recover" && args[0] !== "restore"
+// `run` chooses again when it has read the `.env` files, which may fail.
+LogFormat.choose(args, (name) => process.env[name])
 Main.run(Effect.provideService(run(args), Scheduler.Scheduler, TurnScheduler.make()), {
   name: "dkv",
   stopMillisMax,
+  lineOf: LogFormat.messageLine,
   ...(isMember && { service: { reload: isGossip ? Effect.void : reload(args) } })
 })

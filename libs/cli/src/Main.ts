@@ -9,6 +9,7 @@
 import { Effect, Exit, Fiber } from "effect"
 import { existsSync } from "node:fs"
 import { isatty } from "node:tty"
+import { inspect } from "node:util"
 import * as Limits from "./Limits.ts"
 
 export interface Options {
@@ -22,6 +23,11 @@ export interface Options {
   readonly service?: { readonly reload: Effect.Effect<void> }
   /** Time to stop after a signal. After it, the process ends with exit code 1. By default there is no limit. */
   readonly stopMillisMax?: number
+  /**
+   * Makes the line for a message on the error output. With it, uncaught exceptions and the warnings of Node are such
+   * lines too.
+   */
+  readonly lineOf?: (level: "Warn" | "Error", message: string) => string
 }
 
 const signalNumbers = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const
@@ -34,7 +40,11 @@ const signalNumbers = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const
 export const run = (program: Effect.Effect<number, { readonly message: string }>, options: Options): void => {
   // Without a listener, the process would end when the reader of a pipe ends.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {})
-  const say = (message: string) => process.stderr.write(`${options.name}: ${message}\n`)
+  const say: Say = (message, level = "Error") => {
+    const text = `${options.name}: ${message}`
+    process.stderr.write(`${options.lineOf?.(level, text) ?? text}\n`)
+  }
+  if (options.lineOf !== undefined) replaceMessagesOfNode(say)
   // Checked now, because it cannot be found out after the terminal has closed.
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
   let stoppedBy: number | undefined
@@ -74,6 +84,19 @@ export const run = (program: Effect.Effect<number, { readonly message: string }>
     say(messageOf(exit))
     end(1)
   })
+}
+
+type Say = (message: string, level?: "Warn" | "Error") => void
+
+const replaceMessagesOfNode = (say: Say): void => {
+  process.on("uncaughtException", (error) => {
+    say(`crashed: ${inspect(error)}`)
+    endNow(1)
+  })
+  // Node prints warnings with a listener of its own. With `--no-warnings` it has none.
+  if (process.listenerCount("warning") === 0) return
+  process.removeAllListeners("warning")
+  process.on("warning", ({ message, name }) => say(`${name}: ${message}`, "Warn"))
 }
 
 const after = (millis: number, run: () => void): void => {

@@ -31,7 +31,7 @@ export const resolve = Effect.fnUntraced(function*(
     return yield* new CliError.UserError({ cause: undefined, userMessage })
   }
   if (!(yield* hasContent(fileSystem, literal))) return expanded.success
-  yield* Console.error(
+  yield* Console.warn(
     `${program}: ${from} is not expanded, because '${literal}' exists under this very name. ` +
       `To use ${expanded.success}, move it there while ${program} does not run`
   )

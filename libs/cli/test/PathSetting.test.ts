@@ -18,7 +18,7 @@ const resolved = Effect.fnUntraced(function*(text: string) {
   const path = yield* PathSetting.resolve("dkv", { text, from: "DKV_DATA_DIR" }).pipe(
     Effect.catch(({ message }) => Effect.succeed(message)),
     Effect.provideService(Environment.Variables, variables),
-    Effect.provideService(Console.Console, { ...globalThis.console, error: (line) => void warnings.push(line) })
+    Effect.provideService(Console.Console, { ...globalThis.console, warn: (line) => void warnings.push(line) })
   )
   return [path, ...warnings].join("\n")
 })

@@ -13,7 +13,7 @@ import { fromTyped, UsageError } from "../Settings.ts"
 import { group } from "./Group.ts"
 
 const { help, optional, text, textOr } = Params
-const { certFile, certsDir, crlFile, keyFile, logLevel, trustedCaFile } = flags
+const { certFile, certsDir, crlFile, keyFile, logFormat, logLevel, trustedCaFile } = flags
 
 const wrongUse = ({ message }: { readonly message: string }) => new UsageError({ message })
 
@@ -66,7 +66,7 @@ export const agent = Command.make(
     name: optional("name", "NAME", "Unique name (default: a random one that stays in the database)"),
     advertiseAddress: optional("advertise-address", "HOST[:PORT]", "Address at which the others reach this member"),
     keyRingFile,
-    ofMember: { certsDir, certFile, keyFile, trustedCaFile, crlFile, logLevel }
+    ofMember: { certsDir, certFile, keyFile, trustedCaFile, crlFile, logLevel, logFormat }
   },
   Effect.fnUntraced(function*({ ctlport, join, ofMember, port, serfrpc, ...given }) {
     const settings = yield* Effect.fromResult(fromTyped(Record.map(ofMember, Option.getOrUndefined)))

@@ -20,7 +20,7 @@ import type { Typed, TypedSettings } from "./GivenSettings.ts"
 import * as GossipSettings from "./GossipSettings.ts"
 import * as ListenSettings from "./ListenSettings.ts"
 import { defaultClientPort, defaultPeerPort } from "./ListenSettings.ts"
-import { keys, logLevels, settings } from "./MemberSettings.ts"
+import { keys, logFormats, logLevels, settings } from "./MemberSettings.ts"
 import type { SettingKey } from "./MemberSettings.ts"
 import * as OriginSettings from "./OriginSettings.ts"
 import * as TlsSettings from "./TlsSettings.ts"
@@ -58,6 +58,8 @@ const MemberConfigFields = Schema.Struct({
   logMaxBytes: Schema.Number,
   logRetainEntries: Schema.Number,
   logLevel: Schema.Literals(logLevels),
+  /** Absent for the default, which is `text`. */
+  logFormat: Schema.optionalKey(Schema.Literals(logFormats)),
   /** Certificate files, each with its flag or variable. */
   tls: Schema.Struct({
     files: Schema.Array(Schema.Struct({ flag: Schema.String, path: Schema.String }))
@@ -214,6 +216,7 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_LOG_MAX_BYTES: String(config.logMaxBytes),
     DKV_LOG_RETAIN_ENTRIES: String(config.logRetainEntries),
     DKV_LOG_LEVEL: config.logLevel,
+    ...config.logFormat !== undefined && { DKV_LOG_FORMAT: config.logFormat },
     DKV_FORCE_NEW_CLUSTER: String(config.forceNewCluster),
     DKV_KEEP_LEVEL: String(config.keepLevel ?? false),
     DKV_DISABLE_AUTH: String(config.disableAuth ?? false),

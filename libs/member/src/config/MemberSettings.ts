@@ -43,6 +43,8 @@ export interface Setting {
 
 export const logLevels = ["trace", "debug", "info", "warn", "error", "none"] as const
 
+export const logFormats = ["text", "json"] as const
+
 const file = (flag: string, variable: string, description: string): Setting => ({
   flag,
   variable,
@@ -281,6 +283,15 @@ export const settings = {
     default: "info",
     choices: logLevels,
     description: "Lowest level of events to log"
+  },
+  logFormat: {
+    flag: "log-format",
+    variable: "DKV_LOG_FORMAT",
+    type: "choice",
+    metavar: logFormats.join("|"),
+    default: "text",
+    choices: logFormats,
+    description: "Format of the log; with json, each line of the error output is one JSON object"
   },
   forceNewCluster: {
     flag: "force-new-cluster",

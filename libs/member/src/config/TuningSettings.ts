@@ -1,9 +1,9 @@
-/** The settings that tune a member: backups, timeouts, the size of its Raft log, and its log level. */
+/** The settings that tune a member: backups, timeouts, the size of its Raft log, and the level and format of its log. */
 import { SizeText, TimeText } from "@dkv/protocol"
 import { Result } from "effect"
 import * as Limits from "../Limits.ts"
 import { type Given, type MemberConfigError, wrong } from "./GivenSettings.ts"
-import { logLevels, settings } from "./MemberSettings.ts"
+import { logFormats, logLevels, settings } from "./MemberSettings.ts"
 import type { Setting, SettingKey } from "./MemberSettings.ts"
 
 const electionTimeoutMillisMax = 60_000
@@ -19,6 +19,7 @@ export interface Tuning {
   readonly logMaxBytes: number
   readonly logRetainEntries: number
   readonly logLevel: LogLevelName
+  readonly logFormat?: (typeof logFormats)[number]
 }
 
 export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
@@ -28,7 +29,8 @@ export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
       ...yield* timeouts(given),
       logMaxBytes: yield* size(given, "logMaxBytes", logMaxBytesMin),
       logRetainEntries: yield* count(given, "logRetainEntries", 0),
-      logLevel: yield* logLevel(given)
+      logLevel: yield* logLevel(given),
+      ...yield* logFormat(given)
     }
   })
 
@@ -119,4 +121,13 @@ const logLevel = (given: Given): Result.Result<LogLevelName, MemberConfigError> 
   return level === undefined
     ? wrong(`${given.from("logLevel")} "${text}" is unknown: it is one of ${logLevels.join(", ")}`)
     : Result.succeed(level)
+}
+
+const logFormat = (given: Given): Result.Result<Pick<Tuning, "logFormat">, MemberConfigError> => {
+  if (!given.has("logFormat")) return Result.succeed({})
+  const text = given.text("logFormat")
+  const format = logFormats.find((each) => each === text.toLowerCase())
+  return format === undefined
+    ? wrong(`${given.from("logFormat")} "${text}" is unknown: it is one of ${logFormats.join(", ")}`)
+    : Result.succeed({ logFormat: format })
 }
