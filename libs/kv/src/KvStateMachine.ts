@@ -20,6 +20,7 @@ import * as SpaceCount from "./service/SpaceCount.ts"
 import * as Store from "./apply/Store.ts"
 import { fromStorage } from "./format/StoreFailure.ts"
 import * as StoreSnapshot from "./snapshot/StoreSnapshot.ts"
+import * as StoreUsage from "./apply/StoreUsage.ts"
 import { WatchStream } from "./watch/WatchStream.ts"
 
 export type Options = Store.Options
@@ -30,6 +31,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
 
   yield* Effect.forkScoped(HistoryCleaner.run(store))
   yield* Effect.forkScoped(store.watches.run)
+  yield* StoreUsage.publish(store)
 
   const recover = Effect.gen(function*() {
     yield* store.settled

@@ -182,6 +182,12 @@ export const embeddedJoinMillis = 30_000
 /** The default interval between the backups of `Cluster` and `DistKv`. */
 export const embeddedBackupMillis = 60 * 60_000
 
+/** The pause between two measurements of the open files, and of the files in the data directory. */
+export const filesSampleMillis = 5000
+
+/** The interval of the timer that measures the delay of the event loop. */
+export const eventLoopSampleMillis = 100
+
 /** The share of the open files for the storage of gossip, and again for its clients. */
 export const gossipFilesShare = 1 / 16
 

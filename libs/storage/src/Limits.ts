@@ -71,6 +71,9 @@ export const ringBatches = 16_384
  */
 export const scansMax = 4
 
+/** The pause between two readings of the properties of RocksDB for the metrics. */
+export const propertiesSampleMillis = 5000
+
 /** Size of the file that names a snapshot that is being installed. A longer file is not valid and is ignored. */
 export const pendingSnapshotBytesMax = 100
 

@@ -19,6 +19,7 @@ import { compact } from "./RocksDbCompaction.ts"
 import { fromDisk } from "./RocksDbError.ts"
 import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
 import * as Handle from "./RocksDbHandle.ts"
+import * as RocksDbMetrics from "./RocksDbMetrics.ts"
 import { checkSynced, syncLogs } from "./RocksDbSync.ts"
 import { type Reader, type Replacement, type Row, Storage, StorageError } from "./Storage.ts"
 
@@ -33,6 +34,8 @@ export interface Options {
    * `Limits.stateOpenFilesMax`.
    */
   readonly openFilesMax?: number
+  /** Publishes the series `dkv_rocksdb_…`. Only one storage of a member can do that. Default false. */
+  readonly hasMetrics?: boolean
 }
 
 const pointerName = "current"
@@ -156,6 +159,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
         return Effect.andThen(flush, Effect.orDie(Handle.close(current)))
       })
   )
+  if (options.hasMetrics === true) yield* RocksDbMetrics.publish(() => current)
 
   const reader = (target: () => View | undefined): Reader => {
     const view = (use: (view: View) => Effect.Effect<ReadonlyArray<Row>, StorageError>) =>

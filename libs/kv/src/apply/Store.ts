@@ -71,7 +71,7 @@ export class Store {
   readonly tombstones = new TombstoneRuns()
 
   /** The keys of ranges that commands have read, as of the last batch. */
-  private readonly smallRanges = new SmallRanges()
+  readonly smallRanges = new SmallRanges()
 
   /** What commands may read without holding many rows in memory. */
   readonly small: Small = {
@@ -82,7 +82,7 @@ export class Store {
     }
   }
 
-  private readonly behind: WriteBehind
+  readonly behind: WriteBehind
   private readonly arena = new Arena()
   private batches = 0
   /** The highest revision that a read may have shown. */

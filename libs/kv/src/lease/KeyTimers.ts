@@ -22,7 +22,7 @@ export class KeyTimers {
   /** Puts by the tick at which they end, in the order of their revisions. */
   private readonly slots = new Map<number, Map<string, TimedPut>>()
   private readonly slotOfKey = new Map<string, number>()
-  private bytes = 0
+  bytes = 0
 
   /** Adds all or none, so that the keys of one transaction end together. */
   add(puts: ReadonlyArray<TimedPut>): void {

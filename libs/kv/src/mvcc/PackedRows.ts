@@ -53,6 +53,14 @@ export class PackedRows {
     this.pagesMax = Math.floor(bytesMax / pageBytes)
   }
 
+  get bytes(): number {
+    return this.pages * pageBytes
+  }
+
+  get bytesMax(): number {
+    return this.pagesMax * pageBytes
+  }
+
   get(key: string): CurrentRow.CurrentRow | undefined {
     if (this.pages === 0) return undefined
     const hash = hashOf(key)

@@ -39,15 +39,25 @@ export class RowCache {
   private recent = new Map<string, Cached>()
   private older = new Map<string, Cached>()
   private recentBytes = 0
+  private olderBytes = 0
   /** The rows of the older map that are not packed yet, and the bytes of the others. */
   private unpacked: Iterator<Cached> = this.older.values()
   private packedBytes = 0
-  private readonly packed: PackedRows
+  readonly packed: PackedRows
   private readonly halfBytes: number
 
   constructor(bytesMax: number = Limits.cacheBytesMax, packedBytesMax?: number) {
     this.halfBytes = Math.floor(bytesMax / 2)
     this.packed = new PackedRows(packedBytesMax)
+  }
+
+  /** A row that is in both maps counts twice. */
+  get bytes(): number {
+    return this.recentBytes + this.olderBytes
+  }
+
+  get bytesMax(): number {
+    return 2 * this.halfBytes
   }
 
   get(key: string): Cached | undefined {
@@ -116,6 +126,7 @@ export class RowCache {
   private rotate(): void {
     this.generation++
     this.older = this.recent
+    this.olderBytes = this.recentBytes
     this.unpacked = this.older.values()
     this.packedBytes = 0
     this.recent = new Map()

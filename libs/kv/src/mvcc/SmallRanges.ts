@@ -18,6 +18,10 @@ export class SmallRanges {
   private readonly index = new RangeIndex<Known>()
   private readonly found: Array<Known> = []
 
+  get size(): number {
+    return this.ranges.size
+  }
+
   get isEmpty(): boolean {
     return this.ranges.size === 0
   }

@@ -50,6 +50,13 @@ export class RecentChanges {
     return this.start + this.rows.length
   }
 
+  /** The part of the block from the oldest row to the newest. */
+  get bytes(): number {
+    const oldest = this.rows[this.left]
+    if (oldest === undefined) return 0
+    return this.offset - oldest.start + (this.offset > oldest.start ? 0 : this.block.length)
+  }
+
   add({ key, value }: Row): void {
     const main = getUint64(key, 1)
     const size = key.length + value.length

@@ -38,7 +38,7 @@ export class WatchHub {
   /** The rows that were not given to the live watches yet, from `next` on. */
   private published: Array<Row> = []
   private next = 0
-  private publishedBytes = 0
+  publishedBytes = 0
   /** The revision of the store. */
   private last = 0
   private readonly found: Array<OpenWatch> = []

@@ -26,9 +26,11 @@ import * as MemberConfig from "../config/MemberConfig.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { isAlone } from "../config/MemberOptions.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
+import * as DiskMetrics from "./DiskMetrics.ts"
 import * as NodeBackups from "./NodeBackups.ts"
 import type * as NodeGossip from "./NodeGossip.ts"
 import * as NodeParts from "./NodeParts.ts"
+import * as ProcessMetrics from "./ProcessMetrics.ts"
 import type { Parts } from "../Parts.ts"
 
 export interface Options extends MemberOptions, NodeBackups.Options {
@@ -80,7 +82,11 @@ export const layerWithGossip = (
 }
 
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
-  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), MemberId.layerSecure)
+  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), [
+    MemberId.layerSecure,
+    Layer.fresh(ProcessMetrics.layer),
+    DiskMetrics.layer(options.dataDirectory)
+  ])
 
 /** Converts the settings of the program `dkv` to options. */
 export const fromConfig = (config: MemberConfig.MemberConfig): Options => {

@@ -68,6 +68,7 @@ export const dataOf = (
   }).pipe(
     Layer.provide(RocksDbStorage.layer({
       directory: `${dataDirectory}/state`,
+      hasMetrics: true,
       // While a state is rebuilt, two of them are open. Clients get a quarter of the files, and so does everything
       // else.
       openFilesMax: Math.floor((OpenFiles.limit() ?? Infinity) / 4)

@@ -1,0 +1,24 @@
+/** Publishes each cache and queue of a `Store` with its limit, as `dkv_used_…` and `dkv_limit_…`. */
+import { Metrics } from "@dkv/telemetry"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import * as Limits from "../Limits.ts"
+import type { Store } from "./Store.ts"
+
+export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.map(Metrics.publisher, (publisher) => {
+    const { behind, cache, leases, smallRanges, tombstones, watches } = store
+    const inUnit = (unit: "bytes" | "items") => (name: string, used: () => number, limit: number): void =>
+      Metrics.usage(publisher, unit, name, { used, limit: () => limit })
+    const bytes = inUnit("bytes")
+    const items = inUnit("items")
+    bytes("row_cache", () => cache.bytes, cache.bytesMax)
+    bytes("packed_rows", () => cache.packed.bytes, cache.packed.bytesMax)
+    bytes("pending_writes", () => behind.pendingBytes, Limits.pendingBytesMax)
+    bytes("recent_changes", () => watches.recent?.bytes ?? 0, Limits.recentChangesBytesMax)
+    bytes("published_changes", () => watches.publishedBytes, Limits.publishedBytesMax)
+    bytes("watch_queues", () => watches.queuedBytes, Limits.streamsBytesMax)
+    bytes("key_timers", () => leases.timers.bytes, Limits.keyTimersBytesMax)
+    items("small_ranges", () => smallRanges.size, Limits.smallRangesMax)
+    items("tombstone_runs", () => tombstones.list.length, Limits.tombstoneRunsMax)
+  })
