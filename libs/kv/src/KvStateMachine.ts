@@ -21,6 +21,7 @@ import * as StateMetrics from "./service/StateMetrics.ts"
 import * as Store from "./apply/Store.ts"
 import { fromStorage } from "./format/StoreFailure.ts"
 import * as StoreSnapshot from "./snapshot/StoreSnapshot.ts"
+import * as StoreUsage from "./apply/StoreUsage.ts"
 import { WatchStream } from "./watch/WatchStream.ts"
 
 export type Options = Store.Options
@@ -32,6 +33,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
 
   yield* Effect.forkScoped(HistoryCleaner.run(store))
   yield* Effect.forkScoped(store.watches.run)
+  yield* StoreUsage.publish(store)
 
   const recover = Effect.gen(function*() {
     yield* store.settled

@@ -315,8 +315,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "match completions to the last write",
     breaks: [...syncs, ...logs],
     file: "libs/raft/src/log/LogWriter.ts",
-    find: "mailbox.complete({ _tag: \"Written\", number }))",
-    replace: "mailbox.complete({ _tag: \"Written\", number: ordered }))"
+    find: "mailbox.complete({ _tag: \"Written\", number })",
+    replace: "mailbox.complete({ _tag: \"Written\", number: ordered })"
   },
   {
     name: "match completions by index alone",

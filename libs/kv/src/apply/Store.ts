@@ -71,7 +71,7 @@ export class Store {
   readonly tombstones = new TombstoneRuns()
 
   /** The keys of ranges that commands have read, as of the last batch. */
-  private readonly smallRanges = new SmallRanges()
+  readonly smallRanges = new SmallRanges()
 
   /** What commands may read without holding many rows in memory. */
   readonly small: Small = {

@@ -7,7 +7,6 @@ import type { Store } from "../apply/Store.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 import { tag } from "../command/Command.ts"
 import * as Space from "../format/Space.ts"
-import * as Limits from "../Limits.ts"
 
 export interface Counts {
   readonly applied: (commands: ReadonlyArray<Entry.Entry>) => void
@@ -16,8 +15,7 @@ export interface Counts {
 
 export const publish = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Counts, never, Scope.Scope> {
   const { behind, leases, watches } = store
-  const publish = yield* Metrics.publisher
-  const { counter, gauge, histogram } = publish
+  const { counter, gauge, histogram } = yield* Metrics.publisher
   const byTag = new Float64Array(256)
   let ranges = 0
   const size = () => store.meta.space.isCounted ? Space.used(store.meta.space) : 0
@@ -37,14 +35,7 @@ export const publish = Effect.fnUntraced(function*(store: Store): Effect.fn.Retu
   gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that get their changes from the history.", lagging)
   counter("etcd_debugging_lease_granted_total", "Leases that began.", () => leases.granted)
   counter("etcd_debugging_lease_revoked_total", "Leases that were revoked or expired.", () => leases.ended)
-  const leaseCount = () => leases.size - leases.timedSize
-  gauge("dkv_leases", "Leases, with those of logins.", leaseCount)
-  Metrics.usage(publish, "items", "leases", { used: leaseCount, limit: () => Limits.leasesMax })
-  Metrics.usage(publish, "items", "watches", { used: () => watches.watches, limit: () => Limits.watchesMax })
-  Metrics.usage(publish, "bytes", "watch_queues", {
-    used: () => watches.queuedBytes,
-    limit: () => Limits.streamsBytesMax
-  })
+  gauge("dkv_leases", "Leases, with those of logins.", () => leases.size - leases.timedSize)
   return {
     applied: (commands) => {
       for (const { data } of commands) {
