@@ -26,9 +26,11 @@ import * as MemberConfig from "../config/MemberConfig.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { isAlone } from "../config/MemberOptions.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
+import * as DiskMetrics from "./DiskMetrics.ts"
 import * as NodeBackups from "./NodeBackups.ts"
 import type * as NodeGossip from "./NodeGossip.ts"
 import * as NodeParts from "./NodeParts.ts"
+import * as ProcessMetrics from "./ProcessMetrics.ts"
 import type { Parts } from "../Parts.ts"
 
 export interface Options extends MemberOptions, NodeBackups.Options {
@@ -80,18 +82,22 @@ export const layerWithGossip = (
 }
 
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
-  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), MemberId.layerSecure)
+  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), [
+    MemberId.layerSecure,
+    Layer.fresh(ProcessMetrics.layer),
+    DiskMetrics.layer(options.dataDirectory)
+  ])
 
 /** Converts the settings of the program `dkv` to options. */
 export const fromConfig = (config: MemberConfig.MemberConfig): Options => {
-  const { initialCluster, logLevel: _logLevel, tls: _tls, ...others } = config
+  const { initialCluster, logFormat: _logFormat, logLevel: _logLevel, tls: _tls, ...others } = config
   return { ...others, initialCluster: initialCluster.map(({ address, name }) => ({ name, peerAddress: address })) }
 }
 
 /**
  * A durable member with options from a `Config`. Without an argument, it reads the variables of the program `dkv`:
  * `DKV_NAME`, `DKV_DATA_DIR`, `DKV_INITIAL_CLUSTER` and so on (`MemberConfig` has their schema). It ignores
- * `DKV_LOG_LEVEL`, which is for the program.
+ * `DKV_LOG_LEVEL` and `DKV_LOG_FORMAT`, which are for the program.
  *
  * **Example** (Variables of the program's own)
  *
