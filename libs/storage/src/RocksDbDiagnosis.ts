@@ -23,6 +23,10 @@ export const ofFile = (error: DiskError): StorageError => {
   return new StorageError({ reason: "Corrupt", message: error.message, cause: error })
 }
 
+/** The same as RocksDB words them. They may pass the tests, which need only one file at a time and little memory. */
+const denied =
+  /permission denied|operation not permitted|read-only file system|too many open files|file too large|cannot allocate/i
+
 const oneAtATime = Semaphore.makeUnsafe(1)
 
 /**
@@ -42,6 +46,8 @@ export const diagnose =
   ): Effect.Effect<StorageError, never, Disk> =>
     error.reason === "Locked" || error.reason === "Closed" || error.reason === "Full" || error.reason === "Foreign"
       ? Effect.succeed(error)
+      : denied.test(error.message)
+      ? Effect.succeed(new StorageError({ reason: "Io", message: error.message, cause: error.cause }))
       : Effect.match(exclusive(test(directory, known)), {
         onFailure: (found) => found,
         onSuccess: () => new StorageError({ reason: "Corrupt", message: error.message, cause: error.cause })
@@ -69,20 +75,19 @@ const hasRoom = Effect.fnUntraced(function*(directory: string) {
   )
 }, Effect.mapError(fromDisk))
 
-const mayOpen = Effect.fnUntraced(
-  function*(directory: string) {
-    const disk = yield* Disk
-    for (const name of yield* disk.list(directory)) {
-      const file = yield* disk.open(`${directory}/${name}`, { access: "write" })
-      yield* file.close
-    }
-    // RocksDB also creates files there.
-    const trial = `${directory}/trial${temporarySuffix}`
-    yield* (yield* disk.open(trial, { access: "write", create: "missing" })).close
-    yield* disk.unlink(trial)
-  },
-  Effect.catch((error) => {
+const mayOpen = Effect.fnUntraced(function*(directory: string) {
+  const disk = yield* Disk
+  const open = (name: string, options?: { readonly create: "missing" }) =>
+    Effect.flatMap(disk.open(`${directory}/${name}`, { access: "write", ...options }), (file) => file.close)
+  for (const name of (yield* unlessDamaged(disk.list(directory))) ?? []) yield* unlessDamaged(open(name))
+  // RocksDB also creates files there.
+  const trial = `trial${temporarySuffix}`
+  yield* unlessDamaged(Effect.andThen(open(trial, { create: "missing" }), disk.unlink(`${directory}/${trial}`)))
+})
+
+/** Fails only for a reason that is no damage. */
+const unlessDamaged = <A>(effect: Effect.Effect<A, DiskError>): Effect.Effect<A | undefined, StorageError> =>
+  Effect.catch(effect, (error) => {
     const found = ofFile(error)
-    return found.reason === "Corrupt" ? Effect.void : Effect.fail(found)
+    return found.reason === "Corrupt" ? Effect.undefined : Effect.fail(found)
   })
-)

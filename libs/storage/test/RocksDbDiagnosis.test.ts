@@ -8,11 +8,11 @@ import { StorageError } from "../src/Storage.ts"
 it.effect("a database in whose directory no file may be created is not taken for damaged", () =>
   Effect.gen(function*() {
     const { disk } = yield* MemoryDisk.make
-    yield* disk.makeDirectory("/state/1")
+    yield* disk.makeDirectory("/state/1/subfolder")
     const readOnly = Disk.of({
       ...disk,
       open: (path, options) =>
-        path.startsWith("/state/1/")
+        path === "/state/1/trial.tmp"
           ? Effect.fail(new DiskError({ reason: "Io", path, message: "permission denied", cause: { code: "EACCES" } }))
           : disk.open(path, options)
     })
@@ -22,5 +22,20 @@ it.effect("a database in whose directory no file may be created is not taken for
         Effect.map(({ reason }) => reason)
       )
     assert.deepStrictEqual([yield* reasonOn(readOnly), yield* reasonOn(disk)], ["Io", "Corrupt"])
-    assert.isEmpty(yield* disk.list("/state/1"))
+    assert.deepStrictEqual(yield* disk.list("/state/1"), ["subfolder"])
+  }))
+
+it.effect("a database that lacks open files is not taken for damaged, although one file can be opened", () =>
+  Effect.gen(function*() {
+    const { disk } = yield* MemoryDisk.make
+    yield* disk.makeDirectory("/state/1")
+    const message = "IO error: While open a file for random read: 000009.sst: Too many open files"
+    for (const reason of ["Io", "Corrupt"] as const) {
+      const found = yield* Effect.provideService(
+        diagnose("/state/1")(new StorageError({ reason, message })),
+        Disk,
+        disk
+      )
+      assert.strictEqual(found.reason, "Io")
+    }
   }))

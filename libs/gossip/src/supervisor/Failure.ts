@@ -12,14 +12,10 @@ export interface Failure {
   readonly isDamage: boolean
 }
 
-/** The storage takes an error of RocksDB for damage if a trial write succeeds. These errors can pass that trial. */
-const notDamage =
-  /permission denied|operation not permitted|read-only file system|too many open files|file too large|cannot allocate/i
-
 export const of = (cause: Cause.Cause<RunError>): Failure => {
   const error = cause.reasons.find(Cause.isFailReason)?.error
   const found = error?._tag === "GossipError" && error.cause instanceof Storage.StorageError ? error.cause : error
   if (found === undefined) return { message: String(Cause.squash(cause)), isDamage: false }
   const { message } = found
-  return { message, isDamage: found._tag === "StorageError" && found.reason === "Corrupt" && !notDamage.test(message) }
+  return { message, isDamage: found._tag === "StorageError" && found.reason === "Corrupt" }
 }
