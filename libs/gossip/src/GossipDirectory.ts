@@ -3,7 +3,7 @@
  *
  * - `tree/`: RocksDB. `id`: the random end of the member's name.
  * - `damaged/last/tree/`: a tree that was set aside.
- * - `refill`: an empty file. It exists from then until the other members have sent the data again.
+ * - `refill`: an empty file. It exists from then, or from the loss of the tree, until the other members have sent the data again.
  * - `authorization`: a file of the Raft member in the same process.
  */
 import { AtomicFile, Disk, Quarantine, Storage } from "@dkv/storage"
@@ -57,6 +57,21 @@ export const id = Effect.fnUntraced(function*(directory: string): Effect.fn.Retu
   const made = randomBytes(idBytes)
   yield* AtomicFile.write(path, made)
   return made.toString("hex")
+})
+
+/** Asks for a refill if the member has had a tree, and that is gone or empty. Call it before the tree is opened. */
+export const noticeLoss = Effect.fnUntraced(function*(
+  directory: string
+): Effect.fn.Return<void, Disk.DiskError, Disk.Disk> {
+  if (!(yield* contains(directory, "id")) || (yield* needsRefill(directory))) return
+  const disk = yield* Disk.Disk
+  const isLost = !(yield* contains(directory, treeName)) ||
+    (yield* Effect.match(disk.list(treePath(directory)), {
+      // To open it will name the fault.
+      onFailure: () => false,
+      onSuccess: (names) => names.every((name) => name === "LOCK")
+    }))
+  if (isLost) yield* AtomicFile.write(refillPath(directory), new Uint8Array(0))
 })
 
 export const needsRefill = (directory: string): Effect.Effect<boolean, Disk.DiskError, Disk.Disk> =>

@@ -64,7 +64,9 @@ export const layerSupervised = (
     Effect.flatMap(
       Supervisor.start({
         directory: options.directory,
-        member: Layer.fresh(Layer.effectContext(open(Gossip.layer, listening(options), options, keys))),
+        member: Layer.fresh(
+          Layer.effectContext(open(Gossip.layer, listening(options), options, keys, { refills: true }))
+        ),
         onFailure
       }),
       (current) => Proxies.make(current, keys.root)
@@ -126,14 +128,22 @@ const withControl = <A, E>(
     Layer.fresh
   )
 
-/** Opens the directory, and starts the member on it. */
+/** Opens the directory, and starts the member on it. Only one that `refills` may start on a tree that is not complete. */
 const open = Effect.fnUntraced(function*<A>(
   member: Member<A>,
   network: Layer.Layer<Network>,
   { directory, openFilesMax = Infinity, ...options }: Options,
-  { ring, root }: Keys
+  { ring, root }: Keys,
+  { refills } = { refills: false }
 ) {
   yield* GossipDirectory.claim(directory)
+  yield* GossipDirectory.noticeLoss(directory)
+  if (!refills && (yield* GossipDirectory.needsRefill(directory))) {
+    return yield* new Storage.StorageError({
+      reason: "Corrupt",
+      message: "its tree was lost, and is not complete again"
+    })
+  }
   const storage = yield* Layer.build(
     RocksDbStorage.layer({ directory: GossipDirectory.treePath(directory), openFilesMax })
   )

@@ -175,6 +175,20 @@ describe("damaged data", () => {
       assert.strictEqual(text(Option.getOrThrow(yield* Stream.runHead(members.query("ping", ""))).payload), "pong")
     }))
 
+  it.live("that is gone or empty does not count as complete, also for a member without a supervisor", () =>
+    Effect.gen(function*() {
+      for (const isEmptied of [false, true]) {
+        const directory = yield* filled
+        Fs.rmSync(`${directory}/tree`, { recursive: true })
+        if (isEmptied) Fs.mkdirSync(`${directory}/tree`)
+        const { client, stop } = yield* member(directory)
+        assert.strictEqual(yield* outcome(client.get("/a")), "Unavailable")
+        yield* stop
+        const plain = GossipNode.layer({ directory, root: root.publicKey, listenAddress: "127.0.0.1:0" })
+        assert.match((yield* Effect.flip(Layer.build(plain))).message, /its tree was lost.*To start empty, move/)
+      }
+    }))
+
   it.live("no longer keeps clients out when the operator removes the file refill", () =>
     Effect.gen(function*() {
       const directory = yield* filled

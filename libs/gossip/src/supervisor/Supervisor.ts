@@ -29,7 +29,8 @@ export const start = Effect.fnUntraced(function*(
   const clock = yield* Clock.Clock
   const current = new Current()
   const started = yield* Deferred.make<void, WireError>()
-  const incomplete = `the gossip data was damaged, and is in ${GossipDirectory.quarantinePath(directory)}. ` +
+  const incomplete =
+    `the gossip data was damaged or lost. Damaged data is in ${GossipDirectory.quarantinePath(directory)}. ` +
     Refill.notice(directory)
   let reported: string | undefined
   let hasLoggedDamage = false
