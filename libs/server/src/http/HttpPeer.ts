@@ -46,9 +46,12 @@ export class HttpPeer {
     const header = headers.get("authorization")!
     const own = Caller.on(this.connection)
     return Effect.mapBoth(this.requests.identify(this.logins()!, header, loginOf(header) ?? noLogin), {
-      // A proxy may add a header of its own. While authorization is off, the certificate then still counts.
-      onSuccess: (proof) =>
-        proof === wrongSoFar && Caller.userOf(own) !== "" ? own : Caller.of(proof, this.connection.remote),
+      onSuccess: (proof) => {
+        const caller = Caller.of(proof, this.connection.remote)
+        if (proof !== wrongSoFar || Caller.userOf(own) === "") return caller
+        // A proxy may add a header of its own. The certificate then counts, but only while authorization is off.
+        return { ...caller, proof: () => this.logins()?.accounts.present()?.isEnabled === false ? own.proof() : proof }
+      },
       onFailure: statusOf
     })
   }
