@@ -102,7 +102,7 @@ export class Kv extends Context.Service<Kv, {
   /**
    * Reads the ranges from this member, all at the same revision. Ranges that are not read before the timeout fail with
    * `Busy`. Keys and values of all results together have at most `answerBytesMax` bytes, or less if the limit of a
-   * reply is lower. Further results are `AnswerTooLarge`.
+   * reply is lower. Results without room are `AnswerTooLarge`.
    */
   readonly read: (
     ops: ReadonlyArray<RangeOp>,

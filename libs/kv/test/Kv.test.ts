@@ -311,6 +311,17 @@ describe("Kv", () => {
       storage.gate.openUnsafe()
     }))
 
+  it.effect("returns a small value after a large one that did not fit", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* openKv()
+      yield* kv.write([put("large", "x".repeat(1000)), put("small", "1")], { timeoutMillis })
+      const results = yield* kv.read(["large", "large", "small"].map((key) => range(key)), {
+        ...stale,
+        answerBytesMax: 1500
+      })
+      assert.deepStrictEqual(results.map(({ _tag }) => _tag), ["Range", "Invalid", "Range"])
+    }))
+
   it.effect("keeps to the requested size limit, whether the rows are in memory or in the storage", () =>
     Effect.gen(function*() {
       const { kv } = yield* openKv()

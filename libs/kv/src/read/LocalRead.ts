@@ -58,8 +58,11 @@ const none: ReadonlyArray<KeyValue> = []
 /** Counts the result for a single key. False if there is no room for it. */
 const spend = (budget: Budget, op: RangeOp, row: Row): boolean => {
   if (!CurrentRow.exists(row)) return true
-  budget.bytes -= sizeOf(op.key.length, row)
-  return budget.bytes >= 0
+  const bytes = sizeOf(op.key.length, row)
+  // A large value that is left out must not take the room of the small ones after it.
+  if (bytes > budget.bytes) return false
+  budget.bytes -= bytes
+  return true
 }
 
 const single = (revision: number, op: RangeOp, row: Row): RangeResult => ({
