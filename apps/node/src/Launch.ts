@@ -1,8 +1,11 @@
 /** Starts a member from its settings. */
+import { Environment } from "@dkv/cli"
 import { DkvNode } from "@dkv/member/node"
 import { Dkv, MemberConfig, MemberStopped } from "@dkv/member"
+import { Metrics } from "@dkv/telemetry"
 import { Context, Effect, Layer, Schema } from "effect"
 import * as OpenPorts from "./OpenPorts.ts"
+import * as OtlpVariables from "./OtlpVariables.ts"
 import type { Settings } from "./Settings.ts"
 import { version } from "./Version.ts"
 
@@ -27,7 +30,12 @@ export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Ef
     const open = OpenPorts.of(settings)
     if (open !== undefined) yield* Effect.logWarning(open)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} has stopped`))
-    const context = yield* Layer.build(DkvNode.layer({ ...DkvNode.fromConfig(settings), version }))
+    const context = yield* Layer.build(
+      DkvNode.layer({ ...DkvNode.fromConfig(settings), version }).pipe(
+        Layer.provide(layerExport(settings)),
+        Layer.provide(Metrics.layerOwn())
+      )
+    )
     const dkv = Context.get(context, Dkv.Dkv)
     yield* Effect.logInfo(`serving clients on ${clients}`)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} stops`))
@@ -42,3 +50,12 @@ export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Ef
     })
   )
 )
+
+/** The code of the exporters is loaded only if there is a collector. */
+const layerExport = ({ name, otlpEndpoint: endpoint }: Settings): Layer.Layer<never> =>
+  Layer.unwrap(Effect.gen(function*() {
+    const variables = OtlpVariables.of(yield* Environment.Variables, { endpoint, name, version })
+    return variables === undefined
+      ? Layer.empty
+      : (yield* Effect.promise(() => import("./OtlpExport.ts"))).layer(variables)
+  }))

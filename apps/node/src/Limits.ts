@@ -16,3 +16,15 @@ export const doubtfulMillis: { readonly [Key in MemberSettings.SettingKey]?: num
   electionTimeout: 100,
   heartbeatInterval: 10
 }
+
+/** Spans that wait for the collector. Further ones are dropped. `OTEL_BSP_MAX_QUEUE_SIZE` changes it. */
+export const otlpQueueSpansMax = 8192
+
+/** Spans in one request. They are encoded in one turn of the event loop. `OTEL_BSP_MAX_EXPORT_BATCH_SIZE` changes it. */
+export const otlpBatchSpansMax = 256
+
+/** After this time a request to the collector has failed. */
+export const otlpRequestMillis = 10_000
+
+/** How long a member that stops waits for the collector. `OTEL_EXPORTER_OTLP_TIMEOUT` changes it. */
+export const otlpStopMillis = 1000

@@ -39,11 +39,8 @@ export const lineOf = (statement: string, outcomes: ReadonlyArray<Outcome>): str
   if (failed.length > 0) return `not ok ${statement} ${summaryOf(failed)}`
   const tests = [passed, skipped].filter((some) => some.length > 0).map(summaryOf).join("; ")
   if (passed.length === 0) return `untested ${statement} ${tests}`.trimEnd()
-  const missing = Statements.missing[statement]
-  const note = missing ?? Statements.restricted[statement]
-  return `${missing === undefined ? "ok" : "not ok"} ${statement} ${
-    note === undefined ? "" : `(in part: ${note}) `
-  }${tests}`
+  const note = Statements.restricted[statement]
+  return `ok ${statement} ${note === undefined ? "" : `(in part: ${note}) `}${tests}`
 }
 
 export const hasFailed = ({ status }: { readonly status: string }): boolean => status === "failed"

@@ -6,11 +6,6 @@ export const all: ReadonlyArray<string> = Object.entries(counts).flatMap(([proje
   Array.from({ length: count }, (_, at) => `${project}.${at + 1}`)
 )
 
-/** Statements that lack a feature. They are `not ok` even if their tests pass. */
-export const missing: Readonly<Record<string, string>> = {
-  "001.24": "roles work, but there are no metrics and no traces"
-}
-
 /** Statements that hold, or are tested, only with a restriction. */
 export const restricted: Readonly<Record<string, string>> = {
   "000.14": "keys are compared with timingSafeEqual, but no test measures the time",

@@ -13,7 +13,7 @@ const line = (statement: string, status: string | undefined, ...tests: ReadonlyA
 describe("an acceptance statement", () => {
   it("is one of 121, and counts only at the start of a name", () => {
     assert.lengthOf(Statements.all, 121)
-    assert.includeMembers([...Statements.all], Object.keys({ ...Statements.missing, ...Statements.restricted }))
+    assert.includeMembers([...Statements.all], Object.keys(Statements.restricted))
     assert.isEmpty(Statements.ofName("unlike 000.1: works"))
   })
 
@@ -29,9 +29,6 @@ describe("an acceptance statement", () => {
   })
 
   it("shows the part that does not hold", () => {
-    for (const each of Object.keys(Statements.missing)) {
-      assert.match(line(each, "passed", "passed"), /^not ok .*in part/)
-    }
     for (const each of Object.keys(Statements.restricted)) assert.match(line(each, "passed", "passed"), /^ok .*in part/)
   })
 })

@@ -60,6 +60,7 @@ const MemberConfigFields = Schema.Struct({
   logLevel: Schema.Literals(logLevels),
   /** Absent for the default, which is `text`. */
   logFormat: Schema.optionalKey(Schema.Literals(logFormats)),
+  otlpEndpoint: Schema.optionalKey(Schema.String),
   /** Certificate files, each with its flag or variable. */
   tls: Schema.Struct({
     files: Schema.Array(Schema.Struct({ flag: Schema.String, path: Schema.String }))
@@ -217,6 +218,7 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_LOG_RETAIN_ENTRIES: String(config.logRetainEntries),
     DKV_LOG_LEVEL: config.logLevel,
     ...config.logFormat !== undefined && { DKV_LOG_FORMAT: config.logFormat },
+    ...config.otlpEndpoint !== undefined && { DKV_OTLP_ENDPOINT: config.otlpEndpoint },
     DKV_FORCE_NEW_CLUSTER: String(config.forceNewCluster),
     DKV_KEEP_LEVEL: String(config.keepLevel ?? false),
     DKV_DISABLE_AUTH: String(config.disableAuth ?? false),

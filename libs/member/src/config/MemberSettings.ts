@@ -293,6 +293,14 @@ export const settings = {
     choices: logFormats,
     description: "Format of the log; with json, each line of the error output is one JSON object"
   },
+  otlpEndpoint: {
+    flag: "otlp-endpoint",
+    variable: "DKV_OTLP_ENDPOINT",
+    type: "text",
+    metavar: "URL",
+    description: "Sends traces and metrics to this OTLP/HTTP collector, such as http://localhost:4318. " +
+      "The standard OTEL_ variables work too"
+  },
   forceNewCluster: {
     flag: "force-new-cluster",
     variable: "DKV_FORCE_NEW_CLUSTER",

@@ -1,4 +1,4 @@
-/** The settings that tune a member: backups, timeouts, the size of its Raft log, and the level and format of its log. */
+/** The settings that tune a member: backups, timeouts, the size of its Raft log, its log, and its collector. */
 import { SizeText, TimeText } from "@dkv/protocol"
 import { Result } from "effect"
 import * as Limits from "../Limits.ts"
@@ -20,6 +20,7 @@ export interface Tuning {
   readonly logRetainEntries: number
   readonly logLevel: LogLevelName
   readonly logFormat?: (typeof logFormats)[number]
+  readonly otlpEndpoint?: string
 }
 
 export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
@@ -30,7 +31,8 @@ export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
       logMaxBytes: yield* size(given, "logMaxBytes", logMaxBytesMin),
       logRetainEntries: yield* count(given, "logRetainEntries", 0),
       logLevel: yield* logLevel(given),
-      ...yield* logFormat(given)
+      ...yield* logFormat(given),
+      ...yield* otlpEndpoint(given)
     }
   })
 
@@ -130,4 +132,21 @@ const logFormat = (given: Given): Result.Result<Pick<Tuning, "logFormat">, Membe
   return format === undefined
     ? wrong(`${given.from("logFormat")} "${text}" is unknown: it is one of ${logFormats.join(", ")}`)
     : Result.succeed({ logFormat: format })
+}
+
+/** `HOST:PORT` alone means plain HTTP. */
+const otlpEndpoint = (given: Given): Result.Result<Pick<Tuning, "otlpEndpoint">, MemberConfigError> => {
+  if (!given.has("otlpEndpoint")) return Result.succeed({})
+  const text = given.text("otlpEndpoint")
+  const url = URL.parse(text.includes("://") ? text : `http://${text}`)
+  const from = given.from("otlpEndpoint")
+  if (url === null || !/^https?:$/.test(url.protocol)) {
+    return wrong(`${from} is no URL of a collector: write it as http://HOST:4318. dkv sends OTLP over HTTP, not gRPC`)
+  }
+  if (url.username !== "" || url.password !== "") {
+    return wrong(`${from} has a login: put that into OTEL_EXPORTER_OTLP_HEADERS`)
+  }
+  // The path of one signal is often pasted for the whole collector.
+  url.pathname = url.pathname.replace(/\/v1\/(traces|metrics)\/?$/, "")
+  return Result.succeed({ otlpEndpoint: url.href })
 }

@@ -90,14 +90,15 @@ const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.Nod
 
 /** Converts the settings of the program `dkv` to options. */
 export const fromConfig = (config: MemberConfig.MemberConfig): Options => {
-  const { initialCluster, logFormat: _logFormat, logLevel: _logLevel, tls: _tls, ...others } = config
+  const { initialCluster, logFormat: _logFormat, logLevel: _logLevel, otlpEndpoint: _otlp, tls: _tls, ...others } =
+    config
   return { ...others, initialCluster: initialCluster.map(({ address, name }) => ({ name, peerAddress: address })) }
 }
 
 /**
  * A durable member with options from a `Config`. Without an argument, it reads the variables of the program `dkv`:
  * `DKV_NAME`, `DKV_DATA_DIR`, `DKV_INITIAL_CLUSTER` and so on (`MemberConfig` has their schema). It ignores
- * `DKV_LOG_LEVEL` and `DKV_LOG_FORMAT`, which are for the program.
+ * `DKV_LOG_LEVEL`, `DKV_LOG_FORMAT` and `DKV_OTLP_ENDPOINT`, which are for the program.
  *
  * **Example** (Variables of the program's own)
  *
