@@ -69,7 +69,10 @@ it.live(
 
       const atLeader = (what: string, holds: (found: Effect.Success<ReturnType<typeof scrape>>) => boolean) =>
         Driver.eventually(what, Effect.map(scrape(leader.clientAddress), Option.liftPredicate(holds)))
-      const first = yield* atLeader("the lease", ({ value }) => value("dkv_leases") === 1)
+      const first = yield* atLeader(
+        "the lease, and the first measurement of the disk",
+        ({ value }) => value("dkv_leases") === 1 && value("dkv_disk_free_bytes") > 0
+      )
       assert.strictEqual(first.value("etcd_debugging_lease_granted_total"), 1)
       assert.sameMembers(first.names, [...listed].filter((name) => !optional.test(name)))
       assert.isAbove(first.value(`dkv_write_stage_duration_seconds_count{stage="commit"}`), 0)
