@@ -8,6 +8,7 @@ import type { Scope } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import type { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
+import * as Audit from "./Audit.ts"
 import * as BackupStream from "./BackupStream.ts"
 import * as Batches from "./Batches.ts"
 import type { Call, Shared } from "./Call.ts"
@@ -76,13 +77,13 @@ class CallerCalls implements Calls {
     return Locks.make(this.call)
   }
   get members(): Members.Members {
-    return Rights.guard(this.call, Rights.members, Members.make(this.call))
+    return Rights.guard(this.call, Rights.members, Audit.members(this.call, Members.make(this.call)))
   }
   get users(): Users.Users {
-    return Rights.guard(this.call, Rights.users, Users.make(this.call))
+    return Rights.guard(this.call, Rights.users, Audit.users(this.call, Users.make(this.call)))
   }
   get maintenance(): Maintenance.Maintenance {
-    return Rights.guard(this.call, Rights.maintenance, Maintenance.make(this.call))
+    return Rights.guard(this.call, Rights.maintenance, Audit.maintenance(this.call, Maintenance.make(this.call)))
   }
   get sessions(): Sessions.Sessions {
     return Rights.guard(this.call, Rights.sessions, Sessions.make(this.call))

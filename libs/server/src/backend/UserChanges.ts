@@ -1,4 +1,4 @@
-/** Checks a change of users and roles, makes it, and logs who has made it. */
+/** Checks a change of users and roles, and makes it. */
 import { Access } from "@dkv/kv"
 import type { AccessChange } from "@dkv/kv"
 import { Limits as WireLimits } from "@dkv/protocol"
@@ -25,7 +25,6 @@ export const run = Effect.fnUntraced(function*(
   if ("role" in wanted) yield* checkName(wanted.role)
   if (wanted._tag === "Enable") yield* prepareEnabling(call, user)
   yield* apply(call, yield* commandOf(call, wanted))
-  yield* Effect.logInfo(logLine(wanted, user))
 })
 
 const commandOf = Effect.fnUntraced(function*(
@@ -94,17 +93,3 @@ const checkName = (name: string): Effect.Effect<void, BackendError> =>
       }" is no name: it has 1 to ${WireLimits.userBytesMax} bytes, no blanks around it, and no control characters`
     )
     : Effect.void
-
-/** Without passwords, and with names as JSON, which cannot imitate other lines. */
-const logLine = (wanted: Admin.AccessChange, caller: Access.Caller): string => {
-  const names = [
-    ..."user" in wanted ? [`user ${JSON.stringify(wanted.user)}`] : [],
-    ..."role" in wanted ? [`role ${JSON.stringify(wanted.role)}`] : []
-  ]
-  const by = caller === undefined
-    ? "this program"
-    : Access.isNamed(caller)
-    ? JSON.stringify(caller)
-    : "a client without a login"
-  return `users and roles: ${[wanted._tag, ...names].join(" ")}, by ${by}`
-}
