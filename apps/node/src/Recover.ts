@@ -131,7 +131,7 @@ export const command = Command.make(
           })
       )
       yield* Console.log(
-        `${survivor.name} is the only member of cluster ${clusterId} now: start it as usual, and add others with dkvctl member-join`
+        `the recovery is complete. ${survivor.name} is the only member of cluster ${clusterId} now: start it as usual, and add others with dkvctl member-join`
       )
     },
     Effect.scoped,

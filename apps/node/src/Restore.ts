@@ -36,7 +36,7 @@ export const command = Command.make(
       )
       const others = initialCluster.map((listed) => listed.name).filter((other) => other !== name)
       yield* Console.log(
-        `${dataDirectory} has revision ${about.revision} of ${about.savedAt} now, as cluster ${clusterId}: start ${name} as usual` +
+        `the restore is complete. ${dataDirectory} has revision ${about.revision} of ${about.savedAt} now, as cluster ${clusterId}: start ${name} as usual` +
           (others.length === 0 ? "" : `, and ${others.join(", ")} with empty data directories`)
       )
     },

@@ -21,6 +21,7 @@ import type { Parts } from "./Parts.ts"
 import * as DisableAuth from "./repair/DisableAuth.ts"
 import * as LeaseForwarding from "./run/LeaseForwarding.ts"
 import * as MemberIdentity from "./identity/MemberIdentity.ts"
+import * as MemberNames from "./identity/MemberNames.ts"
 import * as MemberOptions from "./config/MemberOptions.ts"
 import * as MemoryParts from "./MemoryParts.ts"
 import * as TakeOver from "./repair/TakeOver.ts"
@@ -75,6 +76,7 @@ export const layer = <E, R>(
     return composed(full, parts, self)
   })).pipe(
     Layer.provide(Layer.mergeAll(parts.record, Layer.provideMerge(Control.Control.layer, parts.peerPort))),
+    Layer.provide(MemberNames.layer()),
     Layer.provide(Metrics.layerOwn())
   )
 

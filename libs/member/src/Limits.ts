@@ -91,7 +91,10 @@ export const recordBytesMax = 256 * 1024
 /** A leader that stops waits this many election timeouts for another member to take over. Then it stops anyway. */
 export const handoverElectionTimeouts = 2
 
-/** How often a member checks for a new leader, to log it. */
+/** Names of members that are kept for the log. The one that was not seen for longest is dropped, and logged by its id. */
+export const memberNamesMax = 1024
+
+/** How often a member checks for a new leader and for changes of members, to log them. */
 export const leaderCheckMillis = 250
 
 /** A member logs a warning after this many election timeouts without a leader. */

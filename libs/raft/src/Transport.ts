@@ -11,6 +11,10 @@ export interface Peer {
   readonly id: MemberId
   /** `host:port`, or another form that the layer understands. */
   readonly address: string
+  /** Only for the log. */
+  readonly name?: string
+  /** Only for the log: it was removed, or another member is taking its place. So it may be down. */
+  readonly isLeaving?: boolean
 }
 
 /** `raft`: small, urgent messages, in order. `bulk`: snapshots, on a separate connection. */

@@ -73,6 +73,10 @@ export const Refusal = {
 } as const
 export type Refusal = keyof typeof Refusal
 
+/** Whether members refuse each other like this for a moment while one of them starts, joins, leaves or is replaced. */
+export const isUsual = (refusal: string | undefined): boolean =>
+  refusal === "NotReady" || refusal === "Unknown" || refusal === "Removed" || refusal === "WrongMember"
+
 export interface Refused {
   readonly reason: Refusal
   readonly message: string

@@ -101,6 +101,12 @@ export const removedMax = 1_024
 export const logBurst = 10
 export const logMillis = 1_000
 
+/**
+ * A peer that cannot be reached for this long gets a warning in the log. A shorter time is usual when it restarts, joins
+ * or leaves.
+ */
+export const unreachableMillis = 10_000
+
 /** The same line is not repeated within this time. The last `logRemembered` lines are compared. */
 export const logRepeatMillis = 60_000
 export const logRemembered = 100

@@ -15,11 +15,12 @@
  * other frames, the peer sends pongs while it receives those frames.
  */
 import { type Transport, Wakeup } from "@dkv/raft"
-import { Deferred, Effect, Exit, Option, Random } from "effect"
+import { Clock, Deferred, Effect, Exit, Option, Random } from "effect"
 import type { Scope } from "effect"
 import { ConnectionError } from "./Connection.ts"
 import type { Connection } from "./Connection.ts"
 import { FrameType } from "./Frame.ts"
+import { isUsual } from "./Handshake.ts"
 import type { Hello, Refusal } from "./Handshake.ts"
 import {
   bulkIdlePings,
@@ -28,9 +29,11 @@ import {
   redialMillis,
   silentPingsMax,
   steadyPings,
+  unreachableMillis,
   writeBytesMax
 } from "./Limits.ts"
 import type { LogLimit } from "./LogLimit.ts"
+import * as Monotonic from "./Monotonic.ts"
 import { Outbox } from "./Outbox.ts"
 import type { DialError, PeerPort } from "./PeerPort.ts"
 
@@ -45,6 +48,8 @@ export interface Events {
   /** Once for each `onUp`. */
   readonly onDown: () => void
   readonly log: LogLimit
+  /** Whether the peer is expected to be down. Then failures are not logged. */
+  readonly isLeaving?: () => boolean
 }
 
 /** The state of one link. Mutable: `run` owns it, senders call `send`, the timer of the transport calls `tick`. */
@@ -138,7 +143,10 @@ export const run = Effect.fnUntraced(function*(
   hello: Omit<Hello, "versions">,
   events: Events
 ) {
+  const clock = yield* Clock.Clock
   let pauseMillis: number = redialMillis.first
+  /** When to warn about the present outage, or `Infinity` after the warning. */
+  let warnAt = Infinity
   while (!link.closing) {
     if (link.lane === "bulk" && link.outbox.isEmpty) {
       link.state = "Idle"
@@ -152,11 +160,17 @@ export const run = Effect.fnUntraced(function*(
     link.outbox.clear()
     if (error._tag === "ConnectionError" && link.pings >= steadyPings) pauseMillis = redialMillis.first
     link.state = "Waiting"
+    const now = Monotonic.millis(clock)
+    const isLeaving = events.isLeaving?.() === true
+    const what = `No ${link.lane} connection to member ${link.peer.id}`
+    if (link.failure === undefined) warnAt = now + unreachableMillis
     if (link.failure !== error.message) {
       link.failure = error.message
-      // At each start of a cluster some members begin before others.
-      const level = error._tag === "DialError" && error.refusal === "NotReady" ? "Info" : "Warn"
-      yield* events.log(`No ${link.lane} connection to member ${link.peer.id}: ${error.message}`, level)
+      if (!isLeaving) yield* events.log(`${what}: ${error.message}`, mayPass(error) ? "Info" : "Warn")
+    }
+    if (now >= warnAt && !isLeaving) {
+      warnAt = Infinity
+      yield* events.log(`${what} for ${unreachableMillis / 1000} s: ${error.message}`)
     }
     const spread = yield* Random.next
     const kicked = yield* Effect.timeoutOption(link.kicked.wait, pauseMillis * (1 - spread / 2))
@@ -216,6 +230,10 @@ const write = Effect.fnUntraced(function*(
     link.outbox.release(frames)
   }
 })
+
+/** Whether a restart of the peer, or a change of members, explains the error. */
+const mayPass = (error: DialError | ConnectionError): boolean =>
+  error._tag === "DialError" ? error.reason === "Unreachable" || isUsual(error.refusal) : error.reason === "Closed"
 
 const longestPauseMillis = (error: DialError | ConnectionError): number =>
   error._tag === "ConnectionError" || error.refusal === undefined || passing.has(error.refusal)

@@ -76,8 +76,10 @@ export const make = Effect.fnUntraced(function*(
   const unidentified = new Set<Deferred.Deferred<never, ConnectionError>>()
 
   const refuse = Effect.fnUntraced(function*(connection: Connection.Connection, hello: Hello, refused: Refused) {
-    if (refused.reason !== "NotReady") {
-      yield* log(`Refused a ${hello.kind} connection from ${hello.from}: ${refused.reason}, ${refused.message}`)
+    // The other side logs each refusal, and warns if a usual one lasts.
+    if (refused.reason !== "NotReady" && refused.reason !== "WrongMember") {
+      const level = Handshake.isUsual(refused.reason) ? "Info" : "Warn"
+      yield* log(`Refused a ${hello.kind} connection from ${hello.from}: ${refused.reason}, ${refused.message}`, level)
     }
     const code = Handshake.Refusal[refused.reason]
     yield* Handshake.sendAnswer(connection, { code, versions, version: 0, message: refused.message })

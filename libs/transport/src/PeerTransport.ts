@@ -70,7 +70,8 @@ const make = Effect.fnUntraced(function*(identity: Identity) {
         {
           onUp: () => up(true),
           onDown: () => up(false),
-          log
+          log,
+          isLeaving: () => peers.get(peer.id)?.isLeaving === true
         }
       ).pipe(
         Effect.tapDefect((defect) => Effect.logError(`The ${link.lane} link to member ${peer.id} has failed`, defect)),

@@ -220,3 +220,10 @@ export const encodeRequest = request.encode
 export const encodeAnswer = answer.encode
 export const decodeRequest = (bytes: Uint8Array) => Effect.fromResult(request.decode(bytes))
 export const decodeAnswer = (bytes: Uint8Array) => Effect.fromResult(answer.decode(bytes))
+
+/** The members whose id and name a message has. */
+export const membersIn = (message: Request | Answer): ReadonlyArray<{ readonly id: string; readonly name: string }> => [
+  ..."configuration" in message ? message.configuration.members : [],
+  ..."member" in message ? [message.member] : [],
+  ..."memberId" in message && "name" in message ? [{ id: message.memberId, name: message.name }] : []
+]

@@ -1,6 +1,7 @@
 /** Requests to other members by address, outside the connections of raft. */
 import { Control } from "@dkv/transport"
 import { Effect } from "effect"
+import * as MemberNames from "../identity/MemberNames.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 
 /** The reason why there is no usable answer. Only for people to read. */
@@ -14,7 +15,10 @@ export const ask = Effect.fnUntraced(
   function*(address: string, request: ControlMessage.Request, timeoutMillis: number) {
     const control = yield* Control.Control
     const bytes = yield* control.call(address, ControlMessage.encodeRequest(request), timeoutMillis)
-    return yield* ControlMessage.decodeAnswer(bytes)
+    const answer = yield* ControlMessage.decodeAnswer(bytes)
+    const names = yield* MemberNames.Current
+    names.note(ControlMessage.membersIn(answer))
+    return answer
   },
   Effect.mapError((error): Silence => ({ _tag: "Silence", message: error.message }))
 )

@@ -157,10 +157,9 @@ const rejoin = Effect.fnUntraced(function*(
   const { clusterId, configuration, isNew } = rejoin
   const { name } = self.options
   yield* Effect.logInfo(
-    (isNew
-      ? `${name} joins cluster ${clusterId}`
-      : `the data of ${name} is missing: it returns to cluster ${clusterId}`) +
-      ` as member ${memberId}, first as a learner`
+    isNew
+      ? `${name} joins cluster ${clusterId}, first as a learner`
+      : `the data of ${name} is missing: it returns to cluster ${clusterId} with a new id, as ${name} (member ${memberId}), first as a learner`
   )
   yield* self.initialise({ clusterId, founding: Option.none(), pending: [], contacts: contactsOf(configuration) })
   return true

@@ -57,7 +57,7 @@ export const readmit = Effect.fnUntraced(function*(
   if (alive !== undefined) {
     return ControlMessage.refused(
       "InUse",
-      `${member.name} still answers as member ${alive.id}, and two members cannot have the same name. If it is down, wait until the leader notices`
+      `${member.name} (member ${alive.id}) still answers, and two members cannot have the same name. If it is down, wait until the leader notices`
     )
   }
   const voter = former.find((other) => Configuration.isVoter(configuration, other.id))

@@ -17,6 +17,7 @@ import { newest } from "./Decision.ts"
 import * as Limits from "../Limits.ts"
 import { contactsOf } from "../identity/MemberIdentity.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
+import * as MemberNames from "../identity/MemberNames.ts"
 import * as PeerSearch from "./PeerSearch.ts"
 import * as Relocation from "./Relocation.ts"
 
@@ -33,7 +34,17 @@ export const layer = (
       const { contacts, memberId } = self.record()
       // At this member's own address, the others have listed its former id, if it has lost its data.
       addresses.name(contacts.filter(({ peerAddress }) => peerAddress !== self.options.peerAddress))
-      const apply = oneAtATime.withPermit(Effect.suspend(() => transport.setPeers(addresses.peers(memberId))))
+      const names = yield* MemberNames.Current
+      names.note([{ id: memberId, name: self.options.name }])
+      let leaving: ReadonlySet<MemberId> = new Set()
+      // Before it has the configuration, this member recognises its former id by the name.
+      const marked = (peer: Transport.Peer): Transport.Peer => ({
+        ...peer,
+        isLeaving: leaving.has(peer.id) || names.nameOf(peer.id) === self.options.name
+      })
+      const apply = oneAtATime.withPermit(
+        Effect.suspend(() => transport.setPeers(addresses.peers(memberId).map(marked)))
+      )
       const announce = yield* Relocation.announcer(self)
       const connected = new Set<MemberId>()
 
@@ -56,7 +67,7 @@ export const layer = (
           const at = found.filter((other) => other.answer.memberId === answer.memberId).map(({ address }) => address)
           const expected = addresses.addressOf(answer.memberId)
           if (addresses.find(answer.memberId, at)) {
-            yield* Effect.logInfo(`${answer.name} (member ${answer.memberId}) has moved from ${expected} to ${at[0]}`)
+            yield* Effect.logInfo(`${answer.name} has moved from ${expected} to ${at[0]}`)
           }
         }
         yield* apply
@@ -82,6 +93,8 @@ export const layer = (
         setPeers: (peers) =>
           Effect.suspend(() => {
             addresses.configure(peers)
+            names.note(peers)
+            leaving = new Set(peers.filter(({ isLeaving }) => isLeaving).map(({ id }) => id))
             return apply
           })
       })

@@ -121,7 +121,7 @@ export const accept = Effect.fnUntraced(function*(
       )
     }
     if (self.addresses.find(id, [peerAddress])) {
-      yield* Effect.logInfo(`${name} (member ${id}) has moved from ${expected} to ${peerAddress}`)
+      yield* Effect.logInfo(`${name} has moved from ${expected} to ${peerAddress}`)
     }
   }
   if (role === "Leader" && entry.peerAddress !== peerAddress) {

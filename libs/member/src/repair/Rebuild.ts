@@ -234,7 +234,7 @@ const startAnew = Effect.fnUntraced(function*<E, R>(
   yield* Effect.logWarning(
     `the ${
       damage.message === removal ? "former" : "damaged"
-    } data of ${self.options.name} was moved to damaged/: it returns as member ${newId} in place of ${memberId}, first as a learner`
+    } data of ${self.options.name} (member ${memberId}) was moved to damaged/: it returns with a new id, as ${self.options.name} (member ${newId}), first as a learner`
   )
 })
 

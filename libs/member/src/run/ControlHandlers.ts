@@ -12,6 +12,7 @@ import * as LostDisk from "../membership/LostDisk.ts"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import type { Answer, Request } from "../control/ControlMessage.ts"
 import * as LeaseForwarding from "./LeaseForwarding.ts"
+import * as MemberNames from "../identity/MemberNames.ts"
 import * as Limits from "../Limits.ts"
 import * as Peers from "../control/Peers.ts"
 import type { Record } from "../identity/MemberRecord.ts"
@@ -52,6 +53,8 @@ export const answer = Effect.fnUntraced(function*(self: MemberIdentity, request:
   Control.Control
 > {
   if (request.version !== ControlMessage.version) return unsupported
+  const names = yield* MemberNames.Current
+  names.note(ControlMessage.membersIn(request))
   switch (request._tag) {
     case "Probe":
       if (request.removedId === self.record().memberId) yield* RemovalWatch.note(self)
@@ -109,7 +112,7 @@ const statusOf = (self: MemberIdentity): Effect.Effect<RaftNode.Status | undefin
 const otherMember = (self: MemberIdentity): Answer =>
   ControlMessage.refused(
     "OtherMember",
-    `this address belongs to member ${self.record().memberId} (${self.options.name}) now`
+    `this address belongs to ${self.options.name} (member ${self.record().memberId}) now`
   )
 
 const adopt = Effect.fnUntraced(function*(

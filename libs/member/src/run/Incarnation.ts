@@ -20,6 +20,7 @@ import * as Relocation from "../membership/Relocation.ts"
 import * as RemovalWatch from "../repair/RemovalWatch.ts"
 import * as Admission from "../membership/Admission.ts"
 import * as LeaderLog from "./LeaderLog.ts"
+import * as MembershipLog from "./MembershipLog.ts"
 import * as Rebuild from "../repair/Rebuild.ts"
 import * as StateComparison from "../repair/StateComparison.ts"
 
@@ -69,7 +70,10 @@ export const open = Effect.fnUntraced(
 
     yield* Effect.forkScoped(Founding.send(self))
     yield* Effect.forkScoped(Relocation.announce(self, node))
-    yield* Effect.forkScoped(LeaderLog.run(node, electionTimeoutMillis))
+    const isNew = !record.hasLog && Option.isNone(record.founding)
+    yield* Effect.forkScoped(
+      LeaderLog.run(node, electionTimeoutMillis, MembershipLog.make(isNew, (yield* node.status).configuration))
+    )
     const removal = yield* Effect.forkScoped(RemovalWatch.run(self, node, electionTimeoutMillis))
     const pending = yield* Effect.forkScoped(Effect.andThen(Admission.admitPending(self, node), Effect.never))
     const failures: ReadonlyArray<Effect.Effect<never, unknown>> = [

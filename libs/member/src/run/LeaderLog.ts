@@ -1,20 +1,22 @@
 /** Log lines about the leader. */
 import { Monotonic } from "@dkv/protocol"
-import { Configuration } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
 import * as Limits from "../Limits.ts"
 
 /**
  * Logs each change of the leader, and a warning when there has been no leader for longer than an election should take.
+ * `onStatus` gets each status that is read for this.
  */
 export const run = Effect.fnUntraced(
-  function*(node: RaftNode.RaftNode["Service"], electionTimeoutMillis: number): Effect.fn.Return<never> {
+  function*(
+    node: RaftNode.RaftNode["Service"],
+    electionTimeoutMillis: number,
+    onStatus: (status: RaftNode.Status) => Effect.Effect<void> = () => Effect.void
+  ): Effect.fn.Return<never> {
     let reported = ""
     let lostAt: number | undefined
-    while (true) {
-      yield* Effect.sleep(Limits.leaderCheckMillis)
-      const { configuration, leader, term } = yield* node.status
+    const logLeader = Effect.fnUntraced(function*({ configuration, leader, term }: RaftNode.Status) {
       const now = yield* Monotonic.now
       if (Option.isNone(leader)) {
         lostAt ??= now
@@ -26,16 +28,19 @@ export const run = Effect.fnUntraced(
               "If some have new addresses, list these in --initial-cluster"
           )
         }
-        continue
+        return
       }
       lostAt = undefined
       const seen = `${leader.value} ${term}`
-      if (seen === reported) continue
+      if (seen === reported) return
       reported = seen
-      // A member that was just added may not have received the configuration yet.
-      const name = Configuration.find(configuration, leader.value)?.name
-      const member = name === undefined ? `member ${leader.value}` : `${name} (member ${leader.value})`
-      yield* Effect.logInfo(`${leader.value === node.id ? name ?? member : member} leads in term ${term}`)
+      yield* Effect.logInfo(`member ${leader.value} leads in term ${term}`)
+    })
+    while (true) {
+      yield* Effect.sleep(Limits.leaderCheckMillis)
+      const status = yield* node.status
+      yield* logLeader(status)
+      yield* onStatus(status)
     }
   }
 )

@@ -14,6 +14,7 @@ import * as Damage from "../repair/Damage.ts"
 import type { DkvError } from "../DkvError.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
 import * as Incarnation from "./Incarnation.ts"
+import * as MemberNames from "../identity/MemberNames.ts"
 import * as Limits from "../Limits.ts"
 import type { Parts } from "../Parts.ts"
 import * as Rebuild from "../repair/Rebuild.ts"
@@ -36,6 +37,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
   const stopped = yield* Deferred.make<never, MemberStopped>()
   const leader = yield* PubSub.sliding<Option.Option<string>>({ capacity: 1, replay: 1 })
   const events = yield* PubSub.sliding<RaftNode.Event>(Limits.eventsMax)
+  const names = yield* MemberNames.Current
   let current: Incarnation.Incarnation | undefined
   let last: RaftNode.Status | undefined
   let eventsBefore = 0
@@ -90,7 +92,9 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     if (current !== undefined) last = yield* current.node.status
     current = undefined
     ended = reason.message
-    yield* Effect.logError(`${options.name} has stopped: ${reason.message}`)
+    yield* Effect.logWithLevel(reason.reason === "Removed" ? "Info" : "Error")(
+      `${options.name} has stopped: ${reason.message}`
+    )
     self.setNode(undefined)
     yield* PubSub.publish(leader, Option.none())
     yield* Deferred.fail(stopped, reason)
@@ -115,8 +119,10 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     Effect.catchCause((cause) => {
       if (Cause.hasInterruptsOnly(cause)) return Effect.void
       const error = Cause.squash(cause)
-      const message = error instanceof Error ? error.message : String(error)
-      return stop(error instanceof MemberStopped ? error : new MemberStopped({ message, cause: error }))
+      // A program prints this message itself, as its last line.
+      const message = names.replaceIds(error instanceof Error ? error.message : String(error))
+      const isKept = error instanceof MemberStopped && (error.message === message || error.reason !== undefined)
+      return stop(isKept ? error : new MemberStopped({ message, cause: error }))
     }),
     Effect.forkIn(scope)
   )

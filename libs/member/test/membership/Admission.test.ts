@@ -82,6 +82,6 @@ describe("join", () => {
       )
       yield* TestClock.adjust("10 seconds")
       assert.isFalse(yield* isUp(twin))
-      assert.match(lines.join("\n"), /dkv-1 still answers as member/)
+      assert.match(lines.join("\n"), /dkv-1 \(member \w+\) still answers/)
     }))
 })

@@ -56,7 +56,7 @@ export class DamagedState {
 
   private get name(): string {
     const { configuration, id } = this.core
-    return `${Configuration.find(configuration, id)?.name ?? "this member"} (member ${id})`
+    return Configuration.find(configuration, id)?.name ?? `member ${id}`
   }
 
   /**

@@ -28,7 +28,7 @@ import type { Transfer } from "../peer/SnapshotSender.ts"
 import type { ProposalLatency } from "../ProposalLatency.ts"
 import type { StateMachine } from "../StateMachine.ts"
 import * as StopReason from "../StopReason.ts"
-import type { Transport } from "../Transport.ts"
+import type { Peer, Transport } from "../Transport.ts"
 import type { Wakeup } from "../actor/Wakeup.ts"
 
 /** Keeps the log after `index`, until too many bytes were appended since. */
@@ -107,13 +107,18 @@ export const now = (member: { readonly clock: Clock.Clock }): number => Monotoni
  */
 export const peers = (member: NodeContext, known: ReadonlyMap<MemberId, string> = new Map()) => {
   const { configurations, id, lacksConfiguration, progress } = member.core
-  const found = new Map<MemberId, string>()
-  for (const other of progress.keys()) if (known.has(other)) found.set(other, known.get(other)!)
-  const named = lacksConfiguration ? [member.applier.head()] : configurations
-  for (const { configuration } of named) {
-    for (const { id: other, peerAddress } of configuration.members) if (other !== id) found.set(other, peerAddress)
+  const found = new Map<MemberId, Peer>()
+  for (const other of progress.keys()) {
+    if (known.has(other)) found.set(other, { id: other, address: known.get(other)!, isLeaving: true })
   }
-  return Array.from(found, ([id, address]) => ({ id, address }))
+  const named = lacksConfiguration ? [member.applier.head()] : configurations
+  for (const { configuration: { members } } of named) {
+    for (const { id: other, name, peerAddress } of members) {
+      const isLeaving = members.some(({ replaces }) => replaces === other)
+      if (other !== id) found.set(other, { id: other, address: peerAddress, name, isLeaving })
+    }
+  }
+  return [...found.values()]
 }
 
 /** Runs an actor of the member. If it fails, the member stops. An interruption is its normal end. */

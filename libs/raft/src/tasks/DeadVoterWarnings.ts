@@ -20,7 +20,7 @@ export const run = (member: NodeContext): Effect.Effect<never> =>
 const describe = ({ core }: NodeContext, id: MemberId, isSilent: boolean): string => {
   const { configuration } = core
   const { deadMemberMillis, deadMembers } = configuration.settings
-  const name = `voter ${Configuration.find(configuration, id)?.name ?? "that has left"} (${id})`
+  const name = `voter ${Configuration.find(configuration, id)?.name ?? id}`
   if (!isSilent) return `${name} answers again`
   return `${name} has not answered for ${
     Duration.format(Duration.millis(deadMemberMillis))

@@ -31,7 +31,10 @@ describe("a voter that is dead", () => {
       assert.deepStrictEqual(lines, [])
       yield* TestClock.adjust(3000)
       assert.strictEqual(lines.length, 1)
-      assert.match(lines[0]!, new RegExp(`${dead!.id}.* has not answered for 20s.* Start it again`))
+      assert.match(
+        lines[0]!,
+        new RegExp(`voter dkv-${parseInt(dead!.id, 16)} has not answered for 20s.* Start it again`)
+      )
       assert.include(lines[0]!, "If a learner is ready, it takes its place now")
       const { configuration } = yield* other!.node.status
       assert.notInclude(configuration.voters, dead!.id)
@@ -54,7 +57,7 @@ describe("a voter that is dead", () => {
       assert.strictEqual(lines.length, 1)
       cluster.network.heal()
       yield* TestClock.adjust(3000)
-      assert.match(lines[1]!, new RegExp(`${away!.id}.* answers again`))
+      assert.match(lines[1]!, new RegExp(`voter dkv-${parseInt(away!.id, 16)} answers again`))
       assert.strictEqual(lines.length, 2)
       assert.include((yield* leader.node.status).configuration.voters, away!.id)
     }).pipe(warnings(lines))
