@@ -1,7 +1,7 @@
 /** Requests to other members by address, outside the connections of raft. */
 import { Control } from "@dkv/transport"
 import { Effect } from "effect"
-import * as MemberNames from "../identity/MemberNames.ts"
+import * as MemberNames from "./MemberNames.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 
 /** The reason why there is no usable answer. Only for people to read. */

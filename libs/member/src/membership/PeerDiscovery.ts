@@ -17,7 +17,7 @@ import { newest } from "./Decision.ts"
 import * as Limits from "../Limits.ts"
 import { contactsOf } from "../identity/MemberIdentity.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
-import * as MemberNames from "../identity/MemberNames.ts"
+import * as MemberNames from "../control/MemberNames.ts"
 import * as PeerSearch from "./PeerSearch.ts"
 import * as Relocation from "./Relocation.ts"
 

@@ -2,7 +2,7 @@
 import { Configuration } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
-import * as MemberNames from "../identity/MemberNames.ts"
+import * as MemberNames from "../control/MemberNames.ts"
 
 /**
  * Returns a function that takes each new status of a member, and logs what has changed. `isNew` is for a member that

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { MemberNames } from "../../src/identity/MemberNames.ts"
+import { MemberNames } from "../../src/control/MemberNames.ts"
 import * as Limits from "../../src/Limits.ts"
 
 const idOf = (number: number): string => number.toString(16).padStart(16, "0")
