@@ -211,6 +211,7 @@ export class FakeCluster {
         )
         : Stream.fromIterable(this.backup)
     )),
+    staleBackup: Stream.suspend(() => this.service.backup),
     members: this.answer(() => listView),
     staleMembers: () => this.answer(() => new Admin.MemberListView({ ...listView, members: [memberView(0, true)] })),
     join: (join) =>

@@ -256,6 +256,9 @@ const make = Effect.fnUntraced(function*(options: Options) {
         (client, timeoutMillis) => client.Compact({ revision: Option.fromNullishOr(revision), timeoutMillis })
       ),
     backup: Stream.suspend(() => adminCalls.stream(order(), (client) => client.Backup({ timeoutMillis }))),
+    staleBackup: Stream.suspend(() =>
+      adminCalls.stream(order(), (client) => client.Backup({ stale: true, timeoutMillis }))
+    ),
     status: admin(false, undefined, (client) => client.Status()),
     ...MemberCalls.make(admin)
   }))

@@ -159,6 +159,8 @@ export class Client extends Context.Service<Client, AccessCalls & {
    * a whole backup. `dkv restore` makes a new cluster from the file.
    */
   readonly backup: Stream.Stream<Uint8Array, ClientError>
+  /** The same from the state of one member alone. It works without a majority, and may miss acknowledged writes. */
+  readonly staleBackup: Stream.Stream<Uint8Array, ClientError>
   /** The status of the first member that answers, beginning with the endpoint in use. */
   readonly status: Effect.Effect<Admin.StatusView, ClientError>
   readonly members: (

@@ -48,6 +48,7 @@ const ofService: Readonly<Record<keyof Service, Call>> = {
   watch: (client) => Stream.runHead(client.watch({ key: "k", afterRevision: 1 })),
   follow: (client) => Stream.runHead(client.follow({ key: "k" })),
   compact: (client) => refused(client.compact(1)),
+  staleBackup: (client) => Effect.ignore(Stream.runDrain(client.staleBackup)),
   backup: (client) => Effect.ignore(Stream.runDrain(client.backup)),
   status: (client) => client.status,
   members: (client) => client.members(),

@@ -151,9 +151,9 @@ const make = Effect.gen(function*() {
     ...watches === undefined ? {} : { watches },
     ...reader.access === undefined ? {} : { accounts: AccountCalls.make(raft, reader.access, change) },
     ...backup === undefined ? {} : {
-      backup: (about, { timeoutMillis }) =>
+      backup: (about, { stale, timeoutMillis }) =>
         Stream.unwrap(Effect.as(
-          raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }),
+          stale === true ? Effect.void : raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }),
           Stream.mapError(backup(about), stopped)
         ))
     },

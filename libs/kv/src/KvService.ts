@@ -92,11 +92,12 @@ export class Kv extends Context.Service<Kv, {
 
   /**
    * The state as the bytes of a backup, with all writes that were acknowledged before the call. It stays as it was at
-   * the beginning until the stream ends, which takes disk space while writes go on.
+   * the beginning until the stream ends, which takes disk space while writes go on. With `stale` it needs no leader, and
+   * may miss writes.
    */
   readonly backup?: (
     about: { readonly member: string; readonly version: string },
-    options: { readonly timeoutMillis: number }
+    options: { readonly timeoutMillis: number; readonly stale?: boolean | undefined }
   ) => Stream.Stream<Uint8Array, RaftError>
 
   /**

@@ -207,7 +207,7 @@ export const spaceGrowthFactor = 2
 export const spaceOverheadBytes = 64
 
 /** The leader warns when this share of the space is in use, and again after this time. */
-export const spaceWarningShare = 0.8
+export const spaceWarningShare: number = WireLimits.spaceWarningShare
 export const spaceWarningMillis: number = 60 * 60 * 1000
 
 /**

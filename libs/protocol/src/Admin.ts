@@ -347,7 +347,13 @@ export const group = RpcGroup.make(
   Rpc.make("Logout", { payload: { token: Schema.Uint8Array, timeoutMillis }, success: Schema.Void, error: AdminError }),
   /**
    * The state of the member that answers, as the bytes of a backup (`BackupFile`). It has all writes that were
-   * acknowledged before the call. Members of protocol version 1 do not know this call.
+   * acknowledged before the call. With `stale` it needs no leader, and may miss some. Members of protocol version 1 do not
+   * know this call, and older versions ignore `stale`.
    */
-  Rpc.make("Backup", { payload: { timeoutMillis }, success: Schema.Uint8Array, error: AdminError, stream: true })
+  Rpc.make("Backup", {
+    payload: { stale: Schema.optionalKey(Schema.Boolean), timeoutMillis },
+    success: Schema.Uint8Array,
+    error: AdminError,
+    stream: true
+  })
 )

@@ -106,7 +106,7 @@ const ofMajority = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray
       "NoMajority",
       missing,
       `The cluster has no majority and takes no writes: ${without}.`,
-      "Start the missing voters. If they are lost for good, run dkv recover on a survivor."
+      "Start the missing voters. If they are lost for good, run dkvctl backup save --stale, and then dkv recover on a survivor."
     )
   }
   if (!statuses.some(hasLeader)) {

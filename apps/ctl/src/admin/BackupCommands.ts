@@ -2,7 +2,7 @@
 import { HomePath } from "@dkv/cli"
 import { BackupFile, Monotonic } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
-import { Argument, Command } from "effect/cli"
+import { Argument, Command, Flag } from "effect/cli"
 import { createHash } from "node:crypto"
 import * as Answer from "../Answer.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
@@ -53,13 +53,25 @@ const counted = <E>(source: Stream.Stream<Uint8Array, E>, use: (bytes: number) =
 
 export const backupSave = Command.make(
   "backup-save",
-  { file: file("Where to write the backup. An existing file is replaced once the new one is whole") },
+  {
+    file: file("Where to write the backup. An existing file is replaced once the new one is whole"),
+    stale: Flag.Boolean("stale").pipe(
+      Flag.withDescription(
+        "Save the state of the member at the endpoint alone: works without a majority, and may miss acknowledged writes"
+      ),
+      Flag.withDefault(false)
+    )
+  },
   (given) =>
     Session.run(Effect.fnUntraced(function*({ endpoints, format }, cluster) {
       const path = yield* pathOf(given.file)
       let bytes = 0
       // It is read back before it gets its name.
-      const write = WholeFile.write(path, counted(cluster.backup, (sum) => void (bytes = sum)), read)
+      const write = WholeFile.write(
+        path,
+        counted(given.stale ? cluster.staleBackup : cluster.backup, (sum) => void (bytes = sum)),
+        read
+      )
       // A backup comes from one member. If that is lost, the client begins with another one.
       const about = yield* Effect.retry(write, {
         times: endpoints.length - 1,

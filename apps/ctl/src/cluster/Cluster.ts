@@ -126,6 +126,8 @@ export class Cluster extends Context.Service<Cluster, {
   readonly compact: (revision: number | undefined) => Effect.Effect<Admin.CompactView, ClusterError>
   /** The bytes of a backup of the whole store. */
   readonly backup: Stream.Stream<Uint8Array, ClusterError>
+  /** The same from one member alone, also without a majority. */
+  readonly staleBackup: Stream.Stream<Uint8Array, ClusterError>
   readonly members: Effect.Effect<Admin.MemberListView, ClusterError>
   /** The members as one member has them, also without a majority: the given one, or the first that answers. */
   readonly staleMembers: (

@@ -28,6 +28,11 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
         CallDeadline.run(settings, { isChange: true, close }, Effect.mapError(call, fromClient))
       const waiting = <A>(call: (options: { readonly timeout: number }) => Effect.Effect<A, ClientError>) =>
         CallDeadline.untilReachable(settings, call)
+      const download = (bytes: Stream.Stream<Uint8Array, ClientError>) =>
+        Stream.catch(
+          CallDeadline.streamUntilReachable(settings, bytes),
+          (error) => Stream.fromEffect(Effect.flip(CallDeadline.explain(settings, fromClient(error))))
+        )
       const turns = coordination(settings, client, ask(answering(client)))
       return Cluster.of({
         put: (key, value, { ifRevision, ttlMillis: ttl, ...options } = {}) =>
@@ -96,10 +101,8 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
         tryTake: (name, options) => Effect.mapError(turns.tryTake(name, options), withGrant(name, "readwrite")),
         leaders: (name) => Stream.mapError(turns.leaders(name), withGrant(name, "read")),
         compact: (revision) => change(waiting((options) => client.compact(revision, options))),
-        backup: Stream.catch(
-          CallDeadline.streamUntilReachable(settings, client.backup),
-          (error) => Stream.fromEffect(Effect.flip(CallDeadline.explain(settings, fromClient(error))))
-        ),
+        backup: download(client.backup),
+        staleBackup: download(client.staleBackup),
         members: ask(waiting(client.members)),
         staleMembers: (at) =>
           at !== undefined

@@ -11,7 +11,7 @@ it.live("with one endpoint, status names a frozen member, and then a lost majori
     const [first, second, third] = [seats[0]!, seats[1]!, seats[2]!]
     yield* Effect.forEach(seats, (seat) => cluster.start(seat))
     const at = [`--endpoint=${first.clientAddress}`]
-    assert.strictEqual((yield* dkvctl(directory, [...at, "--timeout=2m", "set", "k", "v"])).exitCode, 0)
+    assert.strictEqual((yield* dkvctl(directory, [...at, "--timeout=2m", "set", "k", "a-value-to-keep"])).exitCode, 0)
     const healthy = yield* statusWith(directory, at, [])
     assert.sameMembers(healthy.members.map(({ role }) => role), ["Leader", "Follower", "Follower"])
 
@@ -25,4 +25,9 @@ it.live("with one endpoint, status names a frozen member, and then a lost majori
     yield* statusWith(directory, at, ["NoMajority dkv-1 dkv-2", "MemberSilent dkv-1", "MemberSilent dkv-2"])
     const listed = yield* dkvctl(directory, [...at, "member-list", "--stale", "-w", "json"])
     assert.lengthOf(JSON.parse(String(listed.output)).members, 3)
+    const saved = yield* dkvctl(directory, [...at, "backup", "save", "--stale", "saved"])
+    assert.strictEqual(saved.exitCode, 0, saved.error)
+    assert.strictEqual((yield* dkvctl(directory, [...at, "backup", "save", "confirmed"])).exitCode, 1)
+    const response = yield* Effect.promise(() => fetch(`http://${first.clientAddress}/v1/backup?stale=true`))
+    assert.include(yield* Effect.promise(() => response.text()), "a-value-to-keep")
   }), 300_000)

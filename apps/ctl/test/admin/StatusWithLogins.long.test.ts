@@ -38,4 +38,7 @@ it.live("status asks all members with its TLS and password, also without a major
     yield* Effect.forEach([second, witness], (seat) => cluster.stop(seat, "SIGKILL"))
     yield* statusWith(directory, monitor, ["NoMajority dkv-1 dkv-2", "MemberSilent dkv-1", "MemberSilent dkv-2"])
     assert.include(yield* run(...monitor, "member-list", "--stale"), "witness")
+    yield* run(...asRoot, "backup", "save", "--stale", "saved")
+    const refused = yield* dkvctl(directory, [...monitor, "backup", "save", "--stale", "refused"])
+    assert.deepStrictEqual([refused.exitCode, Fs.existsSync(`${directory}/refused`)], [1, false])
   }), 300_000)

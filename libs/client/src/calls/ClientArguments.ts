@@ -10,7 +10,7 @@ type Service = Client["Service"]
 const { key, options, readOptions, value } = Is
 const settings = Is.object({}, "{ priority: 1 }")
 
-const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "status">]: Is.Checks } = {
+const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBackup" | "status">]: Is.Checks } = {
   put: { key, value, options: Put.checkOptions },
   get: { key, options: readOptions },
   getString: { key, options: readOptions },

@@ -36,7 +36,7 @@ type AcceptsSignal<Parameter> = Parameter extends object ? "timeout" extends key
   : Parameter
   : Parameter
 
-type Usual = Omit<Service, "transact" | "range" | "status" | "backup" | "transferLeader">
+type Usual = Omit<Service, "transact" | "range" | "status" | "backup" | "staleBackup" | "transferLeader">
 
 /** Mapped, so that each call keeps its description. */
 type UsualCalls = { readonly [Name in keyof Usual]: Shelled<Usual[Name]> }
@@ -64,8 +64,8 @@ export interface Client extends UsualCalls, Held.HeldCalls, AsyncDisposable {
   readonly observe: (name: string, options?: Abortable) => AsyncIterable<KeyValue | undefined>
   /** The status of the first member that answers. */
   readonly status: (options?: Abortable) => Shell<Service["status"]>
-  /** The bytes of a backup. It is whole only if the loop ends without an error. */
-  readonly backup: (options?: Abortable) => AsyncIterable<Uint8Array>
+  /** The bytes of a backup. It is whole only if the loop ends without an error. `stale` works without a majority. */
+  readonly backup: (options?: Abortable & { readonly stale?: boolean | undefined }) => AsyncIterable<Uint8Array>
   /** Transfers leadership to a member, or else to the most up-to-date voter. Returns the new leader. */
   readonly transferLeader: (
     to?: string,
@@ -129,7 +129,7 @@ export const make = (
     leader: (name, options) => call(withClient(Election.leader(name)), options),
     observe: (name, options) => endless(Stream.provideService(Election.observe(name), Effects.Client, client), options),
     compact: (revision, options) => call(client.compact(revision, options), options),
-    backup: (options) => iterable(client.backup, options),
+    backup: (options) => iterable(options?.stale === true ? client.staleBackup : client.backup, options),
     status: (options) => call(client.status, options),
     members: (options) => call(client.members(options), options),
     joinMember: (options) => call(client.joinMember(options), options),

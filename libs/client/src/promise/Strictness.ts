@@ -67,7 +67,7 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   leader: signal,
   observe: signal,
   compact: call,
-  backup: signal,
+  backup: { ...signal, stale: true },
   status: signal,
   members: { ...call, stale: true },
   joinMember: {

@@ -19,8 +19,8 @@ export interface Maintenance {
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
   readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
-  /** The bytes of a backup, with all writes that were acknowledged before the call. */
-  readonly backup: () => Stream.Stream<Uint8Array, BackendError>
+  /** The bytes of a backup, with all writes that were acknowledged before the call. A stale one may miss some. */
+  readonly backup: (isStale?: boolean) => Stream.Stream<Uint8Array, BackendError>
 }
 
 export const make = (call: Call): Unguarded<Maintenance> => {
@@ -42,8 +42,10 @@ export const make = (call: Call): Unguarded<Maintenance> => {
         ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
         : yield* Effect.fail(result)
     }),
-    backup: () =>
-      sendBackup(Stream.suspend(() => store.backup({ member: info.name, version: info.version }, { timeoutMillis })))
+    backup: (stale) =>
+      sendBackup(
+        Stream.suspend(() => store.backup({ member: info.name, version: info.version }, { stale, timeoutMillis }))
+      )
   }
 }
 

@@ -13,8 +13,11 @@ import type { Members } from "./Members.ts"
 import type { Sessions } from "./Sessions.ts"
 import type { Users } from "./Users.ts"
 
-/** What a caller needs. With `own`, the call itself checks the password, or the store checks the keys. */
-type Need = "own" | "login" | "root"
+/**
+ * What a caller needs. With `own`, the call itself checks the password, or the store checks the keys. `staleRoot` is the role
+ * root by the users that this member has, without the leader's confirmation, as for a stale read.
+ */
+type Need = "own" | "login" | "root" | "staleRoot"
 
 /** A call without a row does not compile. */
 type Table<Calls> = {
@@ -36,7 +39,7 @@ export const maintenance: Table<Maintenance> = {
   status: "login",
   settings: (changes) => Object.keys(changes).length > 0 ? "root" : "login",
   compact: "root",
-  backup: "root"
+  backup: (isStale) => isStale === true ? "staleRoot" : "root"
 }
 
 export const leases: Table<Leases> = { grant: "own", revoke: "own", renew: "login", look: "login", list: "login" }
@@ -64,7 +67,7 @@ export const guard = <Calls extends object>(call: Call, table: Table<Calls>, cal
     const work = (calls as Record<string, Any>)[name]!(...given)
     if (Effect.isEffect(work)) return Effect.mapError(Effect.andThen(check(call, need), work), toError)
     return Stream.unwrap(Effect.as(check(call, need), work)).pipe(
-      Stream.tap(() => need === "own" ? Effect.void : allow(call, need)),
+      Stream.tap(() => need === "own" ? Effect.void : allow(call, roleOf(need))),
       Stream.mapError(toError)
     )
   }])
@@ -95,5 +98,7 @@ const check = Effect.fnUntraced(function*(call: Call, need: Need): Effect.fn.Ret
   if (need === "root" && accounts.present() !== undefined) {
     yield* accounts.confirm({ timeoutMillis: Limits.confirmMillis })
   }
-  yield* allow(call, need)
+  yield* allow(call, roleOf(need))
 })
+
+const roleOf = (need: Exclude<Need, "own">): "login" | "root" => need === "staleRoot" ? "root" : need

@@ -32,8 +32,10 @@ export const layer: Layer.Layer<
     ) =>
     (payload: Payload, about: About) => Effect.mapError(use(callsOf(payload, about), payload), encode)
   const stream =
-    <A>(use: (calls: Backend.Calls) => Stream.Stream<A, BackendError>) =>
-    (payload: Backend.CallOptions, about: About) => Stream.mapError(use(callsOf(payload, about)), encode)
+    <Payload extends Backend.CallOptions, A>(
+      use: (calls: Backend.Calls, payload: Payload) => Stream.Stream<A, BackendError>
+    ) =>
+    (payload: Payload, about: About) => Stream.mapError(use(callsOf(payload, about), payload), encode)
   return Admin.group.of({
     MemberList: call(({ members }, { stale }) => members.list(stale)),
     MemberJoin: call(({ members }, joining) => members.join(joining)),
@@ -44,7 +46,7 @@ export const layer: Layer.Layer<
     ClusterSettings: call(({ maintenance }, { changes }) => maintenance.settings(changes)),
     Status: call(({ maintenance }) => maintenance.status()),
     Compact: call(({ maintenance }, { revision }) => maintenance.compact(revision)),
-    Backup: stream(({ maintenance }) => maintenance.backup()),
+    Backup: stream(({ maintenance }, { stale }) => maintenance.backup(stale)),
     SessionOpen: call(({ sessions }) => Effect.map(sessions.open(), (session) => new Admin.SessionView(session))),
     LeaseRenew: call(({ leases }, { ids }) => leases.renew(ids)),
     LeaseLook: call(({ leases }, { after, id }) => leases.look(id, after)),

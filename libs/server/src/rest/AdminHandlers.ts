@@ -36,9 +36,9 @@ export const cluster: Handlers<typeof Api.groups.cluster> = {
   settings: ({ calls }) => orAdminStatus(calls.maintenance.settings({})),
   configure: ({ calls, payload }) => orAdminStatus(calls.maintenance.settings(payload)),
   compact: ({ calls, payload }) => orAdminStatus(calls.maintenance.compact(Option.fromUndefinedOr(payload.revision))),
-  backup: Effect.fnUntraced(function*({ call, calls }) {
+  backup: Effect.fnUntraced(function*({ call, calls, query }) {
     if (call.exchange.isHttp10 === true) return new Ready(needsChunks)
-    const pull = yield* Stream.toPull(Stream.mapError(calls.maintenance.backup(), adminStatusOf))
+    const pull = yield* Stream.toPull(Stream.mapError(calls.maintenance.backup(query.stale), adminStatusOf))
     // A refusal comes before the first bytes, and gets its status.
     const first = yield* Pull.catchDone(pull, () => Effect.die("the backup is empty"))
     const body = Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull)))

@@ -94,6 +94,7 @@ export const group = HttpApiGroup.make("cluster").add(
     error
   }).annotateMerge(about("Remove the history before a revision")),
   HttpApiEndpoint.get("backup", "/backup", {
+    query: { stale: optional(Boolean, "Do not ask the leader. The backup may miss recent writes") },
     success: HttpApiSchema.StreamUint8Array(),
     error: [...error, needsHttp11]
   })
