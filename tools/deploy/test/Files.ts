@@ -10,6 +10,10 @@ import * as Yaml from "yaml"
 
 export const read = (path: string): string => readFileSync(join(import.meta.dirname, "..", path), "utf8")
 
+/** The longest time that a member takes to stop. */
+export const stopSecondsMax: number =
+  Number(/stopMillisMax = ([\d_]+)/.exec(read("../../apps/node/src/Limits.ts"))![1]!.replaceAll("_", "")) / 1000
+
 export const dockerfile: string = read("Dockerfile")
 
 /** The arguments of the first instruction with this name. */
