@@ -1,0 +1,266 @@
+# Run with: promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+tests:
+  - name: no alert fires for a sound cluster with a short restart, an election and a few failures
+    interval: 1m
+    input_series:
+      - { series: 'up{job="dkv", instance="db1"}', values: 1x9 0 1x60 }
+      - { series: 'dkv_peer_active{job="dkv", instance="db1", member="db3"}', values: 1x9 0 1x60 }
+      - { series: 'dkv_peer_lag_entries{job="dkv", instance="db1", member="db3"}', values: 0x9 20000 5x60 }
+      - { series: 'etcd_server_has_leader{job="dkv", instance="db1"}', values: 1x9 0 1x60 }
+      - { series: 'etcd_server_leader_changes_seen_total{job="dkv", instance="db1"}', values: 1x9 2x60 }
+      - { series: 'dkv_member_fenced{job="dkv", instance="db1"}', values: 0x70 }
+      - { series: 'etcd_server_proposals_failed_total{job="dkv", instance="db1"}', values: 0x9 100x60 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.008"}', values: 0+995x70 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.256"}', values: 0+999x70 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.512"}', values: 0+1000x70 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="+Inf"}', values: 0+1000x70 }
+      - { series: 'dkv_disk_free_bytes{job="dkv", instance="db1"}', values: 4000000000x70 }
+      - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="log"}', values: 1000000000x70 }
+      - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="state"}', values: 1000000000x70 }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 750x70 }
+      - { series: 'etcd_server_quota_backend_bytes{job="dkv", instance="db1"}', values: 1000x70 }
+      - { series: 'process_open_fds{job="dkv", instance="db1"}', values: 700x70 }
+      - { series: 'process_max_fds{job="dkv", instance="db1"}', values: 1024x70 }
+      - { series: 'dkv_certificate_end_timestamp_seconds{job="dkv", instance="db1", use="peer"}', values: 2000000x70 }
+      - { series: 'dkv_backup_last_success_timestamp_seconds{job="dkv", instance="db1"}', values: 0+60x70 }
+      - { series: 'dkv_backup_interval_seconds{job="dkv", instance="db1"}', values: 600x70 }
+      - { series: 'dkv_backup_consecutive_failures{job="dkv", instance="db1"}', values: 0x9 1 0x60 }
+      - { series: 'dkv_logins_refused_total{job="dkv", instance="db1"}', values: 0+1x70 }
+      - { series: 'dkv_cluster_level_held_back{job="dkv", instance="db1"}', values: 1x20 0x50 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: [] }
+      # At the end, no alert waits for its time either.
+      - { expr: ALERTS, eval_time: 1h, exp_samples: [] }
+
+  - name: DkvMetricsMissing fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="node", instance="db1"}', values: 1x90 }
+    alert_rule_test:
+      - alertname: DkvMetricsMissing
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Prometheus has no job for dkv.
+              runbook_url: docs/alerts.md#dkvmetricsmissing
+
+  - name: DkvMemberDown fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="dkv", instance="db1"}', values: 1 0x90 }
+    alert_rule_test:
+      - alertname: DkvMemberDown
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: Prometheus cannot scrape db1.
+              runbook_url: docs/alerts.md#dkvmemberdown
+
+  - name: DkvMemberLost fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_peer_active{job="dkv", instance="db1", member="db3"}', values: 1 0x90 }
+    alert_rule_test:
+      - alertname: DkvMemberLost
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, member: db3, severity: critical }
+            exp_annotations:
+              summary: db3 does not answer the leader.
+              runbook_url: docs/alerts.md#dkvmemberlost
+
+  - name: DkvNoLeader fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="dkv", instance="db1"}', values: 1 0x90 }
+    alert_rule_test:
+      - alertname: DkvNoLeader
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: critical }
+            exp_annotations:
+              summary: db1 has no leader.
+              runbook_url: docs/alerts.md#dkvnoleader
+
+  - name: DkvLeaderChangesOften fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_leader_changes_seen_total{job="dkv", instance="db1"}', values: 0+1x90 }
+    alert_rule_test:
+      - alertname: DkvLeaderChangesOften
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: warning }
+            exp_annotations:
+              summary: The leader has changed more than four times in 15 minutes.
+              runbook_url: docs/alerts.md#dkvleaderchangesoften
+
+  - name: DkvMemberLags fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_peer_lag_entries{job="dkv", instance="db1", member="db3"}', values: 20000x90 }
+      - { series: 'dkv_peer_active{job="dkv", instance="db1", member="db3"}', values: 1x90 }
+      - { series: 'dkv_peer_lag_entries{job="dkv", instance="db1", member="db2"}', values: 20000x90 }
+      - { series: 'dkv_peer_active{job="dkv", instance="db1", member="db2"}', values: 0x90 }
+    alert_rule_test:
+      - alertname: DkvMemberLags
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, member: db3, severity: warning }
+            exp_annotations:
+              summary: db3 is more than 10000 entries behind the leader.
+              runbook_url: docs/alerts.md#dkvmemberlags
+
+  - name: DkvMemberFenced fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_member_fenced{job="dkv", instance="db1"}', values: 0 1x90 }
+    alert_rule_test:
+      - alertname: DkvMemberFenced
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: critical }
+            exp_annotations:
+              summary: db1 is fenced, so it neither votes nor serves.
+              runbook_url: docs/alerts.md#dkvmemberfenced
+
+  - name: DkvWritesFail fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_proposals_failed_total{job="dkv", instance="db1"}', values: 0+120x90 }
+    alert_rule_test:
+      - alertname: DkvWritesFail
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: More than one write fails each second at db1.
+              runbook_url: docs/alerts.md#dkvwritesfail
+
+  - name: DkvDiskSlow fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.008"}', values: 0+90x90 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.256"}', values: 0+95x90 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="0.512"}', values: 0+100x90 }
+      - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="dkv", instance="db1", le="+Inf"}', values: 0+100x90 }
+    alert_rule_test:
+      - alertname: DkvDiskSlow
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: 1 % of the syncs at db1 take more than 250 ms.
+              runbook_url: docs/alerts.md#dkvdiskslow
+
+  - name: DkvDiskNearlyFull fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_disk_free_bytes{job="dkv", instance="db1"}', values: 3000000000x90 }
+      - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="log"}', values: 1000000000x90 }
+      - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="state"}', values: 1000000000x90 }
+    alert_rule_test:
+      - alertname: DkvDiskNearlyFull
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: The disk of db1 has no room for a second copy of its data and 1 GiB.
+              runbook_url: docs/alerts.md#dkvdisknearlyfull
+
+  - name: DkvStoreNearlyFull fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 850x90 }
+      - { series: 'etcd_server_quota_backend_bytes{job="dkv", instance="db1"}', values: 1000x90 }
+    alert_rule_test:
+      - alertname: DkvStoreNearlyFull
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: warning }
+            exp_annotations:
+              summary: The store uses more than 80 % of its limit.
+              runbook_url: docs/alerts.md#dkvstorenearlyfull
+
+  - name: DkvOpenFilesNearLimit fires
+    interval: 1m
+    input_series:
+      - { series: 'process_open_fds{job="dkv", instance="db1"}', values: 900x90 }
+      - { series: 'process_max_fds{job="dkv", instance="db1"}', values: 1024x90 }
+    alert_rule_test:
+      - alertname: DkvOpenFilesNearLimit
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: db1 uses more than 80 % of its open files.
+              runbook_url: docs/alerts.md#dkvopenfilesnearlimit
+
+  - name: DkvCertificateEndsSoon fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_certificate_end_timestamp_seconds{job="dkv", instance="db1", use="peer"}', values: 1000000x90 }
+    alert_rule_test:
+      - alertname: DkvCertificateEndsSoon
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, use: peer, severity: warning }
+            exp_annotations:
+              summary: The peer certificate of db1 ends in less than 14 days.
+              runbook_url: docs/alerts.md#dkvcertificateendssoon
+
+  - name: DkvBackupFails fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_backup_consecutive_failures{job="dkv", instance="db1"}', values: 0+1x90 }
+    alert_rule_test:
+      - alertname: DkvBackupFails
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: The backups of db1 fail.
+              runbook_url: docs/alerts.md#dkvbackupfails
+
+  - name: DkvBackupOld fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_backup_last_success_timestamp_seconds{job="dkv", instance="db1"}', values: 60x90 }
+      - { series: 'dkv_backup_interval_seconds{job="dkv", instance="db1"}', values: 600x90 }
+    alert_rule_test:
+      - alertname: DkvBackupOld
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: critical }
+            exp_annotations:
+              summary: No member has saved a backup for three intervals.
+              runbook_url: docs/alerts.md#dkvbackupold
+
+  - name: DkvLoginsRefused fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_logins_refused_total{job="dkv", instance="db1"}', values: 0+30x90 }
+    alert_rule_test:
+      - alertname: DkvLoginsRefused
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: warning }
+            exp_annotations:
+              summary: The members refuse more than 12 logins a minute.
+              runbook_url: docs/alerts.md#dkvloginsrefused
+
+  - name: DkvUpgradeUnfinished fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_cluster_level_held_back{job="dkv", instance="db1"}', values: 1x1500 }
+    alert_rule_test:
+      - alertname: DkvUpgradeUnfinished
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: info }
+            exp_annotations:
+              summary: Members have kept the cluster from its next level for a day.
+              runbook_url: docs/alerts.md#dkvupgradeunfinished
