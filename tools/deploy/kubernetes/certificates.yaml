@@ -71,7 +71,7 @@ spec:
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   issuerRef: { name: dkv-client-ca }
 ---
-# The operator. The common name is the user.
+# The operator, and the container that adds members. The common name is the user.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:

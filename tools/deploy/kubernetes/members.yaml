@@ -54,6 +54,8 @@ spec:
       automountServiceAccountToken: false
       # A service named dkv would set variables that begin with DKV_.
       enableServiceLinks: false
+      # The delay of preStop, and the 20 s that a member may take to stop.
+      terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -76,12 +78,21 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+          # The first three pods found the cluster. Each further one waits until the container `join` adds it.
+          command:
+            - sh
+            - -c
+            - |
+              case $POD_NAME in
+                dkv-[012]) exec dkv "$@" --initial-cluster-state=new ;;
+                *) exec dkv "$@" --initial-cluster-state=existing --initial-cluster=$POD_NAME=$POD_NAME.members.dkv.svc:2380 ;;
+              esac
+            - dkv
           args:
             - --name=$(POD_NAME)
             - --initial-cluster=dkv-0=dkv-0.members.dkv.svc:2380
             - --initial-cluster=dkv-1=dkv-1.members.dkv.svc:2380
             - --initial-cluster=dkv-2=dkv-2.members.dkv.svc:2380
-            - --initial-cluster-state=new
             - --advertise-nodes=$(POD_NAME)=$(POD_NAME).members.dkv.svc:3000
             - --listen-peer-address=:2380
             - --listen-client-address=:3000
@@ -107,6 +118,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
+          # The member keeps serving until the service no longer sends new clients to it.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "5"] }
           resources:
             requests: { cpu: 500m, memory: 1Gi }
           securityContext:
@@ -117,12 +132,49 @@ spec:
             - { name: data, mountPath: /var/lib/dkv }
             - { name: peer, mountPath: /etc/dkv/peer, readOnly: true }
             - { name: server, mountPath: /etc/dkv/server, readOnly: true }
+        # Adds the member of a new pod to the cluster, also one that was removed before. It does that once for each pod,
+        # so a member stays out between `dkvctl member-leave` and the end of its pod.
+        - name: join
+          image: dkv
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - { name: DKVCTL_ENDPOINT, value: "client.dkv.svc:3000" }
+            - { name: DKVCTL_CACERT, value: /etc/dkv/root/ca.crt }
+            - { name: DKVCTL_CERT, value: /etc/dkv/root/tls.crt }
+            - { name: DKVCTL_KEY, value: /etc/dkv/root/tls.key }
+          command:
+            - sh
+            - -c
+            - |
+              trap 'exit 0' TERM
+              while true; do
+                if members=$(dkvctl member-list); then
+                  echo "$members" | grep -qF "$POD_NAME.members.dkv.svc:2380" && break
+                  dkvctl member-join $POD_NAME $POD_NAME.members.dkv.svc:2380 && break
+                fi
+                sleep 2
+              done
+              echo "$POD_NAME is a member"
+              sleep infinity &
+              wait
+          resources:
+            requests: { cpu: 10m, memory: 16Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: root, mountPath: /etc/dkv/root, readOnly: true }
       volumes:
         # 288 is the mode 0440.
         - name: peer
           secret: { secretName: dkv-peer, defaultMode: 288 }
         - name: server
           secret: { secretName: dkv-server, defaultMode: 288 }
+        - name: root
+          secret: { secretName: dkv-root, defaultMode: 288 }
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
