@@ -69,7 +69,11 @@ export const layer = <E, R>(
     const self = yield* MemberIdentity.make(full)
     const { gauge } = yield* Metrics.publisher
     gauge("etcd_server_version", "The version of dkv, as a label.", () => 1, { server_version: full.version })
-    gauge("dkv_member_fenced", "1 while the data of this member is damaged.", () => Number(self.fenced() !== undefined))
+    gauge(
+      "dkv_member_fenced",
+      "1 while this member is damaged, or waits after its removal.",
+      () => Number(self.fenced() !== undefined)
+    )
     yield* ControlHandlers.serve(self)
     const bootstrap = Bootstrap.runWithin(self, options.joinTimeout)
     const hasCluster = Option.isSome(self.record().clusterId)

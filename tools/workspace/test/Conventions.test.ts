@@ -38,7 +38,8 @@ describe("Conventions", () => {
     assert.deepStrictEqual(references.map((reference) => reference.path), [
       "../../libs/protocol",
       "../../libs/raft",
-      "../../libs/storage"
+      "../../libs/storage",
+      "../../libs/telemetry"
     ])
   })
 

@@ -92,7 +92,8 @@ export const settings = {
     variable: "DKV_LISTEN_HEALTH_ADDRESS",
     type: "address",
     metavar: "HOST:PORT",
-    description: "Address of a port without TLS for probes; it serves only /livez, /readyz, /health and /version"
+    description:
+      "Address of a port without TLS for probes; it serves only /livez, /readyz, /health, /version and /metrics"
   },
   allowOrigin: {
     flag: "allow-origin",
