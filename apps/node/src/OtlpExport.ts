@@ -54,7 +54,7 @@ const exporting = (
       ConfigProvider.layer(ConfigProvider.fromEnv({ env: variables }))
     ]),
     Layer.tap(() => Effect.logInfo(`${signal} are sent to ${url.origin}`)),
-    Layer.catchCause((cause) => off(reasonOf(cause)))
+    Layer.catchCause((cause) => off(wrongVariable(cause)))
   )
 }
 
@@ -88,4 +88,10 @@ const reasonOf = (cause: Cause.Cause<unknown>): string => {
   let error = Cause.squash(cause)
   while (error instanceof Error && error.cause instanceof Error && error.cause.message !== "") error = error.cause
   return error instanceof Error ? error.message : String(error)
+}
+
+/** The error of a `Config` may quote the value, which can be a secret. */
+const wrongVariable = (cause: Cause.Cause<unknown>): string => {
+  const name = /OTEL_[A-Z_]+/.exec(reasonOf(cause))?.[0] ?? "an OTEL_ variable"
+  return `${name} is not valid: write it as the specification of OpenTelemetry says`
 }

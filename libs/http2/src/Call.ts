@@ -11,6 +11,7 @@ import { empty } from "./Frame.ts"
 import { Inbox } from "./Inbox.ts"
 import * as Limits from "./Limits.ts"
 import * as Message from "./Message.ts"
+import type { MethodCounts } from "./MethodCounts.ts"
 import * as Status from "./Status.ts"
 
 /** `Peer` is what the program knows about the connection. */
@@ -26,6 +27,7 @@ export interface Route<in Peer> {
   readonly dialect: Dialect.Dialect
   readonly timeoutMillis: number
   readonly hasRequestStream: boolean
+  readonly counts?: MethodCounts | undefined
 }
 
 export interface Runtime {
@@ -48,12 +50,14 @@ export class Call<out Peer> implements Listener {
   private writable: Latch.Latch | undefined
   private heldBytes = 0
   private hasBegun = false
+  private readonly begunAt: number
 
   constructor(exchange: Exchange, peer: Peer, route: Route<Peer>, runtime: Runtime) {
     this.exchange = exchange
     this.peer = peer
     this.route = route
     this.runtime = runtime
+    this.begunAt = route.counts?.begin() ?? 0
     if (route.timeoutMillis !== Infinity) runtime.deadlines.add(this, route.timeoutMillis)
     if (!route.hasRequestStream) return
     exchange.isLasting = true
@@ -97,7 +101,7 @@ export class Call<out Peer> implements Listener {
   /** Ends the call. Without a `status` it is a success. */
   finish(status?: Status.Status): void {
     if (this.isOver) return
-    this.closed()
+    this.end(status?.code ?? "OK")
     Dialect.finish(this.route.dialect, this.exchange, this.hasBegun, status)
   }
 
@@ -140,7 +144,11 @@ export class Call<out Peer> implements Listener {
   }
 
   closed(): void {
-    if (this.isOver) return
+    if (!this.isOver) this.end("Canceled")
+  }
+
+  private end(code: Status.Code | "OK"): void {
+    this.route.counts?.end(code, this.begunAt)
     this.hold(0)
     this.isOver = true
     if (this.route.timeoutMillis !== Infinity) this.runtime.deadlines.remove(this)

@@ -3,6 +3,7 @@ import { Clock, Effect, Latch } from "effect"
 import type { Scope } from "effect"
 import { CallMap } from "./CallMap.ts"
 import * as Limits from "./Limits.ts"
+import * as Monotonic from "./Monotonic.ts"
 import * as Status from "./Status.ts"
 
 interface Timed {
@@ -15,8 +16,7 @@ export interface Deadlines {
 }
 
 export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(function*() {
-  const clock = yield* Clock.Clock
-  const now = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const now = Monotonic.reader(yield* Clock.Clock)
   const calls = new CallMap<Timed, { readonly call: Timed; readonly deadline: number }>()
   const hasAny = Latch.makeUnsafe()
   /** No deadline is before this time. */

@@ -1,12 +1,15 @@
 /** Serves methods as gRPC, gRPC-Web and Connect. */
 import type { DescMessage, DescService, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
-import { Effect, FiberSet, Stream } from "effect"
+import { Metrics } from "@dkv/telemetry"
+import { Clock, Effect, FiberSet, Stream } from "effect"
 import type { Scope } from "effect"
 import { Call, type Method, type Route, type Runtime } from "./Call.ts"
 import * as Deadlines from "./Deadlines.ts"
 import * as Dialect from "./Dialect.ts"
 import { type Exchange, type Headers, ignore, type Listener } from "./Exchange.ts"
 import * as Message from "./Message.ts"
+import { MethodCounts } from "./MethodCounts.ts"
+import * as Monotonic from "./Monotonic.ts"
 import * as Status from "./Status.ts"
 
 export type { Call, Method }
@@ -64,10 +67,14 @@ export const refuse = (exchange: Exchange, status: Status.Status): Listener => {
   return ignore
 }
 
-/** The effects of methods run in the context of the caller, and end with the scope. */
-export const make = Effect.fnUntraced(function*<Peer = void>(): Effect.fn.Return<GrpcServer<Peer>, never, Scope.Scope> {
+/** The effects of methods run in the context of the caller, and end with the scope. `metrics` publishes `grpc_server_…`. */
+export const make = Effect.fnUntraced(function*<Peer = void>(
+  options: { readonly metrics?: boolean } = {}
+): Effect.fn.Return<GrpcServer<Peer>, never, Scope.Scope> {
   const runtime: Runtime = { deadlines: yield* Deadlines.make, fork: yield* FiberSet.makeRuntime() }
   const methods = new Map<string | undefined, Method<Peer>>()
+  const counts = new WeakMap<Method<Peer>, MethodCounts>()
+  const now = Monotonic.reader(yield* Clock.Clock)
   // The calls of one read mostly have the same headers.
   let lastHeaders: Headers | undefined
   let lastRoute: Route<Peer> | undefined
@@ -87,7 +94,12 @@ export const make = Effect.fnUntraced(function*<Peer = void>(): Effect.fn.Return
     )
   }
   return {
-    add: (added) => Effect.forEach(added, addOne, { discard: true }),
+    add: Effect.fnUntraced(function*(added) {
+      yield* Effect.forEach(added, addOne, { discard: true })
+      if (options.metrics !== true) return
+      const publish = yield* Metrics.publisher
+      for (const method of added) counts.set(method, new MethodCounts(publish, method.descriptor, now))
+    }),
     services: () => [...new Set(Array.from(methods.values(), ({ descriptor }) => descriptor.parent))],
     takes: (headers) =>
       headers === lastHeaders || methods.has(headers.get(":path")) ||
@@ -97,7 +109,7 @@ export const make = Effect.fnUntraced(function*<Peer = void>(): Effect.fn.Return
         const route = routeOf(exchange, methods.get(exchange.headers.get(":path")))
         if (route === undefined) return ignore
         lastHeaders = exchange.headers
-        lastRoute = route
+        lastRoute = { ...route, counts: counts.get(route.method) }
       }
       return new Call(exchange, peer, lastRoute!, runtime)
     }

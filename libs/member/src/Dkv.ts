@@ -21,6 +21,7 @@ import type { Parts } from "./Parts.ts"
 import * as DisableAuth from "./repair/DisableAuth.ts"
 import * as LeaseForwarding from "./run/LeaseForwarding.ts"
 import * as MemberIdentity from "./identity/MemberIdentity.ts"
+import * as MemberMetrics from "./run/MemberMetrics.ts"
 import * as MemberNames from "./control/MemberNames.ts"
 import * as MemberOptions from "./config/MemberOptions.ts"
 import * as MemoryParts from "./MemoryParts.ts"
@@ -67,13 +68,7 @@ export const layer = <E, R>(
     const full = yield* Effect.fromResult(MemberOptions.fill(options))
     yield* TakeOver.settle(parts)
     const self = yield* MemberIdentity.make(full)
-    const { gauge } = yield* Metrics.publisher
-    gauge("etcd_server_version", "The version of dkv, as a label.", () => 1, { server_version: full.version })
-    gauge(
-      "dkv_member_fenced",
-      "1 while this member is damaged, or waits after its removal.",
-      () => Number(self.fenced() !== undefined)
-    )
+    yield* MemberMetrics.publish(self, full.version)
     yield* ControlHandlers.serve(self)
     const bootstrap = Bootstrap.runWithin(self, options.joinTimeout)
     const hasCluster = Option.isSome(self.record().clusterId)

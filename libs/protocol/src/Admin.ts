@@ -85,6 +85,8 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   contacts: Schema.optionalKey(
     Schema.Array(Schema.Struct({ id: Schema.String, silentMillis: Schema.optionalKey(Schema.Int) }))
   ),
+  /** It is fenced because it was removed from its cluster, and not because of damage. */
+  isRemoved: Schema.optionalKey(Schema.Boolean),
   /** The slowest sync of the log in the last one to two minutes. */
   slowestSyncMillis: Schema.optionalKey(Schema.Int),
   /** The free space on the disk of the data directory. */

@@ -22,11 +22,13 @@ const severities = {
   MajorityAtRisk: "warning",
   MemberSilent: "warning",
   MemberWaiting: "warning",
+  MemberRemoved: "warning",
   MemberBehind: "warning",
   StoreNearlyFull: "warning",
   DiskNearlyFull: "warning",
   SlowDisk: "warning",
   CertificateEndsSoon: "warning",
+  AuthorityEnded: "warning",
   BackupFailing: "warning",
   BackupOverdue: "warning",
   LevelHeldBack: "warning",
@@ -102,11 +104,13 @@ const ofMajority = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray
     Phrases.list(missing)
   }`
   if (spare < 0) {
+    // A network that is split looks the same from its smaller side.
     return found(
       "NoMajority",
       missing,
-      `The cluster has no majority and takes no writes: ${without}.`,
-      "Start the missing voters. If they are lost for good, run dkvctl backup save --stale, and then dkv recover on a survivor."
+      `As far as the members that answer can tell, the cluster has no majority and takes no writes: ${without}.`,
+      "Start the missing voters, or repair the network: they may still run, and have a majority without this side. " +
+        "Only if they are stopped and lost for good, run dkvctl backup save --stale, and then dkv recover on a survivor."
     )
   }
   if (!statuses.some(hasLeader)) {
@@ -139,7 +143,9 @@ const ofMember = (
   const { behindEntries = 0, error, member: { name }, presence, status } = state
   // `ofState` has the cause.
   if (status !== undefined && Option.isSome(status.fenced)) return []
-  if (presence === "silent") return found("MemberSilent", [name], ...silenceOf(state, members))
+  if (presence === "silent") {
+    return found("MemberSilent", [name], ...silenceOf(state, members, statuses.some(hasLeader)))
+  }
   const behind = behindEntries + (status === undefined ? 0 : status.commitIndex - status.appliedIndex)
   const isCutOff = status !== undefined && !hasLeader(status) && statuses.some(hasLeader) &&
     MemberStates.leaderOf(statuses) === undefined
@@ -167,7 +173,8 @@ const checkNetwork = ({ member }: MemberState): string =>
 
 const silenceOf = (
   state: MemberState,
-  members: ReadonlyArray<MemberState>
+  members: ReadonlyArray<MemberState>,
+  isLed: boolean
 ): readonly [message: string, advice: string] => {
   const { member: { id, name }, silentMillis, status } = state
   const time = silentMillis === undefined ? "" : ` for ${Phrases.time(silentMillis)}`
@@ -179,18 +186,27 @@ const silenceOf = (
     `${name} has not answered${time}.`,
     isRebuilt
       ? "A new member with its name is catching up, and will take its place."
-      : "Start it, or check its machine and network. If its disk is lost, start it with an empty data directory."
+      // Only a leader can admit a member that has lost its disk.
+      : `Start it, or check its machine and network.${
+        isLed ? " If its disk is lost, start it with an empty data directory." : ""
+      }`
   ]
 }
 
-const ofState = ({ differing = [], fenced, name, waiting }: StatusView): Findings => [
+const ofState = ({ differing = [], fenced, isRemoved = false, name, waiting }: StatusView): Findings => [
   ...waiting === undefined ? [] : found(
     "MemberWaiting",
     [name],
     `${name} is in no cluster yet (${waiting}).`,
     "Start the members that it waits for, or add it with dkvctl member-join."
   ),
-  ...Option.isNone(fenced) ? [] : found(
+  ...!isRemoved ? [] : found(
+    "MemberRemoved",
+    [name],
+    `${name} was removed from its cluster, and takes no part in it.`,
+    "Stop it, or add it again with dkvctl member-join."
+  ),
+  ...Option.isNone(fenced) || isRemoved ? [] : found(
     "Damaged",
     [name],
     `The data of ${name} is damaged (${fenced.value}).`,
@@ -231,6 +247,16 @@ const ofCertificates = ({ certificates = [], name }: StatusView): Findings =>
     const subject = `${certificateNames[use] ?? "A certificate"} at ${name}`
     const day = endsAt.slice(0, 10)
     const advice = "Replace the file. The member reads it without a restart."
+    // An authority that has ended may just be left over from a renewal.
+    if (leftMillis <= 0 && use.endsWith("_ca")) {
+      const message = `${subject} has ended on ${day}.`
+      return found(
+        "AuthorityEnded",
+        [name],
+        message,
+        "Remove it from the file, and replace the certificates that it has signed."
+      )
+    }
     return leftMillis > 0
       ? found("CertificateEndsSoon", [name], `${subject} ends in ${Phrases.time(leftMillis)}, on ${day}.`, advice)
       : found("CertificateEnded", [name], `${subject} has ended on ${day}.`, advice)

@@ -172,8 +172,8 @@ describe("members that are missing", () => {
 
 describe("what members report of themselves", () => {
   const day = 86_400_000
-  const certificate = (leftMillis: number, endsSoon: boolean): Fields => ({
-    certificates: [{ use: "peer_ca", endsAt: "2030-01-02T03:04:05.000Z", leftMillis, endsSoon }]
+  const certificate = (leftMillis: number, endsSoon: boolean, use = "peer_ca"): Fields => ({
+    certificates: [{ use, endsAt: "2030-01-02T03:04:05.000Z", leftMillis, endsSoon }]
   })
   const overdueMillis = 2 * day + Limits.backupLateMillis
   const table: ReadonlyArray<readonly [kind: string, fine: Fields, wrong: Fields, message: RegExp]> = [
@@ -188,7 +188,9 @@ describe("what members report of themselves", () => {
     ],
     ["StoreFull", { spaceBytes: 100, spaceBytesMax: 0 }, { spaceBytes: 100, spaceBytesMax: 100 }, /refuses writes/],
     ["CertificateEndsSoon a", certificate(day, false), certificate(12 * day, true), /CA file.* 12 days, on 2030-01-02/],
-    ["CertificateEnded a", {}, certificate(0, true), /has ended on 2030-01-02/],
+    ["CertificateEnded a", {}, certificate(0, true, "peer"), /has ended on 2030-01-02/],
+    ["AuthorityEnded a", {}, certificate(0, true), /CA file.* has ended/],
+    ["MemberRemoved a", {}, { fenced: Option.some("removed"), isRemoved: true }, /was removed/],
     ["LevelHeldBack b c", { level: 1, levelHeldBackBy: [] }, { level: 1, levelHeldBackBy: ["b", "c"] }, /b and c/],
     ["DataDiffers a b", { differing: [] }, { differing: ["a", "b"] }, /a and b differs/],
     ["Damaged a", {}, { fenced: Option.some("a bad row") }, /a bad row/],

@@ -1,5 +1,4 @@
 export * as Certificate from "./Certificate.ts"
-export * as CertificateMetrics from "./CertificateMetrics.ts"
 export * as ClientHello from "./ClientHello.ts"
 export * as Credentials from "./Credentials.ts"
 export * as Peek from "./Peek.ts"

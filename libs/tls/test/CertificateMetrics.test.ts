@@ -2,7 +2,8 @@ import { Metrics } from "@dkv/telemetry"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Certificate, CertificateMetrics, Credentials } from "../src/index.ts"
+import { Certificate, Credentials } from "../src/index.ts"
+import { CertificateMetrics } from "../src/internal.ts"
 import { checkedUntil, directory, logging, save } from "./files.ts"
 
 it.effect("the series show the first end in each file, and follow a renewal", () =>

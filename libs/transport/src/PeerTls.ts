@@ -1,6 +1,7 @@
 /** Mutual TLS between members: both sides of each connection show a certificate of the authority for members. */
 import { Transport } from "@dkv/raft"
-import { CertificateMetrics, Credentials, Peek, SecureSockets } from "@dkv/tls"
+import { Credentials, Peek, SecureSockets } from "@dkv/tls"
+import { CertificateMetrics } from "@dkv/tls/internal"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"
 import type { Scope } from "effect"

@@ -54,6 +54,7 @@ spec:
   dnsNames: ["*.members.dkv.svc"]
   usages: [digital signature, server auth, client auth]
   duration: 2160h
+  renewBefore: 840h
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   issuerRef: { name: dkv-member-ca }
 ---
@@ -68,6 +69,7 @@ spec:
   dnsNames: ["*.members.dkv.svc", client.dkv.svc, localhost]
   usages: [digital signature, server auth]
   duration: 2160h
+  renewBefore: 840h
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   issuerRef: { name: dkv-client-ca }
 ---
@@ -81,5 +83,6 @@ spec:
   commonName: root
   usages: [digital signature, client auth]
   duration: 2160h
+  renewBefore: 840h
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   issuerRef: { name: dkv-client-ca }

@@ -149,13 +149,14 @@ spec:
             - -c
             - |
               trap 'exit 0' TERM
-              while true; do
+              until [ -e /run/join/done ]; do
                 if members=$(dkvctl member-list); then
                   echo "$members" | grep -qF "$POD_NAME.members.dkv.svc:2380" && break
                   dkvctl member-join $POD_NAME $POD_NAME.members.dkv.svc:2380 && break
                 fi
                 sleep 2
               done
+              touch /run/join/done
               echo "$POD_NAME is a member"
               sleep infinity &
               wait
@@ -167,6 +168,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: root, mountPath: /etc/dkv/root, readOnly: true }
+            - { name: join, mountPath: /run/join }
       volumes:
         # 288 is the mode 0440.
         - name: peer
@@ -175,6 +177,9 @@ spec:
           secret: { secretName: dkv-server, defaultMode: 288 }
         - name: root
           secret: { secretName: dkv-root, defaultMode: 288 }
+        # It lasts as long as the pod, also if the container restarts.
+        - name: join
+          emptyDir: {}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -77,6 +77,7 @@ export const make = async (): Promise<Pods> => {
       text.replaceAll(/(?<=:)\d{4}\b/g, (port) => `${portOf(Number(port))}`)
         .replace("=:", `=${hosts[hostOf(name)]}:`)
         .replace(/(?<=^|=)\//, `${directory}/${name}/`)
+        .replaceAll(" /run/", ` ${directory}/${name}/run/`)
     const own = Object.fromEntries(variables!.map((variable) => [
       variable.name,
       variable.valueFrom?.fieldRef?.fieldPath === "metadata.name" ? name : local(variable.value!)
@@ -153,13 +154,16 @@ const write = (path: string, secret: Secrets.Secret, mode: number): void => {
 
 /** As in Kubernetes, a pod reaches its volumes through its group. */
 const mountVolumes = (root: string, secrets: ReadonlyMap<string, Secrets.Secret>, hasUser: boolean): void => {
-  if (Fs.existsSync(root)) return
   for (const mount of pod.containers.flatMap(({ volumeMounts }) => volumeMounts!)) {
     const path = join(root, mount.mountPath)
+    const volume = pod.volumes!.find(({ name }) => name === mount.name)
+    // An `emptyDir` ends with its pod.
+    if (volume?.emptyDir !== undefined) Fs.rmSync(path, { recursive: true, force: true })
+    if (Fs.existsSync(path)) continue
     Fs.mkdirSync(path, { recursive: true })
     if (hasUser) Fs.chownSync(path, -1, pod.securityContext!.fsGroup!)
     Fs.chmodSync(path, mount.readOnly === true ? 0o2750 : 0o2770)
-    const secret = pod.volumes!.find((volume) => volume.name === mount.name)?.secret
+    const secret = volume?.secret
     if (secret !== undefined) write(path, secrets.get(secret.secretName!)!, secret.defaultMode!)
   }
 }

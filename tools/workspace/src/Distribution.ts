@@ -11,8 +11,8 @@ import * as Package from "./Package.ts"
 import { packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
 
-/** Libraries that the package holds only for the others. They are no entry points. */
-export const internal: ReadonlyArray<string> = ["telemetry"]
+/** Libraries that the package holds only for the others. They are no entry points, and neither is `./internal` of any library. */
+const internal: ReadonlyArray<string> = ["telemetry"]
 
 /** Returns the libraries of a package: `top` and all its dependencies. */
 export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/member"): ReadonlyArray<Project> => {
@@ -43,7 +43,9 @@ export const wantedManifest = (
   return {
     exports: Object.fromEntries([
       ...members.filter(({ id }) => !internal.includes(id)).flatMap((project) =>
-        Object.entries(Package.publishedExports(project.manifest.exports ?? {})).map(([name, entry]) => [
+        Object.entries(Package.publishedExports(project.manifest.exports ?? {})).filter(([name]) =>
+          name !== "./internal"
+        ).map(([name, entry]) => [
           `./${posix.join(project.id, name)}`,
           entry === null ? null : { types: moved(project, entry.types), default: moved(project, entry.default) }
         ])

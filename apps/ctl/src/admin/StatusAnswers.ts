@@ -1,5 +1,5 @@
 /** What `dkvctl status` prints: a row for each member, and the findings. */
-import { Phrases } from "@dkv/protocol"
+import { Phrases } from "@dkv/protocol/internal"
 import type { Admin, Findings } from "@dkv/protocol"
 import { Option } from "effect"
 import type { Answer } from "../Answer.ts"

@@ -3,7 +3,8 @@
  * Used only when a call takes long or has failed.
  */
 import { Client } from "@dkv/client"
-import { Hello, Phrases } from "@dkv/protocol"
+import { Hello } from "@dkv/protocol"
+import { Phrases } from "@dkv/protocol/internal"
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import * as Net from "node:net"

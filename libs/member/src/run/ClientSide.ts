@@ -19,6 +19,7 @@ import {
 import type { Control } from "@dkv/transport"
 import { Context, Effect, Exit, Layer, Option, Scope } from "effect"
 import * as Admission from "../membership/Admission.ts"
+import * as Rebuild from "../repair/Rebuild.ts"
 import type { Options, MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
 
@@ -37,6 +38,7 @@ export const layer = <E, R>(
     clientAddress: options.clientAddress,
     peerAddress: options.peerAddress,
     fenced: Effect.sync(() => Option.fromUndefinedOr(self.fenced())),
+    isRemoved: Effect.sync(() => self.fenced() === Rebuild.removal),
     cluster: Effect.sync(() => self.record().clusterId),
     differing: Effect.sync(self.differing)
   })

@@ -13,7 +13,6 @@ export const publish = Effect.fnUntraced(function*(member: NodeContext): Effect.
   const publish = yield* Metrics.publisher
   const { counter, gauge, histogram } = publish
   gauge("etcd_server_id", "The id of this member, as a label.", () => 1, { server_id: core.id })
-  gauge("etcd_server_has_leader", "1 if this member has a leader.", () => Number(core.leader !== ""))
   gauge("etcd_server_is_leader", "1 if this member leads.", () => Number(core.role === "Leader"))
   gauge("etcd_server_is_learner", "1 if this member is a learner.", () => Number(core.role === "Learner"))
   counter("etcd_server_leader_changes_seen_total", "New leaders that this member has seen.", () => counts.leaderChanges)

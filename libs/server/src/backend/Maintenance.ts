@@ -27,8 +27,16 @@ export const make = (call: Call): Unguarded<Maintenance> => {
   const { shared: { info, node, sendBackup, store }, timeoutMillis } = call
   return {
     status: Effect.fnUntraced(function*() {
-      const { cluster, differing, fenced, waiting } = info
-      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space, vitals: Vitals.read })
+      const { cluster, differing, fenced, isRemoved, waiting } = info
+      const more = yield* Effect.all({
+        cluster,
+        differing,
+        fenced,
+        isRemoved,
+        waiting,
+        space: store.space,
+        vitals: Vitals.read
+      })
       return statusOf(yield* (yield* node).status, info, more)
     }),
     settings: (changes) => settings(call, changes),

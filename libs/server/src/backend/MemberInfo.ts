@@ -14,6 +14,8 @@ export class MemberInfo extends Context.Service<MemberInfo, {
   readonly fenced: Effect.Effect<Option.Option<string>>
   /** What the member waits for, if it belongs to no cluster yet. */
   readonly waiting?: Effect.Effect<Option.Option<string>>
+  /** Whether it is fenced because it was removed from its cluster. */
+  readonly isRemoved?: Effect.Effect<boolean>
   /** The id of its cluster; none if it belongs to none yet. */
   readonly cluster?: Effect.Effect<Option.Option<string>>
   /** Names of members with different data, of which none can be said to be right. */

@@ -28,12 +28,13 @@ export const listOf = (status: RaftNode.Status): Admin.MemberListView =>
 export const statusOf = (
   status: RaftNode.Status,
   info: MemberInfo["Service"],
-  { cluster, differing, fenced, space, vitals, waiting }: {
+  { cluster, differing, fenced, isRemoved, space, vitals, waiting }: {
     readonly fenced: Option.Option<string>
     readonly waiting: Option.Option<string>
     readonly space: { readonly bytes: number | undefined; readonly bytesMax: number } | undefined
     readonly differing: ReadonlyArray<string>
     readonly cluster: Option.Option<string>
+    readonly isRemoved: boolean
     readonly vitals: Vitals
   }
 ): Admin.StatusView => {
@@ -69,6 +70,7 @@ export const statusOf = (
     ...differing.length > 0 && { differing },
     ...space?.bytes !== undefined && { spaceBytes: space.bytes, spaceBytesMax: space.bytesMax },
     ...status.contacts !== undefined && { contacts: status.contacts },
+    ...isRemoved && { isRemoved },
     ...vitals
   })
 }

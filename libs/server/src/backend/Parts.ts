@@ -110,6 +110,7 @@ const infoOf = (info: Partial<MemberInfo["Service"]>): Parts["info"] => ({
   peerAddress: info.peerAddress ?? "",
   fenced: info.fenced ?? Effect.succeedNone,
   waiting: info.waiting ?? Effect.succeedNone,
+  isRemoved: info.isRemoved ?? Effect.succeed(false),
   cluster: info.cluster ?? Effect.succeedNone,
   differing: info.differing ?? Effect.succeed([])
 })

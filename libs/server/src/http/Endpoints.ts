@@ -15,7 +15,7 @@ export class Endpoints extends Context.Service<Endpoints, {
   /** Within one program, the gateway and all layers that add endpoints share it. */
   static readonly layer: Layer.Layer<Endpoints> = Layer.effect(
     Endpoints,
-    Effect.map(GrpcServer.make<HttpPeer>(), (grpc) => {
+    Effect.map(GrpcServer.make<HttpPeer>({ metrics: true }), (grpc) => {
       const rest = new Map<string, Handler>()
       return Endpoints.of({
         grpc,

@@ -1,6 +1,7 @@
 /** TLS on the client port: who may connect, and whether plain connections are accepted beside. */
 import { Limits as WireLimits } from "@dkv/protocol"
-import { CertificateMetrics, Credentials, SecureSockets } from "@dkv/tls"
+import { Credentials, SecureSockets } from "@dkv/tls"
+import { CertificateMetrics } from "@dkv/tls/internal"
 import type { TlsError } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"

@@ -5,7 +5,7 @@ import { Effect, Option } from "effect"
 import * as Fs from "node:fs"
 
 const manual = Fs.readFileSync(new URL("../../../../docs/metrics.md", import.meta.url), "utf8")
-const listed = new Set([...manual.matchAll(/`((?:etcd|dkv|process|os)_\w+)/g)].map(([, name]) => name!))
+const listed = new Set([...manual.matchAll(/`((?:etcd|dkv|process|os|grpc_server)_\w+)/g)].map(([, name]) => name!))
 
 /** Their own tests turn these parts on. */
 const optional = /^dkv_(gossip|backup|certificate|spans)_/
@@ -57,6 +57,9 @@ it.live(
         ],
         [3, 1, 1, 1, 1, 0]
       )
+      const get = `grpc_type="unary",grpc_service="dkv.v0.KVStore",grpc_method="Get"`
+      assert.strictEqual(value(`grpc_server_started_total{${get}}`), 1)
+      assert.strictEqual(value(`grpc_server_handled_total{${get},grpc_code="NotFound"}`), 1)
       const exact = [
         "etcd_server_has_leader",
         "etcd_server_is_leader",
@@ -120,3 +123,11 @@ it.live(
     }),
   120_000
 )
+
+it.live("a member that waits for its cluster shows that it has no leader", () =>
+  Effect.gen(function*() {
+    const cluster = yield* ProcessCluster.make({ members: 3 })
+    yield* cluster.start(cluster.seats[0]!)
+    const isUp = Effect.sandbox(Effect.asSome(scrape(cluster.seats[0]!.clientAddress)))
+    assert.strictEqual((yield* Driver.eventually("the port", isUp)).value("etcd_server_has_leader"), 0)
+  }), 120_000)
