@@ -6,6 +6,7 @@ import { Metrics } from "@dkv/telemetry"
 import { Cause, ConfigProvider, Effect, Layer, Logger } from "effect"
 import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientError from "effect/http/HttpClientError"
 import * as OtlpMetrics from "effect/observability/OtlpMetrics"
 import * as OtlpSerialization from "effect/observability/OtlpSerialization"
 import * as OtlpTracer from "effect/observability/OtlpTracer"
@@ -53,7 +54,7 @@ const exporting = (
       layerWarnings(signal, url),
       ConfigProvider.layer(ConfigProvider.fromEnv({ env: variables }))
     ]),
-    Layer.tap(() => Effect.logInfo(`${signal} are sent to ${url.origin}`)),
+    Layer.tap(() => Effect.logInfo(`${signal} are sent to ${placeOf(url)}`)),
     Layer.catchCause((cause) => off(wrongVariable(cause)))
   )
 }
@@ -71,21 +72,27 @@ const layerClient: Layer.Layer<HttpClient.HttpClient> = Layer.effect(
 ).pipe(Layer.provide(FetchHttpClient.layer))
 
 /** The exporter logs a failure with its stack, and then pauses for a minute. This makes one plain line of it. */
-const layerWarnings = (signal: Signal, { origin, port }: URL): Layer.Layer<never> =>
+const layerWarnings = (signal: Signal, url: URL): Layer.Layer<never> =>
   Layer.unwrap(Effect.map(Effect.context<never>(), (context) => {
-    const hint = port === "4317" ? ". Port 4317 is usually for gRPC: use 4318" : ""
+    const hint = url.port === "4317" ? ". Port 4317 is usually for gRPC: use 4318" : ""
     return Logger.layer([Logger.make(({ cause }) => {
       if (cause.reasons.length === 0) return
-      const line = `${origin} does not take ${signal}, so those of the next minute are dropped: ${
+      const line = `${placeOf(url)} does not take ${signal}, so those of the next minute are dropped: ${
         reasonOf(cause)
       }${hint}`
       Effect.runForkWith(context)(Effect.logWarning(line))
     })])
   }))
 
+/** Without the query, which may hold a secret. */
+const placeOf = ({ origin, pathname }: URL): string => origin + pathname.replace(/\/$/, "")
+
 /** The innermost error is the one that names the cause, such as a refused connection. */
 const reasonOf = (cause: Cause.Cause<unknown>): string => {
   let error = Cause.squash(cause)
+  if (HttpClientError.isHttpClientError(error) && error.response !== undefined) {
+    return `it answers with the HTTP status ${error.response.status}`
+  }
   while (error instanceof Error && error.cause instanceof Error && error.cause.message !== "") error = error.cause
   return error instanceof Error ? error.message : String(error)
 }

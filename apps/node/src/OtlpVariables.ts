@@ -8,6 +8,7 @@ const defaults: OtlpVariables = {
   OTEL_TRACES_EXPORTER: "otlp",
   OTEL_METRICS_EXPORTER: "otlp",
   OTEL_EXPORTER_OTLP_PROTOCOL: "http/protobuf",
+  OTEL_METRIC_EXPORT_INTERVAL: "60000",
   OTEL_EXPORTER_OTLP_TIMEOUT: String(Limits.otlpStopMillis),
   OTEL_BSP_MAX_EXPORT_BATCH_SIZE: String(Limits.otlpBatchSpansMax),
   OTEL_BSP_MAX_QUEUE_SIZE: String(Limits.otlpQueueSpansMax)
@@ -26,7 +27,9 @@ export const of = (
   const given = Object.fromEntries(
     [...variables]
       .filter(([key]) => key.startsWith("OTEL_") && !(endpoint !== undefined && isEndpoint(key)))
-      .map(([key, { value }]) => [key, value.trim()])
+      .map((
+        [key, { value }]
+      ) => [key, isEndpoint(key) && !value.includes("://") ? `http://${value.trim()}` : value.trim()])
   )
   if (endpoint !== undefined) given["OTEL_EXPORTER_OTLP_ENDPOINT"] = endpoint
   if (!Object.keys(given).some(isEndpoint) || given["OTEL_SDK_DISABLED"]?.toLowerCase() === "true") return undefined

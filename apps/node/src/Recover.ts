@@ -131,7 +131,7 @@ export const command = Command.make(
           })
       )
       yield* Console.log(
-        `the recovery is complete. ${survivor.name} is the only member of cluster ${clusterId} now: start it as usual, and add others with dkvctl member-join`
+        `the recovery is complete. ${survivor.name} is the only member of cluster ${clusterId} now: start it as usual. Start the others with empty data directories, or add new ones with dkvctl member-join`
       )
     },
     Effect.scoped,

@@ -121,7 +121,9 @@ const ofMajority = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray
       `The cluster has no leader and takes no writes.${
         unseen.length === 0 ? "" : ` There is no status from ${Phrases.list(unseen)}.`
       }`,
-      "If no leader is elected within seconds, check that the voters run and reach each other."
+      isWitnessAhead(statuses)
+        ? "A witness has seen writes that only a missing member has. Start that member with its data. If the data is lost, run dkv recover on a survivor, which loses these writes."
+        : "If no leader is elected within seconds, check that the voters run and reach each other."
     )
   }
   if (spare > 0 || voters.length === 1) return []
@@ -135,6 +137,12 @@ const ofMajority = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray
     )
 }
 
+/** Such a witness votes for none of the others. */
+const isWitnessAhead = (statuses: ReadonlyArray<StatusView>): boolean => {
+  const withData = Math.max(...statuses.filter(({ role }) => role !== "Witness").map(({ lastIndex }) => lastIndex))
+  return withData >= 0 && statuses.some(({ lastIndex, role }) => role === "Witness" && lastIndex > withData)
+}
+
 const ofMember = (
   state: MemberState,
   members: ReadonlyArray<MemberState>,
@@ -144,7 +152,7 @@ const ofMember = (
   // `ofState` has the cause.
   if (status !== undefined && Option.isSome(status.fenced)) return []
   if (presence === "silent") {
-    return found("MemberSilent", [name], ...silenceOf(state, members, statuses.some(hasLeader)))
+    return found("MemberSilent", [name], ...silenceOf(state, members, statuses))
   }
   const behind = behindEntries + (status === undefined ? 0 : status.commitIndex - status.appliedIndex)
   const isCutOff = status !== undefined && !hasLeader(status) && statuses.some(hasLeader) &&
@@ -174,11 +182,18 @@ const checkNetwork = ({ member }: MemberState): string =>
 const silenceOf = (
   state: MemberState,
   members: ReadonlyArray<MemberState>,
-  isLed: boolean
+  statuses: ReadonlyArray<StatusView>
 ): readonly [message: string, advice: string] => {
   const { member: { id, name }, silentMillis, status } = state
-  const time = silentMillis === undefined ? "" : ` for ${Phrases.time(silentMillis)}`
+  const time = silentMillis === undefined ? "" : ` for at least ${Phrases.time(silentMillis)}`
   if (status !== undefined) return [`${name} runs, but has not answered the leader${time}.`, checkNetwork(state)]
+  const isLed = statuses.some(hasLeader)
+  if (statuses.some((other) => other.name === name && other.waiting !== undefined)) {
+    return [
+      `${name} runs without its former data, and does not vote.`,
+      isLed ? "It returns by itself, as a new member." : "It can return only when the others have a leader."
+    ]
+  }
   const isRebuilt = members.some(({ member, presence }) =>
     member.name === name && member.id !== id && presence === "active"
   )

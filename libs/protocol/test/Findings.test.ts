@@ -87,7 +87,7 @@ describe("members that are missing", () => {
   it("the status of the leader alone shows who is silent since when, and that the majority is at risk", () => {
     const found = report(three, leader({ b: 0, c: 200_000 }))
     assert.deepStrictEqual(kinds(found), ["MajorityAtRisk c", "MemberSilent c"])
-    assert.strictEqual(found.findings[1]!.message, "c has not answered for 3 min.")
+    assert.strictEqual(found.findings[1]!.message, "c has not answered for at least 3 min.")
     assert.deepInclude(found.members[2], { presence: "silent", silentMillis: 200_000 })
   })
 
@@ -120,7 +120,7 @@ describe("members that are missing", () => {
     const cutOff = leaderless("c", { contacts: contactsOf({ a: 9000, b: 9000 }) })
     const found = report(three, leader({ b: 0, c: 9000 }), cutOff)
     assert.deepStrictEqual(kinds(found), ["MajorityAtRisk c", "MemberSilent c"])
-    assert.strictEqual(found.findings[1]!.message, "c runs, but has not answered the leader for 9 s.")
+    assert.strictEqual(found.findings[1]!.message, "c runs, but has not answered the leader for at least 9 s.")
     assert.deepStrictEqual(kinds(report(three, follower("b"), cutOff)), ["MemberSilent c"])
   })
 
@@ -133,6 +133,17 @@ describe("members that are missing", () => {
     const found = report(three, leaderless("a", { contacts: contactsOf({ b: 7_200_000, c: 4000 }) }), "b", "c")
     assert.deepStrictEqual(kinds(found), ["NoMajority b c", "MemberSilent b", "MemberSilent c"])
     assert.deepStrictEqual(found.members.map(({ silentMillis }) => silentMillis), [undefined, 7_200_000, 4000])
+  })
+
+  it("without a leader, no advice gives up data, and a member that waits is not told to start", () => {
+    const contacts = contactsOf({ a: 9000, b: 0, c: 0 })
+    const list = listOf({ a: "voter", b: "voter", c: "witness" })
+    const others = [leaderless("b", { contacts }), leaderless("c", { contacts, role: "Witness", lastIndex: 100_001 })]
+    const [noLeader, silent] = report(list, "a", ...others).findings
+    assert.match(noLeader!.advice, /writes that only a missing member has. Start that member with its data/)
+    assert.notInclude(silent!.advice, "empty")
+    const emptied = leaderless("a#new", { name: "a", lastIndex: 0, waiting: "for a leader" })
+    assert.match(report(list, "a", ...others, emptied).findings[1]!.message, /a runs without its former data/)
   })
 
   it("a fenced voter does not count for the majority", () => {

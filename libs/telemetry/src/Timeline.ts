@@ -15,7 +15,8 @@ const stages = {
   commit: "it waited for the disks of other members, or the network",
   apply: "it waited until the state had the change",
   barrier: "it waited until this member had the newest state",
-  read: "it read from the state"
+  read: "it read from the state",
+  reply: "it waited behind other large answers"
 } as const
 
 export type Stage = keyof typeof stages
@@ -32,7 +33,8 @@ export class Timeline {
     commit: 0,
     apply: 0,
     barrier: 0,
-    read: 0
+    read: 0,
+    reply: 0
   }
   /** The spans of the present stage, one for each sampled call. */
   spans: ReadonlyArray<Tracer.Span> = none
@@ -59,7 +61,8 @@ export class Timeline {
     if (this.stage === undefined || this.stage === stage) return
     this.leave(this.stage)
     this.stage = stage
-    if (this.parents.length > 0) this.spans = this.spansOf(stage, this.parents)
+    // The calls end one by one during the reply, and a span must not outlast its parent.
+    if (this.parents.length > 0 && stage !== "reply") this.spans = this.spansOf(stage, this.parents)
   }
 
   /** Call it once. `kind` is what each of the `count` calls is, such as `write`. Returns the whole time. */

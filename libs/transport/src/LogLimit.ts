@@ -28,7 +28,9 @@ export const make: Effect.Effect<LogLimit> = Effect.map(Clock.Clock, (clock) => 
       written.set(message, now)
       const [oldest] = written.keys()
       if (written.size > logRemembered && oldest !== undefined) written.delete(oldest)
-      const text = suppressed === 0 ? message : `${message} (${suppressed} similar lines were left out before this one)`
+      const text = suppressed === 0
+        ? message
+        : `${message} (${suppressed} similar ${suppressed === 1 ? "line was" : "lines were"} left out before this one)`
       suppressed = 0
       return Effect.logWithLevel(level)(text)
     })

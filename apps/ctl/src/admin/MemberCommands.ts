@@ -3,6 +3,8 @@ import { Address } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
 import * as Session from "../Session.ts"
 import { defaultPort, UsageError } from "../Settings.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
@@ -14,6 +16,11 @@ const member = Argument.String("member").pipe(Argument.withDescription("Name or 
 const force = Flag.Boolean("force").pipe(
   Flag.withDescription("Make the change even if the new majority does not answer"),
   Flag.withDefault(false)
+)
+
+const noList = Failure.of(
+  ExitCode.failed,
+  "this member has no list of members, because it waits for a cluster or is fenced: run dkvctl status, or ask another member"
 )
 
 export const list = Command.make(
@@ -30,7 +37,7 @@ export const list = Command.make(
     Session.run(({ format }, cluster) =>
       Effect.flatMap(
         stale ? cluster.staleMembers() : cluster.members,
-        (members) => Answer.print(format, ClusterAnswers.members(members))
+        (list) => list.members.length === 0 ? noList : Answer.print(format, ClusterAnswers.members(list))
       )
     )
 ).pipe(

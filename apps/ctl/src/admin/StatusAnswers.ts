@@ -34,7 +34,8 @@ const head = [
   "space",
   "behind",
   "size",
-  "version"
+  "version",
+  "active voters"
 ]
 
 export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Findings.Report): StatusAnswer => {
@@ -48,13 +49,17 @@ export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Finding
     status: state.status ?? { error: state.error ?? "" },
     state
   }))
+  const voters = members.filter(({ member }) => member.role !== "learner")
+  const active = voters.filter(({ presence }) => presence === "active").length
+  const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== "unknown")
+  const activeVoters = isKnown ? `${active} of ${voters.length}` : ""
   const [first, ...rest] = given.map(jsonOf)
   return {
     answer: {
       simple: given.map((row) => `${lineOf(row)}\n`).join(""),
       json: [{ ...first, others: others.map(jsonOf), findings }, ...rest],
       head,
-      rows: [...given, ...others].map(cellsOf)
+      rows: [...given, ...others].map((row) => cellsOf(row, activeVoters))
     },
     otherLines: others.map((row) =>
       "error" in row.status ? [row.endpoint, row.state?.member.name, absenceOf(row.state)].join("\t") : lineOf(row)
@@ -93,7 +98,7 @@ const spaceOf = ({ spaceBytes, spaceBytesMax = 0 }: Admin.StatusView): string =>
 
 const sizeOf = ({ spaceBytes }: Admin.StatusView): string => spaceBytes === undefined ? "" : Phrases.size(spaceBytes)
 
-const cellsOf = ({ endpoint, state, status }: Row): ReadonlyArray<string> => {
+const cellsOf = ({ endpoint, state, status }: Row, activeVoters: string): ReadonlyArray<string> => {
   const behind = String(state?.behindEntries ?? "")
   if ("error" in status) {
     const { id = "", name = "" } = state?.member ?? {}
@@ -121,7 +126,8 @@ const cellsOf = ({ endpoint, state, status }: Row): ReadonlyArray<string> => {
     spaceOf(status),
     behind,
     sizeOf(status),
-    status.version
+    status.version,
+    state === undefined ? "" : activeVoters
   ]
 }
 

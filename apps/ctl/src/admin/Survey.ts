@@ -100,6 +100,9 @@ const match = (
   const answers = new Map<string, Reply["status"]>(statuses.filter(isAtHome).map((status) => [status.id, status]))
   for (const member of list === undefined || "error" in list ? [] : list.members) {
     if (!answers.has(member.id)) answers.set(member.id, answerOf(member, byAddress))
+    // A member that has lost its data waits under a new id.
+    const there = byAddress.get(member.clientAddress)
+    if (there !== undefined && !("error" in there) && there.waiting !== undefined) answers.set(there.id, there)
   }
   return { list, answers }
 }

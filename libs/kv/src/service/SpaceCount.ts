@@ -4,6 +4,7 @@
  * keys at that revision.
  */
 import { Monotonic } from "@dkv/protocol"
+import { Phrases } from "@dkv/protocol/internal"
 import { StateMachine } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
@@ -52,10 +53,8 @@ export const measure = (store: Store): Effect.Effect<
     }
   }))
 
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1024 / 1024)} MiB`
-
 const warning = (space: Space.Space): string => {
-  const size = `it has ${mebibytes(Space.used(space))}, and the limit is ${mebibytes(space.bytesMax)}`
+  const size = `it has ${Phrases.size(Space.used(space))}, and the limit is ${Phrases.size(space.bytesMax)}`
   const what = Space.isFull(space)
     ? `the store is full: ${size}. Writes that add data are refused`
     : `the store is nearly full: ${size}. There, writes that add data are refused`

@@ -47,7 +47,11 @@ export const make = (accounts: Accounts, passwords: Passwords.Passwords): Logins
     wrongCount++
     const now = yield* Monotonic.now
     if (now - loggedAt < Limits.wrongPasswordsMillis) return
-    yield* Effect.logWarning(`${wrongCount} wrong passwords, the last one for ${JSON.stringify(user)} from ${address}`)
+    yield* Effect.logWarning(
+      `${wrongCount === 1 ? "a wrong password" : `${wrongCount} wrong passwords, the last one`} for ${
+        JSON.stringify(user)
+      } from ${address}`
+    )
     wrongCount = 0
     loggedAt = now
   })

@@ -206,6 +206,7 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, { 
     }
     yield* Effect.sleep(Limits.apiRetryMillis)
   }
+  timeline.enter("reply")
   for (const item of waiting) if (waits(item)) fail(item, failure)
 })
 
@@ -220,6 +221,7 @@ const attempt = Effect.fnUntraced(function*(
   if (items.length === 0) return items
   const operations = items.map(({ operation }) => operation as never)
   const results = yield* send(operations, items[0]!, Math.max(1, timeoutMillis), timeline)
+  timeline.enter("reply")
   const cut: Array<Item> = []
   for (let at = 0; at < items.length; at++) {
     const item = items[at]!

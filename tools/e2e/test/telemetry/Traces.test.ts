@@ -107,6 +107,10 @@ it.live(
         () => cluster.seats.every(({ name }) => collector.metrics.has(`${name} dkv_calls_total`))
       )
       assert.deepEqual(collector.refusals, [])
+      for (const { endTimeUnixNano, name, parentSpanId, source } of collector.spans) {
+        const parent = collector.spans.find((each) => each.spanId === parentSpanId && each.source === source)
+        assert.isTrue(parent === undefined || endTimeUnixNano <= parent.endTimeUnixNano, `${name} outlasts its parent`)
+      }
       assert.notInclude(collector.text(), "secret")
     }),
   120_000
