@@ -37,6 +37,7 @@ export const tasks = {
   },
   build: { native: false, commands: [["nx", "run-many", "--targets=build", ...nxArguments]] },
   bench: { native: true, commands: [["node", "tools/bench/src/main.ts"]] },
+  soak: { native: true, commands: [["node", "tools/bench/src/soak/main.ts"]] },
   sim: { native: false, commands: [sim] },
   "test:long": {
     native: true,

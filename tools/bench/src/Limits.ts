@@ -114,3 +114,17 @@ export const gossipRoundMillis = 200
 /** Senders of wrong signatures, and how many each sends at once. */
 export const floodSenders = 64
 export const floodSignatures = 256
+
+/** A long run: the size of a value, how often a client makes its calls, and the time for one call. */
+export const soakValueBytes = 256
+export const soakTickMillis = 100
+export const soakCallMillis = 30_000
+
+/** How long a member is frozen or down. The pause between two faults is shorter in a run that would have too few. */
+export const soakFaultMillis = 3000
+export const soakPauseMillisMax = 120_000
+export const soakPausesMin = 12
+
+/** The samples of a member in a long run, and the shortest time between two. */
+export const soakSamplesMax = 360
+export const soakScrapeMillisMin = 1000

@@ -1,12 +1,12 @@
 /** `npm run bench`: prints a table for each row. `--json` also writes all figures to a file, and `--chart` a chart. */
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
-import { Console, Effect, FileSystem, Layer, Option, Schema } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Os from "node:os"
-import { resolve } from "node:path"
 import * as Bench from "./Bench.ts"
 import { BenchError } from "./BenchError.ts"
 import * as Chart from "./Chart.ts"
+import { outputFile, positive, write } from "./CommandLine.ts"
 import { callersMax } from "./Limits.ts"
 import { operations } from "./load/Workload.ts"
 import { rowNames, systems } from "./Options.ts"
@@ -42,23 +42,6 @@ const callers = Flag.String("callers").pipe(
     (text) => `"${text}" is not valid: write numbers of callers from 1 to ${callersMax}, separated by commas`
   )
 )
-
-const positive = (flag: Flag.Flag<number>, name: string): Flag.Flag<number> =>
-  Flag.filter(flag, (value) => value > 0, () => `--${name} must be more than 0`)
-
-/** Creates the file at once, so that a wrong path fails before the measurement, which takes minutes. */
-const outputFile = Effect.fnUntraced(function*(path: Option.Option<string>) {
-  const files = yield* FileSystem.FileSystem
-  const file = Option.map(path, (given) => resolve(process.env.INIT_CWD ?? process.cwd(), given))
-  if (Option.isSome(file)) yield* files.writeFileString(file.value, "", { flag: "a" })
-  return file
-})
-
-const write = Effect.fnUntraced(function*(file: string, text: string) {
-  const files = yield* FileSystem.FileSystem
-  yield* files.writeFileString(file, text)
-  yield* Console.log(`\nwritten to ${file}`)
-})
 
 const bench = Command.make(
   "bench",

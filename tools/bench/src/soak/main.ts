@@ -1,0 +1,76 @@
+/** `npm run soak`: a long run. Prints how the memory of each member has grown, and draws a chart. */
+import { NodeRuntime, NodeServices } from "@effect/platform-node"
+import { Console, Effect, Layer, Option } from "effect"
+import { Command, Flag } from "effect/cli"
+import * as Os from "node:os"
+import { join } from "node:path"
+import { BenchError } from "../BenchError.ts"
+import { outputFile, positive, write } from "../CommandLine.ts"
+import { Progress } from "../Progress.ts"
+import * as Table from "../Table.ts"
+import * as Samples from "./Samples.ts"
+import * as Soak from "./Soak.ts"
+import * as Timeline from "./Timeline.ts"
+
+const workTable = ({ tallies }: Soak.Result): string =>
+  Table.render(
+    ["work", "done", "failed"],
+    [...tallies].map(([name, { done, failed }]) => [name, String(done), String(failed)])
+  )
+
+const memoryTable = ({ members, minutes }: Soak.Result): string =>
+  Table.render(
+    ["median memory, MiB", "quarter 1", "quarter 2", "quarter 3", "quarter 4", "4 over 2"],
+    members.map(({ isRestarted, name, samples }) => {
+      const medians = [1, 2, 3, 4].map((quarter) => Samples.inQuarter(samples, "memory", quarter, minutes))
+      return [isRestarted ? `${name}, restarted` : name, ...[...medians, medians[3]! / medians[1]!].map(Table.figure)]
+    })
+  )
+
+const soak = Command.make(
+  "soak",
+  {
+    minutes: positive(
+      Flag.Finite("minutes").pipe(Flag.withDescription("Length of the run"), Flag.withDefault(60)),
+      "minutes"
+    ),
+    rate: positive(
+      Flag.Int("rate").pipe(Flag.withDescription("Puts per second, and as many reads"), Flag.withDefault(500)),
+      "rate"
+    ),
+    keys: positive(
+      Flag.Int("keys").pipe(Flag.withDescription("Number of keys that are put and read"), Flag.withDefault(20_000)),
+      "keys"
+    ),
+    dataDirectory: Flag.Directory("data-dir", { mustExist: true }).pipe(
+      Flag.withDescription("Directory for the data of the members"),
+      Flag.withDefault(Os.tmpdir())
+    ),
+    chart: Flag.Path("chart").pipe(
+      Flag.withDescription("The SVG file for the chart"),
+      Flag.withDefault(join(Os.tmpdir(), "dkv-soak.svg"))
+    )
+  },
+  Effect.fnUntraced(function*({ chart, ...options }) {
+    const chartFile = Option.getOrThrow(yield* outputFile(Option.some(chart)))
+    const result = yield* Soak.run(options)
+    yield* Console.log(`\n${workTable(result)}\n`)
+    for (const [name, { failed, lastError }] of result.tallies) {
+      if (failed > 0) yield* Console.log(`The last failure of ${name}: ${lastError.trim()}`)
+    }
+    yield* Console.log(`\n${memoryTable(result)}`)
+    yield* write(chartFile, Timeline.render(result))
+    if (result.problem !== undefined) return yield* new BenchError({ message: result.problem })
+    const idle = [...result.tallies].find(([, { done }]) => done === 0)
+    if (idle !== undefined) return yield* new BenchError({ message: `none of the ${idle[0]} succeeded: see above` })
+    yield* Console.log(
+      `After ${result.faults.length} faults, all acknowledged writes are there. ` +
+        `The watches delivered ${result.watchedChanges} changes, and missed none.`
+    )
+  })
+).pipe(Command.withDescription("Runs three members under a mixed load and faults, and shows whether they grow"))
+
+Command.run(soak, { version: "0.1.0" }).pipe(
+  Effect.provide(Layer.mergeAll(Progress.layer, NodeServices.layer)),
+  NodeRuntime.runMain
+)
