@@ -67,8 +67,16 @@ const serverFlags = [
 /**
  * The log, RocksDB and DNS lookups use the same thread pool, whose size must be set before the process starts. By
  * default each of its threads would get its own malloc arena.
+ *
+ * By default glibc raises its two thresholds to 32 and 64 MiB as large blocks are freed, and then keeps the memory of
+ * flushed memtables. Their blocks have 2 MiB. The largest value of a key is smaller, so its buffers are still reused.
  */
-const serverVariables = { UV_THREADPOOL_SIZE: "8", MALLOC_ARENA_MAX: "2" }
+const serverVariables = {
+  UV_THREADPOOL_SIZE: "8",
+  MALLOC_ARENA_MAX: "2",
+  MALLOC_MMAP_THRESHOLD_: String(2 * 1024 * 1024),
+  MALLOC_TRIM_THRESHOLD_: String(8 * 1024 * 1024)
+}
 
 /**
  * Runs `dkv` in a new process of `node`, because these flags and variables must be set before the start. The new

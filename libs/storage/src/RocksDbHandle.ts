@@ -23,6 +23,10 @@ const options = {
   walRecoveryMode: RocksDB.constants.walRecoveryMode.POINT_IN_TIME,
   writeBufferSize: 16 << 20,
   maxWriteBufferNumber: 3,
+  // The system caches the files, and a read from there is about as fast. The block cache has a fixed size of 32 MiB, which it
+  // fills over time with blocks of removed tables. Only the index and the filter of each open table stay in memory.
+  blockCache: false,
+  tableCacheIndexAndFilterBlocks: false,
   // Large rows are written once, to separate blob files, and not again in each compaction. A blob file is removed when
   // its last row is deleted. Rows are not moved out of old blob files, because that would write them again.
   // So old versions keep their disk space while another row of their file stays. Without blob files, compactions take a

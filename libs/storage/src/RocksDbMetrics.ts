@@ -7,8 +7,7 @@ import * as Handle from "./RocksDbHandle.ts"
 
 const series: ReadonlyArray<readonly [name: string, property: string, help: string]> = [
   ["memtable_bytes", "size-all-mem-tables", "The memory of the changes that are not yet in tables."],
-  ["block_cache_bytes", "block-cache-usage", "The memory of the cached blocks of tables."],
-  ["block_cache_limit_bytes", "block-cache-capacity", "The size of the block cache."],
+  ["index_bytes", "estimate-table-readers-mem", "The memory of the indexes and filters of the open tables."],
   ["table_bytes", "total-sst-files-size", "The size of the table files."],
   ["blob_bytes", "total-blob-file-size", "The size of the files with large rows."],
   ["pending_compaction_bytes", "estimate-pending-compaction-bytes", "What compactions still have to rewrite."],

@@ -8,6 +8,8 @@ declare module "rocksdb-native" {
     readonly walRecoveryMode?: number
     readonly writeBufferSize?: number
     readonly maxWriteBufferNumber?: number
+    readonly blockCache?: boolean
+    readonly tableCacheIndexAndFilterBlocks?: boolean
     readonly enableBlobFiles?: boolean
     readonly enableBlobGarbageCollection?: boolean
     readonly minBlobSize?: number

@@ -25,15 +25,15 @@ it.live("a member shows its process and its RocksDB", () =>
   Effect.gen(function*() {
     const anywhere = { listenPeerAddress: "127.0.0.1:0", listenClientAddress: "127.0.0.1:0" }
     yield* Layer.build(DkvNode.layer({ name: "a", dataDirectory: yield* temporary, ...anywhere }))
-    const ascending = ["dkv_heap_used_bytes", "dkv_heap_total_bytes"]
-    const [used, total] = yield* Effect.forEach(ascending, valueOf)
-    assert.isAtMost(used!, total!)
-    assert.isAbove(yield* valueOf("process_resident_memory_bytes"), used!)
+    const used = yield* valueOf("dkv_heap_used_bytes")
+    assert.isAtMost(used, yield* valueOf("dkv_heap_total_bytes"))
+    assert.isAbove(yield* valueOf("process_resident_memory_bytes"), used)
     for (const name of ["process_cpu_seconds_total", "process_start_time_seconds", "dkv_external_bytes"]) {
       assert.isAbove(yield* valueOf(name), 0, name)
     }
     assert.isAbove(yield* valueOf("dkv_rocksdb_memtable_bytes"), 0)
     assert.strictEqual(yield* valueOf("dkv_rocksdb_write_stopped"), 0)
+    assert.isAtLeast(yield* valueOf("dkv_rocksdb_index_bytes"), 0)
     if (process.platform !== "linux") return
     assert.isAbove(yield* valueOf("process_open_fds"), 3)
     assert.isBelow(yield* valueOf("os_fd_used"), yield* valueOf("os_fd_limit"))

@@ -38,8 +38,8 @@ export const figures = {
   heap: { title: "JavaScript heap, MiB", of: mebibytes("dkv_heap_total_bytes") },
   external: { title: "Buffers, MiB", of: mebibytes("dkv_external_bytes") },
   rocksDb: {
-    title: "RocksDB memtables and block cache, MiB",
-    of: mebibytes("dkv_rocksdb_memtable_bytes", "dkv_rocksdb_block_cache_bytes")
+    title: "RocksDB memtables and indexes, MiB",
+    of: mebibytes("dkv_rocksdb_memtable_bytes", "dkv_rocksdb_index_bytes")
   },
   files: { title: "Open files", of: (now: Scrape) => sum(now, "process_open_fds") },
   disk: { title: "Disk, MiB", of: mebibytes("dkv_disk_used_bytes") },
