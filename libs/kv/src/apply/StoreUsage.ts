@@ -19,6 +19,8 @@ export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =
     bytes("published_changes", () => watches.publishedBytes, Limits.publishedBytesMax)
     bytes("watch_queues", () => watches.queuedBytes, Limits.streamsBytesMax)
     bytes("key_timers", () => leases.timers.bytes, Limits.keyTimersBytesMax)
+    items("leases", () => leases.size - leases.timedSize, Limits.leasesMax)
+    items("watches", () => watches.watches, Limits.watchesMax)
     items("small_ranges", () => smallRanges.size, Limits.smallRangesMax)
     items("tombstone_runs", () => tombstones.list.length, Limits.tombstoneRunsMax)
   })
