@@ -74,6 +74,10 @@ export const scansMax = 4
 /** The pause between two readings of the properties of RocksDB for the metrics. */
 export const propertiesSampleMillis = 5000
 
+/** RocksDB's text log is emptied if it takes more disk space than this. That is checked at this interval. */
+export const textLogBytesMax = 16 * 1024 * 1024
+export const textLogCheckMillis = 10 * 60_000
+
 /** Size of the file that names a snapshot that is being installed. A longer file is not valid and is ignored. */
 export const pendingSnapshotBytesMax = 100
 

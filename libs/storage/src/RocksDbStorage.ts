@@ -21,6 +21,7 @@ import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
 import * as Handle from "./RocksDbHandle.ts"
 import * as RocksDbMetrics from "./RocksDbMetrics.ts"
 import { checkSynced, syncLogs } from "./RocksDbSync.ts"
+import * as RocksDbTextLog from "./RocksDbTextLog.ts"
 import { type Reader, type Replacement, type Row, Storage, StorageError } from "./Storage.ts"
 
 export interface Options {
@@ -159,6 +160,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
         return Effect.andThen(flush, Effect.orDie(Handle.close(current)))
       })
   )
+  yield* Effect.forkScoped(RocksDbTextLog.keepSmall(() => current.directory))
   if (options.hasMetrics === true) yield* RocksDbMetrics.publish(() => current)
 
   const reader = (target: () => View | undefined): Reader => {

@@ -18,10 +18,10 @@ export const layer = (dataDirectory: string): Layer.Layer<never> =>
       }))
   )
 
-/** Looks at one file at a time, so that a disk that hangs blocks only one thread of the pool. */
+/** Leaves out the holes of a file. Looks at one file at a time, so that a disk that hangs blocks only one thread of the pool. */
 const bytesOf = (path: string): Promise<number> =>
   Fs.stat(path).then((stat) =>
-    !stat.isDirectory() ? stat.size : Fs.readdir(path).then((names) =>
+    !stat.isDirectory() ? Math.min(stat.size, 512 * stat.blocks) : Fs.readdir(path).then((names) =>
       names.reduce(
         (before, name) => before.then((sum) => bytesOf(`${path}/${name}`).then((bytes) => sum + bytes)),
         Promise.resolve(0)

@@ -43,12 +43,12 @@ it.live("adds up the files of each part, and counts a missing part as empty", ()
   Effect.gen(function*() {
     const directory = yield* temporary
     Fs.mkdirSync(`${directory}/state/000001`, { recursive: true })
-    Fs.writeFileSync(`${directory}/state/current`, "x".repeat(7))
-    Fs.writeFileSync(`${directory}/state/000001/table`, "x".repeat(1000))
+    Fs.writeFileSync(`${directory}/state/current`, "x".repeat(7), { flush: true })
+    Fs.writeFileSync(`${directory}/state/000001/table`, "x".repeat(400), { flush: true })
     yield* Layer.build(DiskMetrics.layer(directory))
     assert.isAbove(yield* valueOf("dkv_disk_free_bytes"), 0)
     assert.deepStrictEqual(yield* samplesOf("dkv_disk_used_bytes"), [
       { labels: { part: "log" }, value: 0 },
-      { labels: { part: "state" }, value: 1007 }
+      { labels: { part: "state" }, value: 407 }
     ])
   }).pipe(Effect.scoped, Effect.provide(Metrics.layerOwn())), 60_000)
