@@ -120,6 +120,9 @@ export const soakValueBytes = 256
 export const soakTickMillis = 100
 export const soakCallMillis = 30_000
 
+/** Puts at the same time while the keys of a long run are written for the first time. */
+export const soakFillCallers = 300
+
 /** How long a member is frozen or down. The pause between two faults is shorter in a run that would have too few. */
 export const soakFaultMillis = 3000
 export const soakPauseMillisMax = 120_000

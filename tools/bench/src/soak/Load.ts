@@ -5,7 +5,7 @@ import { Effect, Fiber, Option, Random, Schedule, Stream } from "effect"
 import type { Scope } from "effect"
 import { randomBytes } from "node:crypto"
 import { BenchError } from "../BenchError.ts"
-import { soakCallMillis, soakTickMillis, soakValueBytes } from "../Limits.ts"
+import { soakCallMillis, soakFillCallers, soakTickMillis, soakValueBytes } from "../Limits.ts"
 import * as Filling from "../rows/Filling.ts"
 import * as Https from "./Https.ts"
 import { Watched, Writes } from "./Ledger.ts"
@@ -34,6 +34,8 @@ const prefix = "key/"
 const newValue = (): string => randomBytes(soakValueBytes / 2).toString("hex")
 
 export interface Load {
+  /** Puts each key once, so that the data does not grow during the run. */
+  readonly fill: Effect.Effect<void>
   /** Never ends, and fails when a promise is broken. */
   readonly run: Effect.Effect<never, Failure>
   /** Compares all keys at all members with what was acknowledged and watched. Interrupt `run` before. */
@@ -76,12 +78,17 @@ export const make = Effect.fnUntraced(
     const repeated = (name: string, millis: number, work: Work) =>
       Effect.repeat(counted(name)(work), Schedule.fixed(millis))
 
-    const put = Effect.fnUntraced(function*(client: Client.Client["Service"]) {
-      const key = yield* anyKey
+    const put = Effect.fnUntraced(function*(client: Client.Client["Service"], key: string) {
       const value = newValue()
       writes.send(key)
       writes.acknowledge(key, value, (yield* client.put(key, value)).revision)
     }, counted("puts"))
+
+    const fill = Effect.forEach(
+      Array.from({ length: keys }, (_, number) => number),
+      (number) => put(clients[number % clients.length]!, Filling.keyOf(number)),
+      { concurrency: soakFillCallers, discard: true }
+    )
 
     const countRead = counted("reads")
     const read = Effect.fnUntraced(function*(client: Client.Client["Service"]) {
@@ -113,7 +120,7 @@ export const make = Effect.fnUntraced(
 
     const ofClient = (client: Client.Client["Service"], at: number) =>
       Effect.all([
-        atRate(put(client)),
+        atRate(Effect.flatMap(anyKey, (key) => put(client, key))),
         atRate(read(client)),
         repeated("lists", 2000, Effect.flatMap(anyKey, (key) => client.page({ prefix: key.slice(0, -2) }))),
         repeated("leases", 2000, useLease(client, `service/${at}`)),
@@ -137,7 +144,7 @@ export const make = Effect.fnUntraced(
       .pipe(
         Effect.raceFirst(Fiber.join(watching))
       )
-    return { run, check, tallies, watches }
+    return { fill, run, check, tallies, watches }
   }
 )
 

@@ -40,6 +40,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const cluster = yield* SecureCluster.start(yield* temporaryDirectory(options.dataDirectory, "soak"))
   const pauseMillis = Math.min(Limits.soakPauseMillisMax, millis / Limits.soakPausesMin)
   const load = yield* Load.make(cluster, { ...options, compactionMillis: pauseMillis / 2 })
+  yield* load.fill
+  yield* progress.say(`${options.keys} keys are written`)
   const begin = clock.currentTimeMillisUnsafe()
   const minute = (): number => (clock.currentTimeMillisUnsafe() - begin) / 60_000
   const members = cluster.seats.map(({ name }, at): Member => ({

@@ -50,17 +50,19 @@ export const render = (result: Pick<Result, "minutes" | "members" | "faults">): 
   ].join("\n")
 }
 
-/** The scale starts at zero. The vertical lines divide the run into its quarters. */
+/** The vertical lines divide the run into its quarters. */
 const panel = ({ faults, members, minutes }: Parameters<typeof render>[0], figure: Samples.Figure): Array<string> => {
   const known = members.map(({ samples }) => samples.filter((sample) => Number.isFinite(sample[figure])))
-  const top = 4 * roundUp(Math.max(1, ...known.flat().map((sample) => sample[figure])) / 4)
+  const scale = figure === "write" || figure === "delay"
+    ? latencies
+    : linear(known.flat().map((sample) => sample[figure]))
   const x = (minute: number): string => (plot.width * minute / minutes).toFixed(1)
-  const y = (value: number): string => (plot.height * (1 - value / top)).toFixed(1)
+  const y = (share: number): string => (plot.height * (1 - share)).toFixed(1)
   return [
     `<text class="title" y="-12">${Samples.figures[figure].title}</text>`,
     ...[0, 0.25, 0.5, 0.75, 1].flatMap((share) => [
-      `<path class="grid" d="M0 ${y(share * top)}h${plot.width}M${x(share * minutes)} 0v${plot.height}"/>`,
-      `<text text-anchor="end" x="-6" y="${y(share * top)}" dy="4">${short(share * top)}</text>`,
+      `<path class="grid" d="M0 ${y(share)}h${plot.width}M${x(share * minutes)} 0v${plot.height}"/>`,
+      `<text text-anchor="end" x="-6" y="${y(share)}" dy="4">${short(scale.valueAt(share))}</text>`,
       `<text text-anchor="middle" x="${x(share * minutes)}" y="${plot.height + 20}">${
         short(share * minutes)
       } min</text>`
@@ -70,10 +72,27 @@ const panel = ({ faults, members, minutes }: Parameters<typeof render>[0], figur
     ),
     ...known.map((samples, at) =>
       `<polyline stroke="${colours[at]}" points="${
-        samples.map((sample) => `${x(sample.minute)},${y(sample[figure])}`).join(" ")
+        samples.map((sample) => `${x(sample.minute)},${y(scale.shareOf(sample[figure]))}`).join(" ")
       }"/>`
     ).toReversed()
   ]
+}
+
+/** A share is a height in the plot, from 0 to 1. */
+interface Scale {
+  readonly shareOf: (value: number) => number
+  readonly valueAt: (share: number) => number
+}
+
+const linear = (values: ReadonlyArray<number>): Scale => {
+  const top = 4 * roundUp(Math.max(1, ...values) / 4)
+  return { shareOf: (value) => value / top, valueAt: (share) => share * top }
+}
+
+/** Logarithmic, from 1 ms to 10 s, because a fault takes a thousand times as long as a call. */
+const latencies: Scale = {
+  shareOf: (millis) => Math.min(1, Math.log10(Math.max(1, millis)) / 4),
+  valueAt: (share) => 10 ** (4 * share)
 }
 
 /** Rounds up to a number with one significant digit. */
