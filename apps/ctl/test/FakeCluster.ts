@@ -211,7 +211,9 @@ export class FakeCluster {
         )
         : Stream.fromIterable(this.backup)
     )),
+    staleBackup: Stream.suspend(() => this.service.backup),
     members: this.answer(() => listView),
+    staleMembers: () => this.answer(() => new Admin.MemberListView({ ...listView, members: [memberView(0, true)] })),
     join: (join) =>
       this.answer(() => {
         this.calls.push(["join", join])
@@ -265,7 +267,7 @@ export interface Ran {
 
 /** Runs a command line. */
 export const type = (
-  cluster: FakeCluster,
+  cluster: Pick<FakeCluster, "service" | "settings">,
   args: ReadonlyArray<string>,
   around: {
     readonly env?: Record<string, string>

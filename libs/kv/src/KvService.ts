@@ -92,17 +92,18 @@ export class Kv extends Context.Service<Kv, {
 
   /**
    * The state as the bytes of a backup, with all writes that were acknowledged before the call. It stays as it was at
-   * the beginning until the stream ends, which takes disk space while writes go on.
+   * the beginning until the stream ends, which takes disk space while writes go on. With `stale` it needs no leader, and
+   * may miss writes.
    */
   readonly backup?: (
     about: { readonly member: string; readonly version: string },
-    options: { readonly timeoutMillis: number }
+    options: { readonly timeoutMillis: number; readonly stale?: boolean | undefined }
   ) => Stream.Stream<Uint8Array, RaftError>
 
   /**
    * Reads the ranges from this member, all at the same revision. Ranges that are not read before the timeout fail with
    * `Busy`. Keys and values of all results together have at most `answerBytesMax` bytes, or less if the limit of a
-   * reply is lower. Further results are `AnswerTooLarge`.
+   * reply is lower. Results without room are `AnswerTooLarge`.
    */
   readonly read: (
     ops: ReadonlyArray<RangeOp>,

@@ -77,7 +77,26 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   differing: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The size of the store in bytes, once it was counted, and its limit; 0 for no limit. */
   spaceBytes: Schema.optionalKey(Schema.Number),
-  spaceBytesMax: Schema.optionalKey(Schema.Number)
+  spaceBytesMax: Schema.optionalKey(Schema.Number),
+  /**
+   * Each other member, and for how long it has not answered this leader, or has had no connection from this member if that
+   * does not lead. Older versions of dkv send neither this field nor those below.
+   */
+  contacts: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ id: Schema.String, silentMillis: Schema.optionalKey(Schema.Int) }))
+  ),
+  /** The slowest sync of the log in the last one to two minutes. */
+  slowestSyncMillis: Schema.optionalKey(Schema.Int),
+  /** The free space on the disk of the data directory. */
+  diskFreeBytes: Schema.optionalKey(Schema.Number),
+  /** The certificate that ends first in each file. `use` is `peer`, `peer_ca`, `client` or `client_ca`. */
+  certificates: Schema.optionalKey(Schema.Array(
+    Schema.Struct({ use: Schema.String, endsAt: Schema.String, leftMillis: Schema.Int, endsSoon: Schema.Boolean })
+  )),
+  /** Backups at intervals, if they are on: the failures since the last success, and the time since then. */
+  backups: Schema.optionalKey(
+    Schema.Struct({ intervalMillis: Schema.Int, failures: Schema.Int, ageMillis: Schema.optionalKey(Schema.Int) })
+  )
 }) {}
 
 /** The settings of the cluster. They are replicated with the list of members. */
@@ -328,7 +347,13 @@ export const group = RpcGroup.make(
   Rpc.make("Logout", { payload: { token: Schema.Uint8Array, timeoutMillis }, success: Schema.Void, error: AdminError }),
   /**
    * The state of the member that answers, as the bytes of a backup (`BackupFile`). It has all writes that were
-   * acknowledged before the call. Members of protocol version 1 do not know this call.
+   * acknowledged before the call. With `stale` it needs no leader, and may miss some. Members of protocol version 1 do not
+   * know this call, and older versions ignore `stale`.
    */
-  Rpc.make("Backup", { payload: { timeoutMillis }, success: Schema.Uint8Array, error: AdminError, stream: true })
+  Rpc.make("Backup", {
+    payload: { stale: Schema.optionalKey(Schema.Boolean), timeoutMillis },
+    success: Schema.Uint8Array,
+    error: AdminError,
+    stream: true
+  })
 )

@@ -9,6 +9,7 @@ import type { Scope } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import type { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
+import * as Audit from "./Audit.ts"
 import * as BackupStream from "./BackupStream.ts"
 import * as Batches from "./Batches.ts"
 import type { Call, Shared } from "./Call.ts"
@@ -83,13 +84,16 @@ class CallerCalls implements Calls {
     return this.counted("locks", Locks.make(this.call))
   }
   get members(): Members.Members {
-    return this.counted("members", Rights.guard(this.call, Rights.members, Members.make(this.call)))
+    const calls = Audit.members(this.call, Members.make(this.call))
+    return this.counted("members", Rights.guard(this.call, Rights.members, calls))
   }
   get users(): Users.Users {
-    return this.counted("users", Rights.guard(this.call, Rights.users, Users.make(this.call)))
+    const calls = Audit.users(this.call, Users.make(this.call))
+    return this.counted("users", Rights.guard(this.call, Rights.users, calls))
   }
   get maintenance(): Maintenance.Maintenance {
-    return this.counted("maintenance", Rights.guard(this.call, Rights.maintenance, Maintenance.make(this.call)))
+    const calls = Audit.maintenance(this.call, Maintenance.make(this.call))
+    return this.counted("maintenance", Rights.guard(this.call, Rights.maintenance, calls))
   }
   get sessions(): Sessions.Sessions {
     return this.counted("sessions", Rights.guard(this.call, Rights.sessions, Sessions.make(this.call)))

@@ -7,6 +7,7 @@ import { type BackendError, type Failure, refuse } from "../BackendError.ts"
 import { begin, type Call, confirm, type Unguarded, type Within } from "./Call.ts"
 import { statusOf } from "./MemberViews.ts"
 import type { Store } from "./Parts.ts"
+import * as Vitals from "./Vitals.ts"
 
 export type SettingsChanges = Rpc.Payload<
   Rpc.ExtractTag<RpcGroup.Rpcs<typeof Admin.group>, "ClusterSettings">
@@ -18,8 +19,8 @@ export interface Maintenance {
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
   readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
-  /** The bytes of a backup, with all writes that were acknowledged before the call. */
-  readonly backup: () => Stream.Stream<Uint8Array, BackendError>
+  /** The bytes of a backup, with all writes that were acknowledged before the call. A stale one may miss some. */
+  readonly backup: (isStale?: boolean) => Stream.Stream<Uint8Array, BackendError>
 }
 
 export const make = (call: Call): Unguarded<Maintenance> => {
@@ -27,7 +28,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
   return {
     status: Effect.fnUntraced(function*() {
       const { cluster, differing, fenced, waiting } = info
-      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space })
+      const more = yield* Effect.all({ cluster, differing, fenced, waiting, space: store.space, vitals: Vitals.read })
       return statusOf(yield* (yield* node).status, info, more)
     }),
     settings: (changes) => settings(call, changes),
@@ -41,8 +42,10 @@ export const make = (call: Call): Unguarded<Maintenance> => {
         ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
         : yield* Effect.fail(result)
     }),
-    backup: () =>
-      sendBackup(Stream.suspend(() => store.backup({ member: info.name, version: info.version }, { timeoutMillis })))
+    backup: (stale) =>
+      sendBackup(
+        Stream.suspend(() => store.backup({ member: info.name, version: info.version }, { stale, timeoutMillis }))
+      )
   }
 }
 

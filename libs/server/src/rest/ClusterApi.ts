@@ -28,7 +28,8 @@ const MemberStatus = Schema.Struct({
   fenced: Schema.OptionFromNullOr(String),
   level: optionalKey(Int),
   spaceBytes: optionalKey(Int),
-  spaceBytesMax: optionalKey(Int)
+  spaceBytesMax: optionalKey(Int),
+  diskFreeBytes: optionalKey(Int)
 })
 
 const Settings = Schema.Struct({
@@ -93,6 +94,7 @@ export const group = HttpApiGroup.make("cluster").add(
     error
   }).annotateMerge(about("Remove the history before a revision")),
   HttpApiEndpoint.get("backup", "/backup", {
+    query: { stale: optional(Boolean, "Do not ask the leader. The backup may miss recent writes") },
     success: HttpApiSchema.StreamUint8Array(),
     error: [...error, needsHttp11]
   })
