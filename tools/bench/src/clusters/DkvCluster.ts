@@ -68,13 +68,16 @@ const asking = <A>(seat: Seat, use: (client: Client.Client["Service"]) => Effect
     Effect.mapError((error) => unready(`${seat.name}: ${error.message}`, error))
   )
 
-/** Returns the position of the leader in `all`. Fails unless all members report the same leader. */
-export const awaitLeader = (all: ReadonlyArray<Seat>): Effect.Effect<number, BenchError> =>
+/** Returns the position of the leader in `all`. Fails unless all members report the same leader, each within `answerMillis`. */
+export const awaitLeader = (
+  all: ReadonlyArray<Seat>,
+  answerMillis: number = statusMillis
+): Effect.Effect<number, BenchError> =>
   Effect.gen(function*() {
     const statuses = yield* Effect.forEach(all, (seat) =>
       Ports.listening(seat.endpoint).pipe(
         Effect.andThen(asking(seat, (client) => client.status)),
-        Effect.timeoutOrElse({ duration: statusMillis, orElse: () => Effect.fail(unready(`${seat.name} is silent`)) })
+        Effect.timeoutOrElse({ duration: answerMillis, orElse: () => Effect.fail(unready(`${seat.name} is silent`)) })
       ), { concurrency: "unbounded" })
     const leader = statuses.findIndex((status) => status.role === "Leader")
     const agreed = leader >= 0 &&

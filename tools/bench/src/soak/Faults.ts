@@ -1,6 +1,5 @@
 /** The faults of a long run, one at a time. Only the last member is ever restarted, so the memory of the others shows leaks. */
 import { Effect, Option } from "effect"
-import * as DkvCluster from "../clusters/DkvCluster.ts"
 import { soakFaultMillis } from "../Limits.ts"
 import { Progress } from "../Progress.ts"
 import type { SecureCluster } from "./SecureCluster.ts"
@@ -35,7 +34,7 @@ export const run = Effect.fnUntraced(
     while (true) {
       for (const [name, fault] of faults) {
         yield* Effect.sleep(pauseMillis)
-        const leader = yield* DkvCluster.awaitLeader(seats)
+        const leader = yield* cluster.awaitLeader
         yield* progress.say(name)
         begun(name)
         yield* fault(leader)

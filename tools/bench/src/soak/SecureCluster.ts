@@ -28,6 +28,8 @@ const accounts: ReadonlyArray<Admin.AccessChange> = [
 ]
 
 export interface SecureCluster extends Effect.Success<ReturnType<typeof DkvMembers.start>> {
+  /** The index of the leader, once all members agree on it. */
+  readonly awaitLeader: Effect.Effect<number, BenchError>
   /** Logs in with its certificate. */
   readonly root: Client.Client["Service"]
   /** A new client that logs in with a password, and begins at the member with this index. */
@@ -45,7 +47,8 @@ export const start = Effect.fnUntraced(function*(directory: string): Effect.fn.R
   const files = yield* FileSystem.FileSystem
   const { args, tls } = yield* Certificates.create(`${directory}/certs`)
   const members = yield* DkvMembers.start(directory, { args: (name) => [...args(name), "--client-cert=optional"], tls })
-  yield* DkvCluster.awaitLeader(members.seats)
+  const awaitLeader = DkvCluster.awaitLeader(members.seats, soakCallMillis)
+  yield* awaitLeader
   const endpoints = members.seats.map(({ endpoint }) => endpoint)
   const connect = (options: Client.Options) =>
     Effect.map(Layer.build(Client.layer({ timeout: soakCallMillis, ...options })), Context.get(Client.Client))
@@ -53,6 +56,7 @@ export const start = Effect.fnUntraced(function*(directory: string): Effect.fn.R
   for (const change of accounts) yield* root.changeAccess(change)
   return {
     ...members,
+    awaitLeader,
     root,
     connect: (first: number) =>
       connect({

@@ -1,7 +1,6 @@
 /** A long run: three members under a mixed load and faults, while their metrics are collected. */
 import { Clock, Effect, Schedule } from "effect"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
-import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as Limits from "../Limits.ts"
 import { Progress } from "../Progress.ts"
 import * as Table from "../Table.ts"
@@ -78,7 +77,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     Effect.forever(Effect.delay(report, "1 minute"))
   ], { concurrency: "unbounded" }).pipe(
     Effect.timeoutOption(millis),
-    Effect.andThen(DkvCluster.awaitLeader(cluster.seats)),
+    Effect.andThen(cluster.awaitLeader),
     Effect.andThen(load.check),
     Effect.match({ onSuccess: () => undefined, onFailure: ({ message }) => message })
   )
