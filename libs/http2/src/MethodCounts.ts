@@ -14,8 +14,8 @@ const types: Readonly<Record<DescMethod["methodKind"], string>> = {
 export class MethodCounts {
   private started = 0
   private readonly handled = new Map<Status.Code | "OK", { count: number }>()
-  /** Only of a unary method: a stream lasts as long as its client wants. */
-  private readonly durations: Durations | undefined
+  /** Only of a unary method that was called: a stream lasts as long as its client wants, and a histogram has many series. */
+  private durations: Durations | undefined
   private readonly publish: Metrics.Publisher
   private readonly labels: Metrics.Labels
   private readonly now: () => number
@@ -27,14 +27,19 @@ export class MethodCounts {
     publish.counter("grpc_server_started_total", "gRPC calls that have begun.", () => this.started, this.labels)
     // Dashboards show open streams as started minus handled, so both must exist.
     this.handledWith("OK")
-    if (methodKind !== "unary") return
-    this.durations = new Durations()
-    publish.histogram("grpc_server_handling_seconds", "The time of unary gRPC calls.", this.durations, this.labels)
   }
 
   /** Returns the time, for `end`. */
   begin(): number {
-    this.started++
+    if (this.started++ === 0 && this.labels["grpc_type"] === types.unary) {
+      this.durations = new Durations()
+      this.publish.histogram(
+        "grpc_server_handling_seconds",
+        "The time of unary gRPC calls.",
+        this.durations,
+        this.labels
+      )
+    }
     return this.now()
   }
 

@@ -2,7 +2,7 @@
  * The stages of a group of calls, one after the other. The libraries that the group passes say which stage it enters. A slow
  * group is logged with its longest stage, and each sampled call of the group gets a span for each stage.
  */
-import { Clock, Context, Effect } from "effect"
+import { Clock, Context, Effect, Exit } from "effect"
 import type { Tracer } from "effect"
 import * as Limits from "./Limits.ts"
 import * as Traces from "./Traces.ts"
@@ -53,38 +53,43 @@ export class Timeline {
   trace(parent: Tracer.Span): void {
     if (this.stage === undefined || this.parents.length >= Limits.tracedCallsMax) return
     this.parents = [...this.parents, parent]
-    this.spans = [...this.spans, ...this.spansOf(this.stage, [parent])]
+    this.spans = [...this.spans, ...this.spansOf(this.stage, [parent], this.stopwatch.spans!.now())]
   }
 
   /** Does nothing after the end. */
   enter(stage: Stage): void {
     if (this.stage === undefined || this.stage === stage) return
-    this.leave(this.stage)
-    this.stage = stage
-    // The calls end one by one during the reply, and a span must not outlast its parent.
-    if (this.parents.length > 0 && stage !== "reply") this.spans = this.spansOf(stage, this.parents)
+    this.change(this.stage, stage)
   }
 
   /** Call it once. `kind` is what each of the `count` calls is, such as `write`. Returns the whole time. */
   end(kind: string, count: number): number {
-    if (this.stage !== undefined) this.leave(this.stage)
-    this.stage = undefined
+    if (this.stage !== undefined) this.change(this.stage, undefined)
     const millis = this.enteredAt - this.begunAt
     if (millis > Limits.slowCallMillis) this.stopwatch.report(this, millis, kind, count)
     return millis
   }
 
-  private leave(stage: Stage): void {
+  private change(from: Stage, to: Stage | undefined): void {
     const now = this.stopwatch.now()
-    this.millis[stage] += now - this.enteredAt
+    this.millis[from] += now - this.enteredAt
     this.enteredAt = now
-    for (const span of this.spans) this.stopwatch.spans!.end(span)
-    this.spans = none
+    this.stage = to
+    if (this.parents.length === 0) return
+    const time = this.stopwatch.spans!.now()
+    for (const span of this.spans) span.end(time, Exit.void)
+    // The calls end one by one during the reply, and a span must not outlast its parent.
+    this.spans = to === undefined || to === "reply" ? none : this.spansOf(to, this.parents, time)
   }
 
-  private spansOf(stage: Stage, parents: ReadonlyArray<Tracer.Span>): ReadonlyArray<Tracer.Span> {
+  private spansOf(stage: Stage, parents: ReadonlyArray<Tracer.Span>, time: bigint): ReadonlyArray<Tracer.Span> {
     const kind = stage === "forward" ? "client" : "internal"
-    return parents.flatMap((parent) => this.stopwatch.spans?.begin(stage, parent, kind) ?? none)
+    const spans: Array<Tracer.Span> = []
+    for (const parent of parents) {
+      const span = this.stopwatch.spans!.begin(stage, parent, kind, time)
+      if (span !== undefined) spans.push(span)
+    }
+    return spans
   }
 }
 

@@ -32,14 +32,24 @@ export class Spans {
     this.clock = clock
   }
 
+  /** The wall clock, in nanoseconds. */
+  now(): bigint {
+    return this.clock.currentTimeNanosUnsafe()
+  }
+
   /** Undefined if the sampler of this process refuses the span. */
-  begin(name: string, parent: Parent | Tracer.AnySpan, kind: Tracer.SpanKind = "internal"): Tracer.Span | undefined {
+  begin(
+    name: string,
+    parent: Parent | Tracer.AnySpan,
+    kind: Tracer.SpanKind,
+    startTime: bigint = this.now()
+  ): Tracer.Span | undefined {
     const span = this.tracer.span({
       name,
       parent: Option.some("_tag" in parent ? parent : Tracer.externalSpan(parent)),
       annotations: Context.empty(),
       links: [],
-      startTime: this.clock.currentTimeNanosUnsafe(),
+      startTime,
       kind,
       root: false,
       sampled: true
@@ -50,7 +60,7 @@ export class Spans {
   /** `reason` is that of an error. Its message is left out, because it may name a key. */
   end(span: Tracer.Span, reason?: string): void {
     if (reason !== undefined) span.attribute("error.type", reason)
-    span.end(this.clock.currentTimeNanosUnsafe(), reason === undefined ? Exit.void : Exit.fail(reason))
+    span.end(this.now(), reason === undefined ? Exit.void : Exit.fail(reason))
   }
 }
 

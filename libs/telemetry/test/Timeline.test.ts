@@ -57,7 +57,10 @@ describe("a timeline", () => {
       const made: Array<Tracer.Span> = []
       const tracer = Tracer.make({ span: (options) => made[made.push(new Tracer.NativeSpan(options)) - 1]! })
       const stopwatch = yield* Effect.withTracer(Stopwatch.make, tracer)
-      const calls = Array.from({ length: Limits.tracedCallsMax + 1 }, () => stopwatch.spans!.begin("put", parent)!)
+      const calls = Array.from(
+        { length: Limits.tracedCallsMax + 1 },
+        () => stopwatch.spans!.begin("put", parent, "server")!
+      )
       const timeline = stopwatch.start()
       for (const call of calls) timeline.trace(call)
       for (const stage of ["sync", "sync", "commit"] as const) timeline.enter(stage)

@@ -70,6 +70,7 @@ it.live(
       assert.isAbove(value("etcd_network_client_grpc_received_bytes_total"), 100)
       assert.notInclude(text, "secret")
 
+      yield* textOf(`http://${leader.clientAddress}/dkv.v0.KVStore/Get`, { ...post, body: `{"key":"YQ=="}` })
       const atLeader = (what: string, holds: (found: Effect.Success<ReturnType<typeof scrape>>) => boolean) =>
         Driver.eventually(what, Effect.map(scrape(leader.clientAddress), Option.liftPredicate(holds)))
       const first = yield* atLeader(
