@@ -45,8 +45,8 @@ describe("a pool of workers", () => {
         const worker = yield* Copy.worker({
           name: "throw",
           file: "libs/testkit/src/simulator/Run.ts",
-          find: "const options = without(draw(new Prng(seed)), left)",
-          replace: "if (seed === 2) throw new Error(\"planted\")\n  const options = without(draw(new Prng(seed)), left)"
+          find: "const drawn = draw(prng)",
+          replace: "if (seed === 2) throw new Error(\"planted\")\n  const drawn = draw(prng)"
         })
         const found = yield* Stream.runCollect(Pool.run({ from: 2, count: 2, without: [], workers: 1, worker }))
         assert.deepStrictEqual(found.map(({ seed }) => seed), [2, 3])

@@ -42,16 +42,18 @@ describe("Package", () => {
   it("a packed library can be imported and type-checked outside the workspace", () => {
     const outside = mkdtempSync(join(tmpdir(), "dkv-outside-"))
     try {
-      const raft = join(workspace, "libs", "raft")
-      run(process.execPath, [tsc, "-b"], raft)
-      const tarball = Package.pack(raft, workspace, join(outside, "stage"), outside)
-      const installed = join(outside, "node_modules", "@dkv", "raft")
-      run("mkdir", ["-p", installed], outside)
-      run("tar", ["-xzf", tarball, "--strip-components=1", "-C", installed], outside)
+      run(process.execPath, [tsc, "-b"], join(workspace, "libs", "raft"))
+      const [installed] = ["raft", "telemetry"].map((id) => {
+        const tarball = Package.pack(join(workspace, "libs", id), workspace, join(outside, "stage", id), outside)
+        const folder = join(outside, "node_modules", "@dkv", id)
+        run("mkdir", ["-p", folder], outside)
+        run("tar", ["-xzf", tarball, "--strip-components=1", "-C", folder], outside)
+        return folder
+      })
       // A user's installation has effect from the registry. This test uses the one of the workspace.
       symlinkSync(join(workspace, "node_modules", "effect"), join(outside, "node_modules", "effect"))
 
-      const manifest = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"))
+      const manifest = JSON.parse(readFileSync(join(installed!, "package.json"), "utf8"))
       assert.deepStrictEqual(manifest.exports["."], { types: "./dist/index.d.ts", default: "./dist/index.js" })
 
       writeFileSync(join(outside, "package.json"), `{ "type": "module" }`)

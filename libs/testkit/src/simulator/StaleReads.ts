@@ -18,6 +18,8 @@ export interface StaleRead {
   /** The revision of the state, if the reply has it. */
   readonly revision: number | undefined
   readonly kvs: ReadonlyArray<KeyValue>
+  /** It asked for a revision whose compaction was acknowledged before the call. */
+  readonly isCompacted?: boolean
 }
 
 export const shownRule = "a stale read shows a state that existed"
@@ -68,7 +70,9 @@ export const check = (
 }
 
 /** Returns what in the reply can never have been true. */
-const misshown = (facts: Facts, { input, kvs, returnTimeMillis, revision }: StaleRead): string | undefined => {
+const misshown = (facts: Facts, read: StaleRead): string | undefined => {
+  const { input, isCompacted, kvs, returnTimeMillis, revision } = read
+  if (isCompacted === true) return `revision ${revision} was compacted, so its state no longer exists`
   const ceiling = initialRevision + facts.writeCalls.filter((at) => at <= returnTimeMillis).length
   const told = revision ?? Math.max(initialRevision, ...kvs.map(({ modRevision }) => modRevision))
   if (told > ceiling) return `revision ${told} after only ${ceiling - initialRevision} writes`

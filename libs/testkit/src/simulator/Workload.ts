@@ -77,6 +77,8 @@ export class Workload implements Load<Kv.Kv> {
   private readonly ways: Prng
   /** The highest revision up to which a client asked for a compaction. */
   private compactedMax = 0
+  /** The highest revision up to which a compaction was acknowledged. */
+  private compacted = 0
   /** Whether a client has asked for a limit of the store's size, so that writes may be refused. */
   private isLimited = false
   private readonly staleReads: Array<StaleReads.StaleRead> = []
@@ -306,7 +308,8 @@ export class Workload implements Load<Kv.Kv> {
     const maxStalenessMillis = prng.pick([1, 20, 200, 2000, Infinity, Infinity])
     const consistency = maxStalenessMillis === Infinity ? "stale" : { maxStalenessMillis }
     const callTimeMillis = world.now
-    const old = maxStalenessMillis === Infinity && prng.chance(0.5) ? prng.pick([...this.revisions.values(), 0]) : 0
+    const old = maxStalenessMillis === Infinity && prng.chance(0.5) ? this.oldRevision(prng) : 0
+    const isCompacted = old > 0 && old < this.compacted
     const ask = (service: Service, timeoutMillis: number) =>
       old === 0
         ? read(service, input, { timeoutMillis, consistency })
@@ -320,12 +323,17 @@ export class Workload implements Load<Kv.Kv> {
       if (typeof outcome === "object") {
         const { kvs, revision } = outcome
         const times = { callTimeMillis, returnTimeMillis: world.now }
-        this.staleReads.push({ client: caller, input, maxStalenessMillis, ...times, revision, kvs })
+        this.staleReads.push({ client: caller, input, maxStalenessMillis, ...times, revision, kvs, isCompacted })
       }
       const said = describe(input, typeof outcome === "object" ? Option.some(outcome) : Option.none())
       this.cluster.say(`${caller}: stale ${maxStalenessMillis} ms: ${said}`)
       done()
     })
+  }
+
+  /** The revision of a key, or the last compacted one, of which most rows are still stored. 0 for the newest. */
+  private oldRevision(prng: Prng): number {
+    return prng.chance(0.7) ? prng.pick([...this.revisions.values(), 0]) : Math.max(0, this.compacted - 1)
   }
 
   /** Compacts up to a revision that some key has. Reads at later revisions must not notice it. */
@@ -334,7 +342,9 @@ export class Workload implements Load<Kv.Kv> {
     this.compactedMax = Math.max(this.compactedMax, revision)
     const ask = (service: Service, timeoutMillis: number) =>
       Effect.catchIf(
-        service.compact(revision, { timeoutMillis }),
+        Effect.map(service.compact(revision, { timeoutMillis }), () => {
+          this.compacted = Math.max(this.compacted, revision)
+        }),
         ({ reason }) => reason === "Invalid",
         () => Effect.void
       )
