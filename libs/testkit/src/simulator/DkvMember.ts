@@ -78,7 +78,7 @@ export class DkvMember {
   stopped: string | undefined
   private services: Context.Context<Dkv.Services> | undefined
   private medium: Medium
-  private readonly storage: SimStorage
+  readonly storage: SimStorage
   private readonly around: Surroundings
   private readonly options: DkvOptions
   private readonly prng: Prng

@@ -47,10 +47,15 @@ export interface Served {
   readonly world: World
   readonly sockets: SimSockets
   readonly watch: Watch
-  readonly members: ReadonlyArray<Pick<SimMember<Kv.Kv>, "id" | "address" | "witness">>
+  readonly members: ReadonlyArray<
+    Pick<SimMember<Kv.Kv>, "id" | "address" | "witness"> & Partial<Pick<SimMember<Kv.Kv>, "storage">>
+  >
   clients: ReadonlyArray<SimClient>
   readonly say: (line: string) => void
 }
+
+/** How long a write of the storage takes while a tombstone is compacted. */
+const tombstoneMillis = 60
 
 export class Workload implements Load<Kv.Kv> {
   acknowledged = 0
@@ -231,7 +236,8 @@ export class Workload implements Load<Kv.Kv> {
     const mayLimit = !this.isCalm && !this.isProbing && this.issued < options.operations / 2
     if (isCompacting && mayLimit && this.ways.chance(0.3)) {
       this.limitSpace(client, this.ways.pick([0, 5000, 50_000]), done)
-    } else if (isCompacting) this.compact(client, done)
+    } else if (isCompacting && mayLimit && this.ways.chance(0.5)) this.compactTombstone(client, caller, done)
+    else if (isCompacting) this.compact(client, this.ways.pick([...this.revisions.values(), 1]), done)
     else if (prng.chance(0.03)) this.list(client, () => this.later(client, caller))
     else if (prng.chance(0.06)) this.readStale(client, caller, () => this.later(client, caller))
     else this.call(client, caller, this.draw(), () => this.later(client, caller))
@@ -336,17 +342,35 @@ export class Workload implements Load<Kv.Kv> {
     return prng.chance(0.7) ? prng.pick([...this.revisions.values(), 0]) : Math.max(0, this.compacted - 1)
   }
 
-  /** Compacts up to a revision that some key has. Reads at later revisions must not notice it. */
-  private compact(client: SimClient, done: () => void): void {
-    const revision = this.ways.pick([...this.revisions.values(), 1])
+  /** Deletes a key, and puts it again while a compaction removes its tombstone. */
+  private compactTombstone(client: SimClient, caller: string, done: () => void): void {
+    const key = `k${this.ways.below(this.options.keys)}`
+    const next = (input: Input, then: () => void) => client.isUp ? this.call(client, caller, input, then) : then()
+    const race = (): void => {
+      if (!client.isUp) return done()
+      let left = 2
+      const one = () => void (--left === 0 && done())
+      const { members, world } = this.cluster
+      // The put must be applied while the cleaner waits for the storage.
+      for (const { storage } of members) {
+        if (storage === undefined || storage.isSlow) continue
+        storage.slow(tombstoneMillis, world.now)
+        world.after(3 * tombstoneMillis, () => storage.speedUp())
+      }
+      this.compact(client, Math.max(1, ...this.revisions.values()), one)
+      world.after(this.ways.between(0, tombstoneMillis), () => next({ _tag: "Put", key, value: this.value() }, one))
+    }
+    // A compaction keeps the deletes of its own revision, so another write comes between.
+    next({ _tag: "Delete", key }, () => next({ _tag: "Put", key: "kc", value: this.value() }, race))
+  }
+
+  /** Reads at later revisions must not notice it. */
+  private compact(client: SimClient, revision: number, done: () => void): void {
     this.compactedMax = Math.max(this.compactedMax, revision)
     const ask = (service: Service, timeoutMillis: number) =>
-      Effect.catchIf(
-        Effect.map(service.compact(revision, { timeoutMillis }), () => {
-          this.compacted = Math.max(this.compacted, revision)
-        }),
-        ({ reason }) => reason === "Invalid",
-        () => Effect.void
+      service.compact(revision, { timeoutMillis }).pipe(
+        Effect.map(() => void (this.compacted = Math.max(this.compacted, revision))),
+        Effect.catchIf((error) => error.reason === "Invalid", () => Effect.void)
       )
     this.ask(client, "rare write", ask, (outcome) => {
       const _tag = `Compact ${typeof outcome === "string" ? outcome : "Return"}`
