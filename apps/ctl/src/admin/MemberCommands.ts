@@ -35,9 +35,9 @@ export const list = Command.make(
   },
   ({ stale }) =>
     Session.run(({ format }, cluster) =>
-      Effect.flatMap(
-        stale ? cluster.staleMembers() : cluster.members,
-        (list) => list.members.length === 0 ? noList : Answer.print(format, ClusterAnswers.members(list))
+      (stale ? cluster.staleMembers() : cluster.members).pipe(
+        Effect.filterOrFail(({ members }) => members.length > 0, () => noList),
+        Effect.flatMap((list) => Answer.print(format, ClusterAnswers.members(list)))
       )
     )
 ).pipe(

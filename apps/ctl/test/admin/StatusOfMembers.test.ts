@@ -20,6 +20,7 @@ it.live("with one endpoint, status names a frozen member, and then a lost majori
     assert.strictEqual(frozen.exitCode, 0)
     assert.isNumber(frozen.members.find(({ name }) => name === "dkv-2")!.silentMillis)
     assert.strictEqual((yield* dkvctl(directory, [...at, "status", "--check"])).exitCode, 1)
+    assert.include(String((yield* dkvctl(directory, [...at, "status", "-w", "table"])).output), "2 of 3")
 
     yield* cluster.stop(second, "SIGKILL")
     yield* statusWith(directory, at, ["NoMajority dkv-1 dkv-2", "MemberSilent dkv-1", "MemberSilent dkv-2"])
@@ -30,4 +31,17 @@ it.live("with one endpoint, status names a frozen member, and then a lost majori
     assert.strictEqual((yield* dkvctl(directory, [...at, "backup", "save", "confirmed"])).exitCode, 1)
     const response = yield* Effect.promise(() => fetch(`http://${first.clientAddress}/v1/backup?stale=true`))
     assert.include(yield* Effect.promise(() => response.text()), "a-value-to-keep")
+  }), 300_000)
+
+it.live("member-list --stale fails at a member that waits for its cluster", () =>
+  Effect.gen(function*() {
+    const { directory, seats: [first], start } = yield* ProcessCluster.make({ members: 3 })
+    yield* start(first!)
+    const listed = yield* dkvctl(directory, [
+      `--endpoint=${first!.clientAddress}`,
+      "--timeout=2m",
+      "member-list",
+      "--stale"
+    ])
+    assert.deepStrictEqual([listed.exitCode, /has no list of members/.test(listed.error)], [1, true])
   }), 300_000)
