@@ -23,11 +23,12 @@ export const snippetsOf = (installed: string, file: string): ReadonlyArray<Snipp
 
 /**
  * All snippets, each once: a comment may be in the declarations, in the code, or in both. The README of a library that
- * is not in the package is left to the tests of the workspace.
+ * is no entry point of the package is left to the tests of the workspace.
  */
 export const snippets = (installed: string): ReadonlyArray<Snippet> => {
+  const { exports } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8")) as { readonly exports: object }
   const all = filesIn(installed, "**/*.{md,d.ts,js}")
-    .filter((file) => !file.startsWith("libs/") || existsSync(join(installed, "dist", file.split("/")[1]!)))
+    .filter((file) => !file.startsWith("libs/") || `./${file.split("/")[1]}` in exports)
     .flatMap((file) => snippetsOf(installed, file))
   return [...new Map(all.map((snippet) => [snippet.source, snippet])).values()]
 }

@@ -48,5 +48,7 @@ describe("README", () => {
     })
   }
 
-  it.live("the example of cli runs and prints its comment", () => printsItsComment(examplesIn("cli")[0]!))
+  for (const library of ["cli", "telemetry"]) {
+    it.live(`the example of ${library} runs and prints its comment`, () => printsItsComment(examplesIn(library)[0]!))
+  }
 })
