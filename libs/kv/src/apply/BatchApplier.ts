@@ -17,6 +17,7 @@ import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import { HistoryRows } from "../format/HistoryRow.ts"
 import * as Layout from "../format/Layout.ts"
+import type { LeaseId } from "../format/LeaseId.ts"
 import * as LeaseCommand from "../command/LeaseCommand.ts"
 import { LeaseDraft, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
@@ -193,7 +194,7 @@ export class BatchApplier implements TransactionRun.Rows, StoreCommand.Draft {
     const rights = Access.rightsOf(this.access.now, writer.caller)
     return transaction === undefined
       ? Permits.command(rights, data)
-      : Permits.transaction(rights, transaction, (id) => this.leases.keysOf(id))
+      : Permits.applied(rights, transaction, this.leases)
   }
 
   private changeAccess(data: Uint8Array, index: number): Uint8Array {
@@ -392,7 +393,7 @@ export class BatchApplier implements TransactionRun.Rows, StoreCommand.Draft {
   }
 
   /** Puts a key in a transaction, as change number `sub` of the present revision. */
-  putAt(cached: Cached, value: Uint8Array, lease: number, sub: number, ofMany: boolean): void {
+  putAt(cached: Cached, value: Uint8Array, lease: LeaseId, sub: number, ofMany: boolean): void {
     const before = cached.draft
     const bytesMax = HistoryRecord.overheadBytesMax + cached.key.length + value.length
     const place = { main: this.revision, sub, position: this.rows.place(this.revision, sub, ofMany, bytesMax) }

@@ -6,6 +6,7 @@ import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
 import { fromText, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
+import type { LeaseId } from "../format/LeaseId.ts"
 import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { LeaseDraft } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
@@ -35,7 +36,7 @@ export interface Rows {
   /** The existing keys in the range that the batch has used. */
   readonly liveIn: (from: string, to: string) => Array<Cached>
   /** Puts a key, as change number `sub` of the present revision. `ofMany` is true if the revision has several. */
-  readonly putAt: (cached: Cached, value: Uint8Array, lease: number, sub: number, ofMany: boolean) => void
+  readonly putAt: (cached: Cached, value: Uint8Array, lease: LeaseId, sub: number, ofMany: boolean) => void
   readonly removeAt: (cached: Cached, sub: number, ofMany: boolean) => void
 }
 
@@ -69,7 +70,7 @@ class Context {
   /** The sizes of the values that were put before the present operation, by key. */
   private readonly puts = new Map<string, number>()
   /** The leases that the operations before the present one begin or end. */
-  private readonly leases = new Map<number, boolean>()
+  private readonly leases = new Map<LeaseId, boolean>()
   private readonly index: number
 
   constructor(rows: Rows, index: number) {
@@ -151,11 +152,11 @@ class Context {
     }
   }
 
-  private hasLease(id: number): boolean {
+  private hasLease(id: LeaseId): boolean {
     return this.leases.get(id) ?? this.rows.leases.get(id) !== undefined
   }
 
-  private prepareLease(id: number): void {
+  private prepareLease(id: LeaseId): void {
     if (!this.hasLease(id)) this.refusal ??= Outcome.leaseNotFound
     else if (this.rows.leases.countOf(id) >= Limits.leaseKeysMax) this.refusal ??= Outcome.leaseFull
   }
@@ -286,7 +287,7 @@ const noEnd = new Uint8Array(0)
 const bytesOf = (key: string, valueBytes: number): number => key.length + valueBytes + Limits.keyValueOverheadBytes
 
 const meets = (row: CurrentRow.CurrentRow, { expected, relation, target }: Operation.Condition): boolean => {
-  if (typeof expected !== "number") {
+  if (typeof expected === "object") {
     if (!CurrentRow.exists(row)) return false
     const value = row.value!
     const text = typeof value === "string" ? value : toText(value, 0, value.length)
@@ -304,7 +305,7 @@ const meets = (row: CurrentRow.CurrentRow, { expected, relation, target }: Opera
   }
 }
 
-const relates = <A extends number | string>(one: A, relation: Operation.Relation, other: A): boolean => {
+const relates = <A extends number | bigint | string>(one: A, relation: Operation.Relation, other: A): boolean => {
   switch (relation) {
     case "=":
       return one === other

@@ -1,6 +1,7 @@
 /** The keys that a transaction may use, before its conditions are known. */
 import type { Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
+import type { LeaseId } from "../format/LeaseId.ts"
 import * as KeyScan from "../mvcc/KeyScan.ts"
 
 /** The single keys that the transaction may use. Their rows have to be in memory before it runs. */
@@ -22,7 +23,7 @@ export const keysOf = (transaction: Operation.Transaction): ReadonlyArray<string
 /** The number of keys of ranges and leases that are known to have few. */
 export interface Small {
   readonly range: (from: string, to: string) => number | undefined
-  readonly lease: (id: number) => number | undefined
+  readonly lease: (id: LeaseId) => number | undefined
 }
 
 const nothing: Small = { range: () => undefined, lease: () => undefined }

@@ -11,6 +11,7 @@ import * as Command from "../command/Command.ts"
 import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { RangeOp, WriteOp } from "../Types.ts"
 import * as Layout from "../format/Layout.ts"
+import type { LeaseDraft } from "../lease/LeaseTable.ts"
 import type { Rights } from "../users/Rights.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
 
@@ -60,6 +61,10 @@ export const transaction = (
   }
   return conditions.every((condition) => range(rights, condition)) && success.every(step) && failure.every(step)
 }
+
+/** The same while a batch is applied. */
+export const applied = (rights: Rights, op: Operation.Transaction, leases: LeaseDraft): boolean =>
+  transaction(rights, op, (id) => leases.keysOf(id))
 
 /** Whether the transaction begins, ends or uses leases, whose keys may change until it is applied. */
 export const usesLeases = ({ failure, success }: Operation.Transaction): boolean =>
