@@ -17,7 +17,7 @@ import { type CallerOption, Kv } from "./KvService.ts"
 import * as LeaseKeeper from "./expiry/LeaseKeeper.ts"
 import * as Limits from "./Limits.ts"
 import * as Permits from "./rights/Permits.ts"
-import { type AccessSource, newOperations, noAccess, propose, watchLeader, writes } from "./propose/Proposals.ts"
+import { type AccessSource, gatedOperations, noAccess, propose, watchLeader, writes } from "./propose/Proposals.ts"
 import { merge, sift } from "./propose/Sift.ts"
 import * as Space from "./format/Space.ts"
 import * as SpaceCount from "./service/SpaceCount.ts"
@@ -99,12 +99,12 @@ const make = Effect.gen(function*() {
     })
 
   const isLed = yield* watchLeader(raft)
-  const { change, compactTo, operations, send } = newOperations(raft, isLed, accessSource)
+  const { change, compactTo, operations, send } = gatedOperations(raft, isLed, accessSource)
   yield* Effect.forkScoped(AutoCompaction.run(raft, reader, compactTo))
   if (reader.access !== undefined) yield* Effect.forkScoped(UsersOnly.run(raft, reader.access))
   yield* Effect.forkScoped(SpaceCount.run(raft, reader, (bytes) =>
     Effect.flatMap(
-      send(bytes, { timeoutMillis: Limits.spaceCheckMillis }),
+      send("space", bytes, { timeoutMillis: Limits.spaceCheckMillis }),
       (refusal) => refusal === undefined ? Effect.void : Effect.fail(refusal)
     )))
   const write = propose(raft, isLed, accessSource, writes)
@@ -217,8 +217,8 @@ const someAccess: AccessSource = {
 const makeWitness = Effect.gen(function*() {
   const raft = yield* RaftNode.RaftNode
   const isLed = yield* watchLeader(raft)
-  const { change, operations } = newOperations(raft, isLed)
-  const ofProgram = newOperations(raft, isLed, someAccess).operations
+  const { change, operations } = gatedOperations(raft, isLed)
+  const ofProgram = gatedOperations(raft, isLed, someAccess).operations
   const write = propose(raft, isLed, noAccess, writes)
   const writeOfProgram = propose(raft, isLed, someAccess, writes)
   /** While authorization is on, only the program of a witness can write there: the witness does not know the users. */

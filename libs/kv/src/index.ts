@@ -1,5 +1,6 @@
 /** The replicated key-value state machine. */
 export * as Command from "./command/Command.ts"
+export * as Features from "./command/Features.ts"
 export * as Outcome from "./command/Outcome.ts"
 export * as Layout from "./format/Layout.ts"
 export * as Space from "./format/Space.ts"

@@ -91,7 +91,8 @@ export const adoptState = Effect.fnUntraced(function*(member: Configuration.Memb
 /** The same as `takeOver`, of a state whose log is discarded: the log at hand is empty, and begins behind the state. */
 export const takeOverState = Effect.fnUntraced(function*(
   id: MemberId,
-  commands: ReadonlyArray<Uint8Array> = []
+  commands: ReadonlyArray<Uint8Array> = [],
+  level: number = ClusterLevel.known
 ): Effect.fn.Return<
   void,
   LogStoreError | StateMachineError | MembershipError,
@@ -108,7 +109,7 @@ export const takeOverState = Effect.fnUntraced(function*(
   yield* logStore.write([
     { _tag: "HardState", hardState: { term: next, vote: "" } },
     { _tag: "Reset", index: lastIndex, term: lastTerm },
-    { _tag: "Append", entries: entriesAlone(lastIndex + 1, next, member, configuration, commands) }
+    { _tag: "Append", entries: entriesAlone(lastIndex + 1, next, member, configuration, commands, level) }
   ])
 })
 
@@ -134,15 +135,17 @@ const aloneIn = (
   }
 }
 
-/** The entry that makes `member` the only one, and the commands after it, which may need the highest level. */
+/** The entry that makes `member` the only one, and the commands after it, which need `level`. */
 const entriesAlone = (
   index: LogIndex,
   term: Term,
   member: Configuration.Member,
   former: Configuration.Configuration,
-  commands: ReadonlyArray<Uint8Array>
+  commands: ReadonlyArray<Uint8Array>,
+  level: number
 ): ReadonlyArray<Entry.Entry> => {
-  const alone = aloneIn(commands.length === 0 ? former : { ...former, level: ClusterLevel.known }, member)
+  const isRaised = commands.length > 0 && level > ClusterLevel.of(former)
+  const alone = aloneIn(isRaised ? { ...former, level } : former, member)
   return [
     Entry.make(index, term, EntryKind.Configuration, ConfigurationCodec.encode(alone)),
     ...commands.map((command, at) => Entry.make(index + 1 + at, term, EntryKind.Command, command))
@@ -165,12 +168,13 @@ const endsWith = Effect.fnUntraced(function*(commands: ReadonlyArray<Uint8Array>
 /**
  * Makes `id` the only member and the only voter, with an entry of a new term at the end of its log. Every entry in its
  * log will be committed, whether it was acknowledged or not. Entries that are not in its log are lost. Then
- * `commands` are applied. If it is the only member already, and its log ends with `commands`, this does nothing. Fails
- * with `NotFound` if the configuration does not contain `id`.
+ * `commands` are applied. They need the cluster level `level`, to which a lower one is raised. If it is the only member
+ * already, and its log ends with `commands`, this does nothing. Fails with `NotFound` if the configuration does not contain `id`.
  */
 export const takeOver = Effect.fnUntraced(function*(
   id: MemberId,
-  commands: ReadonlyArray<Uint8Array> = []
+  commands: ReadonlyArray<Uint8Array> = [],
+  level: number = ClusterLevel.known
 ): Effect.fn.Return<
   void,
   LogStoreError | StateMachineError | MembershipError,
@@ -186,6 +190,6 @@ export const takeOver = Effect.fnUntraced(function*(
   const next = yield* laterTerm(term)
   yield* logStore.write([
     { _tag: "HardState", hardState: { term: next, vote: "" } },
-    { _tag: "Append", entries: entriesAlone(lastIndex + 1, next, member, configuration, commands) }
+    { _tag: "Append", entries: entriesAlone(lastIndex + 1, next, member, configuration, commands, level) }
   ])
 })

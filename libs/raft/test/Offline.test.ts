@@ -92,6 +92,17 @@ describe("a member that does not run", () => {
       assert.strictEqual(new TextDecoder().decode(data.log.entries.at(-1)!.data), "more")
     }))
 
+  it.effect("gets the level that its commands need, and never a lower one than it has", () =>
+    Effect.gen(function*() {
+      const { data, id } = yield* survivor
+      const levelAfter = (command: number, level: number) =>
+        on(data, Effect.andThen(Offline.takeOver(id, [Uint8Array.of(command)], level), Offline.inspect))
+      const present = (yield* on(data, Offline.inspect)).configuration.level ?? 1
+      assert.strictEqual((yield* levelAfter(1, 2)).configuration.level, Math.max(present, 2))
+      assert.strictEqual((yield* levelAfter(2, 3)).configuration.level, 3)
+      assert.strictEqual((yield* levelAfter(3, 2)).configuration.level, 3)
+    }))
+
   it.effect("that is not in its configuration cannot be made a voter", () =>
     Effect.gen(function*() {
       const { data } = yield* survivor

@@ -270,7 +270,7 @@ describe("versions", () => {
   it.effect("two members without a common version both report which one to upgrade", () =>
     quiet(Effect.gen(function*() {
       const older = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0 }))
-      const newer = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 3, max: 4 } }))
+      const newer = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 4, max: 5 } }))
       const dial = (from: typeof older, to: typeof older) =>
         Effect.flip(
           Context.get(from, PeerPort.PeerPort).dial(
@@ -280,10 +280,10 @@ describe("versions", () => {
         )
       const fromNewer = yield* dial(newer, older)
       assert.deepStrictEqual([fromNewer.reason, fromNewer.refusal], ["Refused", "VersionTooNew"])
-      assert.match(fromNewer.message, /supports protocol versions 1 to 2, the peer only 3 to 4: upgrade this member/)
+      assert.match(fromNewer.message, /supports protocol versions 1 to 3, the peer only 4 to 5: upgrade this member/)
       const fromOlder = yield* dial(older, newer)
       assert.deepStrictEqual([fromOlder.reason, fromOlder.refusal], ["Refused", "VersionTooOld"])
-      assert.match(fromOlder.message, /supports protocol versions 3 to 4, the peer only 1 to 2: upgrade the peer/)
+      assert.match(fromOlder.message, /supports protocol versions 4 to 5, the peer only 1 to 3: upgrade the peer/)
     })))
 })
 

@@ -33,6 +33,7 @@ import { copy, getUint32, getUint64, putUint32, putUint64 } from "../format/Byte
 import type { KeptHistory, WriteOp } from "../Types.ts"
 import * as Limits from "../Limits.ts"
 import * as TransactionKeys from "./TransactionKeys.ts"
+import * as Features from "./Features.ts"
 import * as CallerPrefix from "./CallerPrefix.ts"
 
 export const tag = {
@@ -53,8 +54,8 @@ export const tag = {
   access: 16
 } as const
 
-/** The cluster level from which on all members know the commands after the first four. */
-export const newCommandsLevel = 2
+/** @deprecated Use `Features.levels`. */
+export const newCommandsLevel: number = Features.levels.transactions
 
 /** An error in the command itself, decided by its bytes alone. */
 export type Fault = "Malformed" | "Unsupported"

@@ -33,13 +33,13 @@ import {
 } from "./Bytes.ts"
 
 /** The newest layout. `StoreMeta` has the version of a store. One with a newer version is refused as `Foreign`. */
-export const layoutVersion = 2
+export const layoutVersion = 3
 
 /** The layout of a store whose cluster is at the lowest level. */
 export const firstVersion = 1
 
-/** The layout that all members of a cluster at this level can read (`ClusterLevel` of @dkv/raft). */
-export const versionAt = (level: number): number => level > 1 ? layoutVersion : firstVersion
+/** The layout that all members of a cluster at this level can read (`ClusterLevel` of @dkv/raft): each level has one. */
+export const versionAt = (level: number): number => Math.min(Math.max(level, firstVersion), layoutVersion)
 
 export const prefix = {
   changes: 0x45,

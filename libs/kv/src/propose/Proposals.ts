@@ -1,9 +1,9 @@
 /**
- * Proposes operations to raft as one group: writes, and the operations that the cluster knows from level 2 on. Waits for
- * a leader, and for that level, for a limited time.
+ * Proposes operations to raft as one group: writes, and the operations of higher cluster levels (`Features`). Waits for
+ * a leader, and for the level, for a limited time.
  */
 import { Monotonic } from "@dkv/protocol"
-import { RaftError, type RaftNode, type Session } from "@dkv/raft"
+import { ClusterLevel, RaftError, type RaftNode, type Session } from "@dkv/raft"
 import type { Timeline } from "@dkv/telemetry"
 import { Effect, Option, Stream } from "effect"
 import * as Access from "../users/Access.ts"
@@ -13,14 +13,17 @@ import type { Refusal as AccessRefusal } from "../users/AccessDraft.ts"
 import * as Checks from "../command/Checks.ts"
 import * as Command from "../command/Command.ts"
 import * as Denial from "../rights/Denial.ts"
+import * as Features from "../command/Features.ts"
 import type { Kv } from "../KvService.ts"
 import type { CompactResult, Failed, Invalid, Transaction } from "../Types.ts"
+import { LevelGate } from "./LevelGate.ts"
 import * as Limits from "../Limits.ts"
 import * as Outcome from "../command/Outcome.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Rights } from "../users/Rights.ts"
 import { merge, sift } from "./Sift.ts"
 import * as TransactionChecks from "../command/TransactionChecks.ts"
+import * as TransactionLevel from "../command/TransactionLevel.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 
 type Raft = RaftNode.RaftNode["Service"]
@@ -44,7 +47,7 @@ export const noAccess: AccessSource = { access: () => Access.initial, keysOf: ()
 
 /** How one kind of operation is checked, encoded and decoded. */
 interface Kind<Op, Result> {
-  readonly check: (op: Op) => Invalid | undefined
+  readonly check: (op: Op) => Invalid | Failed | undefined
   readonly encodeAll: (ops: ReadonlyArray<Op>, prefix?: Uint8Array) => ReadonlyArray<Uint8Array>
   readonly decode: (outcome: Uint8Array, op: Op) => Result
   /** Without it, the command needs no user. */
@@ -73,7 +76,7 @@ export const propose = <Op, Result>(
       const { caller, timeline, timeoutMillis } = options
       const prefix = isPermitted === undefined ? undefined : CallerPrefix.prefixOf(access, caller)
       const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
-      const { accepted, results } = sift<Op, Result | Failed>(
+      const { accepted, results } = sift<Op, Result, Invalid | Failed>(
         ops,
         rights === undefined || isPermitted === undefined
           ? check
@@ -164,53 +167,24 @@ const accessChanges = {
   decode: Outcome.decodeAccess
 }
 
-/** Runs `send` once the cluster has the level for new commands, or else refuses each operation. */
-const atNewLevel = (raft: Raft) => {
-  let isKnown = false
-  /** The status that shows that the cluster does not get there in time. A new cluster needs a moment. */
-  const heldBack = Effect.fnUntraced(function*(timeoutMillis: number) {
-    const waitMillis = Math.min(timeoutMillis / 2, Limits.levelWaitMillis)
-    for (let waited = 0;; waited += Limits.levelCheckMillis) {
-      const status = yield* raft.status
-      isKnown = (status.level ?? 1) >= Command.newCommandsLevel
-      if (isKnown) return undefined
-      if (waited >= waitMillis) return status
-      // This member may be behind.
-      if (waited === 0) yield* raft.configuration({ timeoutMillis })
-      yield* Effect.sleep(Limits.levelCheckMillis)
-    }
-  })
-  return <Op, Result>(
-    ops: ReadonlyArray<Op>,
-    timeoutMillis: number,
-    send: Effect.Effect<ReadonlyArray<Result>, RaftError>
-  ): Effect.Effect<ReadonlyArray<Result | Invalid | Failed>, RaftError> =>
-    isKnown
-      ? send
-      : Effect.flatMap(heldBack(timeoutMillis), (status): Effect.Effect<
-        ReadonlyArray<Result | Invalid | Failed>,
-        RaftError
-      > => {
-        if (status === undefined) return send
-        const refusal = tooEarly(status)
-        return Effect.succeed(ops.map(() => refusal))
-      })
-}
-
 interface Timeout {
   readonly timeoutMillis: number
 }
 
 type Refusal = Invalid | Failed
 
-export interface NewOperations {
+export interface GatedOperations {
   readonly operations: Required<Pick<Kv["Service"], "transact" | "compact" | "keepHistory" | "limitSpace">>
   readonly compactTo: (
     compaction: Compaction,
     options: Timeout
   ) => Effect.Effect<CompactResult | Refusal, RaftError>
   /** Sends a command about the store as a whole. */
-  readonly send: (bytes: Uint8Array, options: Timeout) => Effect.Effect<Refusal | undefined, RaftError>
+  readonly send: (
+    feature: Features.Feature,
+    bytes: Uint8Array,
+    options: Timeout
+  ) => Effect.Effect<Refusal | undefined, RaftError>
   /** Changes users, roles or logins. Returns why it had no effect, or undefined. */
   readonly change: (
     change: AccessChange.AccessChange,
@@ -218,52 +192,44 @@ export interface NewOperations {
   ) => Effect.Effect<AccessRefusal | Refusal | undefined, RaftError>
 }
 
-/** The operations that only members of this version know. */
-export const newOperations = (raft: Raft, isLed: () => boolean, access: AccessSource = noAccess): NewOperations => {
-  const whenKnown = atNewLevel(raft)
-  const transact = propose(raft, isLed, access, transactions)
-  const compact = propose(raft, isLed, access, compactions)
-  const command = propose(raft, isLed, access, storeCommands)
-  const changes = propose(raft, isLed, access, accessChanges)
-  const send: NewOperations["send"] = (bytes, options) =>
-    Effect.map(whenKnown([bytes], options.timeoutMillis, command([bytes], options)), ([result]) => result)
-  const checked = (fault: Invalid | undefined, bytes: () => Uint8Array, options: Timeout) =>
-    fault === undefined ? send(bytes(), options) : Effect.succeed(fault)
-  const compactTo: NewOperations["compactTo"] = (compaction, options) =>
-    Effect.map(
-      whenKnown([compaction], options.timeoutMillis, compact([compaction], options)),
-      ([result]) => result!
-    )
-  const operations: NewOperations["operations"] = {
-    transact: (ops, options) => whenKnown(ops, options.timeoutMillis, transact(ops, options)),
+/** The operations that need a cluster level above the lowest one. */
+export const gatedOperations = (raft: Raft, isLed: () => boolean, access: AccessSource = noAccess): GatedOperations => {
+  const gate = new LevelGate(raft)
+  const gated = <Op, Result>(kind: Kind<Op, Result>, levelOf: (op: Op) => number): Propose<Op, Result> => {
+    const proposeAll = propose(raft, isLed, access, kind)
+    return (ops, options) =>
+      Effect.suspend(() => {
+        const wanted = gate.level === ClusterLevel.known ? 0 : ops.reduce((most, op) => Math.max(most, levelOf(op)), 0)
+        if (wanted <= gate.level) return proposeAll(ops, options)
+        return Effect.flatMap(gate.reach(wanted, options.timeoutMillis), (refusal) => {
+          const { level } = gate
+          const check = (op: Op) => refusal !== undefined && levelOf(op) > level ? refusal : kind.check(op)
+          return propose(raft, isLed, access, { ...kind, check })(ops, options)
+        })
+      })
+  }
+  const one = <Op, Result>(kind: Kind<Op, Result>, feature: Features.Feature) => {
+    const proposeAll = gated(kind, () => Features.levels[feature])
+    return (op: Op, options: Timeout) => Effect.map(proposeAll([op], options), ([result]) => result!)
+  }
+  const compactTo = one(compactions, "compaction")
+  const send: GatedOperations["send"] = (feature, bytes, options) => one(storeCommands, feature)(bytes, options)
+  const checked = (fault: Invalid | undefined, feature: Features.Feature, bytes: () => Uint8Array, options: Timeout) =>
+    fault === undefined ? send(feature, bytes(), options) : Effect.succeed(fault)
+  const operations: GatedOperations["operations"] = {
+    transact: gated(transactions, TransactionLevel.of),
     compact: (revision, options) => compactTo({ revision }, options),
     keepHistory: (history, options) =>
       checked(
         Checks.revisionFault(history.millis) ?? Checks.revisionFault(history.revisions),
+        "historyLimit",
         () => Command.encodeHistory(history),
         options
       ),
     limitSpace: (bytesMax, options) =>
-      checked(Checks.revisionFault(bytesMax), () => Command.encodeSpaceLimit(bytesMax), options)
+      checked(Checks.revisionFault(bytesMax), "space", () => Command.encodeSpaceLimit(bytesMax), options)
   }
-  const change: NewOperations["change"] = (wanted, options) =>
-    Effect.map(whenKnown([wanted], options.timeoutMillis, changes([wanted], options)), ([result]) => result)
-  return { operations, compactTo, send, change }
-}
-
-const tooEarly = ({ configuration, levelHeldBackBy = [] }: RaftNode.Status): Invalid | Failed => {
-  // All members are ready, so the level rises soon.
-  if (levelHeldBackBy.length === 0) {
-    return { _tag: "Failed", reason: "Busy", message: "the upgrade of the cluster is just being completed: try again" }
-  }
-  const names = levelHeldBackBy.map((id) => configuration.members.find((member) => member.id === id)?.name ?? id)
-  return {
-    _tag: "Invalid",
-    reason: "Unsupported",
-    message: `the upgrade of the cluster is not complete: ${
-      names.join(", ")
-    } must run, with this version and without --keep-level`
-  }
+  return { operations, compactTo, send, change: one(accessChanges, "users") }
 }
 
 /** Returns a function that tells whether the member has a leader now. */

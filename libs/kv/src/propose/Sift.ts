@@ -1,16 +1,16 @@
 /** Operations that are refused at once, and the results of the others in their places. */
-import type { Invalid } from "../Types.ts"
+import type { Failed, Invalid } from "../Types.ts"
 
 /**
  * Separates the operations that `check` refuses. `results` has the refusals at their positions, and the other positions
  * are free.
  */
-export const sift = <Op, Result>(
+export const sift = <Op, Result, Refusal extends Invalid | Failed = Invalid>(
   ops: ReadonlyArray<Op>,
-  check: (op: Op) => Invalid | undefined
-): { readonly accepted: Array<Op>; readonly results: Array<Result | Invalid> } => {
+  check: (op: Op) => Refusal | undefined
+): { readonly accepted: Array<Op>; readonly results: Array<Result | Refusal> } => {
   const accepted: Array<Op> = []
-  const results: Array<Result | Invalid> = new Array(ops.length)
+  const results: Array<Result | Refusal> = new Array(ops.length)
   for (let i = 0; i < ops.length; i++) {
     const invalid = check(ops[i]!)
     if (invalid === undefined) accepted.push(ops[i]!)

@@ -5,7 +5,7 @@ import * as Access from "../users/Access.ts"
 import type { Accounts } from "../users/Accounts.ts"
 import * as Denial from "../rights/Denial.ts"
 import * as Permits from "../rights/Permits.ts"
-import type { NewOperations } from "../propose/Proposals.ts"
+import type { GatedOperations } from "../propose/Proposals.ts"
 
 const noEnd = new Uint8Array(0)
 
@@ -14,7 +14,7 @@ const withoutUsers = "this cluster serves only its users, and this member does n
 export const make = (
   raft: RaftNode.RaftNode["Service"],
   present: Accounts["present"],
-  change: NewOperations["change"]
+  change: GatedOperations["change"]
 ): Accounts => {
   const denialOf: Accounts["denialOf"] = Effect.fnUntraced(function*(caller, needs) {
     if (caller === undefined) return undefined

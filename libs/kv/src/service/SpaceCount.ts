@@ -9,6 +9,7 @@ import { StateMachine } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
 import * as Command from "../command/Command.ts"
+import * as Features from "../command/Features.ts"
 import * as History from "../mvcc/History.ts"
 import type { KvReader } from "../KvReader.ts"
 import * as Limits from "../Limits.ts"
@@ -80,7 +81,7 @@ export const run = (
       // The limit does not hold before the store is counted.
       yield* Effect.sleep(isCounted ? Limits.spaceCheckMillis : Limits.spaceFirstCheckMillis)
       const { level = 1, role } = yield* raft.status
-      if (role !== "Leader" || level < Command.newCommandsLevel) continue
+      if (role !== "Leader" || level < Features.levels.space) continue
       const present = yield* space
       isCounted = true
       if (!present.isCounted) {

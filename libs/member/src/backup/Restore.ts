@@ -76,7 +76,7 @@ export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
   yield* Effect.gen(function*() {
     yield* install
     yield* Offline.adoptState(member)
-    yield* Offline.takeOverState(memberId, [yield* RevisionSkip.command(clusterId)])
+    yield* Offline.takeOverState(memberId, [yield* RevisionSkip.command(clusterId)], RevisionSkip.level)
   }).pipe(Effect.provide(Layer.fresh(Layer.merge(parts.log(record), parts.state))), Effect.scoped)
   yield* records.save({ ...record, hasLog: true })
   return clusterId

@@ -6,11 +6,14 @@
  * The data does not show how far other clusters from the same data have come. So the new cluster begins at the time of day
  * in microseconds since 1970. No cluster makes a revision in each microsecond, so all earlier ones are below that.
  */
-import { Command, KvReader } from "@dkv/kv"
+import { Command, Features, KvReader } from "@dkv/kv"
 import { EntryKind, LogStore, Offline } from "@dkv/raft"
 import type { StateMachine } from "@dkv/raft"
 import { Clock, Effect, Option } from "effect"
 import * as Limits from "../Limits.ts"
+
+/** The cluster level that the command needs. A higher one is left to the running member, which may keep the level. */
+export const level: number = Features.levels.skip
 
 /** The command that skips revisions, to be applied after all entries of the log. */
 export const command = Effect.fnUntraced(function*(clusterId: string): Effect.fn.Return<

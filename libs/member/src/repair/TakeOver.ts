@@ -88,11 +88,11 @@ const begin = Effect.fnUntraced(function*<E, R>(parts: Data<E, R>, record: Recor
     ))
     if (!isMended) {
       yield* parts.setLogAside!(memberId)
-      const takeOver = Effect.flatMap(skip, (skip) => Offline.takeOverState(memberId, [skip]))
+      const takeOver = Effect.flatMap(skip, (skip) => Offline.takeOverState(memberId, [skip], RevisionSkip.level))
       return yield* withData(parts, { ...record, hasLog: false }, takeOver)
     }
   }
-  yield* withData(parts, record, Effect.flatMap(skip, (skip) => Offline.takeOver(memberId, [skip])))
+  yield* withData(parts, record, Effect.flatMap(skip, (skip) => Offline.takeOver(memberId, [skip], RevisionSkip.level)))
 })
 
 const refused = (message: string, cause?: unknown) =>

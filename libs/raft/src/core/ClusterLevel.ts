@@ -3,10 +3,11 @@
  * configuration in the log, so it is the same on all members at the same entry, and it never goes down.
  *
  * A member announces the highest level that it is ready for. The leader raises the level when all members, learners and
- * witnesses included, are connected and ready for the next one. Until then nothing of a newer level may be used.
+ * witnesses included, are connected and ready for a higher one. Until then nothing of a newer level may be used.
  *
  * - 1: the level of a cluster whose members announce nothing.
  * - 2: configurations of versions 3 and 4, and raft heads of version 2.
+ * - 3: raft heads of version 3, which differ only in that number. The state machine has new commands.
  */
 import type { Configuration } from "./Configuration.ts"
 import type { Core } from "./Core.ts"
@@ -16,7 +17,7 @@ import type { Announced } from "./Input.ts"
 export const lowest = 1
 
 /** The highest level that this program knows. */
-export const known = 2
+export const known = 3
 
 export const of = (configuration: Configuration): number => configuration.level ?? lowest
 
@@ -33,13 +34,12 @@ export const heldBackBy = (core: Core): ReadonlyArray<MemberId> => {
     : core.configuration.members.filter(({ id }) => readiness(core, id) <= level).map(({ id }) => id)
 }
 
-/** The configuration of a leader, with the next level if all members are ready for it. */
+/** The configuration of a leader, with the highest level that all members are ready for. */
 export const raised = (core: Core): Configuration => {
-  const { configuration } = core
-  const level = of(configuration)
-  return level < (core.settings.levelMax ?? 0) && configuration.members.every(({ id }) => readiness(core, id) > level)
-    ? { ...configuration, level: level + 1 }
-    : configuration
+  const { configuration, settings: { levelMax = 0 } } = core
+  let level = of(configuration)
+  while (level < levelMax && configuration.members.every(({ id }) => readiness(core, id) > level)) level++
+  return level === of(configuration) ? configuration : { ...configuration, level }
 }
 
 /** Whether the last change, which is not committed yet, raises the level. */

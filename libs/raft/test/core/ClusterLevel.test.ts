@@ -4,8 +4,7 @@ import * as ClusterLevel from "../../src/core/ClusterLevel.ts"
 import { idOf } from "../support/Cluster.ts"
 import { join, Script } from "../support/Script.ts"
 
-const three = (levelMax: number = ClusterLevel.known) =>
-  new Script({ voters: [1, 2, 3], spares: [4], settings: { levelMax } })
+const three = (levelMax: number = 2) => new Script({ voters: [1, 2, 3], spares: [4], settings: { levelMax } })
 
 const levelOf = (script: Script, number: number) => ClusterLevel.of(script.core(number).configuration)
 
@@ -23,7 +22,33 @@ describe("the level of a cluster", () => {
     announce(script, 1, 3, 2)
     script.pass(500)
     for (const number of [1, 2, 3]) assert.strictEqual(levelOf(script, number), 2)
+  })
+
+  it("rises in one step to the highest level that all members know", () => {
+    const script = three(ClusterLevel.known)
+    script.elect(1)
+    announce(script, 1, 2, ClusterLevel.known)
+    announce(script, 1, 3, ClusterLevel.known + 1)
+    assert.strictEqual(levelOf(script, 1), ClusterLevel.known)
+    script.pass(500)
+    assert.strictEqual(levelOf(script, 3), ClusterLevel.known)
     assert.deepStrictEqual(ClusterLevel.heldBackBy(script.core(1)), [])
+  })
+
+  it("rises only as far as the oldest program knows, and further once that is upgraded", () => {
+    const script = three(3)
+    script.elect(1)
+    announce(script, 1, 2, 3)
+    announce(script, 1, 3, 2)
+    script.pass(500)
+    assert.strictEqual(levelOf(script, 3), 2)
+    assert.deepStrictEqual(ClusterLevel.heldBackBy(script.core(1)), [idOf(3)])
+    announce(script, 1, 3, 0)
+    script.pass(500)
+    assert.strictEqual(levelOf(script, 3), 2)
+    announce(script, 1, 3, 3)
+    script.pass(500)
+    assert.strictEqual(levelOf(script, 3), 3)
   })
 
   it("stays while a member runs an older program, keeps the level or is not connected", () => {

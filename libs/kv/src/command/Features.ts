@@ -1,0 +1,15 @@
+/**
+ * The cluster level from which on all members know a feature (`ClusterLevel` of @dkv/raft). Its commands must not be
+ * proposed before. `TransactionLevel` tells which level the steps of a transaction need.
+ */
+export const levels = {
+  transactions: 2,
+  compaction: 2,
+  historyLimit: 2,
+  skip: 2,
+  space: 2,
+  users: 2,
+  alarms: 3
+} as const
+
+export type Feature = keyof typeof levels
