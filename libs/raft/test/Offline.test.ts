@@ -95,12 +95,12 @@ describe("a member that does not run", () => {
   it.effect("gets the level that its commands need, and never a lower one than it has", () =>
     Effect.gen(function*() {
       const { data, id } = yield* survivor
-      const levelAfter = (command: number, level: number) =>
-        on(data, Effect.andThen(Offline.takeOver(id, [Uint8Array.of(command)], level), Offline.inspect))
-      const present = (yield* on(data, Offline.inspect)).configuration.level ?? 1
-      assert.strictEqual((yield* levelAfter(1, 2)).configuration.level, Math.max(present, 2))
-      assert.strictEqual((yield* levelAfter(2, 3)).configuration.level, 3)
-      assert.strictEqual((yield* levelAfter(3, 2)).configuration.level, 3)
+      const levels: Array<number | undefined> = []
+      for (const [command, level] of [2, 3, 2].entries()) {
+        yield* on(data, Offline.takeOver(id, [Uint8Array.of(command)], level))
+        levels.push((yield* on(data, Offline.inspect)).configuration.level)
+      }
+      assert.deepStrictEqual(levels, [2, 3, 3])
     }))
 
   it.effect("that is not in its configuration cannot be made a voter", () =>
