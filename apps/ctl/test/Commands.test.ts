@@ -242,7 +242,7 @@ describe("txn", () => {
           target,
           latin(key),
           relation,
-          typeof expected === "number" ? expected : latin(expected)
+          typeof expected === "object" ? latin(expected) : expected
         ]),
         [["modRevision", "a key", "=", 7], ["value", "k", "!=", "it is"]]
       )

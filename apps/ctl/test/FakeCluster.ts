@@ -4,7 +4,7 @@
  */
 import { Environment } from "@dkv/cli"
 import type { Watch } from "@dkv/client"
-import { Admin } from "@dkv/protocol"
+import { Admin, LeaseId } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { ConfigProvider, Console, Effect, Layer, Option, Stream } from "effect"
 import { Cluster, ClusterError } from "../src/cluster/Cluster.ts"
@@ -57,7 +57,7 @@ export const statusView = new Admin.StatusView({
 export class FakeCluster {
   readonly rows = new Map<string, Operation.KeyValue>()
   /** The times of the leases in milliseconds. */
-  readonly leases = new Map<number, number>()
+  readonly leases = new Map<Operation.LeaseId, number>()
   readonly calls: Array<ReadonlyArray<unknown>> = []
   accounts = new Admin.AccessView({ enabled: false, users: [], roles: [] })
   revision = 1
@@ -117,7 +117,7 @@ export class FakeCluster {
           createRevision: before?.createRevision ?? revision,
           modRevision: revision,
           version: (before?.version ?? 0) + 1,
-          lease: options.lease ?? 0
+          ...LeaseId.withWide({ lease: LeaseId.numberOf(options.lease ?? 0) }, options.lease ?? 0)
         })
         return { _tag: "Put", revision }
       })),
@@ -166,7 +166,7 @@ export class FakeCluster {
         if (!this.leases.delete(id)) {
           return Effect.fail(new ClusterError({ reason: "NotFound", message: "there is no such lease" }))
         }
-        const keys = [...this.rows].filter(([, { lease }]) => lease === id)
+        const keys = [...this.rows].filter(([, { lease, wideLease }]) => (wideLease ?? lease) === id)
         for (const [key] of keys) this.rows.delete(key)
         return this.answer(() => ({ _tag: "Delete", revision: ++this.revision, deleted: keys.length }))
       }),
@@ -177,7 +177,9 @@ export class FakeCluster {
           new Admin.LeaseView({
             ttlMillis,
             leftMillis: ttlMillis / 2,
-            keys: [...this.rows.values()].filter(({ lease }) => lease === id).map(({ key }) => key),
+            keys: [...this.rows.values()].filter(({ lease, wideLease }) => (wideLease ?? lease) === id).map(({ key }) =>
+              key
+            ),
             more: false
           }))
       ),

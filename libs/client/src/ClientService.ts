@@ -29,13 +29,16 @@ export interface Compared {
 
 export interface FollowOptions extends Watch.Watched, CallOptions, Pick<Watch.WatchOptions, "maxSilence"> {}
 
-export interface GrantOptions extends CallOptions {
-  /** From 1 to 2^52 - 1. Default: a random one. Fails with the detail `LeaseExists` if it is in use. */
-  readonly id?: number | undefined
+export interface GrantOptions<Id extends Operation.LeaseId = number> extends CallOptions {
+  /**
+   * A number from 1 to 2^52 - 1, or any bigint of 64 bits but 0. Default: a random number. Fails with the detail `LeaseExists` if
+   * it is in use.
+   */
+  readonly id?: Id | undefined
 }
 
-export interface Granted {
-  readonly id: number
+export interface Granted<Id extends Operation.LeaseId = number> {
+  readonly id: Id
   readonly ttlMillis: number
 }
 
@@ -127,18 +130,32 @@ export class Client extends Context.Service<Client, AccessCalls & {
    * Begins a lease. Keys that are put with its id are deleted when it ends. It ends after `ttl`, which is at least 2
    * seconds, unless it is renewed. `Lease` renews one by itself.
    */
-  readonly grantLease: (ttl: Duration.Input, options?: GrantOptions) => Effect.Effect<Granted, ClientError>
+  readonly grantLease: {
+    (
+      ttl: Duration.Input,
+      options: GrantOptions<bigint> & { readonly id: bigint }
+    ): Effect.Effect<Granted<bigint>, ClientError>
+    (ttl: Duration.Input, options?: GrantOptions): Effect.Effect<Granted, ClientError>
+  }
   /** Ends a lease, and deletes its keys. */
-  readonly revokeLease: (id: number, options?: CallOptions) => Effect.Effect<Operation.DeleteResult, ClientError>
+  readonly revokeLease: (
+    id: Operation.LeaseId,
+    options?: CallOptions
+  ) => Effect.Effect<Operation.DeleteResult, ClientError>
   /**
    * Gives a lease its full time again. Returns that time in milliseconds, or 0 if it has ended. Calls that are made
    * together are sent together.
    */
-  readonly renewLease: (id: number, options?: CallOptions) => Effect.Effect<number, ClientError>
+  readonly renewLease: (id: Operation.LeaseId, options?: CallOptions) => Effect.Effect<number, ClientError>
   /** The time that a lease has left, and its keys. None if it has ended. */
-  readonly lease: (id: number, options?: CallOptions) => Effect.Effect<Option.Option<Admin.LeaseView>, ClientError>
-  /** The ids of all leases. */
+  readonly lease: (
+    id: Operation.LeaseId,
+    options?: CallOptions
+  ) => Effect.Effect<Option.Option<Admin.LeaseView>, ClientError>
+  /** The ids from 1 to 2^52 - 1 of all leases, in order. */
   readonly leases: (options?: CallOptions) => Effect.Effect<ReadonlyArray<number>, ClientError>
+  /** The same with all other ids, which are bigints. */
+  readonly allLeases: (options?: CallOptions) => Effect.Effect<ReadonlyArray<Operation.LeaseId>, ClientError>
   /**
    * Changes of a key, a range or everything, as they happen. See `Watch`. Fails with `Compacted` if the next ones are
    * gone, and otherwise only if it cannot begin.

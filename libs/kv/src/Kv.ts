@@ -38,7 +38,7 @@ const make = Effect.gen(function*() {
 
   // Without a state there is nothing to read, and the other members check what this one proposes.
   const access = () => reader.access?.() ?? Access.initial
-  const accessSource: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys ?? [] }
+  const accessSource: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys }
 
   const readState = (ops: ReadonlyArray<RangeOp>, answerBytesMax: number | undefined) =>
     Effect.mapError(reader.read(ops, answerBytesMax), stopped)
@@ -211,7 +211,7 @@ const withoutData = (what: string) => Effect.fail(new RaftError({ reason: "Witne
 /** Some users exist, so a write says that it is from the program. */
 const someAccess: AccessSource = {
   access: () => ({ ...Access.initial, users: new Map([[Access.rootUser, { hash: "", roles: [] }]]) }),
-  keysOf: () => []
+  keysOf: () => undefined
 }
 
 const makeWitness = Effect.gen(function*() {

@@ -106,3 +106,14 @@ export const install = (kv: Machine, chunks: ReadonlyArray<Uint8Array>) =>
     for (const chunk of chunks) yield* writer.write(chunk)
     yield* writer.commit
   }))
+
+/** The parts of a backup: they follow the head, each behind its length. */
+export const partsOf = (backup: Buffer): ReadonlyArray<Uint8Array> => {
+  const parts: Array<Uint8Array> = []
+  let at = 12 + backup.readUInt32BE(8)
+  for (let length = backup.readUInt32BE(at); length > 0; length = backup.readUInt32BE(at)) {
+    parts.push(backup.subarray(at + 4, at + 4 + length))
+    at += 4 + length
+  }
+  return parts
+}

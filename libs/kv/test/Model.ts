@@ -127,11 +127,11 @@ export class Model {
         : relation === "<"
         ? one < other
         : one > other
-    if (typeof expected !== "number") {
+    if (typeof expected === "object") {
       return found.length > 0 && found.every(({ value }) => compare(text(value), text(expected)))
     }
     const numbers = target === "value" ? [] : found.map((kv) => kv[target])
-    return (numbers.length === 0 ? [0] : numbers).every((number) => compare(number, expected))
+    return (numbers.length === 0 ? [0] : numbers).every((number) => compare(number, Number(expected)))
   }
 
   at(key: string, revision: number): Option.Option<Kv.KeyValue> {

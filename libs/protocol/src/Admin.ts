@@ -134,6 +134,8 @@ export class CompactView extends Schema.Class<CompactView>("dkv/CompactView")({
   compactedRevision: Schema.Number
 }) {}
 
+const LeaseId = Schema.Union([Schema.Number, Schema.BigInt])
+
 /** A lease, and the time that is left until its keys are deleted. */
 export class LeaseView extends Schema.Class<LeaseView>("dkv/LeaseView")({
   ttlMillis: Schema.Number,
@@ -319,6 +321,25 @@ export const group = RpcGroup.make(
   Rpc.make("LeaseList", {
     payload: { after: Schema.Number, timeoutMillis },
     success: Schema.Array(Schema.Number),
+    error: AdminError
+  }),
+  /**
+   * The same three calls for all ids, wide ones too (`LeaseId`). Members before protocol version 3 do not know them. Without
+   * `after`, the list begins with the lowest id.
+   */
+  Rpc.make("LeaseRenewWide", {
+    payload: { ids: Schema.Array(LeaseId), timeoutMillis },
+    success: Schema.Array(Schema.Number),
+    error: AdminError
+  }),
+  Rpc.make("LeaseLookWide", {
+    payload: { id: LeaseId, after: Schema.Uint8Array, timeoutMillis },
+    success: Schema.Option(LeaseView),
+    error: AdminError
+  }),
+  Rpc.make("LeaseListWide", {
+    payload: { after: Schema.optional(LeaseId), timeoutMillis },
+    success: Schema.Array(LeaseId),
     error: AdminError
   }),
   /** All users and roles. Members of protocol version 1 do not know this call and the next three. */

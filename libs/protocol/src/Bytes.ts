@@ -1,5 +1,5 @@
 /**
- * Reads and writes big-endian numbers and byte strings, without bigint and without exceptions. A reader that reaches
+ * Reads and writes big-endian numbers and byte strings, without exceptions. A reader that reaches
  * the end of its bytes sets `failed`. So a decoder needs only one check at the end, and no input can make it throw.
  */
 import * as Limits from "./Limits.ts"
@@ -101,6 +101,13 @@ export class Reader {
     return high * 0x1_0000_0000 + low
   }
 
+  int64(): bigint {
+    if (!this.has(8)) return 0n
+    const value = this.view.getBigInt64(this.offset)
+    this.offset += 8
+    return value
+  }
+
   /** Returns a view, not a copy. It is always a plain `Uint8Array`, even if the frame is a Node `Buffer`. */
   take(length: number): Uint8Array {
     if (length === 0 || !this.has(length)) return empty
@@ -137,6 +144,11 @@ export class Writer {
   uint64(value: number): void {
     this.view.setUint32(this.offset, Math.floor(value / 0x1_0000_0000))
     this.view.setUint32(this.offset + 4, value >>> 0)
+    this.offset += 8
+  }
+
+  int64(value: bigint): void {
+    this.view.setBigInt64(this.offset, value)
     this.offset += 8
   }
 

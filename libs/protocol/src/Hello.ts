@@ -22,14 +22,22 @@ export type Kind = "batch" | "rpc" | "watch"
  * release needs it.
  *
  * - 2: ranges with details (`Operation.RangeDetails`), transactions, and logins.
- * - 3: a refusal that asks the client to try again, logins with a ticket, `rpc` connections that outlast a login, and
- *   traces in batches.
+ * - 3: a refusal that asks the client to try again, logins with a ticket, `rpc` connections that outlast a login,
+ *   traces in batches, and wide ids of leases (`LeaseId`).
  */
 export const versionMin = 1
 export const versionMax = 3
 
 /** The first version with each feature. */
-export const since = { logins: 2, tickets: 3, tryAgain: 3, accessParts: 3, outdatedLogins: 3, traces: 3 } as const
+export const since = {
+  logins: 2,
+  tickets: 3,
+  tryAgain: 3,
+  accessParts: 3,
+  outdatedLogins: 3,
+  traces: 3,
+  wideLeases: 3
+} as const
 
 export const magicBytes = 4
 export const clientHelloBytes = 8

@@ -1,11 +1,16 @@
 /**
  * Layout of a key with its value and revisions: create revision, mod revision, version and lease u64 each, key length
  * u32, value length u32, key, value.
+ *
+ * If the top bit of the key length is set, the lease is a wide id, as i64. Clients before version 3 do not know that bit.
  */
 import type * as Bytes from "./Bytes.ts"
+import * as LeaseId from "./LeaseId.ts"
 import type { KeyValue } from "./Operation.ts"
 
 export const headBytes = 40
+
+const flagWide = 2 ** 31
 
 export const bytesOf = ({ key, value }: Pick<KeyValue, "key" | "value">): number =>
   headBytes + key.length + value.length
@@ -14,8 +19,13 @@ export const write = (writer: Bytes.Writer, kv: Omit<KeyValue, "value">, value: 
   writer.uint64(kv.createRevision)
   writer.uint64(kv.modRevision)
   writer.uint64(kv.version)
-  writer.uint64(kv.lease)
-  writer.uint32(kv.key.length)
+  if (kv.wideLease === undefined) {
+    writer.uint64(kv.lease)
+    writer.uint32(kv.key.length)
+  } else {
+    writer.int64(kv.wideLease)
+    writer.uint32(flagWide + kv.key.length)
+  }
   writer.uint32(value.length)
   writer.put(kv.key)
   writer.put(value)
@@ -26,9 +36,11 @@ export const read = (reader: Bytes.Reader): KeyValue => {
   const createRevision = reader.uint64()
   const modRevision = reader.uint64()
   const version = reader.uint64()
-  const lease = reader.uint64()
-  const keyLength = reader.uint32()
+  const isWide = reader.remaining > 8 && reader.bytes[reader.offset + 8]! >= 0x80
+  const id = isWide ? LeaseId.normal(reader.int64()) : reader.uint64()
+  const keyLength = reader.uint32() & (flagWide - 1)
   const valueLength = reader.uint32()
   const key = reader.take(keyLength)
-  return { key, value: reader.take(valueLength), createRevision, modRevision, version, lease }
+  const lease = LeaseId.numberOf(id)
+  return LeaseId.withWide({ key, value: reader.take(valueLength), createRevision, modRevision, version, lease }, id)
 }

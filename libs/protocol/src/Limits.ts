@@ -20,7 +20,7 @@ export const operationsPerFrameMax = 8192
 /** Transactions within transactions. A batch with more levels is malformed. */
 export const transactionLevelsMax = 16
 
-/** The highest id of a lease. Higher ones belong to keys with a time to live. */
+/** The highest id of a lease that is a number. See `LeaseId` for the others. */
 export const leaseIdMax: number = 2 ** 52 - 1
 
 /** Bytes of keys in one answer about a lease. */

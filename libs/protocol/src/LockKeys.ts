@@ -5,17 +5,22 @@
  */
 import { Effect } from "effect"
 import * as Bytes from "./Bytes.ts"
+import type { LeaseId } from "./LeaseId.ts"
 import type * as Operation from "./Operation.ts"
 
 export const prefixOf = (name: string): string => `${name}/`
 
 /** A lease that has several places in one queue numbers the further ones, from 1. */
-export const keyOf = (name: string, lease: number, number = 0): string =>
+export const keyOf = (name: string, lease: LeaseId, number = 0): string =>
   prefixOf(name) + lease.toString(16) + (number === 0 ? "" : `-${number}`)
 
 /** Whether a key with the prefix of a lock is a place in its queue. `prefixBytes` is the length of that prefix. */
-export const isPlace = (prefixBytes: number, { key, lease }: Pick<Operation.KeyValue, "key" | "lease">): boolean =>
-  lease > 0 && Bytes.text(key.subarray(prefixBytes)).replace(/-\d+$/, "") === lease.toString(16)
+export const isPlace = (
+  prefixBytes: number,
+  { key, lease, wideLease }: Pick<Operation.KeyValue, "key" | "lease" | "wideLease">
+): boolean =>
+  // A negative id begins with a minus sign.
+  lease > 0 && Bytes.text(key.subarray(prefixBytes)).replace(/(?<=.)-\d+$/, "") === (wideLease ?? lease).toString(16)
 
 /** The first place, the last one, or the one just before the place with this token, which is its create revision. */
 export type Wanted = "first" | "last" | { readonly before: number }

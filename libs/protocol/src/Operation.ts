@@ -3,6 +3,9 @@
  * them.
  */
 import type { Option } from "effect"
+import { isWide, type LeaseId } from "./LeaseId.ts"
+
+export type { LeaseId }
 
 /** A key with its value and revisions. A revision is the number of a change in the whole store, from 1. */
 export interface KeyValue {
@@ -14,8 +17,10 @@ export interface KeyValue {
   readonly modRevision: number
   /** Number of changes since creation, from 1. */
   readonly version: number
-  /** Id of the lease of this key, 0 for none. */
+  /** Id of the lease of this key, 0 for none. With `wideLease`, it is a number that is no valid id. */
   readonly lease: number
+  /** The id of the lease, if it is negative or above 2^52 - 1. So `wideLease ?? lease` is always the exact id. */
+  readonly wideLease?: bigint
 }
 
 /** The current key after a failed comparison. */
@@ -122,8 +127,11 @@ export interface Condition {
   readonly end: Uint8Array
   readonly target: ConditionTarget
   readonly relation: Relation
-  /** Bytes for `value`, and a number for all others. */
-  readonly expected: Uint8Array | number
+  /**
+   * Bytes for `value`, and a number for all others. For `lease`, also a bigint. A number above `Limits.leaseIdMax` is
+   * compared with `KeyValue.lease`, and everything else with the exact id.
+   */
+  readonly expected: Uint8Array | number | bigint
 }
 
 /**
@@ -134,7 +142,7 @@ export type Step =
   | (Extract<Write, { readonly _tag: "Put" }> & {
     readonly previous?: boolean | undefined
     /** Id of a lease. */
-    readonly lease?: number | undefined
+    readonly lease?: LeaseId | undefined
     /** Seconds, from 1. Not together with `lease`. */
     readonly ttl?: number | undefined
   })
@@ -144,17 +152,17 @@ export type Step =
   | Revoke
   | Transaction
 
-/** Begins a lease. `id` is chosen at random by the caller, from 1 to `Limits.leaseIdMax`. */
+/** Begins a lease. The caller chooses `id`. */
 export interface Grant {
   readonly _tag: "Grant"
-  readonly id: number
+  readonly id: LeaseId
   readonly ttlMillis: number
 }
 
 /** Ends a lease, and deletes its keys. */
 export interface Revoke {
   readonly _tag: "Revoke"
-  readonly id: number
+  readonly id: LeaseId
 }
 
 /**
@@ -189,6 +197,17 @@ export const returnsKeys = (operation: Operation | Step): boolean =>
     : operation._tag === "Range"
     ? operation.details?.countOnly !== true
     : "previous" in operation && operation.previous === true
+
+/** Whether a transaction has a wide id of a lease. It then needs version 3 of the client protocol, and cluster level 3. */
+export const hasWideLease = ({ conditions, failure, success }: Transaction): boolean =>
+  conditions.some(({ expected }) => isWide(expected)) || success.some(isOfWideLease) || failure.some(isOfWideLease)
+
+const isOfWideLease = (step: Step): boolean =>
+  step._tag === "Transaction"
+    ? hasWideLease(step)
+    : step._tag === "Put"
+    ? isWide(step.lease)
+    : (step._tag === "Grant" || step._tag === "Revoke") && isWide(step.id)
 
 /** Kinds of `Invalid`. The position in this list is sent over the network, so only append. */
 export const invalidReasons = [

@@ -3,7 +3,8 @@
  * operations u16 and operations for success, the same for failure.
  *
  * A condition: position in `conditionTargets` u8, position in `relations` u8, key length u32, end length u32, key, end,
- * then the expected number u64, or length u32 and bytes of the expected value.
+ * then the expected number u64, or length u32 and bytes of the expected value. A comparison with a wide id of a lease has 128
+ * in place of the target, and the id as i64.
  *
  * An operation is a tag u8 and
  *
@@ -15,10 +16,12 @@
  *   value length u32, key, value
  * - 12 `Grant`: id u64, milliseconds u64
  * - 13 `Revoke`: id u64
+ * - 14, 15, 16: as 10, 12 and 13, with a wide id (`LeaseId`) as i64
  *
  * This is also a stored format: later versions add tags, and never change one.
  */
 import type * as Bytes from "./Bytes.ts"
+import { isWide, type LeaseId } from "./LeaseId.ts"
 import * as Limits from "./Limits.ts"
 import type { Condition, Step, Transaction } from "./Operation.ts"
 import { conditionTargets, relations } from "./Operation.ts"
@@ -35,8 +38,13 @@ const tag = {
   putLease: 10,
   putTtl: 11,
   grant: 12,
-  revoke: 13
+  revoke: 13,
+  putWideLease: 14,
+  grantWide: 15,
+  revokeWide: 16
 }
+
+const targetWideLease = 128
 
 export const bytesOf = ({ conditions, failure, success }: Transaction): number => {
   let bytes = 6
@@ -47,7 +55,7 @@ export const bytesOf = ({ conditions, failure, success }: Transaction): number =
 }
 
 const conditionBytes = ({ end, expected, key }: Condition): number =>
-  10 + key.length + end.length + (typeof expected === "number" ? 8 : 4 + expected.length)
+  10 + key.length + end.length + (typeof expected === "object" ? 4 + expected.length : 8)
 
 const stepBytes = (step: Step): number => {
   switch (step._tag) {
@@ -66,7 +74,7 @@ const stepBytes = (step: Step): number => {
   }
 }
 
-const lastsOf = ({ lease, ttl }: Extract<Step, { readonly _tag: "Put" }>): number | undefined => lease ?? ttl
+const lastsOf = ({ lease, ttl }: Extract<Step, { readonly _tag: "Put" }>): LeaseId | undefined => lease ?? ttl
 
 export const write = (writer: Bytes.Writer, { conditions, failure, success }: Transaction): void => {
   writer.uint16(conditions.length)
@@ -78,10 +86,10 @@ export const write = (writer: Bytes.Writer, { conditions, failure, success }: Tr
 }
 
 const writeCondition = (writer: Bytes.Writer, { end, expected, key, relation, target }: Condition): void => {
-  writer.uint8(conditionTargets.indexOf(target))
+  writer.uint8(isWide(expected) ? targetWideLease : conditionTargets.indexOf(target))
   writer.uint8(relations.indexOf(relation))
   writePair(writer, key, end)
-  if (typeof expected === "number") return writer.uint64(expected)
+  if (typeof expected !== "object") return writeNumber(writer, expected)
   writer.uint32(expected.length)
   writer.put(expected)
 }
@@ -92,20 +100,20 @@ const writeStep = (writer: Bytes.Writer, step: Step): void => {
       const lasts = lastsOf(step)
       if (lasts === undefined) writer.uint8(step.previous === true ? tag.putPrevious : tag.put)
       else {
-        writer.uint8(step.lease === undefined ? tag.putTtl : tag.putLease)
+        writer.uint8(step.lease === undefined ? tag.putTtl : isWide(lasts) ? tag.putWideLease : tag.putLease)
         writer.uint8(step.previous === true ? 1 : 0)
-        writer.uint64(lasts)
+        writeNumber(writer, lasts)
       }
       return writePair(writer, step.key, step.value)
     }
     case "Grant": {
-      writer.uint8(tag.grant)
-      writer.uint64(step.id)
+      writer.uint8(isWide(step.id) ? tag.grantWide : tag.grant)
+      writeNumber(writer, step.id)
       return writer.uint64(step.ttlMillis)
     }
     case "Revoke": {
-      writer.uint8(tag.revoke)
-      return writer.uint64(step.id)
+      writer.uint8(isWide(step.id) ? tag.revokeWide : tag.revoke)
+      return writeNumber(writer, step.id)
     }
     case "Delete": {
       writer.uint8(step.previous === true ? tag.deletePrevious : tag.delete)
@@ -121,6 +129,9 @@ const writeStep = (writer: Bytes.Writer, step: Step): void => {
     }
   }
 }
+
+const writeNumber = (writer: Bytes.Writer, value: number | bigint): void =>
+  typeof value === "number" ? writer.uint64(value) : writer.int64(value)
 
 const writePair = (writer: Bytes.Writer, a: Uint8Array, b: Uint8Array): void => {
   writer.uint32(a.length)
@@ -150,10 +161,11 @@ const readAll = <A>(reader: Bytes.Reader, readOne: (reader: Bytes.Reader) => A |
 }
 
 const readCondition = (reader: Bytes.Reader): Condition | undefined => {
-  const target = conditionTargets[reader.uint8()]
+  const first = reader.uint8()
+  const target = first === targetWideLease ? "lease" : conditionTargets[first]
   const relation = relations[reader.uint8()]
   const [key, end] = readPair(reader)
-  const expected = target === "value" ? reader.take(reader.uint32()) : reader.uint64()
+  const expected = target === "value" ? reader.take(reader.uint32()) : readNumber(reader, first === targetWideLease)
   return target === undefined || relation === undefined ? undefined : { key, end, target, relation, expected }
 }
 
@@ -177,19 +189,36 @@ const readStep = (reader: Bytes.Reader, level: number): Step | undefined => {
     case tag.transaction:
       return read(reader, level + 1)
     case tag.putLease:
+    case tag.putWideLease:
     case tag.putTtl: {
       const previous = reader.uint8() === 1 ? { previous: true } : {}
-      const lasts = reader.uint64()
+      const lasts = readNumber(reader, first === tag.putWideLease)
       const [key, value] = readPair(reader)
-      return { _tag: "Put", key, value, ...previous, ...first === tag.putTtl ? { ttl: lasts } : { lease: lasts } }
+      return {
+        _tag: "Put",
+        key,
+        value,
+        ...previous,
+        ...first === tag.putTtl ? { ttl: Number(lasts) } : { lease: lasts }
+      }
     }
     case tag.grant:
-      return { _tag: "Grant", id: reader.uint64(), ttlMillis: reader.uint64() }
+    case tag.grantWide:
+      return { _tag: "Grant", id: readNumber(reader, first === tag.grantWide), ttlMillis: reader.uint64() }
     case tag.revoke:
-      return { _tag: "Revoke", id: reader.uint64() }
+    case tag.revokeWide:
+      return { _tag: "Revoke", id: readNumber(reader, first === tag.revokeWide) }
     default:
       return undefined
   }
+}
+
+/** An id has only one encoding. So a transaction without wide ids never has tags that an older member does not know. */
+const readNumber = (reader: Bytes.Reader, isTaggedWide: boolean): number | bigint => {
+  if (!isTaggedWide) return reader.uint64()
+  const id = reader.int64()
+  if (!isWide(id)) reader.failed = true
+  return id
 }
 
 const readPair = (reader: Bytes.Reader): readonly [Uint8Array, Uint8Array] => {

@@ -50,7 +50,7 @@ export interface PutOptions {
 
 /** When the key is deleted by itself. */
 export interface Lasting extends Omit<Transaction.Lasting, "ttl"> {
-  readonly lease?: number
+  readonly lease?: Operation.LeaseId
   readonly ttlMillis?: number
 }
 
@@ -98,13 +98,13 @@ export class Cluster extends Context.Service<Cluster, {
   /** Begins a lease. Without an id, it gets a random one. */
   readonly grantLease: (
     ttlMillis: number,
-    id: number | undefined
-  ) => Effect.Effect<{ readonly id: number; readonly ttlMillis: number }, ClusterError>
-  readonly revokeLease: (id: number) => Effect.Effect<Operation.DeleteResult, ClusterError>
+    id: Operation.LeaseId | undefined
+  ) => Effect.Effect<{ readonly id: Operation.LeaseId; readonly ttlMillis: number }, ClusterError>
+  readonly revokeLease: (id: Operation.LeaseId) => Effect.Effect<Operation.DeleteResult, ClusterError>
   /** The time in milliseconds that the lease has again; 0 if there is none. */
-  readonly renewLease: (id: number) => Effect.Effect<number, ClusterError>
-  readonly lease: (id: number) => Effect.Effect<Option.Option<Admin.LeaseView>, ClusterError>
-  readonly leases: Effect.Effect<ReadonlyArray<number>, ClusterError>
+  readonly renewLease: (id: Operation.LeaseId) => Effect.Effect<number, ClusterError>
+  readonly lease: (id: Operation.LeaseId) => Effect.Effect<Option.Option<Admin.LeaseView>, ClusterError>
+  readonly leases: Effect.Effect<ReadonlyArray<Operation.LeaseId>, ClusterError>
   /** The changes of the keys between the bounds, or of one key without an end. */
   readonly watch: (bounds: Bounds, options: WatchOptions) => Stream.Stream<Watch.Changes, ClusterError>
   /**

@@ -91,11 +91,14 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
             ({ results, revision, succeeded }) =>
               ({ _tag: "Transaction", revision, succeeded, results: Object.values(results) }) as const
           ),
-        grantLease: (ttlMillis, id) => change(client.grantLease(ttlMillis, { id })),
+        grantLease: (ttlMillis, id) =>
+          typeof id === "bigint"
+            ? change(client.grantLease(ttlMillis, { id }))
+            : change(client.grantLease(ttlMillis, { id })),
         revokeLease: (id) => change(client.revokeLease(id)),
         renewLease: (id) => ask(waiting((options) => client.renewLease(id, options))),
         lease: (id) => ask(waiting((options) => client.lease(id, options))),
-        leases: ask(waiting(client.leases)),
+        leases: ask(waiting(client.allLeases)),
         ...turns,
         take: (name, options) => Effect.mapError(turns.take(name, options), withGrant(name, "readwrite")),
         tryTake: (name, options) => Effect.mapError(turns.tryTake(name, options), withGrant(name, "readwrite")),

@@ -21,7 +21,8 @@ const keyValueJson = (kv: Operation.KeyValue, notation: Text.Notation, keysOnly 
   createRevision: kv.createRevision,
   modRevision: kv.modRevision,
   version: kv.version,
-  ...kv.lease === 0 ? {} : { lease: kv.lease }
+  ...kv.lease === 0 ? {} : { lease: kv.lease },
+  ...kv.wideLease === undefined ? {} : { wideLease: String(kv.wideLease) }
 })
 
 /** One key. Its value is always printed as exact bytes. */

@@ -13,7 +13,7 @@ import * as Notation from "./Notation.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
-import { lifeOf } from "../leases/LeaseCommands.ts"
+import { idFlag, lifeOf } from "../leases/LeaseCommands.ts"
 import { UsageError } from "../Settings.ts"
 import * as Text from "../terminal/Text.ts"
 
@@ -94,7 +94,7 @@ export const valueFromInput = Effect.fnUntraced(function*(isText: boolean) {
 
 /** When the key is deleted by itself, if ever. */
 const lastingOf = Effect.fnUntraced(function*(
-  { lease, ttl }: { readonly lease: Option.Option<number>; readonly ttl: Option.Option<string> }
+  { lease, ttl }: { readonly lease: Option.Option<number | bigint>; readonly ttl: Option.Option<string> }
 ) {
   if (Option.isSome(lease) && Option.isSome(ttl)) return yield* wrong("--ttl and --lease exclude each other: give one")
   if (Option.isSome(lease)) return { lease: lease.value }
@@ -119,8 +119,7 @@ export const set = Command.make(
       ),
       Flag.optional
     ),
-    lease: Flag.Int("lease").pipe(
-      Flag.withMetavar("ID"),
+    lease: idFlag("lease").pipe(
       Flag.withDescription("Delete the key when this lease ends"),
       Flag.optional
     ),

@@ -9,7 +9,7 @@
  *
  *     get leader
  */
-import type { Operation } from "@dkv/protocol"
+import { LeaseId, type Operation } from "@dkv/protocol"
 import { Result } from "effect"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import * as Text from "../terminal/Text.ts"
@@ -26,6 +26,7 @@ const targets: Record<string, Operation.ConditionTarget> = {
   ver: "version",
   version: "version",
   lease: "lease",
+  widelease: "lease",
   val: "value",
   value: "value"
 }
@@ -73,14 +74,23 @@ const conditionOf = (line: string): Parsed<Operation.Condition> => {
     if (key.length === 0 || more.length > 0) return Result.fail(`${found[2]} is no key: put it in quotes`)
     return Result.flatMap(wordsOf(found[4]!), ([expected = none, ...others]) => {
       if (others.length > 0) return Result.fail(`${found[4]} is more than one word: put it in quotes`)
-      const number = Number(new TextDecoder().decode(expected))
-      if (target !== "value" && !(Number.isSafeInteger(number) && number >= 0 && expected.length > 0)) {
-        return Result.fail(`${found[4]} is no number from 0 up`)
+      const number = target === "value"
+        ? expected
+        : numberOf(found[1]!.toLowerCase(), new TextDecoder().decode(expected))
+      if (number === undefined) {
+        return Result.fail(`${found[4]} is no ${target === "lease" ? "integer of 64 bits" : "number from 0 up"}`)
       }
       const relation = found[3] === "==" ? "=" : found[3] as Operation.Relation
-      return Result.succeed({ key, end: none, target, relation, expected: target === "value" ? expected : number })
+      return Result.succeed({ key, end: none, target, relation, expected: number })
     })
   })
+}
+
+/** From 2^52 to 2^53, `lease` means the field of that name, and `wideLease` the id that a client has chosen. */
+const numberOf = (name: string, text: string): number | bigint | undefined => {
+  const number = Number(text)
+  if (name !== "widelease" && text !== "" && Number.isSafeInteger(number) && number >= 0) return number
+  return targets[name] === "lease" ? LeaseId.parse(text) : undefined
 }
 
 const stepOf = (line: string): Parsed<Operation.Step> =>

@@ -6,24 +6,27 @@ import * as Text from "../terminal/Text.ts"
 
 const timeOf = (millis: number): string => `${Math.ceil(millis / 100) / 10} s`
 
-export const granted = ({ id, ttlMillis }: { readonly id: number; readonly ttlMillis: number }): Answer => ({
+/** A wide id is a string, because many parsers would round the number. */
+const jsonOf = (id: Operation.LeaseId): number | string => typeof id === "number" ? id : String(id)
+
+export const granted = ({ id, ttlMillis }: { readonly id: Operation.LeaseId; readonly ttlMillis: number }): Answer => ({
   simple: `${id}\n`,
-  json: { id, ttlMillis },
+  json: { id: jsonOf(id), ttlMillis },
   head: ["lease", "time"],
   rows: [[String(id), timeOf(ttlMillis)]]
 })
 
 /** The time that is left, and the keys, one per line. */
-export const lease = (id: number, { keys, leftMillis, ttlMillis }: Admin.LeaseView): Answer => ({
+export const lease = (id: Operation.LeaseId, { keys, leftMillis, ttlMillis }: Admin.LeaseView): Answer => ({
   simple: [`${timeOf(leftMillis)} left of ${timeOf(ttlMillis)}`, ...keys.map(Text.oneLine)].join("\n") + "\n",
-  json: { id, ttlMillis, leftMillis, keys: keys.map((key) => Text.jsonField("key", key, "text")) },
+  json: { id: jsonOf(id), ttlMillis, leftMillis, keys: keys.map((key) => Text.jsonField("key", key, "text")) },
   head: ["lease", "time", "left", "keys"],
   rows: [[String(id), timeOf(ttlMillis), timeOf(leftMillis), String(keys.length)]]
 })
 
-export const leases = (ids: ReadonlyArray<number>): Answer => ({
+export const leases = (ids: ReadonlyArray<Operation.LeaseId>): Answer => ({
   simple: ids.map((id) => `${id}\n`).join(""),
-  json: { leases: ids },
+  json: { leases: ids.map(jsonOf) },
   head: ["lease"],
   rows: ids.map((id) => [String(id)])
 })

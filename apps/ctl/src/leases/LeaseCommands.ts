@@ -1,4 +1,5 @@
 /** The commands about leases. */
+import { LeaseId } from "@dkv/protocol"
 import { Effect, Option, Schedule } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
@@ -10,9 +11,20 @@ import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
 import * as LeaseAnswers from "./LeaseAnswers.ts"
 
-const id = Argument.Int("id").pipe(Argument.withDescription("The id of the lease, as lease-grant prints it"))
+const parseId = (text: string): Option.Option<LeaseId.LeaseId> => Option.fromUndefinedOr(LeaseId.parse(text))
 
-const ended = (id: number) => Failure.of(ExitCode.notFound, `there is no lease ${id}: it has ended, or never began`)
+const anId = (): string => "the id of a lease: an integer of 64 bits in decimal digits"
+
+export const idFlag = (name: string): Flag.Flag<number | bigint> =>
+  Flag.String(name).pipe(Flag.filterMap(parseId, anId), Flag.withMetavar("ID"))
+
+const id = Argument.String("id").pipe(
+  Argument.filterMap(parseId, anId),
+  Argument.withDescription("The id of the lease, as lease-grant prints it. Put -- before a negative one")
+)
+
+const ended = (id: LeaseId.LeaseId) =>
+  Failure.of(ExitCode.notFound, `there is no lease ${id}: it has ended, or never began`)
 
 /**
  * The time of a lease or of a key, in milliseconds. Elsewhere a number alone means milliseconds. Here it is refused,
@@ -39,9 +51,8 @@ export const grant = Command.make(
     time: Argument.String("time").pipe(
       Argument.withDescription("How long the lease lasts unless it is renewed: 30s, 5m; at least 2s")
     ),
-    id: Flag.Int("id").pipe(
-      Flag.withMetavar("ID"),
-      Flag.withDescription("An id of your choice, from 1 up (default: a random one)"),
+    id: idFlag("id").pipe(
+      Flag.withDescription("An id of your choice: any integer of 64 bits but 0 (default: a random one)"),
       Flag.optional
     )
   },
@@ -122,12 +133,14 @@ export const show = Command.make(
   { id },
   Effect.fnUntraced(function*({ id }) {
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
-      const lease = yield* cluster.lease(id)
-      if (Option.isNone(lease)) return yield* ended(id)
-      yield* Answer.print(format, LeaseAnswers.lease(id, lease.value))
-      if (lease.value.more) {
-        yield* warn("these are only the first keys of the lease, as many as one reply holds")
+      for (const meant of LeaseId.meaningsOf(id)) {
+        const lease = yield* cluster.lease(meant)
+        if (Option.isNone(lease)) continue
+        yield* Answer.print(format, LeaseAnswers.lease(meant, lease.value))
+        if (lease.value.more) yield* warn("these are only the first keys of the lease, as many as one reply holds")
+        return
       }
+      return yield* ended(id)
     }))
   })
 ).pipe(

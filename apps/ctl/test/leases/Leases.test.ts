@@ -1,3 +1,4 @@
+import type { Operation } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { FakeCluster, type } from "../FakeCluster.ts"
@@ -20,6 +21,28 @@ describe("leases", () => {
       for (const command of ["lease-show", "lease-revoke", "lease-keep-alive"]) {
         assert.strictEqual((yield* type(cluster, [command, "4711"])).exitCode, 3, command)
       }
+    }))
+
+  it.effect("an id has 64 bits", () =>
+    Effect.gen(function*() {
+      const cluster = new FakeCluster()
+      const run = (...args: ReadonlyArray<string>) => Effect.map(type(cluster, args), ({ error, text }) => error + text)
+      const high = "9223372036854775807"
+      assert.strictEqual(yield* run("lease-grant", "30s", "--id", high), `${high}\n`)
+      assert.strictEqual(yield* run("lease-grant", "30s", "--id=-5"), "-5\n")
+      assert.deepStrictEqual(JSON.parse(yield* run("lease-list", "-w", "json")), { leases: [high, "-5"] })
+      yield* run("set", "k", "v", "--lease", high)
+      assert.strictEqual(JSON.parse(yield* run("get", "k", "-w", "json")).wideLease, high)
+      assert.strictEqual(yield* run("lease-show", high), "15 s left of 30 s\nk\n")
+      assert.strictEqual(yield* run("lease-keep-alive", "--once", "--", "-5"), "-5\n")
+      assert.strictEqual(yield* run("lease-revoke", high), "1\n")
+      assert.strictEqual((yield* type(cluster, ["lease-show", "9223372036854775808"])).exitCode, 2)
+      const input = new TextEncoder().encode(
+        `lease(k) = ${high}\nlease(k) > -5\nlease(k) = ${2 ** 52}\nwideLease(k) = ${2 ** 52}`
+      )
+      yield* type(cluster, ["txn"], { input })
+      const [, sent] = cluster.calls.at(-1) as [string, Operation.Transaction]
+      assert.deepStrictEqual(sent.conditions.map(({ expected }) => expected), [BigInt(high), -5n, 2 ** 52, 2n ** 52n])
     }))
 
   it.effect("set takes a time to live, and refuses what it cannot combine", () =>

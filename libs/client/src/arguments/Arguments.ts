@@ -90,6 +90,9 @@ export const name: Check = (given) => typeof given === "number" ? undefined : te
 
 export const number: Check = must("a number", (value) => typeof value === "number")
 
+/** A wide id is a bigint. */
+export const leaseId: Check = (value) => typeof value === "bigint" ? undefined : number(value)
+
 export const time: Check = (value) =>
   value !== undefined && value !== null && millisOf(value as Duration.Input) >= 0
     ? undefined

@@ -1,6 +1,5 @@
 /** One call that waits for an answer, from the caller's fiber to the batch that carries it. */
-import { BatchRequest } from "@dkv/protocol"
-import type { Operation } from "@dkv/protocol"
+import { BatchRequest, Hello, Operation } from "@dkv/protocol"
 import { Cause, Exit } from "effect"
 import type { ClientError } from "../ClientError.ts"
 import * as CallSpan from "./CallSpan.ts"
@@ -64,6 +63,7 @@ export class Call {
     this.bytes = BatchRequest.operationBytes(operation)
     this.isTransaction = operation._tag === "Transaction"
     this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
+    if (operation._tag === "Transaction" && Operation.hasWideLease(operation)) this.version = Hello.since.wideLeases
     this.timeoutMillis = timeoutMillis
     this.deadline = deadline
     this.trace = CallSpan.begin(operation)

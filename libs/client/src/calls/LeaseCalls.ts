@@ -1,10 +1,11 @@
 /** The calls of the client about leases. `Lease` renews one by itself. */
-import { Admin, Bytes as WireBytes, Limits as WireLimits } from "@dkv/protocol"
+import { Admin, Bytes as WireBytes, Hello, LeaseId, Limits as WireLimits } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
 import { Effect, Option, Random } from "effect"
-import type { Scope } from "effect"
+import type { Duration, Scope } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
 import type { CallOptions } from "../arguments/CallOptions.ts"
-import type { Client } from "../ClientService.ts"
+import type { Client, GrantOptions } from "../ClientService.ts"
 import type { ClientError } from "../ClientError.ts"
 import * as Renewals from "./Renewals.ts"
 import * as Transaction from "../keys/Transaction.ts"
@@ -22,19 +23,22 @@ export interface Needs {
   readonly timeoutOf: (options: CallOptions | undefined) => number
 }
 
-export type LeaseCalls = Pick<Service, "grantLease" | "revokeLease" | "renewLease" | "lease" | "leases">
+export type LeaseCalls = Pick<Service, "grantLease" | "revokeLease" | "renewLease" | "lease" | "leases" | "allLeases">
 
 export const make: (needs: Needs) => Effect.Effect<LeaseCalls, never, Scope.Scope> = Effect.fnUntraced(function*(
   { ask, prepare, renew, timeoutOf, transact }
 ) {
   const renewLease = yield* Renewals.make((ids, timeouts) =>
     Effect.tap(
-      renew(timeouts, (client, timeoutMillis) => client.LeaseRenew({ ids, timeoutMillis })),
+      renew(timeouts, (client, timeoutMillis, version) =>
+        version >= Hello.since.wideLeases && ids.some(LeaseId.isWide)
+          ? client.LeaseRenewWide({ ids, timeoutMillis })
+          : client.LeaseRenew({ ids: ids.map(forOlder), timeoutMillis })),
       (times) => Effect.sync(() => prepare(Math.max(0, ...times)))
     )
   )
 
-  const grantLease: Service["grantLease"] = Effect.fnUntraced(function*(ttl, options) {
+  const grantLease = Effect.fnUntraced(function*(ttl: Duration.Input, options?: GrantOptions<Operation.LeaseId>) {
     while (true) {
       const id = options?.id ?? (yield* Random.nextIntBetween(1, WireLimits.leaseIdMax))
       const granted = yield* Effect.result(transact({ then: { ttlMillis: Transaction.grant(id, ttl) } }, options))
@@ -63,22 +67,50 @@ export const make: (needs: Needs) => Effect.Effect<LeaseCalls, never, Scope.Scop
     const keys: Array<Uint8Array> = []
     while (true) {
       const after = keys.at(-1) ?? WireBytes.empty
-      const page = yield* ask(options, (client, timeoutMillis) => client.LeaseLook({ id, after, timeoutMillis }))
+      const page = yield* ask(
+        options,
+        (client, timeoutMillis, version) =>
+          version >= Hello.since.wideLeases && LeaseId.isWide(id)
+            ? client.LeaseLookWide({ id, after, timeoutMillis })
+            : client.LeaseLook({ id: forOlder(id), after, timeoutMillis })
+      )
       if (Option.isNone(page)) return Option.none()
       keys.push(...page.value.keys)
       if (!page.value.more) return Option.some(new Admin.LeaseView({ ...page.value, keys }))
     }
   })
 
-  const leases: Service["leases"] = Effect.fnUntraced(function*(options) {
-    const ids: Array<number> = []
+  const list = Effect.fnUntraced(function*<Id>(
+    options: CallOptions | undefined,
+    pageAfter: (last: Id | undefined) => AdminCalls.Use<ReadonlyArray<Id>>
+  ) {
+    const ids: Array<Id> = []
     while (true) {
-      const after = ids.at(-1) ?? 0
-      const page = yield* ask(options, (client, timeoutMillis) => client.LeaseList({ after, timeoutMillis }))
+      const page = yield* ask(options, pageAfter(ids.at(-1)))
       ids.push(...page)
       if (page.length < WireLimits.leaseRenewalsMax) return ids
     }
   })
 
-  return { grantLease, revokeLease, renewLease: (id, options) => renewLease(id, timeoutOf(options)), lease, leases }
+  return {
+    // The result has the id as it was given.
+    grantLease: grantLease as Service["grantLease"],
+    revokeLease,
+    renewLease: (id, options) => renewLease(id, timeoutOf(options)),
+    lease,
+    leases: (options) => list(options, numbersAfter),
+    allLeases: (options) => list(options, idsAfter)
+  }
 })
+
+const numbersAfter = (after = 0): AdminCalls.Use<ReadonlyArray<number>> => (client, timeoutMillis) =>
+  client.LeaseList({ after, timeoutMillis })
+
+const idsAfter =
+  (after?: Operation.LeaseId): AdminCalls.Use<ReadonlyArray<Operation.LeaseId>> => (client, timeoutMillis, version) =>
+    version >= Hello.since.wideLeases
+      ? client.LeaseListWide({ after, timeoutMillis })
+      : client.LeaseList({ after: Number(after ?? 0), timeoutMillis })
+
+/** A cluster with an older member has no wide ids. Such a member gets the id 0, which no lease has. */
+const forOlder = (id: Operation.LeaseId): number => LeaseId.isWide(id) ? 0 : Number(id)

@@ -1,5 +1,6 @@
 /** Renewals of leases that are made at about the same time travel in one call. */
 import { Limits as WireLimits, Signal } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
 import { Array as Arrays, Effect, Exit } from "effect"
 import type { Scope } from "effect"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
@@ -7,7 +8,7 @@ import { ClientError, unavailable } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 
 interface Renewal {
-  readonly id: number
+  readonly id: Operation.LeaseId
   readonly timeoutMillis: number
   readonly resume: (exit: Exit.Exit<number, ClientError>) => void
 }
@@ -18,7 +19,7 @@ export interface Timeouts {
   readonly timeoutMillis: number
 }
 
-export type Renew = (id: number, timeoutMillis: number) => Effect.Effect<number, ClientError>
+export type Renew = (id: Operation.LeaseId, timeoutMillis: number) => Effect.Effect<number, ClientError>
 
 const closed = Exit.fail(
   new ClientError({ reason: "Unavailable", message: "the client is closed; the lease was not renewed" })
@@ -29,7 +30,7 @@ const closed = Exit.fail(
  * its renewal, in one step, and a fiber of the client sends them. So an interrupted caller cannot stop the others.
  */
 export const make = Effect.fnUntraced(function*(
-  send: (ids: ReadonlyArray<number>, timeouts: Timeouts) => Effect.Effect<ReadonlyArray<number>, ClientError>
+  send: (ids: ReadonlyArray<Operation.LeaseId>, timeouts: Timeouts) => Effect.Effect<ReadonlyArray<number>, ClientError>
 ): Effect.fn.Return<Renew, never, Scope.Scope> {
   const waiting: Array<Renewal> = []
   const open = new Set<Renewal>()

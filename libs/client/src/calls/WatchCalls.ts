@@ -109,13 +109,16 @@ export const make: (
 })
 
 /** Otherwise a small key would keep the whole received frame in memory. */
-const copy = ({ createRevision, key, lease, modRevision, value, version }: Operation.KeyValue): Operation.KeyValue => ({
+const copy = (
+  { createRevision, key, lease, modRevision, value, version, wideLease }: Operation.KeyValue
+): Operation.KeyValue => ({
   key: key.slice(),
   value: value.slice(),
   createRevision,
   modRevision,
   version,
-  lease
+  lease,
+  ...wideLease !== undefined && { wideLease }
 })
 
 const after = (

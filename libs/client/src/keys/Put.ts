@@ -1,5 +1,5 @@
 /** The options of a put: their types, their checks, and the operation that they make. All calls that put a key use this. */
-import { Limits as WireLimits } from "@dkv/protocol"
+import { LeaseId } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Duration } from "effect"
@@ -12,7 +12,7 @@ import { type Bytes, bytesOf, isCount } from "./Range.ts"
 /** How long a key stays; without either, for good. */
 export interface Lasting {
   /** Id of a lease. When it ends, the key is deleted. */
-  readonly lease?: number | undefined
+  readonly lease?: Operation.LeaseId | undefined
   /**
    * The key is deleted after this time, or up to two seconds later, unless it is put again. Whole seconds; parts are
    * rounded up. Not together with `lease`.
@@ -26,7 +26,11 @@ export const optionNames: Readonly<Record<keyof Lasting, true>> = { lease: true,
 
 export const checkOptions: Is.Check = Is.optional(
   Is.object(
-    { lease: Is.optional(Is.must("the id of a lease, such as lease.id", (id) => typeof id === "number")) },
+    {
+      lease: Is.optional(
+        Is.must("the id of a lease, such as lease.id", (id) => typeof id === "number" || typeof id === "bigint")
+      )
+    },
     "{ ttl: \"10 minutes\" }"
   )
 )
@@ -35,7 +39,7 @@ export type Put = Extract<Operation.Change, { readonly _tag: "Put" }>
 
 export const make = (key: Bytes, value: Bytes, { lease, ttl }: Lasting = {}): Effect.Effect<Put, ClientError> => {
   const put = { _tag: "Put", key: KeyText.bytesOf(key), value: bytesOf(value) } as const
-  if (lease !== undefined && !isLease(lease)) return invalidLease(lease)
+  if (lease !== undefined && !LeaseId.isValid(lease)) return invalidLease(lease)
   if (ttl === undefined) return Effect.succeed(lease === undefined ? put : { ...put, lease })
   const seconds = Math.ceil(millisOf(ttl) / 1000)
   if (lease !== undefined) return invalid("a key has a lease or a time to live, but not both")
@@ -44,10 +48,8 @@ export const make = (key: Bytes, value: Bytes, { lease, ttl }: Lasting = {}): Ef
     : invalid("ttl is no time to live: write for example \"30 seconds\"")
 }
 
-export const isLease = (id: number): boolean => isCount(id) && id >= 1 && id <= WireLimits.leaseIdMax
-
-export const invalidLease = (id: number): Effect.Effect<never, ClientError> =>
-  invalid(`${id} is not a valid id of a lease: it must be an integer from 1 to ${WireLimits.leaseIdMax}`)
+export const invalidLease = (id: Operation.LeaseId): Effect.Effect<never, ClientError> =>
+  invalid(LeaseId.invalidMessage(id))
 
 const invalid = (message: string): Effect.Effect<never, ClientError> =>
   Effect.fail(new ClientError({ reason: "Invalid", message }))

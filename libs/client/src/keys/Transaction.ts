@@ -19,7 +19,7 @@
  * })
  * ```
  */
-import { Bytes as WireBytes, Operation } from "@dkv/protocol"
+import { Bytes as WireBytes, LeaseId, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
@@ -96,7 +96,7 @@ const onKey = (
   key: Bytes,
   target: Operation.ConditionTarget,
   relation: Operation.Relation,
-  expected: Uint8Array | number
+  expected: Operation.Condition["expected"]
 ): Condition => ({
   condition: Effect.succeed({ key: KeyText.bytesOf(key), end: WireBytes.empty, target, relation, expected })
 })
@@ -115,7 +115,20 @@ const onNumber = (target: Target) =>
 export const modRevision = onNumber("modRevision")
 export const createRevision = onNumber("createRevision")
 export const version = onNumber("version")
-export const lease = onNumber("lease")
+
+const onLeaseNumber = onNumber("lease")
+
+/** Compares the id of the key's lease, as a signed integer. A key without a lease has 0. */
+export const lease = asCondition(
+  "lease",
+  { ...ofComparison, expected: Is.leaseId },
+  (key: Bytes, relation: Operation.Relation, expected: Operation.LeaseId): Condition =>
+    typeof expected === "number"
+      ? onLeaseNumber(key, relation, expected)
+      : LeaseId.isInt64(expected)
+      ? onKey(key, "lease", relation, expected)
+      : { condition: Put.invalidLease(expected) }
+)
 
 /** Compares the value byte by byte. A key that does not exist meets no such condition. */
 export const value = asCondition(
@@ -176,12 +189,12 @@ export const replace = asStep(
 /** Begins a lease. Returns its time in milliseconds, which is at least 2 seconds. */
 export const grant = asStep(
   "grant",
-  { id: Is.number, ttl: Is.time },
-  (id: number, ttl: Duration.Input): Step<number> => {
+  { id: Is.leaseId, ttl: Is.time },
+  (id: Operation.LeaseId, ttl: Duration.Input): Step<number> => {
     const ttlMillis = Math.ceil(millisOf(ttl))
     return step(
       "Grant",
-      !Put.isLease(id)
+      !LeaseId.isValid(id)
         ? Put.invalidLease(id)
         : isCount(ttlMillis) && ttlMillis > 0
         ? Effect.succeed({ _tag: "Grant", id, ttlMillis })
@@ -192,10 +205,10 @@ export const grant = asStep(
 )
 
 /** Ends a lease, and deletes its keys. */
-export const revoke = asStep("revoke", { id: Is.number }, (id: number): Step<Removed> =>
+export const revoke = asStep("revoke", { id: Is.leaseId }, (id: Operation.LeaseId): Step<Removed> =>
   step(
     "Delete",
-    Put.isLease(id) ? Effect.succeed({ _tag: "Revoke", id }) : Put.invalidLease(id),
+    LeaseId.isValid(id) ? Effect.succeed({ _tag: "Revoke", id }) : Put.invalidLease(id),
     ({ deleted }) => ({ deleted })
   ))
 

@@ -3,7 +3,7 @@
  * also take a `signal`, and their results have undefined in place of an empty `Option`.
  */
 import { Deferred, Effect, Option, Stream } from "effect"
-import type { Scope } from "effect"
+import type { Duration, Scope } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import * as Effects from "../Client.ts"
 import type { Bytes, CallOptions, KeyValue } from "../Client.ts"
@@ -36,7 +36,7 @@ type AcceptsSignal<Parameter> = Parameter extends object ? "timeout" extends key
   : Parameter
   : Parameter
 
-type Usual = Omit<Service, "transact" | "range" | "status" | "backup" | "staleBackup" | "transferLeader">
+type Usual = Omit<Service, "transact" | "range" | "status" | "backup" | "staleBackup" | "transferLeader" | "grantLease">
 
 /** Mapped, so that each call keeps its description. */
 type UsualCalls = { readonly [Name in keyof Usual]: Shelled<Usual[Name]> }
@@ -47,6 +47,13 @@ export interface Client extends UsualCalls, Held.HeldCalls, AsyncDisposable {
     transaction: Transaction.Transaction<Then, Else>,
     options?: CallOptions & Abortable
   ) => Promise<Plain<Transaction.Outcome<Then, Else>>>
+  /** Begins a lease. It ends after `ttl` unless it is renewed, and its keys with it. `keepLease` renews one by itself. */
+  readonly grantLease:
+    & ((
+      ttl: Duration.Input,
+      options: Effects.GrantOptions<bigint> & { readonly id: bigint } & Abortable
+    ) => Promise<Effects.Granted<bigint>>)
+    & Shelled<Service["grantLease"]>
   /** As `deleteRange`, in several steps if the range has more than 100 000 keys. */
   readonly deleteAll: Shelled<Service["deleteRange"]>
   /**
@@ -118,11 +125,15 @@ export const make = (
           }), options),
         options
       ) as Promise<string>,
-    grantLease: (ttl, options) => call(client.grantLease(ttl, options), options),
+    // The result has the id as it was given.
+    grantLease:
+      ((ttl: Duration.Input, options?: Effects.GrantOptions & Abortable) =>
+        call(client.grantLease(ttl, options), options)) as Client["grantLease"],
     revokeLease: (id, options) => call(client.revokeLease(id, options), options),
     renewLease: (id, options) => call(client.renewLease(id, options), options),
     lease: (id, options) => call(client.lease(id, options), options),
     leases: (options) => call(client.leases(options), options),
+    allLeases: (options) => call(client.allLeases(options), options),
     watch: (options) => endless(client.watch(options), options),
     follow: (range) => endless(client.follow(range), range),
     ...Held.make(client, scope, closed),

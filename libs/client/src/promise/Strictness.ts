@@ -56,6 +56,7 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   renewLease: call,
   lease: call,
   leases: call,
+  allLeases: call,
   watch: { ...watched, afterRevision: true, withPrevious: true, only: true },
   follow: { ...watched, ...call },
   keepLease: lease,

@@ -130,13 +130,12 @@ describe("an admin call", () => {
 })
 
 const accounts = ["AccessList", "AccessParts", "AccessChange", "Login", "LoginTicket", "Logout"] as const
+const leases = ["LeaseList", "LeaseLook", "LeaseRenew", "LeaseListWide", "LeaseLookWide", "LeaseRenewWide"] as const
 const common = [
   ...accounts,
   "Backup",
   "Compact",
-  "LeaseList",
-  "LeaseLook",
-  "LeaseRenew",
+  ...leases,
   "MemberList",
   "MemberJoin",
   "MemberLeave",
@@ -151,9 +150,7 @@ const listGroup = Admin.group.omit(
   ...accounts,
   "Backup",
   "Compact",
-  "LeaseList",
-  "LeaseLook",
-  "LeaseRenew",
+  ...leases,
   "ClusterSettings",
   "LeaderTransfer",
   "MemberJoin",

@@ -6,7 +6,7 @@ import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
 import { fromText, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
-import type { LeaseId } from "../format/LeaseId.ts"
+import { comparedWith, type LeaseId } from "../format/LeaseId.ts"
 import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { LeaseDraft } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
@@ -299,7 +299,7 @@ const meets = (row: CurrentRow.CurrentRow, { expected, relation, target }: Opera
     case "createRevision":
       return relates(row.create, relation, expected)
     case "lease":
-      return relates(row.lease, relation, expected)
+      return relates(comparedWith(row.lease, expected), relation, expected)
     default:
       return relates(CurrentRow.exists(row) ? row.main : 0, relation, expected)
   }

@@ -1,5 +1,5 @@
 /** Checks of an operation before it reaches the log or the state. */
-import { Limits as WireLimits } from "@dkv/protocol"
+import { LeaseId } from "@dkv/protocol"
 import type { Invalid, RangeDetails, RangeOp, WriteOp } from "../Types.ts"
 import * as Limits from "../Limits.ts"
 
@@ -27,13 +27,8 @@ export const revisionFault = (revision: number): Invalid | undefined =>
     ? undefined
     : refuse("RevisionInvalid", `${revision} is not a valid revision: it must be an integer from 0`)
 
-export const lease = (id: number): Invalid | undefined =>
-  Number.isSafeInteger(id) && id >= 1 && id <= WireLimits.leaseIdMax
-    ? undefined
-    : refuse(
-      "LeaseInvalid",
-      `${id} is not a valid id of a lease: it must be an integer from 1 to ${WireLimits.leaseIdMax}`
-    )
+export const lease = (id: LeaseId.LeaseId): Invalid | undefined =>
+  LeaseId.isValid(id) ? undefined : refuse("LeaseInvalid", LeaseId.invalidMessage(id))
 
 export const leaseTime = (millis: number): Invalid | undefined =>
   Number.isSafeInteger(millis) && millis >= 1 && millis <= Limits.leaseMillisMax ? undefined : refuse(

@@ -19,7 +19,7 @@
  *   u64
  * - 13 the store's clock, from cluster level 2 on: term of the leader u64, seconds u64
  * - 14 checkpoint of leases, from cluster level 2 on: term of the leader u64, then for each its id u64, its
- *   `Terms.index` u64, and the milliseconds left u64
+ *   `Terms.index` u64, and the milliseconds left u64. Here and in 12, a wide id is as in `LeaseId.putMarked`
  *
  * - 15 the writer of the command that follows it: see `CallerPrefix`
  * - 16 change of users, roles or logins, from cluster level 2 on: see `AccessChange`
@@ -30,6 +30,7 @@
 import { Bytes, TransactionCodec } from "@dkv/protocol"
 import { Operation } from "@dkv/protocol"
 import { copy, getUint32, getUint64, putUint32, putUint64 } from "../format/Bytes.ts"
+import * as LeaseId from "../format/LeaseId.ts"
 import type { KeptHistory, WriteOp } from "../Types.ts"
 import * as Limits from "../Limits.ts"
 import * as TransactionKeys from "./TransactionKeys.ts"
@@ -100,11 +101,12 @@ export const encodeTransaction = (
   return writer.bytes
 }
 
-/** A command that consists of numbers. */
-const encodeNumbers = (first: number, ...numbers: ReadonlyArray<number>): Uint8Array => {
-  const bytes = new Uint8Array(1 + 8 * numbers.length)
+/** A command that consists of numbers, and perhaps of wide ids of leases. */
+const encodeNumbers = (first: number, ...numbers: ReadonlyArray<LeaseId.LeaseId>): Uint8Array => {
+  const bytes = new Uint8Array(numbers.reduce<number>((length, number) => length + LeaseId.markedBytes(number), 1))
   bytes[0] = first
-  for (const [at, number] of numbers.entries()) putUint64(bytes, 1 + 8 * at, number)
+  let offset = 1
+  for (const number of numbers) offset = LeaseId.putMarked(bytes, offset, number)
   return bytes
 }
 
@@ -114,14 +116,14 @@ export const encodeCompaction = (revision: number, written = 0): Uint8Array =>
 export const encodeSpaceLimit = (bytesMax: number): Uint8Array => encodeNumbers(tag.limitSpace, bytesMax)
 
 /** Ends the lease that began with the command at `index`. */
-export const encodeExpiry = (term: number, id: number, index: number): Uint8Array =>
+export const encodeExpiry = (term: number, id: LeaseId.LeaseId, index: number): Uint8Array =>
   encodeNumbers(tag.expire, term, id, index)
 
 export const encodeClock = (term: number, seconds: number): Uint8Array => encodeNumbers(tag.clock, term, seconds)
 
 export const encodeCheckpoint = (
   term: number,
-  leases: ReadonlyArray<{ readonly id: number; readonly index: number; readonly leftMillis: number }>
+  leases: ReadonlyArray<{ readonly id: LeaseId.LeaseId; readonly index: number; readonly leftMillis: number }>
 ): Uint8Array =>
   encodeNumbers(tag.checkpoint, term, ...leases.flatMap(({ id, index, leftMillis }) => [id, index, leftMillis]))
 

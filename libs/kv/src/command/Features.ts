@@ -9,6 +9,7 @@ export const levels = {
   skip: 2,
   space: 2,
   users: 2,
+  wideLeases: 3,
   alarms: 3
 } as const
 

@@ -8,7 +8,7 @@
  * - 3 comparison succeeded: revision u64
  * - 4 comparison failed, there is no such key: revision u64
  * - 5 comparison failed, with the present key: revision u64, mod, create revision and version u64 each, lease u64, key
- *   length u32, key, value rest
+ *   length u32, key, value rest. If the top bit of the key length is set, the lease is a wide id, as i64
  * - 6 the same without the value, which is longer than `Limits.inlineValueBytesMax`, so that many comparisons with one
  *   large value cost little
  * - 7 transaction: see `TransactionResultCodec` of @dkv/protocol
@@ -20,11 +20,12 @@
  *   already, 23 a lease has too many keys, or there are too many leases, 24 the writer may not do this
  * - 25 a change of users or roles has no effect: position of the reason in `AccessDraft.refusals` u8
  */
-import { Bytes, TransactionResultCodec } from "@dkv/protocol"
+import { Bytes, LeaseId as WireLeaseId, TransactionResultCodec } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
 import { getUint32, getUint64, putText, putUint32, putUint64 } from "../format/Bytes.ts"
 import { type CurrentRow, putValue } from "../format/CurrentRow.ts"
+import * as LeaseId from "../format/LeaseId.ts"
 import { type Refusal, refusals } from "../users/AccessDraft.ts"
 import type { CompactResult, FoundKey, Invalid, WriteResult } from "../Types.ts"
 import * as Limits from "../Limits.ts"
@@ -50,6 +51,8 @@ const tag = {
   denied: 24,
   accessRefused: 25
 } as const
+
+const flagWideLease = 2 ** 31
 
 const withRevision = (first: number, revision: number, size: number): Uint8Array => {
   const bytes = new Uint8Array(size)
@@ -99,8 +102,8 @@ export const differs = (revision: number, key: string, row: CurrentRow): Uint8Ar
   putUint64(bytes, 9, row.main)
   putUint64(bytes, 17, row.create)
   putUint64(bytes, 25, row.version)
-  putUint64(bytes, 33, row.lease)
-  putUint32(bytes, 41, key.length)
+  LeaseId.put(bytes, 33, row.lease)
+  putUint32(bytes, 41, typeof row.lease === "number" ? key.length : flagWideLease + key.length)
   putText(bytes, 45, key)
   if (isShown) putValue(bytes, 45 + key.length, row.value!)
   return bytes
@@ -218,15 +221,16 @@ export const decode = (bytes: Uint8Array): WriteResult => {
 }
 
 const foundKey = (bytes: Uint8Array): FoundKey => {
-  const keyEnd = 45 + getUint32(bytes, 41)
-  return {
+  const keyEnd = 45 + getUint32(bytes, 41) % flagWideLease
+  const lease = LeaseId.get(bytes, 33, getUint32(bytes, 41) >= flagWideLease)
+  return WireLeaseId.withWide({
     key: bytes.subarray(45, keyEnd),
     value: bytes[0] === tag.differs ? Option.some(bytes.subarray(keyEnd)) : Option.none(),
     createRevision: getUint64(bytes, 17),
     modRevision: getUint64(bytes, 9),
     version: getUint64(bytes, 25),
-    lease: getUint64(bytes, 33)
-  }
+    lease: WireLeaseId.numberOf(lease)
+  }, lease)
 }
 
 export { toKeyValue } from "../format/CurrentRow.ts"

@@ -44,8 +44,8 @@ const partsFault = ({ conditions, failure, success }: Operation.Transaction, lef
       `the transaction has too many operations: each list may have ${Limits.transactionOperationsMax}, and with transactions in it less`
     )
   }
-  for (const { end, expected, key, target } of conditions) {
-    const fault = Checks.keys(key, end) ?? (target === "value" ? undefined : Checks.revisionFault(expected as number))
+  for (const condition of conditions) {
+    const fault = Checks.keys(condition.key, condition.end) ?? expectedFault(condition)
     if (fault !== undefined) return fault
   }
   for (const steps of [success, failure]) {
@@ -55,6 +55,12 @@ const partsFault = ({ conditions, failure, success }: Operation.Transaction, lef
     }
   }
   return undefined
+}
+
+const expectedFault = ({ expected, target }: Operation.Condition): Invalid | undefined => {
+  if (target === "value") return undefined
+  if (target === "lease" && typeof expected === "bigint") return expected === 0n ? undefined : Checks.lease(expected)
+  return Checks.revisionFault(expected as number)
 }
 
 const stepFault = (step: Exclude<Operation.Step, Operation.Transaction>): Invalid | undefined => {

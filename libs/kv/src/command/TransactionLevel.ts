@@ -1,4 +1,6 @@
 /** The cluster level that a transaction needs. */
-import type { Operation } from "@dkv/protocol"
+import { Operation } from "@dkv/protocol"
+import { levels } from "./Features.ts"
 
-export const of = (_transaction: Operation.Transaction): number => 2
+export const of = (transaction: Operation.Transaction): number =>
+  Operation.hasWideLease(transaction) ? levels.wideLeases : levels.transactions

@@ -1,9 +1,10 @@
 /** The deadlines of the leases by the leader's clock, for one term. Mutable, owned by `LeaseExpiry`. */
+import type { LeaseId } from "../format/LeaseId.ts"
 import { isTimed, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 
 export interface Deadline {
-  readonly id: number
+  readonly id: LeaseId
   /** `Terms.index` of the lease. */
   readonly index: number
   readonly ttlMillis: number
@@ -20,7 +21,7 @@ export interface Deadline {
 export class LeaseDeadlines {
   readonly term: number
   readonly table: LeaseTable
-  private readonly deadlines = new Map<number, Deadline>()
+  private readonly deadlines = new Map<LeaseId, Deadline>()
   /** Leases by the time at which they have to be looked at. One that was renewed meanwhile is planned again then. */
   private readonly slots = new Map<number, Set<Deadline>>()
   private nextSlot: number
@@ -38,13 +39,13 @@ export class LeaseDeadlines {
     this.nextCheckpoint = now + Limits.leaseCheckpointMillis
   }
 
-  get(id: number): Deadline | undefined {
+  get(id: LeaseId): Deadline | undefined {
     const deadline = this.deadlines.get(id)
     return deadline?.index === this.table.get(id)?.index ? deadline : undefined
   }
 
   /** Takes note of a lease that began, ended, or is new to this leader. */
-  follow(id: number, now: number): void {
+  follow(id: LeaseId, now: number): void {
     if (isTimed(id)) return
     const terms = this.table.get(id)
     const before = this.deadlines.get(id)
@@ -126,9 +127,9 @@ export class LeaseDeadlines {
   }
 
   /** The leases of keys whose time to live is over, up to a limit. */
-  takeTimed(): ReadonlyArray<{ readonly id: number; readonly index: number }> {
+  takeTimed(): ReadonlyArray<{ readonly id: LeaseId; readonly index: number }> {
     const { table } = this
-    const due: Array<{ readonly id: number; readonly index: number }> = []
+    const due: Array<{ readonly id: LeaseId; readonly index: number }> = []
     const isFirst = this.timedSeen < 0
     const seconds = isFirst ? [...table.timedSeconds].filter((second) => second <= table.clock) : []
     if (!isFirst) { for (let second = this.timedSeen + 1; second <= table.clock; second++) seconds.push(second) }

@@ -2,16 +2,15 @@
  * The `Leases` service of a member. Only the leader has the deadlines of leases (`LeaseExpiry`, `LeaseRenewal`), so
  * other members forward questions about time to it. The keys of a lease come from the local state.
  */
-import { Monotonic } from "@dkv/protocol"
+import { LeaseId, Monotonic } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
 import { Metrics } from "@dkv/telemetry"
 import { Effect, Option } from "effect"
 import { fromText, toText } from "../format/Bytes.ts"
-import { LeaseForwarder, type Leases, type Question } from "../lease/Leases.ts"
-import { isOpen, type LeaseTable } from "../lease/LeaseTable.ts"
+import { LeaseForwarder, type Leases, type ListOptions, type Question } from "../lease/Leases.ts"
+import type { LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import type { Access } from "../users/Access.ts"
-import * as FirstInOrder from "./FirstInOrder.ts"
 import { type LeaseContext, noLeader } from "./LeaseContext.ts"
 import * as LeaseExpiry from "./LeaseExpiry.ts"
 import * as LeaseRenewal from "./LeaseRenewal.ts"
@@ -57,32 +56,52 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
+  const list = (options: ListOptions) =>
+    Effect.map(raft.readBarrier({ timeoutMillis: options.timeoutMillis }), () => {
+      const table = tableOf()
+      return table === undefined ? [] : idsOf(table, options)
+    })
+
   return {
     answer,
     renew: (ids, { timeoutMillis }) =>
-      Effect.map(ask({ renews: true, ids }, timeoutMillis), (lives) => lives.map((life) => life?.ttlMillis ?? 0)),
-    look: Effect.fnUntraced(function*(id, { after = new Uint8Array(0), bytesMax = Infinity, timeoutMillis }) {
+      Effect.map(
+        ask({ renews: true, ids: ids.map(LeaseId.normal) }, timeoutMillis),
+        (lives) => lives.map((life) => life?.ttlMillis ?? 0)
+      ),
+    look: Effect.fnUntraced(function*(given, { after = new Uint8Array(0), bytesMax = Infinity, timeoutMillis }) {
+      const id = LeaseId.normal(given)
       const [life] = yield* ask({ renews: false, ids: [id] }, timeoutMillis)
       if (life === undefined) return undefined
       yield* raft.readBarrier({ timeoutMillis })
-      const keys = FirstInOrder.of(tableOf()?.get(id)?.keys ?? [], {
-        after: toText(after, 0, after.length),
-        sizeMax: bytesMax,
-        sizeOf: (key) => key.length + 8,
-        accepts: () => true
-      })
-      return { ...life, keys: keys.map(fromText) }
+      const keys: Array<Uint8Array> = []
+      let bytes = 0
+      for (const key of tableOf()?.get(id)?.keys.above(toText(after, 0, after.length)) ?? []) {
+        if (bytes > bytesMax) break
+        keys.push(fromText(key))
+        bytes += key.length + 8
+      }
+      return { ...life, keys }
     }),
-    list: ({ after = 0, limit = Infinity, sees, timeoutMillis }) =>
-      Effect.map(raft.readBarrier({ timeoutMillis }), () => {
-        const table = tableOf()
-        const isSeen = sees?.()
-        return FirstInOrder.of(table?.ids ?? [], {
-          after,
-          sizeMax: limit - 1,
-          sizeOf: () => 1,
-          accepts: (id) => isOpen(id) && isSeen?.(table!.get(id)!.keys) !== false
-        })
-      })
+    // Without `wide`, all ids are numbers.
+    list: list as Leases["list"]
   } satisfies Leases
 })
+
+const idsOf = (
+  table: LeaseTable,
+  { after, limit = Infinity, rights, sees, wide = false }: ListOptions & { readonly wide?: boolean }
+): ReadonlyArray<LeaseId.LeaseId> => {
+  const user = rights?.()
+  const isSeen = sees?.()
+  const ids: Array<LeaseId.LeaseId> = []
+  // The numbers lie between the negative and the high wide ids.
+  for (const id of table.openAbove(wide || (after ?? 0) > 0 ? after : 0)) {
+    if (ids.length >= limit || (!wide && typeof id === "bigint")) break
+    const { keys } = table.get(id)!
+    // A lease without keys may be that of another user.
+    if (user?.isRoot === false && (keys.size === 0 || !user.mayReadAll(keys))) continue
+    if (isSeen?.(new Set(keys)) !== false) ids.push(id)
+  }
+  return ids
+}

@@ -7,6 +7,7 @@
  */
 import { Effect } from "effect"
 import * as Command from "../command/Command.ts"
+import type { LeaseId } from "../format/LeaseId.ts"
 import type { Leases, Life, Question } from "../lease/Leases.ts"
 import { isOpen, isTimed, type LeaseTable, secondOf } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
@@ -69,7 +70,7 @@ const renewed = ({ table }: LeaseDeadlines, deadline: Deadline, at: number, chec
 }
 
 /** The time of keys with a time to live is that of the store's clock. */
-const lifeOfTimed = (table: LeaseTable, id: number): Life => {
+const lifeOfTimed = (table: LeaseTable, id: LeaseId): Life => {
   if (table.get(id) === undefined) return undefined
   const leftMillis = Math.max(0, (secondOf(id) - table.clock) * 1000)
   return { ttlMillis: leftMillis, leftMillis }

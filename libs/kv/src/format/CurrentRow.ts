@@ -2,7 +2,7 @@
  * The newest change of a key, for reads and comparisons. A deleted key keeps its row, as a tombstone, until a
  * compaction drops it. If the key is put again, its chain continues.
  *
- * Layout of the row's value: flags u8, place of the change, create revision, version, lease u64 if flagged, rank u8 and
+ * Layout of the row's value: flags u8, place of the change, create revision, version, lease if flagged (`LeaseId.put`), rank u8 and
  * number of further trees u8, per further tree its rank u8 and the place of its root, then the value. If flagged, there
  * is only the value's length u32, and the value is in the change. A tombstone has zeros for create revision and
  * version, and no value.
@@ -10,6 +10,7 @@
  * If flagged as short, the numbers have the variable length of `putNumber`. Layout 1 has u64, and places as in
  * `putPlace`.
  */
+import { LeaseId as WireLeaseId } from "@dkv/protocol"
 import type { Arena } from "./Arena.ts"
 import {
   copy,
@@ -26,6 +27,7 @@ import {
 import { fromText } from "./Bytes.ts"
 import * as Chain from "./Chain.ts"
 import * as Layout from "./Layout.ts"
+import * as LeaseId from "./LeaseId.ts"
 import * as Limits from "../Limits.ts"
 import type { KeyValue } from "../Types.ts"
 
@@ -36,7 +38,7 @@ export interface CurrentRow {
   readonly create: number
   /** Changes since creation, from 1; 0 if there is no such key. */
   readonly version: number
-  readonly lease: number
+  readonly lease: LeaseId.LeaseId
   /** Root of this change; undefined only for `absent`. */
   readonly chain: Chain.Root | undefined
   readonly valueBytes: number
@@ -66,7 +68,7 @@ export const lacksInline = (row: CurrentRow): boolean =>
   row.value === undefined && row.valueBytes <= Limits.inlineValueBytesMax
 
 /** The row after a put of `value`, with a lease or without. */
-export const put = (row: CurrentRow, place: Layout.Place, value: Value, lease = 0): CurrentRow => ({
+export const put = (row: CurrentRow, place: Layout.Place, value: Value, lease: LeaseId.LeaseId = 0): CurrentRow => ({
   main: place.main,
   sub: place.sub,
   create: row.version === 0 ? place.main : row.create,
@@ -115,7 +117,8 @@ const flagTombstone = 1
 const flagLease = 2
 const flagElsewhere = 4
 const flagShort = 8
-const flagsKnown = flagTombstone | flagLease | flagElsewhere | flagShort
+const flagWideLease = 16
+const flagsKnown = flagTombstone | flagLease | flagElsewhere | flagShort | flagWideLease
 const rootBytes = 1 + Layout.placeBytes
 const rootBytesMax = 1 + Layout.shortPlaceBytesMax
 const headBytesMax = 1 + Layout.shortPlaceBytesMax + 3 * numberBytesMax + 2
@@ -156,7 +159,8 @@ const putHead = (bytes: Uint8Array, start: number, row: CurrentRow, elsewhere: b
     offset += 30
   }
   if (row.lease !== 0) {
-    putUint64(bytes, offset, row.lease)
+    if (typeof row.lease === "bigint") bytes[start]! |= flagWideLease
+    LeaseId.put(bytes, offset, row.lease)
     offset += 8
   }
   bytes[offset++] = chain.rank
@@ -215,7 +219,7 @@ const decodeShort = (
   const { main, position, sub } = Layout.nextPlace(numbers)
   const create = numbers.next()
   const version = numbers.next()
-  const lease = (flags & flagLease) === 0 ? 0 : numbers.uint64()
+  const lease = (flags & flagLease) === 0 ? 0 : LeaseId.next(numbers, (flags & flagWideLease) !== 0)
   const chain: Writable<Chain.Root> = { rank: numbers.byte(), main, sub, position, next: undefined }
   const roots = numbers.byte()
   if (roots > Limits.chainRootsMax) return undefined
@@ -242,7 +246,7 @@ type Writable<A> = { -readonly [Key in keyof A]: A[Key] }
 
 const decodeFirst = (bytes: Uint8Array, flags: number): CurrentRow | undefined => {
   let offset = 30
-  const lease = (flags & flagLease) === 0 ? 0 : getUint64(bytes, offset)
+  const lease = (flags & flagLease) === 0 ? 0 : LeaseId.get(bytes, offset, (flags & flagWideLease) !== 0)
   if ((flags & flagLease) !== 0) offset += 8
   if (bytes.length < offset + 2) return undefined
   const { main, position, sub } = Layout.getPlace(bytes, 1)
@@ -268,7 +272,7 @@ const complete = (
   end: number,
   create: number,
   version: number,
-  lease: number,
+  lease: LeaseId.LeaseId,
   chain: Chain.Root
 ): CurrentRow | undefined => {
   const { main, sub } = chain
@@ -289,11 +293,12 @@ const complete = (
 }
 
 /** Converts a row with its value in memory for the caller. */
-export const toKeyValue = (key: Uint8Array, row: CurrentRow): KeyValue => ({
-  key,
-  value: typeof row.value === "string" ? fromText(row.value) : row.value!,
-  createRevision: row.create,
-  modRevision: row.main,
-  version: row.version,
-  lease: row.lease
-})
+export const toKeyValue = (key: Uint8Array, row: CurrentRow): KeyValue =>
+  WireLeaseId.withWide({
+    key,
+    value: typeof row.value === "string" ? fromText(row.value) : row.value!,
+    createRevision: row.create,
+    modRevision: row.main,
+    version: row.version,
+    lease: WireLeaseId.numberOf(row.lease)
+  }, row.lease)

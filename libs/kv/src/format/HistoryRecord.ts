@@ -1,7 +1,7 @@
 /**
  * One change of one key, stored until a compaction drops it. Several share a row (`HistoryRow`).
  *
- * Layout: flags u8, create revision, version, lease u64 if flagged, place of the previous change if flagged, place of the
+ * Layout: flags u8, create revision, version, lease if flagged (`LeaseId.put`), place of the previous change if flagged, place of the
  * change that it jumps to likewise, length of the key, key, value. A tombstone has zeros for create revision and version,
  * and no value. A change without its own jump jumps to the previous one (`Chain`).
  *
@@ -23,12 +23,13 @@ import {
 } from "./Bytes.ts"
 import type { CurrentRow } from "./CurrentRow.ts"
 import * as Layout from "./Layout.ts"
+import * as LeaseId from "./LeaseId.ts"
 
 export interface HistoryRecord {
   /** 0 for a tombstone. */
   readonly create: number
   readonly version: number
-  readonly lease: number
+  readonly lease: LeaseId.LeaseId
   /** The change of the key before this one. */
   readonly previous: Layout.Place | undefined
   /** An older change that this one points to, if it is not the previous one. */
@@ -43,7 +44,8 @@ const flagLease = 2
 const flagPrevious = 4
 const flagJump = 8
 const flagShort = 16
-const flagsKnown = flagTombstone | flagLease | flagPrevious | flagJump | flagShort
+const flagWideLease = 32
+const flagsKnown = flagTombstone | flagLease | flagPrevious | flagJump | flagShort | flagWideLease
 
 /** The largest size of a change in its row, without key and value. */
 export const overheadBytesMax = 4 + 1 + 3 * numberBytesMax + 2 * Layout.shortPlaceBytesMax + 5
@@ -67,8 +69,8 @@ const putHead = (arena: Arena, row: CurrentRow, before: CurrentRow, keyBytes: nu
     putUint64(bytes, start + 9, row.version)
   }
   if (row.lease !== 0) {
-    flags |= flagLease
-    putUint64(bytes, offset, row.lease)
+    flags |= typeof row.lease === "number" ? flagLease : flagLease | flagWideLease
+    LeaseId.put(bytes, offset, row.lease)
     offset += 8
   }
   if (before.main !== 0) {
@@ -159,7 +161,7 @@ const decodeShort = (bytes: Uint8Array, flags: number): HistoryRecord | undefine
   const numbers = new Numbers(bytes, 1)
   const create = numbers.next()
   const version = numbers.next()
-  const lease = (flags & flagLease) === 0 ? 0 : numbers.uint64()
+  const lease = (flags & flagLease) === 0 ? 0 : LeaseId.next(numbers, (flags & flagWideLease) !== 0)
   const previous = (flags & flagPrevious) === 0 ? undefined : Layout.nextPlace(numbers)
   const jump = (flags & flagJump) === 0 ? undefined : Layout.nextPlace(numbers)
   const keyBytes = numbers.next()
@@ -179,7 +181,7 @@ const decodeShort = (bytes: Uint8Array, flags: number): HistoryRecord | undefine
 
 const decodeFirst = (bytes: Uint8Array, flags: number): HistoryRecord | undefined => {
   let offset = 17
-  const lease = (flags & flagLease) === 0 ? 0 : getUint64(bytes, offset)
+  const lease = (flags & flagLease) === 0 ? 0 : LeaseId.get(bytes, offset, (flags & flagWideLease) !== 0)
   if ((flags & flagLease) !== 0) offset += 8
   const previous = offset
   if ((flags & flagPrevious) !== 0) offset += Layout.placeBytes

@@ -5,13 +5,14 @@
  * Timers are only in memory, and no result of a command depends on them. A key without one ends by the store's clock
  * (`LeaseTable`), up to two seconds late.
  */
+import type { LeaseId } from "../format/LeaseId.ts"
 import * as Limits from "../Limits.ts"
 
 export interface TimedPut {
   readonly key: string
   readonly revision: number
   readonly seconds: number
-  readonly lease: number
+  readonly lease: LeaseId
 }
 
 /** The slot of timers that have not started. */

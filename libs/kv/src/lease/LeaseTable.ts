@@ -5,15 +5,17 @@
  * Keys with a time to live belong to leases, too: one for all keys that end in the same second of the store's clock.
  * The leader writes this clock to the log.
  *
- * Layout of the rows, big-endian: `L` and the id u64: milliseconds u64, milliseconds left at the last checkpoint u64 (0
- * for none), log index of the command that began the lease u64. `T`, the id u64 and a key: no value.
+ * Layout of the rows, big-endian: `L` and the id (`LeaseId.putMarked`): milliseconds u64, milliseconds left at the last checkpoint u64 (0
+ * for none), log index of the command that began the lease u64. `T`, the id and a key: no value.
  */
 import { Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
 import { empty, getUint64, putText, putUint64, toText } from "../format/Bytes.ts"
 import { KeyTimers, type TimedPut } from "./KeyTimers.ts"
 import * as Layout from "../format/Layout.ts"
+import { getMarked, type LeaseId, markedBytes, markedEnd, putMarked } from "../format/LeaseId.ts"
 import * as Limits from "../Limits.ts"
+import { SortedSet } from "./SortedSet.ts"
 
 /** What a lease is, without its keys. */
 export interface Terms {
@@ -26,7 +28,7 @@ export interface Terms {
 }
 
 export interface Lease extends Terms {
-  readonly keys: ReadonlySet<string>
+  readonly keys: SortedSet<string>
 }
 
 const firstTimed = WireLimits.leaseIdMax + 1
@@ -41,15 +43,15 @@ export const idOfToken = (digest: string): number =>
   firstOfToken + Buffer.from(digest.padEnd(6, "\0"), "latin1").readUIntBE(0, 6)
 
 /** Whether the lease belongs to keys with a time to live. */
-export const isTimed = (id: number): boolean => id >= firstTimed && id < firstOfToken
+export const isTimed = (id: LeaseId): boolean => typeof id === "number" && id >= firstTimed && id < firstOfToken
 
-export const isOfToken = (id: number): boolean => id >= firstOfToken
+export const isOfToken = (id: LeaseId): boolean => typeof id === "number" && id >= firstOfToken
 
 /** Whether clients know the lease. */
-export const isOpen = (id: number): boolean => id < firstTimed
+export const isOpen = (id: LeaseId): boolean => typeof id === "bigint" || id < firstTimed
 
 /** The second of the store's clock at which the lease with this id ends. */
-export const secondOf = (id: number): number => Math.floor((id - firstTimed) / idsOfSecond)
+export const secondOf = (id: LeaseId): number => Math.floor((Number(id) - firstTimed) / idsOfSecond)
 
 export class LeaseTable {
   /** Raised when there may be new leases. */
@@ -60,23 +62,30 @@ export class LeaseTable {
   /** How many leases of clients have begun and ended since the start of this member. */
   granted = 0
   ended = 0
-  private all = new Map<number, Terms & { readonly keys: Set<string> }>()
+  private all = new Map<LeaseId, Lease>()
+  /** The ids that clients know. */
+  private open = new SortedSet<LeaseId>()
   /** The leases of keys with a time to live, by the second at which they end. */
-  private timed = new Map<number, Set<number>>()
+  private timed = new Map<number, Set<LeaseId>>()
   private timedCount = 0
   /** Ids of leases that began or ended since the last `takeChanged`. */
-  private changed = new Set<number>()
+  private changed = new Set<LeaseId>()
 
   get size(): number {
     return this.all.size
   }
 
-  get(id: number): Lease | undefined {
+  get(id: LeaseId): Lease | undefined {
     return this.all.get(id)
   }
 
-  get ids(): Iterable<number> {
+  get ids(): Iterable<LeaseId> {
     return this.all.keys()
+  }
+
+  /** The ids that clients know, in order: those above `after`, or all. */
+  openAbove(after: LeaseId | undefined): Iterable<LeaseId> {
+    return this.open.above(after)
   }
 
   /** The number of leases of keys with a time to live. */
@@ -85,7 +94,7 @@ export class LeaseTable {
   }
 
   /** Those that end at a second of the store's clock. */
-  timedAt(second: number): Iterable<number> {
+  timedAt(second: number): Iterable<LeaseId> {
     return this.timed.get(second) ?? []
   }
 
@@ -94,7 +103,7 @@ export class LeaseTable {
     return this.timed.keys()
   }
 
-  takeChanged(): ReadonlySet<number> {
+  takeChanged(): ReadonlySet<LeaseId> {
     const { changed } = this
     if (changed.size > 0) this.changed = new Set()
     return changed
@@ -104,6 +113,7 @@ export class LeaseTable {
     this.clock = 0
     this.timers = new KeyTimers()
     this.all = new Map()
+    this.open = new SortedSet()
     this.timed = new Map()
     this.timedCount = 0
     this.changed = new Set()
@@ -111,11 +121,12 @@ export class LeaseTable {
 
   /** Adds a stored row. False if it cannot be read. */
   addRow(key: Uint8Array, value: Uint8Array): boolean {
-    if (key.length < 9) return false
-    const id = getUint64(key, 1)
+    const idEnd = markedEnd(key, 1)
+    if (key.length < idEnd) return false
+    const id = getMarked(key, 1)
     if (key[0] === Layout.prefix.attachments) {
       const lease = this.all.get(id)
-      lease?.keys.add(toText(key, 9, key.length))
+      lease?.keys.add(toText(key, idEnd, key.length))
       return lease !== undefined
     }
     if (value.length !== 24) return false
@@ -124,16 +135,17 @@ export class LeaseTable {
   }
 
   /** Counts the change of a lease to `terms`, before it is made. Without terms it ends, perhaps in the batch that began it. */
-  count(id: number, terms: Terms | undefined): void {
+  count(id: LeaseId, terms: Terms | undefined): void {
     const before = this.all.get(id)
     if (before !== undefined && before.index === terms?.index) return
     if (terms !== undefined || before === undefined) this.granted++
     if (terms === undefined || before !== undefined) this.ended++
   }
 
-  set(id: number, terms: Terms): void {
+  set(id: LeaseId, terms: Terms): void {
     const before = this.all.get(id)
-    this.all.set(id, { ...terms, keys: before?.keys ?? new Set() })
+    this.all.set(id, { ...terms, keys: before?.keys ?? new SortedSet() })
+    if (before === undefined && isOpen(id)) this.open.add(id)
     if (before !== undefined && before.index === terms.index) return
     if (!isTimed(id)) {
       this.changed.add(id)
@@ -147,8 +159,9 @@ export class LeaseTable {
     else ids.add(id)
   }
 
-  delete(id: number): void {
+  delete(id: LeaseId): void {
     this.all.delete(id)
+    if (isOpen(id)) this.open.delete(id)
     if (!isTimed(id)) {
       this.changed.add(id)
       return
@@ -159,11 +172,11 @@ export class LeaseTable {
     if (ids.size === 0) this.timed.delete(secondOf(id))
   }
 
-  attach(id: number, key: string): void {
+  attach(id: LeaseId, key: string): void {
     this.all.get(id)?.keys.add(key)
   }
 
-  detach(id: number, key: string): void {
+  detach(id: LeaseId, key: string): void {
     this.all.get(id)?.keys.delete(key)
     if (isTimed(id)) this.timers.remove(key)
   }
@@ -176,13 +189,15 @@ export class LeaseDraft {
   readonly timedPuts: Array<TimedPut> = []
   private readonly table: LeaseTable
   /** Leases that began, ended or got a checkpoint. */
-  private readonly terms = new Map<number, Terms | undefined>()
+  private readonly terms = new Map<LeaseId, Terms | undefined>()
   /** Keys that were attached or detached, for each lease. */
-  private readonly links = new Map<number, Map<string, boolean>>()
+  private readonly links = new Map<LeaseId, Map<string, boolean>>()
+  /** The attached ones among them in order, for the leases that `keysMeet` has checked. */
+  private readonly attached = new Map<LeaseId, SortedSet<string>>()
   /** The number of keys of each lease whose keys have changed. */
-  private readonly counts = new Map<number, number>()
+  private readonly counts = new Map<LeaseId, number>()
   /** Called for each lease that ends. A closure instead would keep the whole batch in memory. */
-  logins: { readonly endLease: (id: number) => void } | undefined
+  logins: { readonly endLease: (id: LeaseId) => void } | undefined
   /** How many more leases there are than before, without those of keys with a time to live. */
   private begun = 0
 
@@ -191,7 +206,7 @@ export class LeaseDraft {
     this.clock = table.clock
   }
 
-  get(id: number): Terms | undefined {
+  get(id: LeaseId): Terms | undefined {
     return this.terms.has(id) ? this.terms.get(id) : this.table.get(id)
   }
 
@@ -199,12 +214,12 @@ export class LeaseDraft {
     return this.table.size - this.table.timedSize + this.begun >= Limits.leasesMax
   }
 
-  begin(id: number, ttlMillis: number, index: number): void {
+  begin(id: LeaseId, ttlMillis: number, index: number): void {
     if (!isTimed(id)) this.begun++
     this.terms.set(id, { ttlMillis, leftMillis: 0, index })
   }
 
-  end(id: number): void {
+  end(id: LeaseId): void {
     if (this.get(id) === undefined) return
     this.logins?.endLease(id)
     if (!isTimed(id)) this.begun--
@@ -212,23 +227,38 @@ export class LeaseDraft {
   }
 
   /** Notes how much time a lease has left; 0 if it was renewed since. */
-  checkpoint(id: number, leftMillis: number): void {
+  checkpoint(id: LeaseId, leftMillis: number): void {
     const terms = this.get(id)
     if (terms !== undefined) this.terms.set(id, { ...terms, leftMillis })
   }
 
   /** The keys of a lease, in order. */
-  keysOf(id: number): Array<string> {
+  keysOf(id: LeaseId): Array<string> {
     const links = this.links.get(id)
     const keys: Array<string> = []
     for (const key of this.table.get(id)?.keys ?? []) if (links?.get(key) !== false) keys.push(key)
+    const kept = keys.length
     for (const [key, isAttached] of links ?? []) {
       if (isAttached && this.table.get(id)?.keys.has(key) !== true) keys.push(key)
     }
-    return keys.sort((one, other) => one < other ? -1 : 1)
+    return keys.length === kept ? keys : keys.sort((one, other) => one < other ? -1 : 1)
   }
 
-  countOf(id: number): number {
+  /** Whether `test` holds for the keys that a lease had before the batch, without those that it has lost, and for its new keys. */
+  keysMeet(id: LeaseId, test: (keys: SortedSet<string>, isLeftOut?: (key: string) => boolean) => boolean): boolean {
+    const before = this.table.get(id)?.keys
+    const links = this.links.get(id)
+    if (before !== undefined && !test(before, (key) => links?.get(key) === false)) return false
+    if (links === undefined) return true
+    let attached = this.attached.get(id)
+    if (attached === undefined) {
+      this.attached.set(id, attached = new SortedSet())
+      for (const [key, isAttached] of links) if (isAttached) attached.add(key)
+    }
+    return test(attached)
+  }
+
+  countOf(id: LeaseId): number {
     return this.counts.get(id) ?? this.table.get(id)?.keys.size ?? 0
   }
 
@@ -244,16 +274,18 @@ export class LeaseDraft {
   }
 
   /** A key has changed from one lease to another; 0 for none. */
-  move(key: string, from: number, to: number): void {
+  move(key: string, from: LeaseId, to: LeaseId): void {
     if (from !== 0) this.link(from, key, false)
     if (to !== 0) this.link(to, key, true)
   }
 
-  private link(id: number, key: string, isAttached: boolean): void {
+  private link(id: LeaseId, key: string, isAttached: boolean): void {
     let links = this.links.get(id)
     if (links === undefined) this.links.set(id, links = new Map())
     const wasAttached = links.get(key) ?? this.table.get(id)?.keys.has(key) ?? false
     links.set(key, isAttached)
+    if (isAttached) this.attached.get(id)?.add(key)
+    else this.attached.get(id)?.delete(key)
     if (isAttached === wasAttached) return
     const count = this.countOf(id) + (isAttached ? 1 : -1)
     this.counts.set(id, count)
@@ -311,10 +343,9 @@ export class LeaseDraft {
   }
 }
 
-const leaseKey = (prefix: number, id: number, key: string): Uint8Array => {
-  const bytes = new Uint8Array(9 + key.length)
+const leaseKey = (prefix: number, id: LeaseId, key: string): Uint8Array => {
+  const bytes = new Uint8Array(1 + markedBytes(id) + key.length)
   bytes[0] = prefix
-  putUint64(bytes, 1, id)
-  putText(bytes, 9, key)
+  putText(bytes, putMarked(bytes, 1, id), key)
   return bytes
 }

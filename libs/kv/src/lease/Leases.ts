@@ -2,12 +2,14 @@
 import type { MemberId, RaftError } from "@dkv/raft"
 import { Context } from "effect"
 import type { Effect } from "effect"
+import type { LeaseId } from "../format/LeaseId.ts"
+import type { Rights } from "../users/Rights.ts"
 
 /** How a member asks the leader, because only the leader knows when leases end. */
 export interface Question {
   /** Renews these leases, or only looks at them. */
   readonly renews: boolean
-  readonly ids: ReadonlyArray<number>
+  readonly ids: ReadonlyArray<LeaseId>
 }
 
 /** The time of a lease. Undefined if there is no such lease. */
@@ -25,27 +27,34 @@ export interface Timeout {
   readonly timeoutMillis: number
 }
 
+/** All leases, or the first `limit` above `after`. */
+export interface ListOptions extends Timeout {
+  readonly after?: LeaseId | undefined
+  readonly limit?: number
+  /** Returns the rights of the caller. A user sees the leases that have keys, if the user may read them all. */
+  readonly rights?: () => Rights | undefined
+  /** @deprecated Use `rights`. This filter gets a copy of all keys of each lease. */
+  readonly sees?: () => ((keys: ReadonlySet<string>) => boolean) | undefined
+}
+
 export interface Leases {
   /** Answers a question of another member. Fails with `NoLeader` if this member does not lead. */
   readonly answer: (question: Question, options: Timeout) => Effect.Effect<ReadonlyArray<Life>, RaftError>
   /** Gives the leases their full time again. Returns that time for each, or 0 if there is no such lease. */
-  readonly renew: (ids: ReadonlyArray<number>, options: Timeout) => Effect.Effect<ReadonlyArray<number>, RaftError>
+  readonly renew: (ids: ReadonlyArray<LeaseId>, options: Timeout) => Effect.Effect<ReadonlyArray<number>, RaftError>
   /**
    * A lease with its keys; undefined if there is none. With `after`, only the keys above that one. With `bytesMax`, they end
    * with the first one that takes them beyond it; each key counts 8 bytes more.
    */
   readonly look: (
-    id: number,
+    id: LeaseId,
     options: Timeout & { readonly after?: Uint8Array; readonly bytesMax?: number }
   ) => Effect.Effect<LeaseView | undefined, RaftError>
-  /** The ids of the leases in order: all, or the first `limit` above `after`. `sees` returns a filter, by the keys of a lease. */
-  readonly list: (
-    options: Timeout & {
-      readonly after?: number
-      readonly limit?: number
-      readonly sees?: () => ((keys: ReadonlySet<string>) => boolean) | undefined
-    }
-  ) => Effect.Effect<ReadonlyArray<number>, RaftError>
+  /** The ids of the leases in order. Those that are no numbers are only listed with `wide`. */
+  readonly list: {
+    (options: ListOptions & { readonly wide: boolean }): Effect.Effect<ReadonlyArray<LeaseId>, RaftError>
+    (options: ListOptions): Effect.Effect<ReadonlyArray<number>, RaftError>
+  }
 }
 
 /** Sends a question to the leader. */

@@ -43,7 +43,7 @@ export interface AccessSource {
 }
 
 /** For a member without users, such as a witness. */
-export const noAccess: AccessSource = { access: () => Access.initial, keysOf: () => [] }
+export const noAccess: AccessSource = { access: () => Access.initial, keysOf: () => undefined }
 
 /** How one kind of operation is checked, encoded and decoded. */
 interface Kind<Op, Result> {

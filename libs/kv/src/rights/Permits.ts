@@ -5,18 +5,19 @@
  * Reads (`Kv`) and watches (`WatchStream`) use these checks. Writes use them twice: before they are proposed
  * (`Proposals`), and when they are applied (`BatchApplier`), because rights may change in between.
  */
-import type { Operation } from "@dkv/protocol"
+import { LeaseId, type Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import * as Command from "../command/Command.ts"
 import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { RangeOp, WriteOp } from "../Types.ts"
 import * as Layout from "../format/Layout.ts"
 import type { LeaseDraft } from "../lease/LeaseTable.ts"
+import type { SortedSet } from "../lease/SortedSet.ts"
 import type { Rights } from "../users/Rights.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
 
-/** The keys of a lease. */
-export type KeysOf = (lease: number) => Iterable<string>
+/** The keys of a lease. Undefined if there is no such lease. */
+export type KeysOf = (lease: LeaseId.LeaseId) => SortedSet<string> | undefined
 
 export const range = (rights: Rights, op: Pick<RangeOp, "key" | "end">): boolean => rights.mayRead(KeyScan.boundsOf(op))
 
@@ -29,31 +30,37 @@ export const write = (rights: Rights, op: WriteOp): boolean => {
   return rights.mayWrite(bounds) && (!reads || rights.mayRead(bounds))
 }
 
-const lease = (rights: Rights, id: number, keysOf: KeysOf): boolean => {
-  for (const key of keysOf(id)) if (!rights.mayWrite({ from: key, to: `${key}\0` })) return false
-  return true
-}
+export const transaction = (rights: Rights, op: Operation.Transaction, keysOf: KeysOf): boolean =>
+  allows(rights, op, (id) => {
+    const keys = keysOf(LeaseId.normal(id))
+    return keys === undefined || rights.mayWriteAll(keys)
+  })
 
-export const transaction = (
+/** The same while a batch is applied. */
+export const applied = (rights: Rights, op: Operation.Transaction, leases: LeaseDraft): boolean =>
+  allows(rights, op, (id) => leases.keysMeet(id, (keys, isLeftOut) => rights.mayWriteAll(keys, isLeftOut)))
+
+/** `mayUse` returns whether the user may write all keys of a lease. */
+const allows = (
   rights: Rights,
   { conditions, failure, success }: Operation.Transaction,
-  keysOf: KeysOf
+  mayUse: (lease: LeaseId.LeaseId) => boolean
 ): boolean => {
   if (rights.isRoot) return true
   const step = (op: Operation.Step): boolean => {
     switch (op._tag) {
       case "Transaction":
-        return transaction(rights, op, keysOf)
+        return allows(rights, op, mayUse)
       case "Range":
         return range(rights, op)
       case "Grant":
         return true
       case "Revoke":
-        return lease(rights, op.id, keysOf)
+        return mayUse(op.id)
       default: {
         if (!write(rights, op)) return false
         // The key would end with those of others, or keep them.
-        if (op._tag === "Put" && op.lease !== undefined && !lease(rights, op.lease, keysOf)) return false
+        if (op._tag === "Put" && op.lease !== undefined && !mayUse(op.lease)) return false
         const bounds = KeyScan.boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
         return op.previous !== true || rights.mayRead(bounds)
       }
@@ -61,10 +68,6 @@ export const transaction = (
   }
   return conditions.every((condition) => range(rights, condition)) && success.every(step) && failure.every(step)
 }
-
-/** The same while a batch is applied. */
-export const applied = (rights: Rights, op: Operation.Transaction, leases: LeaseDraft): boolean =>
-  transaction(rights, op, (id) => leases.keysOf(id))
 
 /** Whether the transaction begins, ends or uses leases, whose keys may change until it is applied. */
 export const usesLeases = ({ failure, success }: Operation.Transaction): boolean =>

@@ -2,6 +2,7 @@
 import type { Storage } from "@dkv/storage"
 import * as Access from "./Access.ts"
 import type { AccessChange } from "./AccessChange.ts"
+import type { LeaseId } from "../format/LeaseId.ts"
 import { idOfToken, isOfToken, type LeaseDraft } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
 import { type Permission, rootRole } from "./Rights.ts"
@@ -29,7 +30,7 @@ export class AccessDraft {
   private readonly before: Access.Access
   private readonly leases: LeaseDraft
   /** The digests of tokens by their leases, once one of them has ended. */
-  private digests: Map<number, string> | undefined
+  private digests: Map<LeaseId, string> | undefined
   /** The names of changed entries. Most batches have none. */
   private changed: Changes | undefined
 
@@ -201,7 +202,7 @@ export class AccessDraft {
   }
 
   /** A lease has ended, and its token with it. */
-  endLease(id: number): void {
+  endLease(id: LeaseId): void {
     if (!isOfToken(id)) return
     this.digests ??= new Map(Array.from(this.now.tokens.keys(), (digest) => [idOfToken(digest), digest]))
     const digest = this.digests.get(id)

@@ -5,6 +5,7 @@
  * Keys are strings with one character per byte.
  */
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
+import type { SortedSet } from "../lease/SortedSet.ts"
 
 export type PermissionKind = "read" | "write" | "readwrite"
 
@@ -37,7 +38,8 @@ const join = (permissions: ReadonlyArray<Permission>): Covered => {
   return joined
 }
 
-const covers = (covered: Covered, { from, to }: Range): boolean => {
+/** The last range that begins at `from` or before it. */
+const lastUpTo = (covered: Covered, from: string): Range | undefined => {
   let low = 0
   let high = covered.length
   while (low < high) {
@@ -45,8 +47,24 @@ const covers = (covered: Covered, { from, to }: Range): boolean => {
     if (covered[middle]!.from <= from) low = middle + 1
     else high = middle
   }
-  const found = covered[low - 1]
+  return covered[low - 1]
+}
+
+const covers = (covered: Covered, { from, to }: Range): boolean => {
+  const found = lastUpTo(covered, from)
   return found !== undefined && to <= found.to
+}
+
+/** It looks at one key of each range. So the cost does not grow with the number of keys. */
+const coversAll = (covered: Covered, keys: SortedSet<string>, isLeftOut?: (key: string) => boolean): boolean => {
+  let key = keys.firstFrom("")
+  while (key !== undefined) {
+    const found = lastUpTo(covered, key)
+    if (found !== undefined && key < found.to) key = keys.firstFrom(found.to)
+    else if (isLeftOut?.(key) === true) key = keys.firstFrom(`${key}\0`)
+    else return false
+  }
+  return true
 }
 
 export class Rights {
@@ -67,6 +85,14 @@ export class Rights {
 
   mayWrite(range: Range): boolean {
     return this.isRoot || covers(this.writable, range)
+  }
+
+  mayReadAll(keys: SortedSet<string>): boolean {
+    return this.isRoot || coversAll(this.readable, keys)
+  }
+
+  mayWriteAll(keys: SortedSet<string>, isLeftOut?: (key: string) => boolean): boolean {
+    return this.isRoot || coversAll(this.writable, keys, isLeftOut)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Changes for watches, read from rows of the history (`HistoryRow`). */
 import type { Operation } from "@dkv/protocol"
-import { KeyBounds } from "@dkv/protocol"
+import { KeyBounds, LeaseId } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
@@ -57,7 +57,15 @@ export class Change {
 export const toKeyValue = (
   revision: number,
   { create, key, lease, value, version }: HistoryRecord.HistoryRecord
-): Operation.KeyValue => ({ key, value, createRevision: create, modRevision: revision, version, lease })
+): Operation.KeyValue =>
+  LeaseId.withWide({
+    key,
+    value,
+    createRevision: create,
+    modRevision: revision,
+    version,
+    lease: LeaseId.numberOf(lease)
+  }, lease)
 
 /**
  * Calls `use` for each change of a row that no compaction has dropped, with its key and where it is. Returns false if the row is

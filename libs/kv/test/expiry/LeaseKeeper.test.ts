@@ -13,13 +13,13 @@ import { MapStorage } from "../MapStorage.ts"
 const transaction = (...success: ReadonlyArray<Operation.Step>): Uint8Array =>
   Command.encodeTransaction({ _tag: "Transaction", conditions: [], success, failure: [] })
 
-const leased = (id: number, ttlMillis: number): Uint8Array =>
+const leased = (id: Operation.LeaseId, ttlMillis: number): Uint8Array =>
   transaction({ _tag: "Grant", id, ttlMillis }, { _tag: "Put", key: bytes(String(id)), value: bytes(""), lease: id })
 
 /** A member whose raft applies each command at once. */
 const member = Effect.fnUntraced(function*() {
   const state = { term: 1, role: "Leader", mayPropose: true }
-  const kv = yield* open(new MapStorage(), { term: () => state.term })
+  const kv = yield* open(new MapStorage(), { level: 3, term: () => state.term })
   const raft = {
     status: Effect.sync(() => ({ role: state.role, term: state.term, leader: Option.some("other") })),
     readBarrier: () => Effect.succeed(0),
@@ -77,6 +77,26 @@ describe("LeaseKeeper", () => {
       yield* TestClock.adjust("4900 millis")
       assert.strictEqual(yield* keys, "1")
       yield* TestClock.adjust("500 millis")
+      assert.strictEqual(yield* keys, "")
+    }))
+
+  it.effect("renews, lists, checkpoints and ends leases with wide ids", () =>
+    Effect.gen(function*() {
+      const { applyBytes, keeper, keys, state } = yield* member()
+      const ttl = 7 * 60 * 1000
+      const high = 2n ** 52n + 1n
+      yield* applyBytes([leased(high, ttl), leased(1, ttl), leased(-1n, ttl)])
+      assert.deepStrictEqual(yield* keeper.list(call), [1])
+      assert.deepStrictEqual(yield* keeper.list({ ...call, wide: true }), [-1n, 1, high])
+      assert.deepStrictEqual(yield* keeper.list({ ...call, wide: true, after: -1n, limit: 1 }), [1])
+      assert.deepStrictEqual(yield* keeper.list({ ...call, wide: true, sees: () => (keys) => keys.has("-1") }), [-1n])
+      yield* TestClock.adjust("6 minutes")
+      assert.deepStrictEqual((yield* keeper.look(1n, call))?.keys.map(text), ["1"])
+      assert.deepStrictEqual(yield* keeper.renew([high, Number(high)], call), [ttl, 0])
+      state.term++
+      yield* TestClock.adjust("4 minutes")
+      assert.strictEqual(yield* keys, `${high}`, "the others had a checkpoint")
+      yield* TestClock.adjust("4 minutes")
       assert.strictEqual(yield* keys, "")
     }))
 

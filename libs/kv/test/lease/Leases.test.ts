@@ -13,19 +13,23 @@ import { Dice } from "../Model.ts"
 const transaction = (...success: ReadonlyArray<Operation.Step>): Uint8Array =>
   Command.encodeTransaction({ _tag: "Transaction", conditions: [], success, failure: [] })
 
-const put = (key: string, lasting: { readonly lease?: number; readonly ttl?: number } = {}): Operation.Step => ({
+const put = (
+  key: string,
+  lasting: { readonly lease?: Operation.LeaseId; readonly ttl?: number } = {}
+): Operation.Step => ({
   _tag: "Put",
   key: bytes(key),
   value: bytes(`of ${key}`),
   ...lasting
 })
-const grant = (id: number, ttlMillis = 5000): Operation.Step => ({ _tag: "Grant", id, ttlMillis })
-const revoke = (id: number): Operation.Step => ({ _tag: "Revoke", id })
+const grant = (id: Operation.LeaseId, ttlMillis = 5000): Operation.Step => ({ _tag: "Grant", id, ttlMillis })
+const revoke = (id: Operation.LeaseId): Operation.Step => ({ _tag: "Revoke", id })
 
-const indexOf = (kv: Machine, id: number): number => kv.reader.leases!()!.get(id)?.index ?? 0
-const timedIds = (kv: Machine): ReadonlyArray<number> =>
+const indexOf = (kv: Machine, id: Operation.LeaseId): number => kv.reader.leases!()!.get(id)?.index ?? 0
+const timedIds = (kv: Machine): ReadonlyArray<Operation.LeaseId> =>
   [...kv.reader.leases!()!.ids].filter((id) => LeaseTable.isTimed(id))
-const keysOf = (kv: Machine, id: number): ReadonlyArray<string> => [...kv.reader.leases!()!.get(id)?.keys ?? []].sort()
+const keysOf = (kv: Machine, id: Operation.LeaseId): ReadonlyArray<string> =>
+  [...kv.reader.leases!()!.get(id)?.keys ?? []].sort()
 const keys = (kv: Machine) =>
   Effect.map(
     kv.reader.read([range("\0", "\0")]),
@@ -139,7 +143,7 @@ describe("leases", () => {
     Effect.gen(function*() {
       const kv = yield* open(new MapStorage())
       yield* kv.applyBytes([transaction(grant(7))])
-      const fill = (lasting: { readonly lease?: number; readonly ttl?: number }) => {
+      const fill = (lasting: { readonly lease?: Operation.LeaseId; readonly ttl?: number }) => {
         const steps = Array.from(
           { length: Limits.leaseKeysMax },
           (_, at) => put(`${Object.keys(lasting)[0]} ${at}`, lasting)
@@ -165,17 +169,18 @@ describe("leases", () => {
       for (let seed = 1; seed <= 20; seed++) {
         const dice = new Dice(seed)
         const storage = new MapStorage()
-        let kv = yield* open(storage, { cacheBytesMax: dice.pick([2000, Limits.cacheBytesMax]) })
+        let kv = yield* open(storage, { level: 3, cacheBytesMax: dice.pick([2000, Limits.cacheBytesMax]) })
         let index = 0
-        const owners = new Map<string, number>()
-        const leases = new Map<number, true>()
+        const owners = new Map<string, Operation.LeaseId>()
+        const leases = new Map<Operation.LeaseId, true>()
         let clock = 0
-        const end = (id: number) => {
+        const end = (id: Operation.LeaseId) => {
           leases.delete(id)
           for (const [key, owner] of owners) if (owner === id) owners.delete(key)
         }
         const step = (key: string): Operation.Step => {
-          const id = 1 + dice.roll(4)
+          // One wide id has the digits of a lease of keys with a time to live.
+          const id = dice.pick([1, 2, -2n, 2n ** 52n + 64n * 5n, 2n ** 63n - 1n])
           switch (dice.roll(6)) {
             case 0:
               leases.set(id, true)
@@ -230,11 +235,13 @@ describe("leases", () => {
             const due = timedIds(kv)
             yield* kv.applyBytes(due.map((id) => Command.encodeExpiry(1, id, indexOf(kv, id))))
             index += 1 + due.length
-            for (const [key, owner] of owners) if (owner < 0 && -owner <= clock) owners.delete(key)
+            for (const [key, owner] of owners) {
+              if (typeof owner === "number" && owner < 0 && -owner <= clock) owners.delete(key)
+            }
           }
           if (dice.roll(10) === 0) {
             yield* kv.machine.flush
-            kv = yield* open(storage, { cacheBytesMax: 2000, index })
+            kv = yield* open(storage, { level: 3, cacheBytesMax: 2000, index })
           }
           const at = `seed ${seed}, round ${round}`
           assert.deepStrictEqual(yield* keys(kv), [...owners.keys()].sort(), at)

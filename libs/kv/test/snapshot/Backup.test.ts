@@ -3,24 +3,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as Command from "../../src/command/Command.ts"
 import { Limits } from "../../src/index.ts"
-import { bytes, del, type Machine, open, put, range, text } from "../Harness.ts"
+import { bytes, del, type Machine, open, partsOf, put, range, text } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 import { Dice, Model, randomWrite } from "../Model.ts"
 import { historyKeys } from "../State.ts"
 
 const bytesOf = (kv: Machine) =>
   Effect.map(Stream.runCollect(kv.reader.backup!({ member: "m", version: "1" })), (parts) => Buffer.concat(parts))
-
-/** The parts of a backup: they follow the head, each behind its length. */
-const partsOf = (backup: Buffer): ReadonlyArray<Uint8Array> => {
-  const parts: Array<Uint8Array> = []
-  let at = 12 + backup.readUInt32BE(8)
-  for (let length = backup.readUInt32BE(at); length > 0; length = backup.readUInt32BE(at)) {
-    parts.push(backup.subarray(at + 4, at + 4 + length))
-    at += 4 + length
-  }
-  return parts
-}
 
 /** The store that a backup makes, as `dkv restore` does. */
 const restored = Effect.fnUntraced(function*(backup: Buffer) {

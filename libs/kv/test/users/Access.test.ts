@@ -7,6 +7,7 @@ import * as AccessChange from "../../src/users/AccessChange.ts"
 import * as Command from "../../src/command/Command.ts"
 import { idOfToken } from "../../src/lease/LeaseTable.ts"
 import * as Outcome from "../../src/command/Outcome.ts"
+import { SortedSet } from "../../src/lease/SortedSet.ts"
 import * as Permits from "../../src/rights/Permits.ts"
 import { type Permission, Rights } from "../../src/users/Rights.ts"
 import * as CallerPrefix from "../../src/command/CallerPrefix.ts"
@@ -77,7 +78,11 @@ describe("permissions", () => {
 
   it("are asked for everything that a transaction may do (CVE-2026-33343, CVE-2026-44283)", () => {
     const rights = new Rights(false, [permission("read", "r", "s"), permission("write", "w", "x")])
-    const keysOf = (lease: number) => lease === 1 ? ["w1"] : lease === 2 ? ["w1", "other"] : []
+    const keysOf = (lease: Operation.LeaseId) => {
+      const keys = new SortedSet<string>()
+      for (const key of lease === 1 ? ["w1"] : lease === 2 ? ["w1", "other"] : []) keys.add(key)
+      return keys
+    }
     const get = (key: string, end = ""): Operation.Range => ({
       _tag: "Range",
       key: bytes(key),

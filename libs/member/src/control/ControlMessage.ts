@@ -114,7 +114,9 @@ export const Leases = Schema.TaggedStruct("Leases", {
   clusterId: Schema.String,
   timeoutMillis: Schema.Number,
   renews: Schema.Boolean,
-  ids: Schema.Array(Schema.Int)
+  ids: Schema.Array(Schema.Int),
+  /** Wide ids in decimal, by their positions in `ids`, which has 0 there. An older member ignores them, and has no such leases. */
+  wideIds: Schema.optionalKey(Schema.Record(Schema.String, Schema.String))
 })
 export type Leases = typeof Leases.Type
 

@@ -72,8 +72,8 @@ export const stateOf = (
 
 const hashOf = ({ kvs, more }: Pick<Extract<Kv.RangeResult, { readonly _tag: "Range" }>, "kvs" | "more">): string => {
   const hash = createHash("sha256")
-  for (const { createRevision, key, lease, modRevision, value, version } of kvs) {
-    hash.update(`${createRevision} ${modRevision} ${version} ${lease} ${key.length} ${value.length} `)
+  for (const { createRevision, key, lease, modRevision, value, version, wideLease } of kvs) {
+    hash.update(`${createRevision} ${modRevision} ${version} ${wideLease ?? lease} ${key.length} ${value.length} `)
     hash.update(key).update(value)
   }
   return hash.update(String(more)).digest("hex").slice(0, 32)

@@ -3,7 +3,7 @@ import type { Leases, Life, Question } from "@dkv/kv"
 import { Kv, LeaseForwarder } from "@dkv/kv"
 import { Configuration, RaftError, RaftNode } from "@dkv/raft"
 import type { RaftError as RaftErrorType } from "@dkv/raft"
-import { Limits as WireLimits, Signal } from "@dkv/protocol"
+import { LeaseId, Limits as WireLimits, Signal } from "@dkv/protocol"
 import { Control } from "@dkv/transport"
 import { Effect, Exit, Layer, Option, Scope } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
@@ -59,6 +59,7 @@ export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.C
     })
 
     const ask = Effect.fnUntraced(function*(exchange: Exchange, { ids, renews }: Question) {
+      const wide = ids.flatMap((id, at) => typeof id === "bigint" ? [[at, String(id)] as const] : [])
       const request = ControlMessage.encodeRequest({
         _tag: "Leases",
         version: ControlMessage.version,
@@ -66,7 +67,8 @@ export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.C
         timeoutMillis: Limits.leaseQuestionMillis,
         renews,
         // No lease has the id 0. A number that the message cannot carry must not fail the questions of others.
-        ids: ids.map((id) => Number.isSafeInteger(id) ? id : 0)
+        ids: ids.map((id) => typeof id === "number" && Number.isSafeInteger(id) ? id : 0),
+        ...wide.length > 0 && { wideIds: Object.fromEntries(wide) }
       })
       return yield* ControlMessage.decodeAnswer(yield* exchange(request))
     })
@@ -126,12 +128,13 @@ export const served = (self: MemberIdentity): Layer.Layer<never, never, Kv.Kv> =
 /** The answer to a member that asks the leader. */
 export const answer = Effect.fnUntraced(function*(
   self: MemberIdentity,
-  { clusterId, ids, renews, timeoutMillis }: ControlMessage.Leases
+  { clusterId, ids: numbers, renews, timeoutMillis, wideIds }: ControlMessage.Leases
 ): Effect.fn.Return<ControlMessage.Answer> {
   const leases: Leases | undefined = self.leases()
   if (leases === undefined || Option.getOrUndefined(self.record().clusterId) !== clusterId) {
     return ControlMessage.refused("NotReady", `${self.options.name} has no leases now`)
   }
+  const ids = wideIds === undefined ? numbers : numbers.map((id, at) => LeaseId.parse(wideIds[at] ?? "") ?? id)
   return yield* Effect.match(leases.answer({ ids, renews }, { timeoutMillis }), {
     onFailure: ({ message }) => ControlMessage.refused("NotReady", message),
     onSuccess: (lives) => ({ _tag: "Lives", lives: lives.map((life) => life ?? null), staysOpen: true }) as const

@@ -14,16 +14,22 @@ export interface Leases {
   /** Without an id, or with 0, it gets a random one. Returns the time that it has in fact. */
   readonly grant: (
     ttlMillis: number,
-    id?: number
-  ) => Effect.Effect<{ readonly id: number; readonly ttlMillis: number }, BackendError>
+    id?: Operation.LeaseId
+  ) => Effect.Effect<{ readonly id: Operation.LeaseId; readonly ttlMillis: number }, BackendError>
   /** Ends a lease, and deletes its keys. */
-  readonly revoke: (id: number) => Effect.Effect<Operation.DeleteResult, BackendError>
+  readonly revoke: (id: Operation.LeaseId) => Effect.Effect<Operation.DeleteResult, BackendError>
   /** Gives the leases their full time again. Returns that time for each, or 0 if there is no such lease. */
-  readonly renew: (ids: ReadonlyArray<number>) => Effect.Effect<ReadonlyArray<number>, BackendError>
+  readonly renew: (ids: ReadonlyArray<Operation.LeaseId>) => Effect.Effect<ReadonlyArray<number>, BackendError>
   /** A lease with a page of its keys above `after`. The caller must be allowed to read them. */
-  readonly look: (id: number, after: Uint8Array) => Effect.Effect<Option.Option<Admin.LeaseView>, BackendError>
-  /** A page of the ids above `after`, of the leases that the caller may see. */
-  readonly list: (after: number) => Effect.Effect<ReadonlyArray<number>, BackendError>
+  readonly look: (
+    id: Operation.LeaseId,
+    after: Uint8Array
+  ) => Effect.Effect<Option.Option<Admin.LeaseView>, BackendError>
+  /** A page of the ids above `after`, of the leases that the caller may see. Wide ids are only listed with `wide`. */
+  readonly list: (
+    after: Operation.LeaseId | undefined,
+    wide?: boolean
+  ) => Effect.Effect<ReadonlyArray<Operation.LeaseId>, BackendError>
 }
 
 export const make = (call: Call): Unguarded<Leases> => {
@@ -47,24 +53,21 @@ export const make = (call: Call): Unguarded<Leases> => {
       yield* Rights.allow(call, lease.keys)
       return Option.some(pageOf(lease, after))
     }),
-    list: Effect.fnUntraced(function*(after) {
+    list: Effect.fnUntraced(function*(after, wide = false) {
       const limit = WireLimits.leaseRenewalsMax
-      const ids = yield* leases.list({ after, limit, timeoutMillis, sees: () => filterOf(call) })
+      const ids = yield* leases.list({ after, limit, timeoutMillis, wide, rights: () => rightsOf(call) })
       // The member may have learned of authorization only now. The list would then be empty for a wrong reason.
       yield* Rights.allow(call, [])
-      return ids.filter((id) => id > after).slice(0, limit)
+      return ids.filter((id) => after === undefined || id > after).slice(0, limit)
     })
   }
 }
 
-/** Whether the caller sees a lease in the list: one without keys may be that of another user. */
-const filterOf = ({ caller, shared }: Call): ((keys: ReadonlySet<string>) => boolean) | undefined => {
+/** Undefined if the caller may see everything. */
+const rightsOf = ({ caller, shared }: Call): ReturnType<typeof Access.rightsOf> | undefined => {
   const user = userOf(caller)
   const access = shared.store.accounts.present()
-  if (user === undefined || access === undefined || !access.isEnabled) return undefined
-  const rights = Access.rightsOf(access, user)
-  return (keys) =>
-    rights.isRoot || (keys.size > 0 && [...keys].every((key) => rights.mayRead({ from: key, to: `${key}\0` })))
+  return user === undefined || access?.isEnabled !== true ? undefined : Access.rightsOf(access, user)
 }
 
 /** The lease with those of its keys after `after` that fit into one answer, and at least one. */

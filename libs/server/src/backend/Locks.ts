@@ -14,7 +14,7 @@ import * as Watches from "./Watches.ts"
 
 export interface Rival {
   readonly name: Uint8Array
-  readonly lease: number
+  readonly lease: Operation.LeaseId
   /** For an election. */
   readonly value: Uint8Array
 }
@@ -36,7 +36,7 @@ export interface Locks {
   /** Fails with `NotFound` if the lock is free. */
   readonly holder: (name: Uint8Array) => Place
   /** Releases the lock, or leaves its queue. */
-  readonly release: (name: Uint8Array, lease: number) => Effect.Effect<Operation.DeleteResult, BackendError>
+  readonly release: (name: Uint8Array, lease: Operation.LeaseId) => Effect.Effect<Operation.DeleteResult, BackendError>
 }
 
 export const make = (call: Call): Locks => {
@@ -81,7 +81,7 @@ const afterEntering = (error: BackendError): BackendError =>
 
 const prefixOf = (name: Uint8Array): Uint8Array => Bytes.concat([name, Bytes.utf8(LockKeys.prefixOf(""))])
 
-const keyOf = (name: Uint8Array, lease: number): Uint8Array =>
+const keyOf = (name: Uint8Array, lease: Operation.LeaseId): Uint8Array =>
   Bytes.concat([name, Bytes.utf8(LockKeys.keyOf("", lease))])
 
 const find = (keys: Keys, name: Uint8Array, wanted: LockKeys.Wanted): Effect.Effect<LockKeys.Found, BackendError> => {

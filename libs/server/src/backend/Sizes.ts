@@ -18,7 +18,7 @@ export const ofOperation = (operation: Operation.Operation | Operation.Step): nu
 }
 
 const ofCondition = ({ end, expected, key }: Operation.Condition): number =>
-  key.length + end.length + (typeof expected === "number" ? 0 : expected.length)
+  key.length + end.length + (typeof expected === "object" ? expected.length : 0)
 
 export const ofKeys = (kvs: ReadonlyArray<Operation.KeyValue>): number =>
   sum(kvs, ({ key, value }) => key.length + value.length)

@@ -18,6 +18,7 @@ import { ConnectionLoad } from "./ConnectionLoad.ts"
 import { GroupRunner } from "./GroupRunner.ts"
 import * as Limits from "../Limits.ts"
 import type { MemoryBudget } from "../backend/MemoryBudget.ts"
+import * as WithoutWideLeases from "./WithoutWideLeases.ts"
 
 export class BatchConnection {
   private readonly decoder = new Frame.Decoder(WireLimits.requestBytesMax)
@@ -207,7 +208,8 @@ export class BatchConnection {
 
   private readonly reply = (pending: Pending, results: ReadonlyArray<Operation.Result>): void => {
     this.count(pending, results)
-    const bytes = BatchReply.encode(pending.id, this.version > 1 ? results : results.map(asFirstVersion))
+    const known = this.version >= Hello.since.wideLeases ? results : results.map(WithoutWideLeases.result)
+    const bytes = BatchReply.encode(pending.id, this.version > 1 ? known : known.map(asFirstVersion))
     this.load.replied(pending.bytes, bytes.length)
     this.outbox.add(bytes, pending.operations.length)
   }

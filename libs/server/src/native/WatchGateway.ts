@@ -2,7 +2,7 @@
  * The gateway for watches: one connection carries all watches of a client. What they deliver is sent as fast as the client
  * takes it, and the rest stays in the history.
  */
-import { Frame, Limits as WireLimits, Monotonic, WatchCodec } from "@dkv/protocol"
+import { Frame, Hello, Limits as WireLimits, Monotonic, WatchCodec } from "@dkv/protocol"
 import type { Watch } from "@dkv/protocol"
 import { Effect, Layer, Option } from "effect"
 import type { Socket } from "effect/socket"
@@ -15,6 +15,7 @@ import type { Connection } from "../Gateways.ts"
 import * as Handshake from "./Handshake.ts"
 import * as Limits from "../Limits.ts"
 import type { MemberInfo } from "../backend/MemberInfo.ts"
+import * as WithoutWideLeases from "./WithoutWideLeases.ts"
 
 /** Serves watches from `Backend`. */
 export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Layer.effectDiscard(
@@ -24,7 +25,7 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
     const now = yield* Monotonic.reader
 
     const serve = Effect.fnUntraced(function*(connection: Connection) {
-      const { pull, writer } = yield* Handshake.accept(connection, "watch")
+      const { pull, version, writer } = yield* Handshake.accept(connection, "watch")
       const leave = (message: string) => farewell(writer, "Leave", message)
       const name = yield* backend.info.cluster
       if (Option.isSome(name)) yield* writer.write(WatchCodec.encode([{ _tag: "Cluster", name: name.value }]))
@@ -35,7 +36,7 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
       yield* Effect.flatMap(watches.open(), (stream) =>
         Effect.raceAllFirst([
           Effect.flatMap(read(stream, pull), (message) => farewell(writer, "Malformed", message)),
-          write(stream, writer),
+          write(stream, writer, version),
           Effect.andThen(connection.closing, leave("this member is shutting down"))
         ])).pipe(
           Effect.catchTag("BackendError", ({ message }) => leave(message))
@@ -43,12 +44,13 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
     })
 
     /** Sends what the watches deliver. Ends if the client takes nothing for too long. */
-    const write = (stream: WatchStream, writer: Socket.Writer) => {
+    const write = (stream: WatchStream, writer: Socket.Writer, version: number) => {
       let sentAt: number | undefined
       const sending = stream.next.pipe(
         Effect.flatMap((deliveries) => {
           sentAt = now()
-          return writer.write(WatchCodec.encode(deliveries))
+          const known = version >= Hello.since.wideLeases ? deliveries : deliveries.map(WithoutWideLeases.delivery)
+          return writer.write(WatchCodec.encode(known))
         }),
         Effect.map(() => {
           sentAt = undefined

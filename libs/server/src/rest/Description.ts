@@ -8,6 +8,7 @@ import type { HttpApiEndpoint, OpenApi } from "effect/http-api"
 /** The part of JSON Schema that the document uses. */
 export interface Shape {
   readonly $ref?: string
+  readonly anyOf?: ReadonlyArray<Shape>
   readonly type?: string
   readonly enum?: ReadonlyArray<unknown>
   readonly minimum?: number
@@ -60,7 +61,9 @@ const securitySchemes = { token: { type: "http", scheme: "bearer" }, password: {
 const typed = (parameters: ReadonlyArray<Parameter>, { params, query }: Endpoint): Array<Parameter> => {
   const shapes = { path: fieldsOf(params), query: fieldsOf(query), header: {} as Record<string, Shape> }
   return parameters.map((parameter) => {
-    const { description, ...schema } = shapes[parameter.in][parameter.name] ?? parameter.schema
+    const { description, ...shape } = shapes[parameter.in][parameter.name] ?? parameter.schema
+    // The id of a lease has a second form for JSON. In a URL, every integer of 64 bits is exact.
+    const schema = shape.anyOf === undefined ? shape : { type: "integer" }
     return { ...parameter, ...description !== undefined && { description }, schema }
   })
 }

@@ -1,6 +1,6 @@
 /** Converts between the JSON of `/v1` and the operations of the store. */
 import type { Status } from "@dkv/http2"
-import { Bytes, KeyBounds, Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Bytes, KeyBounds, LeaseId, Limits as WireLimits, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { isUtf8 } from "node:buffer"
 import { invalid } from "../http/Failures.ts"
@@ -69,15 +69,20 @@ export const fromBounds = ({ end, key }: Bounds): Fields<Bound> => {
 }
 
 export const fromKeyValue = (
-  { createRevision, key, lease, modRevision, value, version }: Operation.KeyValue
+  { createRevision, key, lease, modRevision, value, version, wideLease }: Operation.KeyValue
 ): typeof KeyApi.KeyValue.Type => ({
   ...field("key", key),
   ...field("value", value),
   createRevision,
   modRevision,
   version,
-  lease
+  lease,
+  ...wideLease !== undefined && { wideLease: String(wideLease) }
 })
+
+/** The schemas have checked the text. */
+export const leaseOf = (json: number | string): Operation.LeaseId =>
+  typeof json === "number" ? json : LeaseId.parse(json)!
 
 export const rangeOf = (
   bounds: Bounds,
@@ -95,20 +100,17 @@ export const fromPage = ({ count, kvs, more, revision }: Operation.RangeResult) 
 
 type Put = Extract<Operation.Step, { readonly _tag: "Put" }>
 
-export const putOf = Effect.fnUntraced(
-  function*(
-    key: Uint8Array,
-    value: Uint8Array,
-    json: typeof KeyApi.Content.Type
-  ): Effect.fn.Return<Put, Status.Status> {
-    // The store checks these too, but cannot name the step.
-    if (key.length === 0) return yield* refuse("the key is empty")
-    yield* checkSize("key", key, WireLimits.keyBytesMax)
-    yield* checkSize("value", value, WireLimits.valueBytesMax)
-    yield* checkNoCondition(json)
-    return { _tag: "Put", key, value, ...yield* lifetimeOf(json) }
-  }
-)
+export const putOf: (key: Uint8Array, value: Uint8Array, json: typeof KeyApi.Content.Type) => Read<Put> = Effect
+  .fnUntraced(
+    function*(key, value, json): Effect.fn.Return<Put, Status.Status> {
+      // The store checks these too, but cannot name the step.
+      if (key.length === 0) return yield* refuse("the key is empty")
+      yield* checkSize("key", key, WireLimits.keyBytesMax)
+      yield* checkSize("value", value, WireLimits.valueBytesMax)
+      yield* checkNoCondition(json)
+      return { _tag: "Put", key, value, ...yield* lifetimeOf(json) }
+    }
+  )
 
 const checkSize = (name: string, { length }: Uint8Array, max: number): Read<void> =>
   length > max ? refuse(`the ${name} has ${length} bytes, at most ${max} are allowed`) : Effect.void
@@ -122,13 +124,19 @@ const checkNoCondition = (json: typeof KeyApi.Content.Type): Read<void> => {
 }
 
 const lifetimeOf = (json: typeof KeyApi.Content.Type): Read<Pick<Put, "lease" | "ttl">> => {
-  const lease = json.lease || undefined
+  const given = json.lease === undefined ? undefined : leaseOf(json.lease)
+  const wide = json.wideLease === undefined ? undefined : leaseOf(json.wideLease)
+  // A key with a wide id is read with both fields.
+  if (wide !== undefined && given !== undefined && given !== LeaseId.numberOf(wide)) {
+    return refuse("lease and wideLease name different leases: leave wideLease out")
+  }
+  const lease = (wide ?? given) || undefined
   // A key with a time to live is read with a lease of the store's own.
-  const isOfTtl = lease !== undefined && lease > WireLimits.leaseIdMax
+  const isOfTtl = typeof lease === "number" && lease > WireLimits.leaseIdMax
   if (json.ttl === undefined) {
     return isOfTtl
       ? refuse(
-        "this lease stands for the ttl of a key, and cannot be given: add a ttl, or set lease to 0 to keep the key"
+        "this lease stands for the ttl of a key, and cannot be given: add a ttl, or set lease to 0 to keep the key. An id of 64 bits must be a string"
       )
       : Effect.succeed({ lease })
   }
@@ -149,7 +157,11 @@ export const leaseMillisOf = ({ ttl, ttlMillis }: typeof KeyApi.Grant.Type): Rea
 
 const conditionOf = Effect.fnUntraced(
   function*(json: typeof KeyApi.Condition.Type): Effect.fn.Return<Operation.Condition, Status.Status> {
-    const given = { ...json, value: yield* bytesOf(json, "value") }
+    const given = {
+      ...json,
+      lease: json.lease === undefined ? undefined : leaseOf(json.lease),
+      value: yield* bytesOf(json, "value")
+    }
     const [target, ...others] = Operation.conditionTargets.filter((each) => given[each] !== undefined)
     if (target === undefined || others.length > 0) {
       return yield* refuse(`a condition has exactly one of these: ${Operation.conditionTargets.join(", ")}`)
@@ -169,8 +181,8 @@ const simpleStepOf = Effect.fnUntraced(function*(json: KeyApi.Step): Effect.fn.R
   }
   if (remove !== undefined) return { _tag: "Delete", ...yield* boundsOf(remove), previous: remove.withPrevious }
   if (get !== undefined) return rangeOf(yield* boundsOf(get), get)
-  if (grant !== undefined) return { _tag: "Grant", id: grant.id, ttlMillis: yield* leaseMillisOf(grant) }
-  return { _tag: "Revoke", id: revoke!.id }
+  if (grant !== undefined) return { _tag: "Grant", id: leaseOf(grant.id), ttlMillis: yield* leaseMillisOf(grant) }
+  return { _tag: "Revoke", id: leaseOf(revoke!.id) }
 })
 
 const stepOf = (json: KeyApi.Step, path: Mistakes.Path): Read<Operation.Step> => {

@@ -1,9 +1,23 @@
 /** The endpoints for keys, transactions and watches. */
-import { Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Operation } from "@dkv/protocol"
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
 import * as Limits from "../Limits.ts"
-import { about, bytes, Count, error, Failure, keys, LeaseId, optional, queryBytes, Time } from "./Schemas.ts"
+import {
+  about,
+  bytes,
+  Count,
+  error,
+  Failure,
+  keys,
+  LeaseId,
+  LeaseIdOrZero,
+  LeaseOfKey,
+  optional,
+  queryBytes,
+  Time,
+  wideLease
+} from "./Schemas.ts"
 
 export const KeyValue = Schema.Struct({
   ...bytes("key"),
@@ -11,7 +25,8 @@ export const KeyValue = Schema.Struct({
   createRevision: Schema.Int,
   modRevision: Schema.Int,
   version: Schema.Int,
-  lease: Schema.Int
+  lease: Schema.Int,
+  wideLease
 }).annotate({ identifier: "KeyValue" })
 
 const revision = Schema.Int.annotate({ description: "The revision of the store" })
@@ -58,7 +73,8 @@ const ignored = optional(Count, "Ignored, so that a key can be written back as i
 export const Content = Schema.Struct({
   ...bytes("key"),
   ...bytes("value"),
-  lease: optional(Count, "The key is deleted when this lease ends. 0: no lease"),
+  lease: optional(LeaseOfKey, "The key is deleted when this lease ends. 0: no lease"),
+  wideLease,
   ttl: optional(Time, "The key is deleted after this time"),
   createRevision: ignored,
   modRevision: ignored,
@@ -88,7 +104,7 @@ export const Condition = Schema.Struct({
   version: Schema.optionalKey(Count),
   createRevision: Schema.optionalKey(Count),
   modRevision: Schema.optionalKey(Count),
-  lease: Schema.optionalKey(Count)
+  lease: Schema.optionalKey(LeaseOfKey)
 }).annotate({
   identifier: "Condition",
   description: "Compares the value or one number. A missing key has 0 for each number",
@@ -102,10 +118,7 @@ const leaseTime = {
 
 export const Grant = Schema.Struct({
   ...leaseTime,
-  id: optional(
-    Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: WireLimits.leaseIdMax })),
-    "Default, or 0: a random one"
-  )
+  id: optional(LeaseIdOrZero, "Default, or 0: a random one")
 })
 
 const SimpleStep = Schema.Struct({
@@ -200,7 +213,7 @@ export const group = HttpApiGroup.make("keys").add(
     params,
     query: {
       ifRevision,
-      lease: optional(Count, "Only with raw: the key is deleted when this lease ends"),
+      lease: optional(LeaseIdOrZero, "Only with raw: the key is deleted when this lease ends"),
       ttl: optional(Time, "Only with raw: the key is deleted after this time")
     },
     payload: Content.annotate({

@@ -3,10 +3,14 @@ import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import * as Limits from "../Limits.ts"
 import { after, Deleted, examples, Grant } from "./KeyApi.ts"
-import { about, bytes, Count, error, LeaseId, optional, Time } from "./Schemas.ts"
+import { about, bytes, error, LeaseId, LeaseIdOrZero, LeaseText, optional, Time, wideLease } from "./Schemas.ts"
 
-const params = { id: Count }
-const Lease = Schema.Struct({ id: Schema.Int, ttlMillis: Schema.Int }).annotate({ identifier: "Lease" })
+const params = { id: LeaseIdOrZero }
+const Lease = Schema.Struct({
+  id: Schema.Int,
+  wideId: optional(LeaseText, "The id, if it is negative or above 2^52 - 1. Then id is no valid id"),
+  ttlMillis: Schema.Int
+}).annotate({ identifier: "Lease" })
 
 export const leases = HttpApiGroup.make("leases").add(
   HttpApiEndpoint.post("grant", "/leases", {
@@ -16,8 +20,15 @@ export const leases = HttpApiGroup.make("leases").add(
   })
     .annotateMerge(about("Begin a lease")),
   HttpApiEndpoint.get("list", "/leases", {
-    query: { after: optional(Count, "The last id of the page before") },
-    success: Schema.Struct({ ids: Schema.Array(Schema.Int), more: Schema.Boolean }),
+    query: {
+      after: optional(LeaseIdOrZero, "The last id of the page before"),
+      all: optional(Schema.Boolean, "Return allIds, which also has the ids that are negative or above 2^52 - 1")
+    },
+    success: Schema.Struct({
+      ids: Schema.Array(Schema.Int),
+      allIds: Schema.optionalKey(Schema.Array(LeaseText)),
+      more: Schema.Boolean
+    }),
     error
   }).annotateMerge(about("List leases")),
   HttpApiEndpoint.get("get", "/leases/:id", {
@@ -43,6 +54,7 @@ export const Holder = Schema.Struct({
   ...bytes("key"),
   ...bytes("value"),
   lease: Schema.Int,
+  wideLease,
   token: Schema.Int.annotate({ description: "Grows from holder to holder: the createRevision of the key" })
 }).annotate({ identifier: "Holder" })
 

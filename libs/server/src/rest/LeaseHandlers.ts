@@ -1,6 +1,6 @@
 /** Serves leases. */
 import { Status } from "@dkv/http2"
-import { Bytes, Limits as WireLimits } from "@dkv/protocol"
+import { Bytes, LeaseId, Limits as WireLimits } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { orAdminStatus, orStatus } from "../http/HttpCalls.ts"
 import type { Api } from "./Api.ts"
@@ -12,26 +12,39 @@ import * as Mistakes from "./Mistakes.ts"
 
 const noLease = Effect.fail(Status.make("NotFound", "there is no such lease: it may have ended"))
 
+const idOf = (id: LeaseId.LeaseId): { readonly id: number; readonly wideId?: string } => ({
+  id: LeaseId.numberOf(id),
+  ...LeaseId.isWide(id) && { wideId: String(id) }
+})
+
 export const handlers: Handlers<typeof Api.groups.leases> = {
   grant: Effect.fnUntraced(function*({ calls, payload }) {
     const ttlMillis = yield* Json.leaseMillisOf(payload).pipe(Mistakes.at([], examples.grant))
-    return yield* orStatus(calls.leases.grant(ttlMillis, payload.id))
+    const granted = yield* orStatus(calls.leases.grant(ttlMillis, Json.leaseOf(payload.id ?? 0)))
+    return { ...idOf(granted.id), ttlMillis: granted.ttlMillis }
   }),
-  list: ({ calls, query: { after = 0 } }) =>
-    Effect.map(orAdminStatus(calls.leases.list(after)), (ids) => ({
-      ids,
-      more: ids.length === WireLimits.leaseRenewalsMax
-    })),
-  get: Effect.fnUntraced(function*({ call, calls, params: { id } }) {
+  list: ({ calls, query: { after, all = false } }) =>
+    Effect.map(
+      orAdminStatus(calls.leases.list(after === undefined ? undefined : Json.leaseOf(after), all)),
+      (ids) => ({
+        ids: ids.filter((id) => typeof id === "number"),
+        ...all && { allIds: ids.map(String) },
+        more: ids.length === WireLimits.leaseRenewalsMax
+      })
+    ),
+  get: Effect.fnUntraced(function*({ call, calls, params }) {
     const after = (yield* Effect.fromResult(Input.bytesOf(call.target, "after"))) ?? Bytes.empty
-    const lease = yield* orAdminStatus(calls.leases.look(id, after))
-    if (Option.isNone(lease)) return yield* noLease
-    return { id, ...lease.value, keys: lease.value.keys.map((key) => Json.field("key", key)) }
+    for (const id of LeaseId.meaningsOf(Json.leaseOf(params.id))) {
+      const lease = yield* orAdminStatus(calls.leases.look(id, after))
+      if (Option.isNone(lease)) continue
+      return { ...idOf(id), ...lease.value, keys: lease.value.keys.map((key) => Json.field("key", key)) }
+    }
+    return yield* noLease
   }),
   renew: ({ calls, params: { id } }) =>
     Effect.flatMap(
-      orAdminStatus(calls.leases.renew([id])),
-      ([ttlMillis]) => ttlMillis ? Effect.succeed({ id, ttlMillis }) : noLease
+      orAdminStatus(calls.leases.renew([Json.leaseOf(id)])),
+      ([ttlMillis]) => ttlMillis ? Effect.succeed({ ...idOf(Json.leaseOf(id)), ttlMillis }) : noLease
     ),
-  revoke: ({ calls, params: { id } }) => orStatus(calls.leases.revoke(id))
+  revoke: ({ calls, params: { id } }) => orStatus(calls.leases.revoke(Json.leaseOf(id)))
 }

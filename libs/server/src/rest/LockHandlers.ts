@@ -19,7 +19,7 @@ const holderOf = (place: Operation.KeyValue): typeof Holder.Type => ({
 export const handlers: Handlers<typeof Api.groups.locks> = {
   take: Effect.fnUntraced(function*({ call, calls, key: name, payload }) {
     const { lease, tryOnce = false, wait } = payload
-    const rival = { name, lease, value: (yield* Json.bytesOf(payload, "value")) ?? Bytes.empty }
+    const rival = { name, lease: Json.leaseOf(lease), value: (yield* Json.bytesOf(payload, "value")) ?? Bytes.empty }
     if (tryOnce && wait !== undefined && millisOf(wait) > 0) {
       return yield* Effect.fail(invalid("give wait or tryOnce, not both"))
     }
@@ -28,5 +28,5 @@ export const handlers: Handlers<typeof Api.groups.locks> = {
     return holderOf(yield* orStatus(tryOnce ? calls.locks.tryTake(rival) : calls.locks.take(rival, waiting)))
   }),
   holder: ({ calls, key }) => Effect.map(orStatus(calls.locks.holder(key)), holderOf),
-  release: ({ calls, key, query }) => orStatus(calls.locks.release(key, query.lease))
+  release: ({ calls, key, query }) => orStatus(calls.locks.release(key, Json.leaseOf(query.lease)))
 }

@@ -99,8 +99,11 @@ const faultOf = (issue: SchemaIssue.Issue, path: Path): Fault => {
   }
 }
 
+/** Of several forms, it returns the first one. */
 const resolve = (document: object, shape: Shape = {}): Shape =>
-  shape.$ref === undefined ? shape : shape.$ref.split("/").slice(1).reduce<unknown>(ownField, document) as Shape
+  shape.$ref === undefined
+    ? shape.anyOf?.[0] ?? shape
+    : shape.$ref.split("/").slice(1).reduce<unknown>(ownField, document) as Shape
 
 const ownField = <A>(json: unknown, name: PropertyKey): A | undefined =>
   Predicate.isObjectOrArray(json) && Object.hasOwn(json, name) ? (json as Record<PropertyKey, A>)[name] : undefined

@@ -1,6 +1,6 @@
 /** The parts that the endpoints of `/v1` share: numbers, times, bytes as JSON, and errors. */
 import { Status } from "@dkv/http2"
-import { Limits as WireLimits, TimeText } from "@dkv/protocol"
+import { LeaseId as WireLeaseId, Limits as WireLimits, TimeText } from "@dkv/protocol"
 import { Schema } from "effect"
 import { HttpApiSchema, OpenApi } from "effect/http-api"
 import { fromBase64 } from "../http/Target.ts"
@@ -14,14 +14,43 @@ export const about = (summary: string, description?: string) => OpenApi.annotati
 
 export const Count = Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))
 
-export const LeaseId = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: WireLimits.leaseIdMax }))
-
 /** Text that passes a test. `wanted` completes the sentence "the field must be …". */
 const textThat = (wanted: string, test: (text: string) => boolean, schema: Schema.String = Schema.String) =>
   // Without a JSON Schema of its own, a filter would drop the description of its field.
   schema.check(Schema.makeFilter(test, { message: wanted, toJsonSchema: () => ({}) }))
 
 export const Text = textThat("text without half of a surrogate pair", (text) => text.isWellFormed())
+
+/** Any id of a lease. JSON numbers are not exact for those of 64 bits. */
+export const LeaseText = textThat(
+  "an integer of 64 bits in decimal digits",
+  (text) => WireLeaseId.parse(text) !== undefined
+)
+
+const leaseFrom = (minimum: number) =>
+  Schema.Union([
+    Schema.Int.check(
+      Schema.isBetween(
+        { minimum, maximum: WireLimits.leaseIdMax },
+        {
+          message: `a whole number from ${minimum} to ${WireLimits.leaseIdMax}, or a string with any integer of 64 bits`
+        }
+      )
+    ),
+    LeaseText
+  ])
+
+export const LeaseId = leaseFrom(1)
+
+export const LeaseIdOrZero = leaseFrom(0)
+
+/** An id, 0, or the field `lease` of a key as it was read. */
+export const LeaseOfKey = Schema.Union([Count, LeaseText])
+
+export const wideLease = optional(
+  LeaseText,
+  "The id of the lease, if it is negative or above 2^52 - 1. Then lease is no valid id"
+)
 
 export const Base64 = textThat("base64, such as \"aGk=\"", (text) => fromBase64(text) !== undefined)
 

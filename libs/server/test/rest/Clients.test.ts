@@ -121,7 +121,7 @@ onBothVersions((test) => {
       "GET /v1/kv?prefix=a&prefix=b": "the parameter prefix is given more than once. Example: ?prefix=a",
       "GET /v1/kv?keys_only=true": `there is no parameter "keys_only": write keysOnly`,
       "DELETE /v1/locks/a": "the parameter lease is missing. Example: ?lease=1",
-      "GET /v1/leases/x": "the id in the path must be a whole number from 0. Example: /v1/leases/1"
+      "GET /v1/leases/x": "the id in the path must be a whole number. Example: /v1/leases/1"
     }
     for (const [line, message] of Object.entries(inUrls)) assert.strictEqual((await ask(line)).json.message, message)
   })

@@ -1,0 +1,91 @@
+/**
+ * A set in order, for the keys of a lease and the ids of all leases. It is a list of sorted blocks: a search is binary, and a
+ * change moves the values of one block. Mutable. It must not change while it is iterated.
+ */
+
+/** A block that gets more values is divided. */
+const blockSizeMax = 256
+
+export class SortedSet<A extends string | number | bigint> {
+  size = 0
+  /** None is empty. */
+  private blocks: Array<Array<A>> = []
+
+  has(value: A): boolean {
+    const block = this.blocks[this.blockOf(value)]
+    return block !== undefined && block[positionIn(block, value)] === value
+  }
+
+  add(value: A): void {
+    const at = this.blockOf(value)
+    const block = this.blocks[at]
+    // Most leases have one key. A push would reserve room for many.
+    if (block === undefined) this.blocks = [[value]]
+    else {
+      const position = positionIn(block, value)
+      if (block[position] === value) return
+      if (position === block.length) block.push(value)
+      else block.splice(position, 0, value)
+      if (block.length > blockSizeMax) {
+        this.blocks.splice(at, 1, block.slice(0, blockSizeMax / 2), block.slice(blockSizeMax / 2))
+      }
+    }
+    this.size++
+  }
+
+  delete(value: A): void {
+    const at = this.blockOf(value)
+    const block = this.blocks[at]
+    if (block === undefined) return
+    const position = positionIn(block, value)
+    if (block[position] !== value) return
+    if (block.length === 1) this.blocks.splice(at, 1)
+    else if (position === 0) block.shift()
+    else block.splice(position, 1)
+    this.size--
+  }
+
+  /** The lowest value that is not below `from`. */
+  firstFrom(from: A): A | undefined {
+    const block = this.blocks[this.blockOf(from)]
+    return block?.[positionIn(block, from)]
+  }
+
+  /** The values above `bound` in order, or all. */
+  *above(bound?: A): Generator<A> {
+    const { blocks } = this
+    for (let at = bound === undefined ? 0 : this.blockOf(bound); at < blocks.length; at++) {
+      for (const value of blocks[at]!) if (bound === undefined || value > bound) yield value
+    }
+  }
+
+  [Symbol.iterator](): Generator<A> {
+    return this.above()
+  }
+
+  /** The first block that ends with `value` or above it, or else the last one. */
+  private blockOf(value: A): number {
+    const { blocks } = this
+    let low = 0
+    let high = blocks.length - 1
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const block = blocks[middle]!
+      if (block[block.length - 1]! < value) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+/** The number of values below `value`. */
+const positionIn = <A>(block: ReadonlyArray<A>, value: A): number => {
+  let low = 0
+  let high = block.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (block[middle]! < value) low = middle + 1
+    else high = middle
+  }
+  return low
+}

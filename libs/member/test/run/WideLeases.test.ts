@@ -1,0 +1,143 @@
+/** Ids of 64 bits from the client to the leader, and for clients that do not know them. */
+import { Client, Lock, Transaction } from "@dkv/client"
+import { BatchReply, BatchRequest, Bytes, Frame, Hello, LeaseId, Limits, WatchCodec } from "@dkv/protocol"
+import type { Loopback, Operation } from "@dkv/protocol"
+import { passing, running } from "@dkv/testkit/fixtures/Members"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Option, Stream } from "effect"
+import { Socket } from "effect/socket"
+import * as Dkv from "../../src/Dkv.ts"
+
+const [low, high] = [-5n, 2n ** 63n - 1n]
+
+/** Sends one frame as a client of `version`, and returns the first result of `decode`. */
+const exchange = Effect.fnUntraced(function*<A>(
+  loopback: Loopback.Loopback["Service"],
+  { kind, request, version }: { readonly kind: Hello.Kind; readonly request: Uint8Array; readonly version: number },
+  decode: (frame: Uint8Array) => A | undefined
+) {
+  const socket = loopback.connect("dkv-0:3000")
+  const pull = yield* Socket.readerBytes(socket)
+  yield* (yield* socket.writer).write(Bytes.concat([Hello.encodeClient(kind, { min: 1, max: version }), request]))
+  const chunks: Array<Uint8Array> = []
+  let found: A | undefined
+  while (found === undefined) {
+    chunks.push(...yield* pull)
+    const frames = Bytes.concat(chunks).subarray(Hello.serverHelloHeadBytes)
+    new Frame.Decoder(Limits.replyBytesMax).push(frames, (frame) => void (found ??= decode(frame)))
+  }
+  return found
+}, Effect.scoped)
+
+/** The fields `lease` and `wideLease` of all keys within an answer. */
+const leasesIn = (answer: unknown): ReadonlyArray<unknown> =>
+  typeof answer !== "object" || answer === null
+    ? []
+    : "lease" in answer
+    ? [[answer.lease, (answer as Operation.KeyValue).wideLease]]
+    : Object.values(answer).flatMap(leasesIn)
+
+describe("a lease with a wide id", () => {
+  it.effect("is renewed and shown through a follower, and ends with its keys", () =>
+    Effect.gen(function*() {
+      const { all, leads } = yield* running
+      const { client } = all[((yield* leads) + 1) % 3]!
+      yield* passing(Effect.gen(function*() {
+        assert.deepStrictEqual(yield* client.grantLease("4 seconds", { id: high }), { id: high, ttlMillis: 4000 })
+        yield* client.grantLease("5 seconds", { id: low })
+        yield* client.grantLease("6 seconds", { id: 7n })
+        const { revision } = yield* client.put("k", "1", { lease: high })
+        yield* client.put("k", "2", { lease: low })
+        assert.deepStrictEqual([yield* client.leases(), yield* client.allLeases()], [[7], [low, 7, high]])
+        yield* Effect.sleep("3 seconds")
+        const renewed = Effect.forEach([high, 7n, 7, low, -6n, 2n ** 64n + low], (id) => client.renewLease(id), {
+          concurrency: "unbounded"
+        })
+        assert.deepStrictEqual(yield* renewed, [4000, 6000, 6000, 5000, 0, 0])
+        yield* Effect.sleep("3 seconds")
+        assert.deepStrictEqual(Option.getOrThrow(yield* client.lease(low)).keys.map(Client.text), ["k"])
+        const { lease } = Option.getOrThrow(yield* client.get("k"))
+        const conditions = [
+          Transaction.lease("k", "=", low),
+          Transaction.lease("k", "<", 0),
+          Transaction.lease("k", "=", lease)
+        ]
+        assert.isTrue((yield* client.transact({ if: conditions })).succeeded)
+        assert.strictEqual((yield* Effect.flip(client.put("other", "", { lease }))).reason, "Invalid")
+        const followed = yield* Stream.runHead(client.follow({ key: "k" }))
+        assert.strictEqual(Option.getOrThrow(followed).get("k")?.wideLease, low)
+        yield* Effect.sleep("5 seconds")
+        assert.deepStrictEqual(yield* client.allLeases(), [])
+        const events = yield* Stream.runCollect(
+          Stream.take(client.watch({ key: "k", afterRevision: revision, withPrevious: true }), 2)
+        )
+        assert.deepStrictEqual(
+          events.flatMap(({ changes }) => changes).map((
+            change
+          ) => [change._tag === "Put" && change.wideLease, Option.getOrThrow(change.previous).wideLease]),
+          [[low, high], [false, low]]
+        )
+      }))
+    }).pipe(Effect.scoped))
+
+  it.effect.each([1, 2, 3])(
+    "is exact only for clients from version 3 on: version %i",
+    (version) =>
+      Effect.gen(function*() {
+        const { all, loopback } = yield* running
+        const { client } = all[0]!
+        yield* passing(Effect.gen(function*() {
+          yield* client.grantLease("1 minute", { id: low })
+          yield* client.put("k", "1", { lease: low })
+          yield* client.put("l", "1", { lease: low })
+          const { revision } = yield* client.put("k", "2", { lease: low })
+          const [key, end] = [Bytes.utf8("k"), Bytes.empty]
+          const get = { _tag: "Range", key, end, limit: 0, reverse: false } as const
+          const send = (...operations: ReadonlyArray<Operation.Operation>) => {
+            const request = BatchRequest.encode({ id: 1, consistency: "linearizable", timeoutMillis: 5000, operations })
+            return exchange(loopback, { kind: "batch", request, version }, (frame) => {
+              const reply = BatchReply.decode(frame)
+              return "results" in reply ? leasesIn(reply) : undefined
+            })
+          }
+          const one = [LeaseId.numberOf(low), version === 3 ? low : undefined]
+          assert.deepStrictEqual(yield* send(get, { _tag: "CompareAndDelete", key, expected: 1 }), [one, one])
+          if (version === 1) return
+          const request = WatchCodec.encodeBegin({
+            id: 1,
+            key,
+            end,
+            from: revision,
+            previous: true,
+            puts: true,
+            deletes: true
+          })
+          const watched = yield* exchange(loopback, { kind: "watch", request, version }, (frame) => {
+            const delivery = WatchCodec.decode(frame)
+            return "changes" in delivery ? leasesIn(delivery) : undefined
+          })
+          assert.deepStrictEqual(watched, [one, one])
+          const success: ReadonlyArray<Operation.Step> = [
+            { _tag: "Transaction", conditions: [], success: [get], failure: [] },
+            { _tag: "Put", key, value: end, previous: true },
+            { _tag: "Delete", key: Bytes.utf8("l"), end, previous: true }
+          ]
+          assert.deepStrictEqual(yield* send({ _tag: "Transaction", conditions: [], success, failure: [] }), [
+            one,
+            one,
+            one
+          ])
+        }))
+      }).pipe(Effect.scoped)
+  )
+
+  it.live("holds a lock", () =>
+    Effect.gen(function*() {
+      const client = yield* Client.Client
+      yield* client.grantLease("1 minute", { id: low })
+      yield* client.put("job/-5", "", { lease: low })
+      assert.isTrue(Option.isNone(yield* Lock.tryMake("job")))
+      yield* client.revokeLease(low)
+      assert.isTrue(Option.isSome(yield* Lock.tryMake("job")))
+    }).pipe(Effect.scoped, Effect.provide(Dkv.layerMemory())))
+})
