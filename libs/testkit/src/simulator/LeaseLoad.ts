@@ -5,6 +5,7 @@
 import { Transaction } from "@dkv/client"
 import type { ClientError } from "@dkv/client"
 import type { Kv } from "@dkv/kv"
+import type { Operation } from "@dkv/protocol"
 import { Exit, Option } from "effect"
 import type { Effect } from "effect"
 import { againMillis, ClientLoad } from "./ClientLoad.ts"
@@ -33,8 +34,14 @@ const deposedMillis = 100
 /** How long before the end of its promise a holder looks at its key after a renewal by a deposed leader. */
 const lastLookMillis = 60
 
+/** Half of the ids are wide. Some of those have the digits of leases of keys with a time to live. */
+const idOf = (number: number): Operation.LeaseId =>
+  number % 2 === 0
+    ? number
+    : [-BigInt(number), 2n ** 52n + 64n * BigInt(number), 2n ** 63n - BigInt(number)][number % 3]!
+
 interface Holder {
-  readonly id: number
+  readonly id: Operation.LeaseId
   readonly key: string
   readonly ttlMillis: number
   /** Whether the key has a lease, and not only a time to live. */
@@ -90,11 +97,12 @@ export class LeaseLoad extends ClientLoad {
     return this.cluster.world.now + ttlMillis / (1 + this.options.clockDrift) - 1
   }
 
-  private begin(id: number): void {
+  private begin(number: number): void {
     const { prng } = this
+    const id = idOf(number)
     const isLease = prng.chance(0.7)
     const ttlMillis = prng.pick([2000, 3000, 6000])
-    const holder: Holder = { id, key: prefix + id, ttlMillis, isLease, promised: 0, left: 1 + prng.below(8) }
+    const holder: Holder = { id, key: prefix + number, ttlMillis, isLease, promised: 0, left: 1 + prng.below(8) }
     const promised = this.promise(ttlMillis)
     this.call(this.some(), isLease ? "grant" : "put", (service): Effect.Effect<unknown, ClientError> =>
       isLease
@@ -158,7 +166,8 @@ export class LeaseLoad extends ClientLoad {
   private look(holder: Holder, done: (isThere: boolean | undefined) => void): void {
     this.call(this.some(), "get", (service) => service.get(holder.key, { timeoutMillis }), (exit) => {
       if (exit === undefined || Exit.isFailure(exit)) return done(undefined)
-      this.check(holder, Option.isSome(exit.value), "its key is gone")
+      const isOwn = Option.exists(exit.value, (kv) => !holder.isLease || (kv.wideLease ?? kv.lease) === holder.id)
+      this.check(holder, isOwn, "its key is gone, or has another lease")
       done(Option.isSome(exit.value))
     })
   }

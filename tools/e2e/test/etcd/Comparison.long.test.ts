@@ -31,7 +31,11 @@ const withoutCompacted = (seen: ReadonlyArray<Seen>, other: ReadonlyArray<Seen>)
   seen.map((each, at) => other[at]?.previous === undefined ? { ...each, previous: undefined } : each)
 
 const show = (op: Etcd.Op): string =>
-  JSON.stringify(op, (_, value) => value?.type === "Buffer" ? Buffer.from(value).toString() : value)
+  JSON.stringify(
+    op,
+    (_, value) =>
+      value?.type === "Buffer" ? Buffer.from(value).toString() : typeof value === "bigint" ? `${value}` : value
+  )
 
 if (!Etcd.isInstalled) {
   console.warn("NOT TESTED: answers beside those of etcd. On Debian, apt-get install etcd-server brings it")

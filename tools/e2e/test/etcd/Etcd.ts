@@ -21,7 +21,7 @@ export const isInstalled = spawnSync("etcd", ["--version"]).status === 0
 export type Op =
   | Operation.Step
   | { readonly _tag: "Compact"; readonly revision: number }
-  | { readonly _tag: "Look"; readonly id: number }
+  | { readonly _tag: "Look"; readonly id: Operation.LeaseId }
 
 /** What both systems answer: the revision and the results, or the kind of the error. */
 export type Answer = { readonly revision: number; readonly results: unknown } | { readonly error: string }
@@ -55,8 +55,10 @@ export const draw = (prng: Prng.Prng, revision: number, level = 0): Op => {
 /** None of these leases ends by itself in the time of the test. */
 const leaseMillis = 3_600_000
 
+const leaseIds = [1, 2, -5n, 2n ** 52n + 1n, 2n ** 63n - 1n] as const
+
 const drawLease = (prng: Prng.Prng, key: Uint8Array): Op => {
-  const id = 1 + prng.below(4)
+  const id = prng.pick(leaseIds)
   const roll = prng.next()
   if (roll < 0.6) return { _tag: "Put", key, value: Buffer.from(`of ${id}`), lease: id, previous: true }
   if (roll < 0.75) return { _tag: "Grant", id, ttlMillis: leaseMillis }
@@ -93,7 +95,11 @@ const drawRange = (
 
 const drawCondition = (prng: Prng.Prng, revision: number, end: Uint8Array): Operation.Condition => {
   const target = prng.pick(["version", "createRevision", "modRevision", "lease", "value"] as const)
-  const number = target === "version" ? prng.below(4) : target === "lease" ? 0 : prng.below(revision + 2)
+  const number = target === "version"
+    ? prng.below(4)
+    : target === "lease"
+    ? prng.pick(leaseIds)
+    : prng.below(revision + 2)
   return {
     key: prng.pick(names),
     end,
@@ -112,7 +118,7 @@ interface Row {
   readonly create: number
   readonly mod: number
   readonly version: number
-  readonly lease: number
+  readonly lease: string
 }
 
 /** Puts rows with the same rank in one order. */
@@ -137,7 +143,7 @@ const rowOf = (kv: Operation.KeyValue): Row => ({
   create: kv.createRevision,
   mod: kv.modRevision,
   version: kv.version,
-  lease: kv.lease
+  lease: String(kv.wideLease ?? kv.lease)
 })
 
 const shown = (result: Operation.StepResult, step: Operation.Step): unknown => {
@@ -258,7 +264,7 @@ const requestOf = (
         key: text(step.key),
         value: text(step.value),
         prev_kv: step.previous ?? false,
-        lease: step.lease ?? 0
+        lease: String(step.lease ?? 0)
       }]
     case "Delete":
       return ["deleterange", "request_delete_range", {
@@ -296,7 +302,7 @@ const requestOf = (
           range_end: text(end),
           result: relationNames[relation],
           target: targetNames[target],
-          [operandNames[target]]: typeof expected === "number" ? expected : text(expected)
+          [operandNames[target]]: typeof expected === "object" ? text(expected) : String(expected)
         })),
         success: steps(step.success),
         failure: steps(step.failure)
@@ -314,7 +320,7 @@ const rowIn = (kv: Json): Row => ({
   create: Number(kv.create_revision),
   mod: Number(kv.mod_revision),
   version: Number(kv.version),
-  lease: Number(kv.lease ?? 0)
+  lease: String(kv.lease ?? 0)
 })
 
 const told = (response: Json, step: Operation.Step): unknown => {
@@ -359,11 +365,11 @@ const callOf = (op: Op): readonly [path: string, body: unknown] => {
     case "Compact":
       return ["kv/compaction", { revision: op.revision, physical: true }]
     case "Grant":
-      return ["lease/grant", { ID: op.id, TTL: op.ttlMillis / 1000 }]
+      return ["lease/grant", { ID: String(op.id), TTL: op.ttlMillis / 1000 }]
     case "Revoke":
-      return ["lease/revoke", { ID: op.id }]
+      return ["lease/revoke", { ID: String(op.id) }]
     case "Look":
-      return ["lease/timetolive", { ID: op.id, keys: true }]
+      return ["lease/timetolive", { ID: String(op.id), keys: true }]
     default:
       return [`kv/${requestOf(op)[0]}`, requestOf(op)[2]]
   }

@@ -20,7 +20,7 @@ export interface Seen {
 }
 
 const keyValue = (kv: Omit<Operation.KeyValue, "modRevision" | "key">, key: string, mod: number): string =>
-  [key, text(kv.value), kv.createRevision, mod, kv.version, kv.lease].join(" ")
+  [key, text(kv.value), kv.createRevision, mod, kv.version, kv.wideLease ?? kv.lease].join(" ")
 
 const ofDkv = ({ changes, revision }: Watch.Changes): ReadonlyArray<Seen> =>
   changes.map((change) => ({
