@@ -7,7 +7,6 @@ import { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Context, Effect, Layer } from "effect"
 import * as Backup from "./snapshot/Backup.ts"
-import * as Command from "./command/Command.ts"
 import * as HistoryCleaner from "./apply/HistoryCleaner.ts"
 import { KvReader } from "./KvReader.ts"
 import * as Layout from "./format/Layout.ts"
@@ -31,6 +30,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
   const scope = yield* Effect.scope
   const counts = yield* StateMetrics.publish(store)
 
+  yield* Effect.forkScoped(store.fillIndex)
   yield* Effect.forkScoped(HistoryCleaner.run(store))
   yield* Effect.forkScoped(store.watches.run)
   yield* StoreUsage.publish(store)
@@ -57,7 +57,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
       counts.applied(commands)
       return store.apply(commands, meta)
     },
-    batchShare: (data, start) => Command.batchShare(data, start, store.small),
+    batchShare: store.planner.share,
     flush: Effect.andThen(store.settled, fromStorage(store.storage.flush)),
     snapshot: StoreSnapshot.reader(store),
     salvage: StoreSnapshot.reader(store, { readWith: Salvage.reader }),

@@ -21,10 +21,12 @@ export const valueBytesMax: number = WireLimits.valueBytesMax
 export const commandKeyBytesMax = 64 * 1024
 
 /**
- * *Replicated.* A delete of more existing keys than this is answered with `RangeTooLarge` and changes nothing. So is a
- * transaction whose ranges have more keys together.
+ * *Replicated.* The ranges and leases that a transaction deletes before its last operation have at most so many keys
+ * together. Otherwise it is answered with `RangeTooLarge` and changes nothing. Below `largeRemovalsLevel`, this is the limit
+ * of every delete, and of all ranges of a transaction together.
  */
 export const deleteKeysMax = 100_000
+export const largeRemovalsLevel = 3
 
 /**
  * A transaction with more conditions, or more operations of one kind, is refused as `TransactionInvalid`. Transactions
@@ -50,8 +52,12 @@ export const transactionAnswerBytesMax = 4 * 1024 * 1024
  */
 export const stretchRowsMax = 4096
 
-/** Rows that a transaction passes in search of its ranges without a pause. */
-export const stretchPassedMax = 256 * 1024
+/**
+ * Pages and entries of the index that a range passes without a pause, in about 2 ms. A key that is taken out counts as so
+ * many.
+ */
+export const stretchStepsMax = 64 * 1024
+export const collectedSteps = 16
 
 /**
  * The leader looks at the leases this often while there are any. It ends at most so many at a time, and the next ones
@@ -93,20 +99,19 @@ export const leaseAskMillis = 1000
 /** A call about leases tries again after this time while there is no leader. */
 export const leaseLeaderWaitMillis = 50
 
-/** Leases that end in one batch. The rows of their keys stay in memory until it is complete. */
-export const batchExpiriesMax = 16
-
-/** Transactions that return keys and are applied in one batch. Their results stay in memory until it is complete. */
-export const batchAnswersMax = 32
-
 /**
- * Deletes of ranges that are applied in one batch. A further one starts the next batch. The rows of a batch stay in
- * memory until it is complete: up to `deleteKeysMax` for each such delete, and one for each other command.
+ * What the commands of one batch may need together, besides their single keys: bytes of results, and rows of ranges and
+ * leases that they delete. Both stay in memory until the batch is complete. A command that may need more is a batch of its
+ * own. So is one whose range has more than `plannedPagesMax` pages of the index. A delete of more rows takes slices of
+ * one part in `removalSlicesMin` of them.
  */
-export const batchRangeDeletesMax = 4
+export const batchAnswerBytesMax: number = 64 * 1024 * 1024
+export const batchRowsMax: number = 64 * 1024
+export const plannedPagesMax = 1024
+export const removalSlicesMin = 8
 
-/** Rows of small ranges and leases that the transactions of a batch may need together. */
-export const batchSmallRowsMax = 16 * 1024
+/** Values that are read in bulk before a batch runs. Further ones are read when a command needs them. */
+export const wantedBytesMax: number = 8 * 1024 * 1024
 
 /**
  * *Replicated.* A longer value is stored only in the revision log, and the current row has its place. A failed
@@ -192,7 +197,11 @@ export const sessionUsersMax = 16_384
 /** Before a member denies a call, it waits so long to get the present rights. Without them, the caller has to try again. */
 export const denialMillis = 1000
 
-/** *Replicated.* A put with a lease that has so many keys, and a lease above so many, are refused as `LeaseFull`. */
+/**
+ * *Replicated.* A put with a lease that has so many keys, and a lease above so many, are refused as `LeaseFull`. The second
+ * number of keys holds below `largeRemovalsLevel`, and for the leases of keys with a time to live.
+ */
+export const largeLeaseKeysMax = 10_000_000
 export const leaseKeysMax = 10_000
 export const leasesMax = 1_000_000
 
@@ -230,6 +239,9 @@ export const cleaningStepBytesMax: number = 4 * 1024 * 1024
 export const cleaningPauseFactor = 3
 export const cleaningPauseMillisMax = 1000
 
+/** Old revisions are removed after the reads that began before their compaction. This often it looks for their end. */
+export const cleaningWaitMillis = 20
+
 /**
  * If the rows that were removed since the last time had more than this share of the storage's size, all its rows are
  * merged, so that the disk space becomes free.
@@ -238,6 +250,9 @@ export const garbageShare = 0.25
 
 /** Rows that are read together if each may have a large value. */
 export const largeRowsMax = 16
+
+/** Values of known size that are read from the history together. Each comes with the other changes of its row. */
+export const valueRowsMax = 512
 
 /**
  * Changes and bytes of one row of the revision log. Further changes go into the next row. A larger change has its own
@@ -253,23 +268,20 @@ export const chainRootsMax = 64
 export const cacheBytesMax = 32 * 1024 * 1024
 
 /**
- * Rows kept in memory without their values, for later commands; 0 for none. Enough for about 10 million keys of 20 B,
- * which take 60 B each, and up to 100 B once they have changed several times.
+ * The index of the keys, which has their rows without the values. Enough for about 20 million keys. Above this limit, the
+ * pages that were not used lately are dropped, and read again when they are needed. After a start, this share of it is
+ * loaded in the background.
  */
-export const packedBytesMax: number = 1024 ** 3
+export const indexBytesMax: number = 1024 ** 3
+export const indexPreloadShare = 0.8
 
-/** Longer keys, and rows that take more bytes without their key, are not kept in this way. At most 255. */
-export const packedKeyBytesMax = 255
-export const packedRowBytesMax = 255
+/** A larger page of the index is split into pages with up to this share of it. The memory of a page grows in steps. */
+export const indexPageBytes = 2048
+export const indexFillShare = 0.75
+export const indexGrowthBytes = 256
 
-/** A page of these rows that is fuller than this after the removed ones have left is split. */
-export const packedFillMax = 0.75
-
-/**
- * A batch that touches more rows than this clears the cache instead of adding them to it, because that would take too
- * long. The rows without their values go, too.
- */
-export const cachedRowsMax = 32_768
+/** Memory of a page besides its entries and its first key: objects, and what the allocator adds. */
+export const indexPageOverheadBytes = 400
 
 /** Memory of a cached row besides its key and value: objects, map entry and string headers, measured. */
 export const cacheRowOverheadBytes = 400
@@ -309,17 +321,6 @@ export const readBytesMax = 16 * 1024 * 1024
 
 /** What a key adds to the size of a reply besides its bytes and those of its value. */
 export const keyValueOverheadBytes = 64
-
-/**
- * A run of at least this many tombstones, with no existing key between them, is stored in memory, and later reads skip
- * it. Above the second limit, older runs are forgotten, and a later read finds them again.
- */
-export const tombstoneRunRowsMin = 32
-export const tombstoneRunsMax = 256
-
-/** Ranges whose keys are known (`SmallRanges`), and keys of each. Above these limits, a range is read again. */
-export const smallRangesMax = 4096
-export const smallRangeKeysMax = 64
 
 /** Rows that one scan requests from the storage. Longer ranges take several scans. */
 export const scanRowsMax = 1024
@@ -376,3 +377,33 @@ export const linesBytesMax: number = streamsBytesMax
 
 /** @deprecated Use `streamFloorBytes`. */
 export const lineFloorBytes: typeof streamFloorBytes = streamFloorBytes
+
+/** @deprecated Use `indexBytesMax`. */
+export const packedBytesMax: number = indexBytesMax
+
+/** @deprecated Only `Command.batchShare` uses it. */
+export const batchAnswersMax = 32
+/** @deprecated Only `Command.batchShare` uses it. */
+export const batchExpiriesMax = 16
+/** @deprecated Only `Command.batchShare` uses it. */
+export const batchRangeDeletesMax = 4
+/** @deprecated Only `Command.batchShare` uses it. */
+export const batchSmallRowsMax: number = 16 * 1024
+/** @deprecated It has no effect. */
+export const cachedRowsMax = 32_768
+/** @deprecated It has no effect. */
+export const packedFillMax = 0.75
+/** @deprecated It has no effect. */
+export const packedKeyBytesMax = 255
+/** @deprecated It has no effect. */
+export const packedRowBytesMax = 255
+/** @deprecated It has no effect. */
+export const smallRangeKeysMax = 64
+/** @deprecated It has no effect. */
+export const smallRangesMax = 4096
+/** @deprecated It has no effect. */
+export const stretchPassedMax: number = 256 * 1024
+/** @deprecated It has no effect. */
+export const tombstoneRunRowsMin = 32
+/** @deprecated It has no effect. */
+export const tombstoneRunsMax = 256

@@ -30,6 +30,10 @@ export const range = (key: string, end = "", options: { limit?: number; reverse?
   reverse: options.reverse ?? false
 })
 
+/** Lets other fibers run. */
+export const turns = (count: number): Effect.Effect<void> =>
+  Effect.replicateEffect(Effect.yieldNow, count, { discard: true })
+
 export interface Machine {
   readonly machine: StateMachine.StateMachine["Service"]
   readonly reader: KvReader["Service"]
@@ -70,6 +74,8 @@ export const open = Effect.fnUntraced(function*(
   )
   const machine = Context.get(context, StateMachine.StateMachine)
   const reader = Context.get(context, KvReader)
+  // The first part of the index is loaded in the background.
+  yield* turns(5)
   let index = options.index ?? 0
   const applyBytes: Machine["applyBytes"] = (commands) =>
     Effect.suspend(() => {

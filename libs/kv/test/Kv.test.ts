@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Layer, Option, PubSub, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { Kv, KvReader, Limits } from "../src/index.ts"
-import { bytes, del, open, put, range, remove, show, swap, text } from "./Harness.ts"
+import { bytes, del, open, put, range, remove, show, swap, text, turns } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 
 /** `Kv` over a raft node that commits at once and counts its calls. */
@@ -271,6 +271,8 @@ describe("Kv", () => {
   it.effect("fails with Stopped when the member cannot read its state", () =>
     Effect.gen(function*() {
       const { kv, storage } = yield* openKv()
+      yield* kv.write([put("a", "1")], { timeoutMillis })
+      yield* turns(20)
       storage.rows.set("Ka", Uint8Array.of(255))
       assert.strictEqual((yield* Effect.flip(kv.read([range("a")], stale))).reason, "Stopped")
     }))
@@ -300,14 +302,16 @@ describe("Kv", () => {
       yield* kv.write([put("a", value), put("b", "1")], { timeoutMillis })
       const fits = Math.floor(Limits.readBytesMax / Limits.valueBytesMax)
       const ops = [...Array.from({ length: fits + 2 }, () => range("a")), range("none")]
-      for (const more of [[], [range("b", "c")]]) {
-        const results = yield* kv.read([...ops, ...more], stale)
-        const reasons = results.map((result) => result._tag === "Invalid" ? result.reason : result.kvs.length)
-        const refused = Array.from({ length: results.length - fits }, () => "AnswerTooLarge")
-        // A key that does not exist takes no room.
-        if (more.length === 0) refused.splice(2, 1, 0 as never)
-        assert.deepStrictEqual(reasons, [...Array.from({ length: fits }, () => 1), ...refused])
-      }
+      const results = yield* kv.read([...ops, range("b", "c")], stale)
+      const reasons = results.map((result) => result._tag === "Invalid" ? result.reason : result.kvs.length)
+      // A key that does not exist takes no room, and small results fit behind those that were left out.
+      assert.deepStrictEqual(reasons, [
+        ...Array.from({ length: fits }, () => 1),
+        "AnswerTooLarge",
+        "AnswerTooLarge",
+        0,
+        1
+      ])
       storage.gate.openUnsafe()
     }))
 

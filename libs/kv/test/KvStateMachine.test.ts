@@ -1,4 +1,3 @@
-import { MemoryStorage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option, Scope } from "effect"
 import * as Command from "../src/command/Command.ts"
@@ -172,41 +171,6 @@ describe("changes", () => {
       assert.strictEqual(yield* kv.show(range("k", "l")), `k0=new@${count + 3}/${count + 3}/1`)
     }))
 
-  it.effect(
-    "a delete of too many keys changes nothing, and one of the largest number succeeds",
-    () =>
-      Effect.gen(function*() {
-        const storage = yield* MemoryStorage.makeOf(MemoryStorage.makeMedium())
-        let scans = 0
-        const kv = yield* open({
-          ...storage,
-          scan: (range) =>
-            Effect.suspend(() => {
-              scans++
-              return storage.scan(range)
-            })
-        })
-        scans = 0
-        const ops: Array<Kv.WriteOp> = []
-        for (let i = 0; i <= Limits.deleteKeysMax; i++) ops.push(put(`k${i}`, ""))
-        yield* kv.apply(ops)
-        const refused = { _tag: "Invalid", reason: "RangeTooLarge" } as const
-        const [result] = yield* kv.apply([del("k", "l")])
-        assert.deepInclude(result, refused)
-        const scansOfOne = scans
-        for (const result of yield* kv.apply([del("k", "l"), del("j", "\0"), del("k", "l")])) {
-          assert.deepInclude(result, refused)
-        }
-        assert.strictEqual(scans, 2 * scansOfOne, "the later ones find too many keys in memory")
-        assert.deepStrictEqual(yield* kv.apply([del("k0"), del("k", "l")]), [
-          { _tag: "Delete", revision: Limits.deleteKeysMax + 3, deleted: 1 },
-          { _tag: "Delete", revision: Limits.deleteKeysMax + 4, deleted: Limits.deleteKeysMax }
-        ])
-        assert.strictEqual(yield* kv.show(range("k", "\0")), "")
-      }),
-    60_000
-  )
-
   it.effect("keys and values are returned byte for byte", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
@@ -229,21 +193,6 @@ describe("changes", () => {
         yield* check(kv)
       }))
       yield* check(yield* open(storage))
-    }))
-})
-
-describe("a batch", () => {
-  it.effect("may have as many deletes of ranges as the limit, and any number of other commands", () =>
-    Effect.gen(function*() {
-      const { machine } = yield* open(new MapStorage())
-      const share = (op: Kv.WriteOp) => machine.batchShare!(Command.encode(op), 0)
-      for (const range of [del("a", "b"), del("a", "\0"), del("b", "a")]) {
-        assert.isAtMost(share(range) * Limits.batchRangeDeletesMax, 1)
-        assert.isAbove(share(range) * (Limits.batchRangeDeletesMax + 1), 1)
-      }
-      for (const other of [del("a"), put("a", "b"), swap("a", "b", 1), remove("a", 1)]) {
-        assert.strictEqual(share(other), 0)
-      }
     }))
 })
 
@@ -396,16 +345,15 @@ describe("opening", () => {
       assert.strictEqual((yield* Effect.flip(kv.apply([del("a", "b")]))).reason, "Corrupt")
     }))
 
-  it.effect("a missing or wrong current row is reported as corrupt when its value is needed", () =>
+  it.effect("a value comes from the history if its current row is missing or wrong", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
       const kv = yield* open(storage)
-      yield* kv.apply([put("a", "1"), put("b", "1")])
+      yield* kv.apply([put("a", "1"), put("b", "2")])
       yield* kv.machine.flush
       storage.rows.set("Ka", storage.rows.get("Kb")!)
       storage.rows.delete("Kb")
-      for (const key of ["a", "b"]) {
-        assert.strictEqual((yield* Effect.flip(kv.apply([swap(key, "2", 1)]))).reason, "Corrupt")
-      }
+      const results = yield* kv.apply([swap("a", "3", 1), swap("b", "3", 1)])
+      assert.deepStrictEqual(results.map((result) => foundBy(result)[0]), ["1", "2"])
     }))
 })

@@ -14,10 +14,10 @@ describe("against a model", () => {
           const dice = new Dice(seed)
           const storage = new MapStorage()
           const raisedAt = dice.roll(400)
-          const packedBytesMax = dice.pick([0, Limits.packedBytesMax])
+          const indexBytesMax = dice.pick([0, Limits.indexBytesMax])
           const kv = yield* open(storage, {
             cacheBytesMax,
-            packedBytesMax,
+            indexBytesMax,
             level: (index) => index < raisedAt ? 1 : 2
           })
           yield* Effect.addFinalizer(() => Effect.sync(() => storage.gate.openUnsafe()))
@@ -43,7 +43,7 @@ describe("against a model", () => {
         const raisedAt = dice.roll(400)
         const kv = yield* open(storage, {
           cacheBytesMax: dice.pick([3000, Limits.cacheBytesMax]),
-          packedBytesMax: dice.pick([0, Limits.packedBytesMax]),
+          indexBytesMax: dice.pick([0, Limits.indexBytesMax]),
           level: (index) => index < raisedAt ? 1 : 2
         })
         const model = new Model()
@@ -92,7 +92,7 @@ describe("against a model", () => {
   it.effect("a read during running batches returns one revision of all keys", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
-      const kv = yield* open(storage, { cacheBytesMax: 2000, packedBytesMax: 0 })
+      const kv = yield* open(storage, { cacheBytesMax: 2000, indexBytesMax: 0 })
       // Every batch puts all four keys, so a result that mixes two batches has different values.
       const keys = ["a", "b", "c", "d"]
       yield* kv.apply(keys.map((key) => put(key, "")))

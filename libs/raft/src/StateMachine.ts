@@ -36,7 +36,7 @@ export interface RecordChange {
  */
 export interface RaftMeta {
   readonly head: Uint8Array
-  /** The cluster's level after this batch. A state machine may store newer formats from then on. */
+  /** The cluster's level at all commands of this batch. A state machine may use newer formats and rules from then on. */
   readonly level?: number
   /** The changed records, such as the answers to client sessions. Call it once, with the results of the commands. */
   readonly changes: (results: ReadonlyArray<Uint8Array>) => ReadonlyArray<RecordChange>
@@ -95,11 +95,12 @@ export class StateMachine extends Context.Service<StateMachine, {
   /**
    * Optional: the share of a batch that a command takes, from 0 to 1. A batch ends before the command that brings the
    * sum above 1. Use it for commands that need much memory in `apply`, so that thousands of them are not applied at
-   * once. The command is in `data` from `start` on, and may be any bytes; the result may depend on nothing else. Raft
+   * once. The command is in `data` from `start` on, and may be any bytes. `index` is that of its entry. Raft asks for the
+   * commands of the next batch in order, so the result may depend on the state and on the calls since the last `apply`. Raft
    * calls this for every command, so it has to be fast. Without it, only the number and the bytes of the entries limit
    * a batch (`Limits.applyEntriesMax`, `Limits.applyBytesMax`).
    */
-  readonly batchShare?: (data: Uint8Array, start: number) => number
+  readonly batchShare?: (data: Uint8Array, start: number, index?: number) => number
 
   /**
    * Makes everything applied so far durable. The log may then be truncated up to the index that was applied when the

@@ -51,6 +51,7 @@ const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage) {
   const now = yield* Monotonic.reader
   const first = yield* cleanedRevision(store)
   while (true) {
+    while (store.isReadBefore(store.meta.compactedRevision)) yield* Effect.sleep(Limits.cleaningWaitMillis)
     const begun = now()
     const removed = yield* store.exclusive(step(store, first))
     if (removed === undefined) break
@@ -84,14 +85,20 @@ const step = Effect.fnUntraced(function*(store: Store, first: number) {
   const { compactedRevision } = store.meta
   const begin = yield* cleanedRevision(store)
   if (begin >= compactedRevision) return undefined
+  if (store.isReadBefore(compactedRevision)) return 0
   // The last changes before the compaction may not be stored yet.
   yield* store.settled
-  const { dead, end, replaced } = yield* examine(store.storage, begin, compactedRevision)
-  let removed = yield* removeKeys(store, dead)
-  // What a change points to is removed before it or together with it, so that it is found again after a crash.
-  const rows = Array.from(replaced).sort(([a], [b]) => a.slice(1) < b.slice(1) ? -1 : 1)
-  for (let start = 0; start < rows.length; start += Limits.cleaningRowsMax) {
-    removed += yield* removeChanges(store, rows.slice(start, start + Limits.cleaningRowsMax), first)
+  let removed = 0
+  let end = begin
+  for (let from: Uint8Array | undefined = yield* rowWith(store.storage, begin); from !== undefined;) {
+    const found: Found = yield* examine(store.storage, from, begin, compactedRevision)
+    removed += yield* removeKeys(store, found.dead)
+    // What a change points to is removed before it or together with it, so that it is found again after a crash.
+    const rows = Array.from(found.replaced).sort(([a], [b]) => a.slice(1) < b.slice(1) ? -1 : 1)
+    for (let start = 0; start < rows.length; start += Limits.cleaningRowsMax) {
+      removed += yield* removeChanges(store, rows.slice(start, start + Limits.cleaningRowsMax), first)
+    }
+    ;({ end, rest: from } = found)
   }
   const cursor = new Uint8Array(8)
   putUint64(cursor, 0, end)
@@ -107,9 +114,16 @@ interface Found {
   readonly dead: ReadonlyMap<string, number>
   /** All changes before this revision were examined. */
   readonly end: number
+  /** Where the step goes on, if it is within a revision that is too large to examine at once. */
+  readonly rest?: Uint8Array
 }
 
-const examine = Effect.fnUntraced(function*(reader: Storage.Reader, begin: number, compactedRevision: number) {
+const examine = Effect.fnUntraced(function*(
+  reader: Storage.Reader,
+  start: Uint8Array,
+  begin: number,
+  compactedRevision: number
+): Effect.fn.Return<Found, StateMachine.StateMachineError> {
   const replaced = new Map<string, Set<number>>()
   const dead = new Map<string, number>()
   const remove = (place: Layout.Place) => {
@@ -118,7 +132,7 @@ const examine = Effect.fnUntraced(function*(reader: Storage.Reader, begin: numbe
     const indexes = replaced.get(row) ?? new Set()
     replaced.set(row, indexes.add(Layout.indexOf(place)))
   }
-  let from = yield* rowWith(reader, begin)
+  let from = start
   let end = compactedRevision
   let bytes = 0
   while (true) {
@@ -154,9 +168,9 @@ const examine = Effect.fnUntraced(function*(reader: Storage.Reader, begin: numbe
       break
     }
     from = KeyBounds.successor(last.key)
+    if (isLong) return { replaced, dead, end: begin, rest: from }
   }
-  const found: Found = { replaced, dead, end: Math.max(end, begin) }
-  return found
+  return { replaced, dead, end: Math.max(end, begin) }
 })
 
 /**
@@ -200,7 +214,7 @@ const removeChanges = Effect.fnUntraced(function*(
 const removeKeys = (store: Store, dead: ReadonlyMap<string, number>): Bytes => {
   const keys = Array.from(dead.keys())
   return store.reading(Effect.gen(function*() {
-    const { confirmed } = store
+    const { behind: { confirmed }, index } = store.rows
     const writes: Array<Storage.Write> = []
     let bytes = 0
     const rows: Array<Uint8Array | undefined> = []
@@ -213,6 +227,7 @@ const removeKeys = (store: Store, dead: ReadonlyMap<string, number>): Bytes => {
       const isDead = row !== undefined && !CurrentRow.exists(row) && row.main === dead.get(key)
       if (isDead && AppliedBatches.find(confirmed, key) === undefined) {
         writes.push({ _tag: "Delete", key: Layout.currentKey(key) })
+        index.removeTombstone(key, row.main)
         bytes += key.length + rows[at]!.length
       }
     }

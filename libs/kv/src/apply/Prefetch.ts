@@ -5,12 +5,8 @@
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Scope } from "effect"
-import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
-import * as CurrentRow from "../format/CurrentRow.ts"
-import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
 import type { Store } from "./Store.ts"
-import { corrupt, fromStorage } from "../format/StoreFailure.ts"
 
 /** Begins to load the rows of the keys, unless they are too many. */
 export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
@@ -33,20 +29,11 @@ const load = (
   store: Store,
   keys: ReadonlyArray<string>
 ): Effect.Effect<void, StateMachine.StateMachineError> | undefined => {
-  const { confirmed, replacements } = store
-  const names = keys.filter((name) =>
-    store.cache.get(name) === undefined && AppliedBatches.find(confirmed, name) === undefined
-  )
+  const { rows } = store
+  const names = keys.filter((key) => !rows.index.pageOf(key).isLoaded && rows.find(key) === undefined)
   if (names.length === 0 || store.replacing || store.failure !== undefined) return undefined
-  const { generation } = store.cache
-  return Effect.flatMap(fromStorage(store.storage.getMany(names.map(Layout.currentKey))), (found) => {
-    if (store.replacing || store.replacements !== replacements) return Effect.void
-    for (const [at, name] of names.entries()) {
-      const bytes = found[at]
-      const row = bytes === undefined ? CurrentRow.absent : CurrentRow.decode(bytes)
-      if (row === undefined) return Effect.fail(corrupt("a current row cannot be read"))
-      store.remember(name, row, generation, false)
-    }
-    return Effect.void
-  })
+  return store.reading(Effect.gen(function*() {
+    const remember = rows.cacheSince(rows.behind.confirmed)
+    for (const [at, row] of (yield* rows.stored(names)).entries()) remember(names[at]!, row)
+  }))
 }

@@ -6,35 +6,37 @@ import type { Entry, StateMachine } from "@dkv/raft"
 import { Storage } from "@dkv/storage"
 import { KeyBounds, Signal } from "@dkv/protocol"
 import { Duration, Effect, Exit, Latch, Option, type Scope, Semaphore } from "effect"
-import * as Access from "../users/Access.ts"
 import { Arena } from "../format/Arena.ts"
-import { getUint64, toText } from "../format/Bytes.ts"
-import { BatchApplier } from "./BatchApplier.ts"
-import * as CurrentRow from "../format/CurrentRow.ts"
-import * as HistoryRecord from "../format/HistoryRecord.ts"
-import * as HistoryRow from "../format/HistoryRow.ts"
+import { getUint64 } from "../format/Bytes.ts"
 import * as Layout from "../format/Layout.ts"
+import * as Pages from "../format/Pages.ts"
+import { corrupt, type Failure, foreign, fromStorage } from "../format/StoreFailure.ts"
+import * as StoreMeta from "../format/StoreMeta.ts"
+import { KeyIndex } from "../keyindex/KeyIndex.ts"
 import { LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
-import type { RangeNeed, ValueNeed } from "./Need.ts"
-import * as Pages from "../format/Pages.ts"
 import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
-import { Cached, RowCache } from "../mvcc/RowCache.ts"
-import { type Failure, corrupt, foreign, fromStorage, nameOf } from "../format/StoreFailure.ts"
-import { SmallRanges } from "../mvcc/SmallRanges.ts"
-import * as StoreMeta from "../format/StoreMeta.ts"
-import type { Small } from "../command/TransactionKeys.ts"
-import { leaveOut, RunFinder, TombstoneRuns } from "../mvcc/TombstoneRuns.ts"
-import { endOfKeys, type Range } from "../format/KeyRange.ts"
+import * as IndexLoader from "../mvcc/IndexLoader.ts"
 import * as MetadataRows from "../mvcc/MetadataRows.ts"
-import { WatchHub } from "../watch/WatchHub.ts"
+import { RowCache } from "../mvcc/RowCache.ts"
+import { Rows, type Work } from "../mvcc/Rows.ts"
 import { WriteBehind } from "../mvcc/WriteBehind.ts"
+import * as Access from "../users/Access.ts"
+import { WatchHub } from "../watch/WatchHub.ts"
+import { BatchApplier } from "./BatchApplier.ts"
+import { BatchPlanner } from "./BatchPlanner.ts"
+import { Draft } from "./Draft.ts"
+import * as Removal from "./Removal.ts"
 
 export interface Options {
   /** Rows kept in memory, in bytes. Default `Limits.cacheBytesMax`. */
   readonly cacheBytesMax?: number
-  /** Rows kept in memory without their values, in bytes, besides those; 0 for none. Default `Limits.packedBytesMax`. */
+  /** The index of the keys, in bytes. Default `Limits.indexBytesMax`. */
+  readonly indexBytesMax?: number
+  /** @deprecated Use `indexBytesMax`. */
   readonly packedBytesMax?: number
+  /** A delete of more keys is stored in slices. Default `Limits.batchRowsMax`. */
+  readonly removalKeysMax?: number
   /**
    * How long applied changes wait so that more can be written together; 0 for no wait. Default `Limits.lingerMillis`.
    */
@@ -45,18 +47,14 @@ export interface Options {
 
 export class Store {
   readonly storage: Storage.Storage["Service"]
-  readonly cache: RowCache
+  readonly rows: Rows
   /**
-   * Open except while the whole state is being replaced, and after that until it is as new as before; then `replacing`
-   * is true.
+   * Open except during the slices of a removal, while the whole state is being replaced, and after that until it is as
+   * new as before; then `replacing` is true.
    */
   readonly readable = Latch.makeUnsafe(true)
   replacing = false
   meta: StoreMeta.StoreMeta = StoreMeta.initial
-  /**
-   * How often the whole state was replaced. Data that was read before and after a replacement do not belong together.
-   */
-  replacements = 0
 
   /** Raised when there may be old revisions to remove. */
   readonly compacted = new Signal()
@@ -67,24 +65,17 @@ export class Store {
   /** Users, roles and logins, as of the last batch. */
   access: Access.Access = Access.initial
 
-  /** Ranges without existing keys, as of the last batch. */
-  readonly tombstones = new TombstoneRuns()
-
-  /** The keys of ranges that commands have read, as of the last batch. */
-  readonly smallRanges = new SmallRanges()
-
-  /** What commands may read without holding many rows in memory. */
-  readonly small: Small = {
-    range: (from, to) => this.smallRanges.get(from, to)?.size,
-    lease: (id) => {
-      const keys = this.leases.get(id)?.keys.size ?? 0
-      return keys <= Limits.smallRangeKeysMax ? keys : undefined
-    }
-  }
-
   readonly behind: WriteBehind
-  private readonly arena = new Arena()
-  private batches = 0
+  readonly planner: BatchPlanner
+  readonly arena = new Arena()
+  readonly removalKeysMax: number
+  /** What the last command has left to delete. */
+  private removal: Removal.Removal | undefined
+  private removalFailure: Failure | undefined
+  /** Raised when the index is empty. */
+  private readonly cleared = new Signal()
+  /** The number of running reads, by the compacted revision at their start. */
+  private readonly reads = new Map<number, number>()
   /** The highest revision that a read may have shown. */
   private shownRevision = 0
 
@@ -92,31 +83,20 @@ export class Store {
     this.storage = storage
     const lingerMillis = options.linger === undefined ? options.lingerMillis : Duration.toMillis(options.linger)
     this.behind = new WriteBehind(storage, scope, lingerMillis)
-    this.cache = new RowCache(options.cacheBytesMax, options.packedBytesMax)
+    const index = new KeyIndex(options.indexBytesMax ?? options.packedBytesMax)
+    this.rows = new Rows(storage, this.behind, index, new RowCache(options.cacheBytesMax))
+    this.removalKeysMax = options.removalKeysMax ?? Limits.batchRowsMax
+    this.planner = new BatchPlanner(index, this.leases, this.removalKeysMax)
   }
 
   /** Why the store must not be used any more. */
   get failure(): Failure | undefined {
-    return this.behind.failure
+    return this.behind.failure ?? this.removalFailure
   }
 
-  /** The last stored batch. The ones after it are not yet stored. */
-  get confirmed(): AppliedBatches.Batch {
-    return this.behind.confirmed
-  }
-
-  /** The last applied batch. */
-  get latest(): AppliedBatches.Batch {
-    return this.behind.last
-  }
-
-  /**
-   * Stores the ranges in which a read has found no keys, unless keys were put there since the read took `latest` and
-   * `replacements`.
-   */
-  noteTombstones(runs: ReadonlyArray<Range>, latest: AppliedBatches.Batch, replacements: number): void {
-    if (this.replacing || this.replacements !== replacements) return
-    for (const run of runs) if (!AppliedBatches.putsIn(latest, run.from, run.to)) this.tombstones.add(run)
+  /** How often the whole state was replaced. */
+  get replacements(): number {
+    return this.rows.replacements
   }
 
   /** Runs an effect while the whole state is not being replaced. */
@@ -135,9 +115,27 @@ export class Store {
     )
   }
 
-  /** Runs a read that takes `confirmed` and then looks at the batches after it. */
+  /**
+   * Runs a read. Until it ends, it can follow the applied batches from any one that it has seen, and the revisions that are
+   * not compacted now stay in the storage.
+   */
   reading<A, E>(read: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return this.behind.reading(read)
+    const count = (revision: number, change: number): number => {
+      const reads = (this.reads.get(revision) ?? 0) + change
+      if (reads === 0) this.reads.delete(revision)
+      else this.reads.set(revision, reads)
+      return revision
+    }
+    return Effect.acquireUseRelease(
+      Effect.sync(() => count(this.meta.compactedRevision, 1)),
+      () => this.behind.reading(read),
+      (revision) => Effect.sync(() => count(revision, -1))
+    )
+  }
+
+  /** Whether a read may still need revisions before this one. */
+  isReadBefore(revision: number): boolean {
+    return this.reads.keys().some((begun) => begun < revision)
   }
 
   /** Completes when everything applied before the call is stored. */
@@ -145,30 +143,30 @@ export class Store {
     return this.behind.settled
   }
 
+  /** A view of the storage with everything that was applied before the call, and with no part of a revision. */
+  readonly snapshot: Effect.Effect<Storage.Reader, Failure, Scope.Scope> = Effect.gen({ self: this }, function*() {
+    while (true) {
+      if (this.removal !== undefined) yield* Effect.andThen(this.readable.await, this.check)
+      yield* this.settled
+      const reader = yield* fromStorage(this.storage.snapshot)
+      if (Option.isNone(yield* fromStorage(reader.get(Removal.rowKey)))) return reader
+    }
+  })
+
   /** Fails if the store has failed. */
   readonly check: Effect.Effect<void, Failure> = Effect.suspend(() =>
     this.failure === undefined ? Effect.void : Effect.fail(this.failure)
   )
 
-  /** The row of `key` as of the last batch, if it is in memory. */
-  lookup(key: string): CurrentRow.CurrentRow | undefined {
-    const cached = this.cache.get(key)
-    if (cached !== undefined) cached.wanted = true
-    const row = cached?.row
-    return row === undefined || row.value === undefined ? AppliedBatches.find(this.confirmed, key) ?? row : row
-  }
-
-  /**
-   * Caches a row, or its value, that was read from the storage. `generation` is the value of `cache.generation` before
-   * the read. If the key has changed since, the newer row is still in the cache. If the cache has dropped too much to
-   * be sure of that, the row is not cached. `isWanted` is whether its value is worth keeping.
-   */
-  remember(key: string, row: CurrentRow.CurrentRow, generation: number, isWanted = true): void {
-    if (this.cache.generation > generation + 1) return
-    const cached = this.cache.get(key) ?? new Cached(key, row)
-    if (isWanted) cached.wanted = true
-    if (cached.row.main === row.main && cached.row.sub === row.sub) this.cache.set(cached, row)
-  }
+  /** Loads the index in the background, after the start and after each replacement. */
+  readonly fillIndex: Effect.Effect<never> = Effect.forever(Effect.suspend(() =>
+    IndexLoader.fillAll(this.rows).pipe(
+      Effect.catch(({ message }) =>
+        this.replacing ? Effect.void : Effect.logWarning(`the index of the keys could not be loaded: ${message}`)
+      ),
+      Effect.andThen(this.cleared.wait)
+    )
+  ))
 
   /** Reads the metadata row. The store must not be in use. */
   readonly load: Effect.Effect<void, Failure> = Effect.suspend(() =>
@@ -177,10 +175,17 @@ export class Store {
         return Effect.fail(foreign(meta.layoutVersion, Layout.layoutVersion))
       }
       this.meta = meta
+      this.rows.revision = meta.revision
       if (meta.compactedRevision > 0) this.compacted.raise()
-      return Effect.andThen(this.loadLeases, this.loadAccess)
+      return Effect.all([this.loadLeases, this.loadAccess, this.loadRemoval], { discard: true })
     })
   )
+
+  private readonly loadRemoval: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {
+    const row = yield* fromStorage(this.storage.get(Removal.rowKey))
+    this.removal = Option.isNone(row) ? undefined : Removal.decode(row.value)
+    if (Option.isSome(row) && this.removal === undefined) return yield* corrupt("the row of a delete cannot be read")
+  })
 
   private readonly loadAccess: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {
     const rows: Array<Storage.Row> = []
@@ -233,184 +238,109 @@ export class Store {
       if (this.behind.pendingBytes > Limits.pendingBytesMax) {
         return Effect.flatMap(this.settled, () => this.apply(commands, raft))
       }
-      const pass = new BatchApplier(
-        commands,
-        ++this.batches,
-        this.meta,
-        this.leases,
-        this.access,
-        this.smallRanges,
-        this.arena
-      )
-      const missing = pass.prepare(this.cache, (key) => AppliedBatches.find(this.confirmed, key))
-      return missing.size === 0
-        ? this.run(pass, raft)
-        : Effect.flatMap(this.loadRows(pass, missing), () => this.run(pass, raft))
+      return Effect.onError(Effect.gen(() => this.run(commands, raft)), () => this.discard)
     })
   }
 
-  private run(
-    pass: BatchApplier,
-    raft: StateMachine.RaftMeta
-  ): Effect.Effect<ReadonlyArray<Uint8Array>, Failure> {
-    const need = pass.advance()
-    if (need === undefined) return this.finish(pass, raft)
-    const before = need === "Pause"
-      ? Effect.yieldNow
-      : "cached" in need
-      ? this.loadValue(need)
-      : "keys" in need
-      ? this.loadRows(pass, pass.findAll(need))
-      : this.loadRange(pass, need)
-    return Effect.flatMap(before, () => this.run(pass, raft))
+  private *run(commands: ReadonlyArray<Entry.Entry>, raft: StateMachine.RaftMeta): Work<ReadonlyArray<Uint8Array>> {
+    if (this.removal !== undefined) yield* this.finishRemoval
+    const draft = this.rows.unpublished = new Draft(this, raft.level ?? 1)
+    const applier = new BatchApplier(draft, commands, this.planner.decode)
+    this.planner.reset()
+    const results = yield* applier.run()
+    yield* this.complete(draft, raft, results)
+    if (this.removal !== undefined) yield* this.finishRemoval
+    return results
   }
 
-  private finish(
-    pass: BatchApplier,
-    raft: StateMachine.RaftMeta
-  ): Effect.Effect<ReadonlyArray<Uint8Array>> {
-    const changed = pass.finish()
+  /** Deletes what the last command has left, in slices. After a failure the store is not used any more. */
+  readonly finishRemoval: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {
+    while (this.removal !== undefined) {
+      yield* this.behind.pendingBytes > Limits.pendingBytesMax ? this.settled : Effect.yieldNow
+      const draft = this.rows.unpublished = new Draft(this, Limits.largeRemovalsLevel)
+      yield* Removal.run(draft, this.removal, true, draft.sliceKeys)
+      yield* this.complete(draft, undefined, [])
+    }
+  }).pipe(
+    Effect.onError(() => this.discard),
+    Effect.tapError((failure) =>
+      Effect.sync(() => {
+        this.removalFailure = failure
+        this.reopen()
+      })
+    )
+  )
+
+  private *complete(
+    draft: Draft,
+    raft: StateMachine.RaftMeta | undefined,
+    results: ReadonlyArray<Uint8Array>
+  ): Work<void> {
+    yield* draft.finish()
     // If the caller is interrupted, the batch is applied completely or not at all.
-    return changed === undefined
-      ? Effect.flatMap(Effect.yieldNow, () => this.finish(pass, raft))
-      : Effect.uninterruptible(Effect.suspend(() => this.publish(pass, changed, raft)))
+    yield* Effect.uninterruptible(Effect.suspend(() => this.publish(draft, raft, results)))
   }
+
+  /** Forgets a batch that was not completed. The index has its changes. */
+  private readonly discard: Effect.Effect<void> = Effect.sync(() => {
+    if (this.rows.unpublished === undefined) return
+    this.rows.unpublished = undefined
+    this.rows.index.clear()
+    this.cleared.raise()
+  })
 
   /** Makes all changes of a batch visible at once. */
   private publish(
-    pass: BatchApplier,
-    changed: ReadonlyArray<Cached>,
-    raft: StateMachine.RaftMeta
-  ): Effect.Effect<ReadonlyArray<Uint8Array>> {
-    if (this.tombstones.list.length > 0) {
-      for (const { draft, key, row } of changed) {
-        if (CurrentRow.exists(draft) && !CurrentRow.exists(row)) this.tombstones.created(key)
-      }
-    }
-    for (const { from, keys, to } of pass.learned) this.smallRanges.add(from, to, keys)
-    if (!this.smallRanges.isEmpty) {
-      if (changed.length > Limits.cachedRowsMax) this.smallRanges.clear()
-      else {
-        for (const { draft, key, row } of changed) {
-          const exists = CurrentRow.exists(draft)
-          if (exists !== CurrentRow.exists(row)) this.smallRanges.changed(key, exists)
-        }
-      }
-    }
-    const keys = changed.map((cached) => cached.key)
-    const rows = changed.map((cached) => cached.draft)
-    if (pass.touched.length > Limits.cachedRowsMax) {
-      // Adding them one by one would drop nearly all other rows, and make readers wait.
-      this.cache.clear()
-    } else {
-      for (const cached of pass.touched) {
-        this.cache.set(cached, cached.draft)
-        // Otherwise the draft would keep the command with its value in memory.
-        cached.draft = cached.row
-      }
-    }
-    pass.leases.publish()
-    this.setAccess(pass.access.now)
-    const isCompacted = pass.compactedRevision !== this.meta.compactedRevision
-    this.meta = StoreMeta.after(this.meta, pass, raft.level ?? 1)
-    const { writes } = pass
-    this.watches.publish(writes, this.meta.revision)
-    const metadata: MetadataRows.MetadataRows = { store: this.meta, raft, records: raft.changes(pass.results) }
+    draft: Draft,
+    raft: StateMachine.RaftMeta | undefined,
+    results: ReadonlyArray<Uint8Array>
+  ): Effect.Effect<void> {
+    const { changed, unindexed, writes } = draft
+    const { rows } = this
+    for (const one of draft.loaded) if (one.draft === one.row) rows.cache.set(one.key, one.row)
+    for (const one of changed) rows.cache.changed(one.key, one.draft, unindexed.size === 0 || !unindexed.has(one))
+    rows.unpublished = undefined
+    rows.revision = draft.revision
+    rows.index.trim(draft.revision)
+    draft.leases.publish()
+    this.setAccess(draft.access.now)
+    const isCompacted = draft.compactedRevision !== this.meta.compactedRevision
+    this.meta = StoreMeta.after(this.meta, draft, draft.level)
+    if (draft.removal === undefined && this.removal === undefined) this.watches.publish(writes, this.meta.revision)
+    else this.setRemoval(draft.removal, writes)
+    const metadata: MetadataRows.MetadataRows = { store: this.meta, raft, records: raft?.changes(results) ?? [] }
     let bytes = changed.length * Limits.cacheRowOverheadBytes + MetadataRows.bytes
-    for (const result of pass.results) bytes += result.length
+    for (const result of results) bytes += result.length
     for (const write of writes) if (write._tag === "Put") bytes += write.key.length + write.value.length
-    const appended = this.behind.append(AppliedBatches.make(keys, rows, writes, metadata, bytes))
+    const keys = changed.map(({ key }) => key)
+    const appended = this.behind.append(
+      AppliedBatches.make(keys, changed.map((one) => one.draft), writes, metadata, bytes)
+    )
     if (this.replacing) this.reopen()
     if (isCompacted) this.compacted.raise()
-    return Effect.as(appended, pass.results)
+    return appended
   }
 
-  /** Loads rows from the storage, in bulk. No pending batch may have these keys. */
-  private readonly loadRows = Effect.fnUntraced({ self: this }, function*(
-    pass: BatchApplier,
-    missing: ReadonlySet<Cached>
-  ) {
-    const all = Array.from(missing)
-    for (let start = 0; start < all.length; start += Limits.bulkKeysMax) {
-      const part = all.slice(start, start + Limits.bulkKeysMax)
-      const found = yield* fromStorage(this.storage.getMany(part.map((cached) => Layout.currentKey(cached.key))))
-      for (let i = 0; i < part.length; i++) {
-        const bytes = found[i]
-        const row = bytes === undefined ? CurrentRow.absent : CurrentRow.decode(bytes)
-        if (row === undefined || !pass.load(part[i]!, row)) return yield* corrupt("a current row cannot be read")
-      }
+  /** Reads that are under way begin again after the last slice, and watches get its revision from the history. */
+  private setRemoval(removal: Removal.Removal | undefined, writes: Array<Storage.Write>): void {
+    const key = Removal.rowKey
+    writes.push(removal === undefined ? { _tag: "Delete", key } : { _tag: "Put", key, value: Removal.encode(removal) })
+    if (this.removal === undefined) {
+      this.close()
+      this.rows.replacements++
     }
-  })
+    this.removal = removal
+    if (removal === undefined) this.watches.replaced(this.meta.revision)
+  }
 
-  /**
-   * Adds the rows of a range to the pass. Rows that are not yet stored come first, since they are newer than those of
-   * the storage.
-   */
-  private readonly loadRange = Effect.fnUntraced({ self: this }, function*(
-    pass: BatchApplier,
-    need: RangeNeed
-  ) {
-    const { from, to } = need
-    const known = this.smallRanges.get(from, to)
-    if (known !== undefined) {
-      const missing = pass.findAll({ keys: [...known] })
-      if (missing.size > 0) yield* this.loadRows(pass, missing)
-      return pass.completeRange(need)
-    }
-    const pending = AppliedBatches.range(this.confirmed, from, to)
-    for (const [key, row] of pending) if (pass.draftOf(key) === undefined) pass.addRow(key, row)
-    let rest: Range = { from, to: to ?? endOfKeys }
-    const runs = new RunFinder(rest, false)
-    let live = 0
-    // As they were before this batch.
-    const keys = new Set<string>()
-    for (const [key, row] of pending) if (CurrentRow.exists(row)) keys.add(key)
-    while (true) {
-      rest = leaveOut(this.tombstones.list, rest, false)
-      if (rest.from >= rest.to) break
-      const page = yield* Pages.readKeys(this.storage, rest, false)
-      for (const { key: bytes, value } of page.rows) {
-        const key = toText(bytes, 1, bytes.length)
-        const used = pass.met(key)
-        const before = used?.row ?? CurrentRow.decode(value)
-        if (before === undefined) return yield* corrupt("a current row cannot be read")
-        if (CurrentRow.exists(before) && keys.size <= Limits.smallRangeKeysMax) keys.add(key)
-        const row = used?.draft ?? before
-        if (CurrentRow.exists(row)) {
-          if (used === undefined) pass.addRow(key, row)
-          live++
-        }
-        // A key that this batch has deleted still exists for readers until the batch is complete.
-        if (used !== undefined || CurrentRow.exists(row)) runs.exists(key)
-        else runs.tombstone(key)
-      }
-      if (page.complete || live > Limits.deleteKeysMax) break
-      rest = page.rest
-    }
-    for (const run of runs.end()) {
-      const isFree = ([key, row]: readonly [string, CurrentRow.CurrentRow]) =>
-        !CurrentRow.exists(row) || key < run.from || key >= run.to
-      if (pending.every(isFree)) this.tombstones.add(run)
-    }
-    if (live <= Limits.smallRangeKeysMax) pass.learned.push({ from, to, keys })
-    pass.completeRange(need)
-  })
-
-  private readonly loadValue = Effect.fnUntraced({ self: this }, function*(need: ValueNeed) {
-    const { key } = need.cached
-    const pending = AppliedBatches.find(this.confirmed, key)
-    if (pending !== undefined) need.row = pending
-    else if (CurrentRow.lacksInline(need.row)) {
-      const bytes = yield* fromStorage(this.storage.get(Layout.currentKey(key)))
-      const row = Option.isNone(bytes) ? undefined : CurrentRow.decode(bytes.value)
-      if (row === undefined) return yield* corrupt("a current row cannot be read")
-      need.row = row
-    } else [need.row] = (yield* loadValues(this.storage, [need.row], () => key)) as [CurrentRow.CurrentRow]
-  })
+  private close(): void {
+    this.replacing = true
+    this.readable.closeUnsafe()
+  }
 
   /** Lets reads continue, unless they would see an older state than a read before. */
   private reopen(): void {
-    if (this.failure === undefined && this.meta.revision < this.shownRevision) return
+    if (this.failure === undefined && (this.removal !== undefined || this.meta.revision < this.shownRevision)) return
     this.replacing = false
     this.readable.openUnsafe()
   }
@@ -421,9 +351,8 @@ export class Store {
    */
   replace(commit: Effect.Effect<void, Failure>): Effect.Effect<void, Failure> {
     return this.exclusive(Effect.uninterruptible(Effect.suspend(() => {
-      this.replacing = true
+      this.close()
       this.shownRevision = Math.max(this.shownRevision, this.meta.revision)
-      this.readable.closeUnsafe()
       return Effect.onExit(Effect.andThen(commit, this.load), (exit) =>
         Effect.sync(() => {
           this.behind.failure = Exit.isSuccess(exit)
@@ -432,15 +361,13 @@ export class Store {
               Exit.findErrorOption(exit),
               () => corrupt("the replacement of the state was interrupted")
             )
-          this.cache.clear()
-          this.tombstones.clear()
-          this.smallRanges.clear()
-          this.behind.reset()
-          this.replacements++
-          this.watches.replaced(this.meta.revision)
+          this.removalFailure = undefined
+          this.rows.clear()
+          this.cleared.raise()
+          if (this.removal === undefined) this.watches.replaced(this.meta.revision)
           this.reopen()
         }))
-    })))
+    }))).pipe(Effect.andThen(this.finishRemoval))
   }
 }
 
@@ -453,56 +380,10 @@ export const storedMeta = (reader: Storage.Reader): Effect.Effect<StoreMeta.Stor
       : Effect.succeed(meta)
   })
 
-/**
- * Returns the rows with their values. Reads values that are not in memory from the history rows with `reader`. If these
- * are damaged, the message has their keys, which `keyAt` returns.
- */
-export const loadValues = Effect.fnUntraced(
-  function*(reader: Storage.Reader, rows: ReadonlyArray<CurrentRow.CurrentRow>, keyAt: (at: number) => string) {
-    const lacking = rows.filter((row) => row.value === undefined)
-    if (lacking.length === 0) return rows
-    const found = yield* fromStorage(reader.getMany(lacking.map((row) => Layout.historyKey(row.chain!)))).pipe(
-      Effect.catchIf(
-        ({ reason }) => reason === "Corrupt",
-        (error) => Effect.flatMap(locate(reader, rows, keyAt, error), Effect.fail)
-      )
-    )
-    let next = 0
-    const complete: Array<CurrentRow.CurrentRow> = []
-    for (const row of rows) {
-      if (row.value !== undefined) {
-        complete.push(row)
-        continue
-      }
-      const history = found[next++]
-      const change = history === undefined ? undefined : HistoryRow.change(history, row.chain!)
-      const record = change === undefined ? undefined : HistoryRecord.decode(change)
-      if (record === undefined) return yield* corrupt(`the value of key ${nameOf(keyAt(complete.length))} is missing`)
-      complete.push(CurrentRow.withValue(row, toText(record.value, 0, record.value.length)))
-    }
-    return complete
-  }
-)
-
-/** Adds the keys whose values cannot be read to the error. */
-const locate = Effect.fnUntraced(function*(
-  reader: Storage.Reader,
-  rows: ReadonlyArray<CurrentRow.CurrentRow>,
-  keyAt: (at: number) => string,
-  error: Failure
-) {
-  const damaged: Array<string> = []
-  for (let i = 0; i < rows.length; i++) {
-    if (rows[i]!.value !== undefined) continue
-    const read = yield* Effect.exit(reader.get(Layout.historyKey(rows[i]!.chain!)))
-    if (Exit.isFailure(read)) damaged.push(nameOf(keyAt(i)))
-  }
-  return damaged.length === 0 ? error : corrupt(`the value of key ${damaged.join(", ")} cannot be read`, error)
-})
-
 /** Opens the state in the given `Storage`. */
 export const make = Effect.fnUntraced(function*(options: Options) {
   const store = new Store(yield* Storage.Storage, yield* Effect.scope, options)
   yield* store.load
+  yield* store.finishRemoval
   return store
 })

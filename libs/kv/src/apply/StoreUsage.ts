@@ -7,13 +7,13 @@ import type { Store } from "./Store.ts"
 
 export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =>
   Effect.map(Metrics.publisher, (publisher) => {
-    const { behind, cache, leases, smallRanges, tombstones, watches } = store
+    const { leases, rows: { behind, cache, index }, watches } = store
     const inUnit = (unit: "bytes" | "items") => (name: string, used: () => number, limit: number): void =>
       Metrics.usage(publisher, unit, name, { used, limit: () => limit })
     const bytes = inUnit("bytes")
     const items = inUnit("items")
     bytes("row_cache", () => cache.bytes, cache.bytesMax)
-    bytes("packed_rows", () => cache.packed.bytes, cache.packed.bytesMax)
+    bytes("key_index", () => index.bytes, index.bytesMax)
     bytes("pending_writes", () => behind.pendingBytes, Limits.pendingBytesMax)
     bytes("recent_changes", () => watches.recent?.bytes ?? 0, Limits.recentChangesBytesMax)
     bytes("published_changes", () => watches.publishedBytes, Limits.publishedBytesMax)
@@ -21,6 +21,4 @@ export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =
     bytes("key_timers", () => leases.timers.bytes, Limits.keyTimersBytesMax)
     items("leases", () => leases.size - leases.timedSize, Limits.leasesMax)
     items("watches", () => watches.watches, Limits.watchesMax)
-    items("small_ranges", () => smallRanges.size, Limits.smallRangesMax)
-    items("tombstone_runs", () => tombstones.list.length, Limits.tombstoneRunsMax)
   })

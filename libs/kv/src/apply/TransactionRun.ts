@@ -1,321 +1,305 @@
-/**
- * Carries out a transaction within a batch of commands. Everything that can refuse it is decided before its first
- * change. It is a generator that yields the rows it needs, and continues when they are in memory.
- */
-import type { Operation } from "@dkv/protocol"
+/** Carries out a transaction within a batch of commands. Everything that can refuse it is decided before its first change. */
+import { Operation } from "@dkv/protocol"
 import { Option } from "effect"
+import * as Outcome from "../command/Outcome.ts"
 import { fromText, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
+import { boundsOf, isEmpty, type Range } from "../format/KeyRange.ts"
 import type { LeaseId } from "../format/LeaseId.ts"
-import * as KeyScan from "../mvcc/KeyScan.ts"
-import type { LeaseDraft } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
-import type { Need } from "./Need.ts"
-import * as Outcome from "../command/Outcome.ts"
-import type { Cached } from "../mvcc/RowCache.ts"
-import { Selection } from "../mvcc/Selection.ts"
+import { meets } from "../mvcc/Conditions.ts"
+import * as RangeScan from "../mvcc/RangeScan.ts"
+import type { Work } from "../mvcc/Rows.ts"
+import * as Selection from "../mvcc/Selection.ts"
+import * as Values from "../mvcc/Values.ts"
+import type { Draft, DraftKey } from "./Draft.ts"
+import * as Removal from "./Removal.ts"
 
-type Run<A> = Generator<Need | "Pause", A>
-
-/** The rows of the batch that the transaction belongs to. */
-export interface Rows {
-  /** Revision of the store after the commands so far. */
-  revision: number
-  readonly leases: LeaseDraft
-  /** Whether the store has no room for puts. */
-  readonly isFull: boolean
-  /** Every key that the batch has used so far. */
-  readonly touched: ReadonlyArray<Cached>
-  /** The row of a key that the batch has used. */
-  readonly met: (key: string) => Cached | undefined
-  /** Whether the rows of the range were loaded for this transaction. */
-  readonly hasRange: (from: string, to: string) => boolean
-  /** Loads the rows of the range for this transaction, if all are in memory. */
-  readonly takeKnown: (from: string, to: string) => boolean
-  readonly isPauseDue: () => boolean
-  /** The existing keys in the range that the batch has used. */
-  readonly liveIn: (from: string, to: string) => Array<Cached>
-  /** Puts a key, as change number `sub` of the present revision. `ofMany` is true if the revision has several. */
-  readonly putAt: (cached: Cached, value: Uint8Array, lease: LeaseId, sub: number, ofMany: boolean) => void
-  readonly removeAt: (cached: Cached, sub: number, ofMany: boolean) => void
-}
+type Put = Extract<Operation.Step, { readonly _tag: "Put" }>
+type Delete = Extract<Operation.Step, { readonly _tag: "Delete" }>
 
 /** The operations of a transaction that its conditions have chosen. */
 interface Chosen {
+  readonly _tag: "Chosen"
   readonly succeeded: boolean
   readonly steps: ReadonlyArray<Exclude<Operation.Step, Operation.Transaction> | Chosen>
 }
 
-/** Returns the outcome. `index` is the log index of the command. */
-export function* run(rows: Rows, transaction: Operation.Transaction, index: number): Run<Uint8Array> {
-  const context = new Context(rows, index)
-  const chosen = yield* context.choose(transaction)
-  yield* context.prepare(chosen)
-  if (context.refusal !== undefined) return context.refusal
-  const result = yield* context.carryOut(chosen)
-  return Outcome.transaction({ ...result, revision: rows.revision })
+/**
+ * Takes the single keys of both branches into the draft, before the batch runs. Asks for the values that it returns if its
+ * conditions come out as they would now.
+ */
+export const prepare = (
+  draft: Draft,
+  { conditions, failure, success }: Operation.Transaction,
+  isLikely = true
+): void => {
+  let succeeds = true
+  for (const condition of conditions) {
+    if (condition.end.length > 0) continue
+    const one = draft.use(nameOf(condition))
+    if (condition.target !== "value") succeeds &&= meets(one.row, condition)
+    else if (isLikely) draft.want(one)
+  }
+  for (const step of success) prepareStep(draft, step, isLikely && succeeds)
+  for (const step of failure) prepareStep(draft, step, isLikely && !succeeds)
 }
 
-class Context {
+const prepareStep = (draft: Draft, step: Operation.Step, isLikely: boolean): void => {
+  if (step._tag === "Transaction") return prepare(draft, step, isLikely)
+  if (!("key" in step) || ("end" in step && step.end.length > 0)) return
+  const one = draft.use(nameOf(step))
+  if (isLikely && Operation.returnsKeys(step)) draft.want(one)
+}
+
+/** Returns the outcome. `index` is the log index of the command, and `isLast` is true if it ends its batch. */
+export function* run(
+  draft: Draft,
+  transaction: Operation.Transaction,
+  index: number,
+  isLast: boolean
+): Work<Uint8Array> {
+  const run = new Run(draft, index, isLast)
+  const chosen = yield* run.choose(transaction)
+  yield* run.check(chosen)
+  if (run.refusal !== undefined) return run.refusal
+  const { results, succeeded } = yield* run.carryOut(chosen)
+  return Outcome.transaction({ _tag: "Transaction", revision: draft.revision, succeeded, results })
+}
+
+const nameOf = ({ key }: { readonly key: Uint8Array }): string => toText(key, 0, key.length)
+
+class Run {
   /** Why the transaction changes nothing. */
   refusal: Uint8Array | undefined
-  private readonly rows: Rows
+  private readonly draft: Draft
+  private readonly index: number
+  private readonly endsBatch: boolean
+  /** The last operation that was chosen. */
+  private last: Operation.Step | undefined
   /** The keys that it will change, and how many it has changed. */
   private changes = 0
   private changed = 0
-  /** The keys in the ranges that were loaded. */
-  private loaded = 0
+  /** Its ranges that are not part of an earlier one. */
+  private ranges: Array<Range> | undefined
+  /** The keys that count against `Limits.deleteKeysMax`. */
+  private limitedKeys = 0
   /** The bytes of keys and values that the result may still have. */
   private left = Limits.transactionAnswerBytesMax
-  /** The sizes of the values that were put before the present operation, by key. */
-  private readonly puts = new Map<string, number>()
+  /** The puts before the present operation. */
+  private readonly puts: Array<readonly [DraftKey, Put]> = []
   /** The leases that the operations before the present one begin or end. */
-  private readonly leases = new Map<LeaseId, boolean>()
-  private readonly index: number
+  private leases: Map<LeaseId, boolean> | undefined
 
-  constructor(rows: Rows, index: number) {
-    this.rows = rows
+  constructor(draft: Draft, index: number, endsBatch: boolean) {
+    this.endsBatch = endsBatch
+    this.draft = draft
     this.index = index
   }
 
   /** Checks all conditions, before the first change. */
-  *choose(transaction: Operation.Transaction): Run<Chosen> {
+  *choose(transaction: Operation.Transaction): Work<Chosen> {
     let succeeded = true
     for (const condition of transaction.conditions) {
-      if (succeeded && !(yield* this.holds(condition))) succeeded = false
+      const isSimple = condition.end.length === 0 && condition.target !== "value"
+      succeeded &&= isSimple ? meets(this.keyOf(condition).draft, condition) : yield* this.holds(condition)
     }
     const steps: Array<Chosen["steps"][number]> = []
     for (const step of succeeded ? transaction.success : transaction.failure) {
-      steps.push(step._tag === "Transaction" ? yield* this.choose(step) : step)
+      steps.push(step._tag === "Transaction" ? yield* this.choose(step) : this.last = step)
     }
-    return { succeeded, steps }
+    return { _tag: "Chosen", succeeded, steps }
   }
 
-  private *holds(condition: Operation.Condition): Run<boolean> {
-    const found = yield* this.rowsOf(condition)
-    if (found.length === 0) return meets(CurrentRow.absent, condition)
-    for (const cached of found) {
-      const row = condition.target === "value" ? yield* this.whole(cached) : cached.draft
-      if (!meets(row, condition)) return false
+  private *holds(condition: Operation.Condition): Work<boolean> {
+    if (condition.end.length === 0) return meets(yield* this.draft.whole(this.keyOf(condition)), condition)
+    const range = boundsOf(condition)
+    if (!this.draft.hasLargeRemovals) yield* this.limitRange(range)
+    let holds: boolean | undefined
+    if (this.refusal === undefined) {
+      yield* this.draft.each(range, ({ row }) => holds = meets(row, condition), condition.target === "value")
     }
-    return true
+    return holds ?? meets(CurrentRow.absent, condition)
   }
 
-  /** The existing keys in the range of an operation, in any order: to sort them costs more than most transactions. */
-  private *rowsOf(range: { readonly key: Uint8Array; readonly end: Uint8Array }): Run<Array<Cached>> {
-    const { from, to } = KeyScan.boundsOf(range)
-    if (range.end.length === 0) {
-      const cached = this.rows.met(from)!
-      return CurrentRow.exists(cached.draft) ? [cached] : []
-    }
-    if (from >= to || this.refusal !== undefined) return []
-    const isNew = !this.rows.hasRange(from, to)
-    if (isNew && !this.rows.takeKnown(from, to)) yield { from, to }
-    if (this.rows.isPauseDue()) yield "Pause"
-    const found = this.rows.liveIn(from, to)
-    if (isNew) this.loaded += found.length
-    if (this.loaded <= Limits.deleteKeysMax) return found
-    this.refusal = Outcome.rangeTooLarge
-    return []
+  private keyOf(step: { readonly key: Uint8Array }): DraftKey {
+    return this.draft.used.get(nameOf(step))!
   }
 
-  /** The row with its value. */
-  private *whole(cached: Cached): Run<CurrentRow.CurrentRow> {
-    if (cached.draft.value !== undefined) return cached.draft
-    const need = { cached, row: cached.draft }
-    yield need
-    return need.row
+  /** Without large removals, the keys of all ranges are limited together, whatever the transaction does with them. */
+  private *limitRange(range: Range): Work<void> {
+    this.ranges ??= []
+    if (isEmpty(range) || this.ranges.some(({ from, to }) => from <= range.from && range.to <= to)) return
+    this.ranges.push(range)
+    if (this.refusal === undefined) this.limit(yield* this.draft.count(range))
   }
 
-  /** Loads the rows of all ranges, and refuses a transaction whose result would be too large. */
-  *prepare({ steps }: Chosen): Run<void> {
+  /** Counts the keys that a step deletes. They stay in memory, unless it is the last one. */
+  private deletes(step: Operation.Step, keys: number): void {
+    this.changes += keys
+    if (this.draft.hasLargeRemovals && step !== this.last) this.limit(keys)
+  }
+
+  private limit(keys: number): void {
+    this.limitedKeys += keys
+    if (this.limitedKeys > Limits.deleteKeysMax) this.refusal ??= Outcome.rangeTooLarge
+  }
+
+  /** Sets `refusal` if an operation cannot be carried out, or if the result would be too large. */
+  *check({ steps }: Chosen): Work<void> {
     for (const step of steps) {
-      if ("steps" in step) yield* this.prepare(step)
-      else if (step._tag === "Grant") this.prepareGrant(step)
-      else if (step._tag === "Revoke") yield* this.prepareRevoke(step)
-      else if (step._tag === "Range") {
-        if (step.end.length > 0) yield* this.rowsOf(step)
-        else this.reserve(toText(step.key, 0, step.key.length), step.details)
-      } else {
-        if (step._tag === "Put" && this.rows.isFull) this.refusal ??= Outcome.noSpace
-        const replaced = yield* this.rowsOf(step._tag === "Put" ? { key: step.key, end: noEnd } : step)
-        this.changes += step._tag === "Put" ? 1 : replaced.length
-        if (step.previous === true) {
-          for (const { draft, key } of replaced) this.left -= bytesOf(key, draft.valueBytes)
-        }
-        if (step._tag === "Put") {
-          this.puts.set(toText(step.key, 0, step.key.length), step.value.length)
-          if (step.lease !== undefined) this.prepareLease(step.lease)
-        }
-      }
+      if (step._tag === "Chosen") yield* this.check(step)
+      else if (step._tag === "Put") this.checkPut(step)
+      else if (step._tag === "Grant") this.checkGrant(step)
+      else if (step._tag === "Revoke") this.checkRevoke(step)
+      else if (step._tag === "Delete") yield* this.checkDelete(step)
+      else if (step.end.length === 0) this.checkGet(step)
+      else if (!this.draft.hasLargeRemovals) yield* this.limitRange(boundsOf(step))
       if (this.left < 0) this.refusal ??= Outcome.answerTooLarge
     }
   }
 
-  private hasLease(id: LeaseId): boolean {
-    return this.leases.get(id) ?? this.rows.leases.get(id) !== undefined
+  private checkPut(step: Put): void {
+    const { draft } = this
+    const one = this.keyOf(step)
+    if (draft.isFull) this.refusal ??= Outcome.noSpace
+    this.changes++
+    if (step.previous === true) this.reserve(one.key, one.draft)
+    this.puts.push([one, step])
+    if (step.lease === undefined) return
+    if (!this.hasLease(step.lease)) this.refusal ??= Outcome.leaseNotFound
+    const keysMax = draft.hasLargeRemovals ? Limits.largeLeaseKeysMax : Limits.leaseKeysMax
+    if (draft.leases.countOf(step.lease) >= keysMax) this.refusal ??= Outcome.leaseFull
   }
 
-  private prepareLease(id: LeaseId): void {
-    if (!this.hasLease(id)) this.refusal ??= Outcome.leaseNotFound
-    else if (this.rows.leases.countOf(id) >= Limits.leaseKeysMax) this.refusal ??= Outcome.leaseFull
-  }
-
-  private prepareGrant({ id }: Operation.Grant): void {
-    if (this.hasLease(id)) this.refusal ??= Outcome.leaseExists
-    else if (this.rows.leases.isFull) this.refusal ??= Outcome.leaseFull
-    this.leases.set(id, true)
-  }
-
-  private *prepareRevoke({ id }: Operation.Revoke): Run<void> {
-    if (!this.hasLease(id)) {
-      this.refusal ??= Outcome.leaseNotFound
-      return
+  private *checkDelete(step: Delete): Work<void> {
+    if (step.end.length === 0) {
+      const { draft, key } = this.keyOf(step)
+      if (CurrentRow.exists(draft)) this.changes++
+      return step.previous === true ? this.reserve(key, draft) : undefined
     }
-    this.leases.set(id, false)
-    const keys = this.rows.leases.keysOf(id)
-    this.changes += keys.length
-    if (keys.length > 0) yield { keys }
+    const range = boundsOf(step)
+    if (!this.draft.hasLargeRemovals) yield* this.limitRange(range)
+    if (this.refusal !== undefined) return
+    this.deletes(step, yield* this.draft.count(range))
+    if (step.previous !== true) return
+    yield* this.draft.each(range, ({ key, row }) => {
+      this.reserve(key, row)
+      return this.left >= 0
+    })
   }
 
   /** Makes room for a single key. Unlike a range, its result cannot be cut: the key would seem not to exist. */
-  private reserve(key: string, { countOnly = false, keysOnly = false }: Operation.RangeDetails = {}): void {
-    const { draft } = this.rows.met(key)!
-    const put = this.puts.get(key)
-    if (countOnly || (put === undefined && !CurrentRow.exists(draft))) return
-    this.left -= bytesOf(key, keysOnly ? 0 : put ?? draft.valueBytes)
+  private checkGet(step: Operation.Range): void {
+    const one = this.keyOf(step)
+    const put = this.puts.findLast(([key]) => key === one)?.[1]
+    if (step.details?.countOnly === true || (put === undefined && !CurrentRow.exists(one.draft))) return
+    const valueBytes = step.details?.keysOnly === true ? 0 : put?.value.length ?? one.draft.valueBytes
+    this.left -= Selection.sizeOf(one.key.length, valueBytes)
   }
 
-  *carryOut({ steps, succeeded }: Chosen): Run<Operation.TransactionResult> {
+  private reserve(key: string, row: CurrentRow.CurrentRow): void {
+    if (CurrentRow.exists(row)) this.left -= Selection.sizeOf(key.length, row.valueBytes)
+  }
+
+  private hasLease(id: LeaseId): boolean {
+    return this.leases?.get(id) ?? this.draft.leases.get(id) !== undefined
+  }
+
+  private checkGrant({ id }: Operation.Grant): void {
+    if (this.hasLease(id)) this.refusal ??= Outcome.leaseExists
+    else if (this.draft.leases.isFull) this.refusal ??= Outcome.leaseFull
+    this.leases ??= new Map()
+    this.leases.set(id, true)
+  }
+
+  private checkRevoke(step: Operation.Revoke): void {
+    const { id } = step
+    if (!this.hasLease(id)) this.refusal ??= Outcome.leaseNotFound
+    this.leases ??= new Map()
+    this.leases.set(id, false)
+    this.deletes(step, this.draft.leases.countOf(id))
+  }
+
+  *carryOut({ steps, succeeded }: Chosen): Work<Operation.TransactionResult> {
     const results: Array<Operation.StepResult> = []
     for (const step of steps) {
-      if ("steps" in step) results.push(yield* this.carryOut(step))
-      else if (step._tag === "Put") results.push(yield* this.put(step))
+      if (step._tag === "Chosen") results.push(yield* this.carryOut(step))
+      else if (step._tag === "Put") results.push(step.previous === true ? yield* this.replace(step) : this.put(step))
       else if (step._tag === "Grant") results.push(this.grant(step))
-      else if (step._tag === "Revoke") results.push(yield* this.revoke(step))
+      else if (step._tag === "Revoke") results.push(yield* this.removeMany(step, this.draft.leases.countOf(step.id)))
       else if (step._tag === "Delete") results.push(yield* this.remove(step))
       else results.push(yield* this.read(step))
     }
     return { _tag: "Transaction", revision: 0, succeeded, results }
   }
 
+  private put(step: Put): Operation.PutResult {
+    const { draft } = this
+    const { lease = 0, ttl, value } = step
+    const one = this.keyOf(step)
+    const owner = ttl === undefined ? lease : draft.leases.timed(ttl, this.index)
+    draft.put(one, value, owner, this.next(1), this.changes > 1)
+    if (ttl !== undefined && this.changes <= Limits.keyTimerChangesMax) {
+      draft.leases.timedPuts.push({ key: one.key, revision: draft.revision, seconds: ttl, lease: owner })
+    }
+    return { _tag: "Put", revision: 0 }
+  }
+
+  private *replace(step: Put): Work<Operation.StepResult> {
+    const one = this.keyOf(step)
+    const [previous] = yield* this.keyValues(CurrentRow.exists(one.draft) ? [one] : [])
+    return { ...this.put(step), previous: Option.fromUndefinedOr(previous) }
+  }
+
+  private *remove(step: Delete): Work<Operation.StepResult> {
+    const { draft } = this
+    if (step.end.length > 0 && step.previous !== true) {
+      return yield* this.removeMany(step, yield* draft.count(boundsOf(step)))
+    }
+    const keys = step.end.length > 0
+      ? yield* draft.useAll(boundsOf(step))
+      : [this.keyOf(step)].filter((one) => CurrentRow.exists(one.draft))
+    const previous = step.previous === true ? { previous: yield* this.keyValues(keys) } : {}
+    yield* draft.removeAll(keys, this.next(keys.length), this.changes > 1)
+    return { _tag: "Delete", revision: 0, deleted: keys.length, ...previous }
+  }
+
+  private *removeMany(step: Delete | Operation.Revoke, count: number): Work<Operation.DeleteResult> {
+    const keysMax = this.draft.keysMaxOf(count, this.endsBatch && step === this.last)
+    yield* Removal.run(this.draft, { step, sub: this.next(count) }, this.changes > 1 || count > 1, keysMax)
+    return { _tag: "Delete", revision: 0, deleted: count }
+  }
+
   private grant({ id, ttlMillis }: Operation.Grant): Operation.StepResult {
     const given = Math.max(ttlMillis, Limits.leaseMillisMin)
-    this.rows.leases.begin(id, given, this.index)
+    this.draft.leases.begin(id, given, this.index)
     return { _tag: "Grant", revision: 0, ttlMillis: given }
   }
 
-  private *revoke({ id }: Operation.Revoke): Run<Operation.StepResult> {
-    const keys = this.rows.leases.keysOf(id)
-    for (const key of keys) {
-      this.rows.removeAt(this.rows.met(key)!, this.next(), this.changes > 1)
-      if (this.changed % Limits.stretchRowsMax === 0) yield "Pause"
-    }
-    this.rows.leases.end(id)
-    return { _tag: "Delete", revision: 0, deleted: keys.length }
-  }
-
-  private *put(
-    { key, lease = 0, previous, ttl, value }: Operation.Step & { readonly _tag: "Put" }
-  ): Run<Operation.StepResult> {
-    const cached = this.rows.met(toText(key, 0, key.length))!
-    const result = previous !== true
-      ? {}
-      : { previous: CurrentRow.exists(cached.draft) ? Option.some(yield* this.keyValue(cached)) : Option.none() }
-    const owner = ttl === undefined ? lease : this.rows.leases.timed(ttl, this.index)
-    this.rows.putAt(cached, value, owner, this.next(), this.changes > 1)
-    if (ttl !== undefined && this.changes <= Limits.keyTimerChangesMax) {
-      this.rows.leases.timedPuts.push({ key: cached.key, revision: this.rows.revision, seconds: ttl, lease: owner })
-    }
-    return { _tag: "Put", revision: 0, ...result }
-  }
-
-  private *remove(step: Operation.Step & { readonly _tag: "Delete" }): Run<Operation.StepResult> {
-    const found = inOrder(yield* this.rowsOf(step))
-    const previous: Array<Operation.KeyValue> = []
-    for (const cached of found) {
-      if (step.previous === true) previous.push(yield* this.keyValue(cached))
-      this.rows.removeAt(cached, this.next(), this.changes > 1)
-      if (this.changed % Limits.stretchRowsMax === 0) yield "Pause"
-    }
-    return { _tag: "Delete", revision: 0, deleted: found.length, ...step.previous === true ? { previous } : {} }
-  }
-
-  /** The sub revision of the next change. The first change begins a new main revision. */
-  private next(): number {
-    if (this.changed === 0) this.rows.revision++
-    return this.changed++
-  }
-
-  private *keyValue(cached: Cached): Run<Operation.KeyValue> {
-    return Outcome.toKeyValue(fromText(cached.key), yield* this.whole(cached))
-  }
-
-  private *read(op: Operation.Range): Run<Operation.StepResult> {
-    const details = op.details ?? {}
+  private *read(op: Operation.Range): Work<Operation.StepResult> {
     const isKey = op.end.length === 0
-    const selection = new Selection(op, details, isKey ? Infinity : this.left)
-    const any = yield* this.rowsOf(op)
-    const found = details.countOnly === true ? any : inOrder(any)
-    for (const cached of op.reverse && !selection.isSorted ? found.toReversed() : found) {
-      if (!selection.add(cached.key, selection.needsValues ? yield* this.whole(cached) : cached.draft)) break
+    if (isKey && op.details === undefined) {
+      const one = this.keyOf(op)
+      const kvs = yield* this.keyValues(CurrentRow.exists(one.draft) ? [one] : [])
+      return { _tag: "Range", revision: 0, kvs, more: false }
     }
-    selection.sort()
-    const kvs: Array<Operation.KeyValue> = []
-    for (const { bytes, key, row } of selection.entries) {
-      if (!isKey) this.left -= bytes
-      const whole = details.keysOnly === true
-        ? CurrentRow.withoutValue(row)
-        : row.value === undefined
-        ? yield* this.whole(this.rows.met(key)!)
-        : row
-      kvs.push(Outcome.toKeyValue(fromText(key), whole))
-    }
-    const isCounted = details.count === true || details.countOnly === true
-    return {
-      _tag: "Range",
-      revision: 0,
-      kvs,
-      more: selection.more,
-      ...isCounted ? { count: selection.count } : {}
-    }
+    const { bytes, result } =
+      (yield* Selection.read(this.draft.rows, op, RangeScan.present, isKey ? Infinity : this.left))!
+    if (!isKey) this.left -= bytes
+    return result
+  }
+
+  private *keyValues(keys: ReadonlyArray<DraftKey>): Work<ReadonlyArray<Operation.KeyValue>> {
+    const all = keys.map(({ draft, key }) => ({ key, row: draft }))
+    yield* Values.load(this.draft.rows, all)
+    return all.map(({ key, row }) => CurrentRow.toKeyValue(fromText(key), row))
+  }
+
+  /** The sub revision of the next of so many changes. The first change begins a new main revision. */
+  private next(changes: number): number {
+    if (this.changed === 0 && changes > 0) this.draft.revision++
+    this.changed += changes
+    return this.changed - changes
   }
 }
-
-const noEnd = new Uint8Array(0)
-
-const bytesOf = (key: string, valueBytes: number): number => key.length + valueBytes + Limits.keyValueOverheadBytes
-
-const meets = (row: CurrentRow.CurrentRow, { expected, relation, target }: Operation.Condition): boolean => {
-  if (typeof expected === "object") {
-    if (!CurrentRow.exists(row)) return false
-    const value = row.value!
-    const text = typeof value === "string" ? value : toText(value, 0, value.length)
-    return relates(text, relation, toText(expected, 0, expected.length))
-  }
-  switch (target) {
-    case "version":
-      return relates(row.version, relation, expected)
-    case "createRevision":
-      return relates(row.create, relation, expected)
-    case "lease":
-      return relates(row.lease, relation, expected)
-    default:
-      return relates(CurrentRow.exists(row) ? row.main : 0, relation, expected)
-  }
-}
-
-const relates = <A extends number | bigint | string>(one: A, relation: Operation.Relation, other: A): boolean => {
-  switch (relation) {
-    case "=":
-      return one === other
-    case "!=":
-      return one !== other
-    case "<":
-      return one < other
-    case ">":
-      return one > other
-  }
-}
-
-const inOrder = (found: Array<Cached>): Array<Cached> => found.sort((a, b) => a.key < b.key ? -1 : 1)

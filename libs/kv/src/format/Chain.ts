@@ -38,3 +38,10 @@ export const treeAbove = (newest: Root, revision: number): Root | undefined => {
   while (tree.next !== undefined && tree.next.main > revision) tree = tree.next
   return tree
 }
+
+/** Number of changes. */
+export const lengthOf = (newest: Root | undefined): number => {
+  let changes = 0
+  for (let root = newest; root !== undefined; root = root.next) changes += 2 ** root.rank - 1
+  return changes
+}

@@ -61,6 +61,9 @@ export const absent: CurrentRow = {
 
 export const exists = (row: CurrentRow): boolean => row.version !== 0
 
+/** Whether two rows of one key are the same change. */
+export const isSame = (a: CurrentRow, b: CurrentRow): boolean => a.main === b.main && a.sub === b.sub
+
 /** The value is in the stored row, but not in memory. */
 export const lacksInline = (row: CurrentRow): boolean =>
   row.value === undefined && row.valueBytes <= Limits.inlineValueBytesMax

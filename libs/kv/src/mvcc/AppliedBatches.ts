@@ -6,10 +6,13 @@
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import type { Deferred } from "effect"
-import { type CurrentRow, exists } from "../format/CurrentRow.ts"
+import type { CurrentRow } from "../format/CurrentRow.ts"
+import type { Range } from "../format/KeyRange.ts"
 import type { MetadataRows } from "./MetadataRows.ts"
 
 export interface Batch {
+  /** The revision of the store after it; 0 if it has no commands. */
+  readonly revision: number
   /** Keys that the batch changed, and their rows after it. */
   readonly keys: ReadonlyArray<string>
   readonly rows: ReadonlyArray<CurrentRow>
@@ -31,7 +34,17 @@ export const make = (
   writes: ReadonlyArray<Storage.Write>,
   metadata: MetadataRows | undefined,
   bytes: number
-): Batch => ({ keys, rows, byKey: undefined, writes, metadata, bytes, written: undefined, next: undefined })
+): Batch => ({
+  revision: metadata?.store.revision ?? 0,
+  keys,
+  rows,
+  byKey: undefined,
+  writes,
+  metadata,
+  bytes,
+  written: undefined,
+  next: undefined
+})
 
 /** An empty batch, as the start of the list. */
 export const begin = (): Batch => make([], [], [], undefined, 0)
@@ -51,26 +64,18 @@ export const find = (node: Batch, key: string): CurrentRow | undefined => {
   return row
 }
 
-/** Whether a batch after `node` has put a key in `[from, to)`. */
-export const putsIn = (node: Batch, from: string, to: string): boolean => {
+/** The row for `key` in the batch after `node` that has the revision `main`. */
+export const findAt = (node: Batch, key: string, main: number): CurrentRow | undefined => {
+  if (main <= node.revision) return undefined
   for (let batch = node.next; batch !== undefined; batch = batch.next) {
-    if (batch.keys.some((key, i) => key >= from && key < to && exists(batch.rows[i]!))) return true
+    if (batch.revision >= main) return index(batch).get(key)
   }
-  return false
+  return undefined
 }
 
-/** The newest rows in the batches after `node` for keys in `[from, to)`, in key order. */
-export const range = (
-  node: Batch,
-  from: string,
-  to: string | undefined
-): Array<readonly [key: string, row: CurrentRow]> => {
-  const found = new Map<string, CurrentRow>()
+/** Sets in `found` the newest rows of the batches after `node`, for the keys in a range. */
+export const overlay = (node: Batch, { from, to }: Range, found: Map<string, CurrentRow>): void => {
   for (let batch = node.next; batch !== undefined; batch = batch.next) {
-    for (let i = 0; i < batch.keys.length; i++) {
-      const key = batch.keys[i]!
-      if (key >= from && (to === undefined || key < to)) found.set(key, batch.rows[i]!)
-    }
+    for (const [at, key] of batch.keys.entries()) if (key >= from && key < to) found.set(key, batch.rows[at]!)
   }
-  return Array.from(found).sort(([a], [b]) => a < b ? -1 : 1)
 }

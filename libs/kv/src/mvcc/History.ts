@@ -97,9 +97,7 @@ export const storedRowsAt = Effect.fnUntraced(
 /** Whether the key was put for the first time after the revision. Its chain then has the changes of its version only. */
 const beganAfter = ({ chain, create, version }: CurrentRow.CurrentRow, revision: number): boolean => {
   if (create <= revision || version === 0) return false
-  let changes = 0
-  for (let root = chain; root !== undefined; root = root.next) changes += 2 ** root.rank - 1
-  return changes === version
+  return Chain.lengthOf(chain) === version
 }
 
 const toRow = (place: Layout.Place, record: HistoryRecord.HistoryRecord): CurrentRow.CurrentRow => ({
@@ -108,7 +106,7 @@ const toRow = (place: Layout.Place, record: HistoryRecord.HistoryRecord): Curren
   create: record.create,
   version: record.version,
   lease: record.lease,
-  chain: undefined,
+  chain: Chain.push(undefined, place),
   valueBytes: record.value.length,
   value: toText(record.value, 0, record.value.length)
 })

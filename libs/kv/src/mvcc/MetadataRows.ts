@@ -11,7 +11,8 @@ import * as StoreMeta from "../format/StoreMeta.ts"
 
 export interface MetadataRows {
   readonly store: StoreMeta.StoreMeta
-  readonly raft: StateMachine.RaftMeta
+  /** Undefined for a slice of a removal, which is part of the batch before. */
+  readonly raft: StateMachine.RaftMeta | undefined
   readonly records: ReadonlyArray<StateMachine.RecordChange>
 }
 
@@ -26,10 +27,9 @@ export const writesOf = (batches: ReadonlyArray<MetadataRows>): ReadonlyArray<St
   for (const batch of batches) {
     for (const record of batch.records) records.set(toText(record.key, 0, record.key.length), record)
   }
-  const writes: Array<Storage.Write> = [
-    { _tag: "Put", key: Layout.storeMetaKey, value: StoreMeta.encode(last.store) },
-    { _tag: "Put", key: Layout.raftHeadKey, value: last.raft.head }
-  ]
+  const writes: Array<Storage.Write> = [{ _tag: "Put", key: Layout.storeMetaKey, value: StoreMeta.encode(last.store) }]
+  const raft = batches.findLast((batch) => batch.raft !== undefined)?.raft
+  if (raft !== undefined) writes.push({ _tag: "Put", key: Layout.raftHeadKey, value: raft.head })
   for (const { key, value } of records.values()) {
     const row = Layout.prefixed(Layout.prefix.records, key)
     writes.push(value === undefined ? { _tag: "Delete", key: row } : { _tag: "Put", key: row, value })

@@ -1,110 +1,151 @@
 /**
- * The keys that a range with details returns. In another order than that of the keys, all rows have to be seen before
- * the first one is known. Then the selection keeps at most twice as many as the result may have.
+ * The keys that a range returns. In another order than that of the keys, all rows have to be seen before the first one is
+ * known. Then the selection keeps at most twice as many as the result may have.
  */
-import { toText } from "../format/Bytes.ts"
+import type { Operation } from "@dkv/protocol"
+import { fromText, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
-import type { RangeDetails, RangeOp } from "../Types.ts"
+import { boundsOf } from "../format/KeyRange.ts"
 import * as Limits from "../Limits.ts"
+import type { RangeDetails, RangeOp } from "../Types.ts"
+import * as RangeScan from "./RangeScan.ts"
+import type { Rows, Work } from "./Rows.ts"
+import * as Values from "./Values.ts"
 
-interface Entry {
-  readonly key: string
-  readonly row: CurrentRow.CurrentRow
+export interface Selected {
+  /** Its revision is 0. */
+  readonly result: Operation.RangeResult
+  /** What its keys and values count. */
   readonly bytes: number
 }
 
-export class Selection {
-  entries: Array<Entry> = []
-  /** All keys in the range, whatever the limit and the bounds of revisions are. */
-  count = 0
+/**
+ * Reads a range at a revision. The result ends at `bytesMax`, but has one key if there is any room. Undefined if a change
+ * is missing, which was lost to damage.
+ */
+export function* read(rows: Rows, op: RangeOp, revision: number, bytesMax: number): Work<Selected | undefined> {
+  const { count: isCounted = false, countOnly = false, keysOnly = false } = op.details ?? {}
+  const range = boundsOf(op)
+  const selection = new Selection(op, bytesMax)
+  if (!countOnly && !(yield* RangeScan.scan(rows, range, op.reverse, revision, selection))) return undefined
+  selection.sort()
+  const { bytes, entries, more } = selection
+  if (!keysOnly) yield* Values.load(rows, entries)
+  const kvs = entries.map(({ key, row }) =>
+    CurrentRow.toKeyValue(fromText(key), keysOnly ? CurrentRow.withoutValue(row) : row)
+  )
+  if (!isCounted && !countOnly) return { result: { _tag: "Range", revision: 0, kvs, more }, bytes }
+  const count = yield* RangeScan.count(rows, range, revision)
+  return count === undefined ? undefined : { result: { _tag: "Range", revision: 0, kvs, more, count }, bytes }
+}
+
+/** What a key with a value of this length counts in a result. */
+export const sizeOf = (keyBytes: number, valueBytes: number): number =>
+  keyBytes + valueBytes + Limits.keyValueOverheadBytes
+
+class Selection implements RangeScan.Sink {
+  readonly entries: Array<Values.KeyRow> = []
+  readonly needsValues: boolean
+  bytes = 0
   /** Further keys match. */
   more = false
-  private bytes = 0
-  private isFull = false
+  /** The first key in the order of the result that has no room in it. */
+  private cut: Values.KeyRow | undefined
   private readonly details: RangeDetails
-  private readonly isDescending: boolean
+  private readonly sortBy: Operation.SortKey
+  /** -1 for descending. */
+  private readonly direction: number
   private readonly rowsMax: number
   private readonly bytesMax: number
 
-  constructor(op: RangeOp, details: RangeDetails, bytesMax: number) {
+  constructor({ details = {}, limit, reverse }: RangeOp, bytesMax: number) {
     this.details = details
-    this.isDescending = op.reverse
-    this.rowsMax = op.limit === 0 ? Infinity : op.limit
+    this.sortBy = details.sortBy ?? "key"
+    this.needsValues = this.sortBy === "value"
+    this.direction = reverse ? -1 : 1
+    this.rowsMax = limit === 0 ? Infinity : limit
     this.bytesMax = bytesMax
   }
 
-  get isSorted(): boolean {
-    return (this.details.sortBy ?? "key") !== "key"
+  /** One key more than the limit shows whether there are further keys. */
+  get wanted(): number {
+    const rows = this.sortBy === "key" ? this.rowsMax + 1 : 2 * this.rowsMax + 1
+    return Math.min(Limits.scanRowsMax, rows - this.entries.length)
   }
 
-  /** Whether `add` needs the value of the row. */
-  get needsValues(): boolean {
-    return this.details.sortBy === "value" && this.details.countOnly !== true
+  admits({ born, main, version }: RangeScan.Revisions, isExact: boolean): boolean {
+    if (!this.matchesCreate(born) || (isExact && !this.matchesMod(main))) return false
+    const { cut, sortBy } = this
+    if (cut === undefined || sortBy === "value" || (!isExact && sortBy !== "createRevision")) return true
+    return this.direction * (this.rankOf(born, main, version) - this.rankOfRow(cut.row)) <= 0
   }
 
-  /** Takes the row of an existing key. Keys come in the order of the result, or ascending if it has another order. */
-  add(key: string, row: CurrentRow.CurrentRow): boolean {
-    this.count++
-    const { count = false, countOnly = false, keysOnly = false } = this.details
-    if (countOnly) return true
-    if (this.isFull) return count
-    if (!this.matches(row)) return true
-    const isBare = keysOnly && !this.needsValues
-    const kept = isBare ? CurrentRow.withoutValue(row) : row
-    const bytes = key.length + kept.valueBytes + Limits.keyValueOverheadBytes
-    if (!this.isSorted && !this.hasRoom(this.entries.length, this.bytes + bytes)) {
-      this.more = this.isFull = true
-      return count
+  add(one: Values.KeyRow): boolean {
+    if (!this.matchesCreate(one.row.create) || !this.matchesMod(one.row.main)) return true
+    if (this.cut !== undefined && this.compare(one, this.cut) > 0) return true
+    const bytes = this.bytes + this.sizeOf(one)
+    if (this.sortBy === "key" && !this.hasRoom(this.entries.length, bytes)) {
+      this.more = true
+      return false
     }
-    this.entries.push({ key, row: kept, bytes })
-    this.bytes += bytes
-    if (this.isSorted && !this.hasRoom(this.entries.length / 2 - 1, this.bytes / 2)) this.sort()
+    this.entries.push(one)
+    this.bytes = bytes
+    if (this.entries.length > 2 * this.rowsMax || bytes > 2 * this.bytesMax) this.sort()
     return true
   }
 
   /** Puts the keys in order, and drops the ones that the result has no room for. */
   sort(): void {
-    if (!this.isSorted) return
-    this.entries.sort((a, b) => (this.isDescending ? -1 : 1) * this.compare(a.row, b.row) || (a.key < b.key ? -1 : 1))
-    let bytes = 0
-    let length = 0
-    for (; length < this.entries.length; length++) {
-      const next = bytes + this.entries[length]!.bytes
-      if (!this.hasRoom(length, next)) break
-      bytes = next
-    }
-    if (length < this.entries.length) this.more = true
-    this.entries.length = length
-    this.bytes = bytes
-  }
-
-  /**
-   * Whether there is room for a row after `rows` others, and for `bytes` with it. The first row fits if there is any room.
-   */
-  private hasRoom(rows: number, bytes: number): boolean {
-    return rows < this.rowsMax && (bytes <= this.bytesMax || (rows < 1 && this.bytesMax > 0))
-  }
-
-  private matches({ create, main }: CurrentRow.CurrentRow): boolean {
-    const { maxCreateRevision = 0, maxModRevision = 0, minCreateRevision = 0, minModRevision = 0 } = this.details
-    return main >= minModRevision && (maxModRevision === 0 || main <= maxModRevision) &&
-      create >= minCreateRevision && (maxCreateRevision === 0 || create <= maxCreateRevision)
-  }
-
-  private compare(a: CurrentRow.CurrentRow, b: CurrentRow.CurrentRow): number {
-    switch (this.details.sortBy) {
-      case "createRevision":
-        return a.create - b.create
-      case "modRevision":
-        return a.main - b.main
-      case "version":
-        return a.version - b.version
-      default: {
-        const [one, other] = [textOf(a.value!), textOf(b.value!)]
-        return one === other ? 0 : one < other ? -1 : 1
+    if (this.sortBy === "key") return
+    const entries = this.entries.sort((a, b) => this.compare(a, b))
+    this.bytes = 0
+    for (const [at, one] of entries.entries()) {
+      if (this.hasRoom(at, this.bytes + this.sizeOf(one))) this.bytes += this.sizeOf(one)
+      else {
+        this.cut = one
+        this.more = true
+        entries.length = at
       }
     }
   }
+
+  private sizeOf({ key, row }: Values.KeyRow): number {
+    return sizeOf(key.length, this.details.keysOnly === true && !this.needsValues ? 0 : row.valueBytes)
+  }
+
+  /** Whether there is room for a row after `rows` others, and for `bytes` with it. */
+  private hasRoom(rows: number, bytes: number): boolean {
+    return rows < this.rowsMax && (bytes <= this.bytesMax || (rows === 0 && this.bytesMax > 0))
+  }
+
+  private matchesCreate(create: number): boolean {
+    return isWithin(create, this.details.minCreateRevision, this.details.maxCreateRevision)
+  }
+
+  private matchesMod(main: number): boolean {
+    return isWithin(main, this.details.minModRevision, this.details.maxModRevision)
+  }
+
+  private rankOf(create: number, main: number, version: number): number {
+    return this.sortBy === "createRevision" ? create : this.sortBy === "modRevision" ? main : version
+  }
+
+  private rankOfRow({ create, main, version }: CurrentRow.CurrentRow): number {
+    return this.rankOf(create, main, version)
+  }
+
+  /** Equal rows are in the order of their keys, in both directions. */
+  private compare(a: Values.KeyRow, b: Values.KeyRow): number {
+    const order = this.needsValues
+      ? compareTexts(textOf(a.row.value!), textOf(b.row.value!))
+      : this.rankOfRow(a.row) - this.rankOfRow(b.row)
+    return this.direction * order || compareTexts(a.key, b.key)
+  }
 }
+
+/** A bound of 0 is none. */
+const isWithin = (revision: number, min = 0, max = 0): boolean => revision >= min && (max === 0 || revision <= max)
+
+const compareTexts = (a: string, b: string): number => a === b ? 0 : a < b ? -1 : 1
 
 const textOf = (value: CurrentRow.Value): string => typeof value === "string" ? value : toText(value, 0, value.length)

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Limits from "../../src/Limits.ts"
 import { RecentChanges } from "../../src/watch/RecentChanges.ts"
-import { open, put } from "../Harness.ts"
+import { open, put, range } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 
 it.effect("shows the caches against their limits while the state is open", () =>
@@ -12,15 +12,14 @@ it.effect("shows the caches against their limits while the state is open", () =>
     const valueOf = (series: string, name: string) =>
       Metrics.samplesOf(own, series).find(({ labels }) => labels.name === name)?.value
     yield* Effect.scoped(Effect.gen(function*() {
-      const { apply } = yield* open(new MapStorage(), { cacheBytesMax: 100_000, packedBytesMax: 8192 })
+      const { apply, show } = yield* open(new MapStorage(), { cacheBytesMax: 100_000, indexBytesMax: 8192 })
       yield* apply([put("a", "1")])
-      assert.strictEqual(valueOf("dkv_used_bytes", "row_cache"), Limits.cacheRowOverheadBytes + 1)
-      assert.strictEqual(valueOf("dkv_used_bytes", "packed_rows"), 0)
-      yield* apply(Array.from({ length: 2000 }, (_, at) => put(`key${at}`, "1")))
-      assert.closeTo(valueOf("dkv_used_bytes", "row_cache")!, 75_000, 26_000)
+      yield* show(range("a"))
+      assert.strictEqual(valueOf("dkv_used_bytes", "row_cache"), Limits.cacheRowOverheadBytes + 2)
       assert.strictEqual(valueOf("dkv_limit_bytes", "row_cache"), 100_000)
-      assert.strictEqual(valueOf("dkv_used_bytes", "packed_rows"), 8192)
-      assert.strictEqual(valueOf("dkv_limit_bytes", "packed_rows"), 8192)
+      yield* apply(Array.from({ length: 2000 }, (_, at) => put(`key${at}`, "1")))
+      assert.closeTo(valueOf("dkv_used_bytes", "key_index")!, 6000, 2192)
+      assert.strictEqual(valueOf("dkv_limit_bytes", "key_index"), 8192)
     }))
     assert.isEmpty(Metrics.samplesOf(own, "dkv_used_bytes"))
   }).pipe(Effect.provide(Metrics.layerOwn())))

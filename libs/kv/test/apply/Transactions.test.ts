@@ -56,7 +56,7 @@ describe("transactions", () => {
         for (let seed = 1; seed <= 12; seed++) {
           const dice = new Dice(seed)
           const storage = new MapStorage()
-          const kv = yield* open(storage, { cacheBytesMax, packedBytesMax: dice.pick([0, Limits.packedBytesMax]) })
+          const kv = yield* open(storage, { cacheBytesMax, indexBytesMax: dice.pick([0, Limits.indexBytesMax]) })
           const model = new Model()
           for (let round = 0; round < 60; round++) {
             const ops: Array<Op> = []

@@ -9,7 +9,7 @@ const filler = Array.from({ length: 20 }, (_, i) => put(`filler ${i}`, "x"))
 
 const stored = Effect.fnUntraced(function*(storage: MapStorage) {
   yield* Effect.scoped(Effect.flatMap(open(storage), (kv) => kv.apply([put("a", "1"), put("b", "1")])))
-  return yield* open(storage, { cacheBytesMax: 3000 })
+  return yield* open(storage, { cacheBytesMax: 3000, indexBytesMax: 0 })
 })
 
 describe("a read at an old revision", () => {
@@ -44,7 +44,7 @@ describe("a key that is loaded ahead", () => {
     Effect.gen(function*() {
       const storage = new MapStorage()
       yield* Effect.scoped(Effect.flatMap(open(storage), (kv) => kv.apply([put("a", "1")])))
-      const kv = yield* open(storage)
+      const kv = yield* open(storage, { indexBytesMax: 0 })
       yield* kv.reader.prefetch!(["a", "b"])
       for (let i = 0; i < 10; i++) yield* Effect.yieldNow
       const reads = storage.reads
@@ -56,7 +56,7 @@ describe("a key that is loaded ahead", () => {
   it.effect("is not loaded if it is too long, or if many other loads wait for the storage", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
-      const kv = yield* open(storage)
+      const kv = yield* open(storage, { indexBytesMax: 0 })
       const before = storage.reads
       storage.answers = Latch.makeUnsafe(false)
       yield* kv.reader.prefetch!(["k".repeat(Limits.keyBytesMax + 1)])
@@ -76,7 +76,7 @@ describe("a key that is loaded ahead", () => {
   it.effect("is still loaded after many callers were interrupted, wherever their fibers had paused", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
-      const kv = yield* open(storage)
+      const kv = yield* open(storage, { indexBytesMax: 0 })
       for (let i = 0; i < 6 * Limits.prefetchLoadsMax; i++) {
         const loading = Effect.andThen(Effect.void, kv.reader.prefetch!([`key ${i}`]))
         const pausing = Effect.provideService(loading, Scheduler.MaxOpsBeforeYield, 3 + i % 6)
@@ -128,7 +128,7 @@ describe("a read with a slow storage", () => {
       const storage = new MapStorage()
       const large = "l".repeat(Limits.inlineValueBytesMax + 1)
       yield* Effect.scoped(Effect.flatMap(open(storage), (kv) => kv.apply([put("a", large)])))
-      const kv = yield* open(storage)
+      const kv = yield* open(storage, { indexBytesMax: 0 })
       const reads = storage.reads
       const late = yield* Effect.forkChild(kv.reader.read([range("a")]))
       while (storage.reads === reads) yield* Effect.yieldNow
@@ -161,7 +161,7 @@ describe("the cache", () => {
   it.effect("keeps a key that is read often while others are written", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
-      const kv = yield* open(storage, { cacheBytesMax: 8000 })
+      const kv = yield* open(storage, { cacheBytesMax: 8000, indexBytesMax: 0 })
       yield* kv.apply([put("hot", "1")])
       yield* kv.machine.flush
       yield* kv.show(range("hot"))

@@ -64,7 +64,7 @@ export const dataOf = (
     ...logMaxBytes === undefined ? {} : { segmentBytes: Math.min(logMaxBytes, Limits.logSegmentBytesMax) }
   }
   const state = KvStateMachine.layer({
-    packedBytesMax: Math.min(KvLimits.packedBytesMax, systemMemory() * Limits.packedRowsShare)
+    indexBytesMax: Math.min(KvLimits.indexBytesMax, systemMemory() * Limits.packedRowsShare)
   }).pipe(
     Layer.provide(RocksDbStorage.layer({
       directory: `${dataDirectory}/state`,

@@ -93,7 +93,7 @@ export const make = Effect.fnUntraced(function*(options: {
 
   const applyBatch = Effect.gen(function*() {
     const read = yield* readBatch
-    const count = head.index < singlyTo ? 1 : batchShare === undefined ? read.length : batchCount(read, batchShare)
+    const count = head.index < singlyTo ? 1 : batchCount(read, batchShare)
     const entries = count === read.length ? read : read.slice(0, count)
     invariant(
       entries.length > 0 && entries[0]!.index === head.index + 1,
@@ -179,16 +179,15 @@ class Meta implements RaftMeta {
   }
 }
 
-/** How many of the entries go into one batch, at least one. */
-const batchCount = (
-  entries: ReadonlyArray<Entry>,
-  batchShare: (data: Uint8Array, start: number) => number
-): number => {
+/** How many of the entries go into one batch, at least one. A configuration begins a batch, so all its commands have one level. */
+const batchCount = (entries: ReadonlyArray<Entry>, batchShare: StateMachine["Service"]["batchShare"]): number => {
   let taken = 0
   for (let count = 0; count < entries.length; count++) {
-    const { data, kind } = entries[count]!
-    if (kind === EntryKind.Command) taken += batchShare(data, 0)
-    else if (kind === EntryKind.SessionCommand) taken += batchShare(data, SessionCodec.commandStart(data))
+    const { data, index, kind } = entries[count]!
+    if (kind === EntryKind.Configuration && count > 0) return count
+    if (batchShare === undefined) continue
+    if (kind === EntryKind.Command) taken += batchShare(data, 0, index)
+    else if (kind === EntryKind.SessionCommand) taken += batchShare(data, SessionCodec.commandStart(data), index)
     else continue
     if (taken > 1 && count > 0) return count
   }

@@ -1,0 +1,196 @@
+/**
+ * The current rows in memory, in key order and without their values, as in etcd's `treeIndex`. With it, a write needs no
+ * read, and a range is counted, sorted and searched without the storage.
+ *
+ * Its pages cover all keys without overlaps. A page has every row of its range, tombstones too, or it is a gap. Unlike
+ * etcd's, this index has a limit: above it, pages that were not used lately become gaps (the clock algorithm), and
+ * `IndexLoader` fills them again when they are needed.
+ *
+ * Keys are strings with one character per byte. Mutable.
+ */
+import type { CurrentRow } from "../format/CurrentRow.ts"
+import { allKeys, type Range } from "../format/KeyRange.ts"
+import * as Limits from "../Limits.ts"
+import { IndexEntry } from "./IndexEntry.ts"
+import { divide, IndexPage, type Packed, type Summary } from "./IndexPage.ts"
+
+export interface Visitor {
+  /** Whether the entries of a page are not needed. `isWhole` is true if all of them are in the range. */
+  readonly passes: (page: Summary, isWhole: boolean) => boolean
+  /** Returns whether the walk goes on. */
+  readonly visit: (entry: IndexEntry) => boolean
+}
+
+/** Where a walk has stopped. */
+export interface Stop {
+  /** The part of the range that was not walked. It may be empty. */
+  readonly rest: Range
+  /** It has stopped because the next keys are not loaded. */
+  readonly isAtGap: boolean
+  /** The number of pages and entries that it has looked at. */
+  readonly steps: number
+}
+
+const entry = new IndexEntry()
+
+export class KeyIndex {
+  readonly bytesMax: number
+  bytes = 0
+  private pages: Array<IndexPage> = []
+  /** The next page that `trim` looks at. */
+  private hand = 0
+
+  constructor(bytesMax: number = Limits.indexBytesMax) {
+    this.bytesMax = bytesMax
+    this.clear()
+  }
+
+  clear(): void {
+    this.replace(0, this.pages.length, [new IndexPage(allKeys)])
+  }
+
+  /** The page that has the key in its range. */
+  pageOf(key: string): IndexPage {
+    const page = this.pages[this.positionOf(key)]!
+    page.isUsed = true
+    return page
+  }
+
+  /**
+   * Changes the row of a key from `before` to `row`. False if the key is in a gap. `former` is an earlier result of `pageOf`,
+   * which saves the search.
+   */
+  set(key: string, row: CurrentRow, before: CurrentRow, former?: IndexPage): boolean {
+    const page = former?.isLoaded === true ? former : this.pageOf(key)
+    if (!page.isLoaded) return false
+    this.bytes -= page.bytes.length
+    page.set(key, row, before)
+    this.bytes += page.bytes.length
+    if (page.isOverfull) this.replace(this.positionOf(key), 1, divide(page, page.rows()))
+    return true
+  }
+
+  /** Removes the row of a key if it is the tombstone of this revision. */
+  removeTombstone(key: string, main: number): void {
+    const position = this.positionOf(key)
+    const page = this.pages[position]!
+    page.removeTombstone(key, main)
+    if (page.length < page.bytes.length / 4) this.replace(position, 1, divide(page, page.rows()))
+    this.mergeAround(position, position)
+  }
+
+  /** The part of the range at its start, or at its end, that is a gap. Undefined if the keys there are loaded. */
+  gapAt(range: Range, reverse: boolean): Range | undefined {
+    const page = this.pages[this.firstOf(range, reverse)]!
+    return page.isLoaded ? undefined : {
+      from: page.from > range.from ? page.from : range.from,
+      to: page.to < range.to ? page.to : range.to
+    }
+  }
+
+  /** The first gap that ends after a key. */
+  gapFrom(key: string): Range | undefined {
+    let position = this.positionOf(key)
+    while (this.pages[position]?.isLoaded === true) position++
+    return this.pages[position]
+  }
+
+  /** Adds all rows of a range, in key order. The range must be part of a gap. */
+  fill(range: Range, rows: ReadonlyArray<Packed>): void {
+    const position = this.positionOf(range.from)
+    const gap = this.pages[position]!
+    if (gap.isLoaded || gap.to < range.to) throw new Error("the index has rows of this range already")
+    const pages = divide(range, rows)
+    if (gap.from < range.from) pages.unshift(new IndexPage({ from: gap.from, to: range.from }))
+    if (range.to < gap.to) pages.push(new IndexPage({ from: range.to, to: gap.to }))
+    this.replace(position, 1, pages)
+    this.mergeAround(position, position + pages.length - 1)
+  }
+
+  /** Drops pages until the index is within its limit. Those with a change after `revision` stay. */
+  trim(revision: number): void {
+    for (let looks = 2 * this.pages.length; this.bytes > this.bytesMax && looks > 0; looks--) {
+      if (++this.hand >= this.pages.length) this.hand = 0
+      const page = this.pages[this.hand]!
+      if (!page.isLoaded || page.newest > revision) continue
+      if (page.isUsed) page.isUsed = false
+      else {
+        this.replace(this.hand, 1, [new IndexPage(page)])
+        this.mergeAround(this.hand, this.hand)
+        this.hand = this.positionOf(page.from)
+      }
+    }
+  }
+
+  /** Passes the entries of a range in order. It stops at a gap, and after the page with step number `stepsMax`. */
+  walk(range: Range, reverse: boolean, stepsMax: number, visitor: Visitor): Stop {
+    const { pages } = this
+    const first = this.firstOf(range, reverse)
+    const last = this.firstOf(range, !reverse)
+    const restFrom = (bound: string): Range => reverse ? { from: range.from, to: bound } : { from: bound, to: range.to }
+    let steps = 0
+    for (let position = first;; position += reverse ? -1 : 1) {
+      const page = pages[position]!
+      if (!page.isLoaded || steps >= stepsMax) {
+        const rest = position === first ? range : restFrom(reverse ? page.to : page.from)
+        return { rest, isAtGap: !page.isLoaded, steps }
+      }
+      steps++
+      page.isUsed = true
+      const isWhole = position !== first && position !== last
+      if (!visitor.passes(page, isWhole)) {
+        const offsets: Array<number> = []
+        const end = isWhole ? page.length : page.seek(range.to)
+        for (let at = isWhole ? 0 : page.seek(range.from); at < end; at = page.after(at)) offsets.push(at)
+        if (reverse) offsets.reverse()
+        steps += offsets.length
+        for (const offset of offsets) {
+          if (visitor.visit(entry.read(page.prefix, page.bytes, offset))) continue
+          return { rest: restFrom(reverse ? entry.key() : `${entry.key()}\0`), isAtGap: false, steps }
+        }
+      }
+      if (position === last) return { rest: nothing, isAtGap: false, steps }
+    }
+  }
+
+  private positionOf(key: string): number {
+    const { pages } = this
+    let low = 0
+    let high = pages.length - 1
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if (key < pages[middle]!.from) high = middle - 1
+      else low = middle
+    }
+    return low
+  }
+
+  /** The position of the page with the first keys of a range that is not empty, or with its last keys. */
+  private firstOf({ from, to }: Range, reverse: boolean): number {
+    const position = this.positionOf(reverse ? to : from)
+    return reverse && this.pages[position]!.from === to ? position - 1 : position
+  }
+
+  private replace(position: number, count: number, pages: ReadonlyArray<IndexPage>): void {
+    for (const page of this.pages.splice(position, count, ...pages)) {
+      this.bytes -= page.size
+      page.isLoaded = false
+    }
+    for (const page of pages) this.bytes += page.size
+  }
+
+  /** Joins the pages from `first` to `last` with their neighbours, if both are gaps or both are small. */
+  private mergeAround(first: number, last: number): void {
+    for (let position = Math.min(last, this.pages.length - 2); position >= Math.max(0, first - 1); position--) {
+      const low = this.pages[position]!
+      const high = this.pages[position + 1]!
+      if (low.isLoaded !== high.isLoaded || low.length + high.length > Limits.indexPageBytes / 4) continue
+      const range = { from: low.from, to: high.to }
+      const page = new IndexPage(range, low.isLoaded ? [...low.rows(), ...high.rows()] : undefined)
+      // With a shorter prefix, the entries are longer.
+      if (page.length <= Limits.indexPageBytes / 2) this.replace(position, 2, [page])
+    }
+  }
+}
+
+const nothing: Range = { from: "", to: "" }

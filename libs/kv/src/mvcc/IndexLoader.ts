@@ -1,0 +1,52 @@
+/** Fills the gaps of the index from the storage: those that a range needs, and all others in the background. */
+import { Monotonic } from "@dkv/protocol"
+import { Effect } from "effect"
+import { toText } from "../format/Bytes.ts"
+import * as CurrentRow from "../format/CurrentRow.ts"
+import type { Range } from "../format/KeyRange.ts"
+import * as Pages from "../format/Pages.ts"
+import { corrupt, type Failure } from "../format/StoreFailure.ts"
+import { pack } from "../keyindex/IndexPage.ts"
+import * as Limits from "../Limits.ts"
+import * as AppliedBatches from "./AppliedBatches.ts"
+import type { Rows } from "./Rows.ts"
+
+/** Loads up to `rowsMax` rows at the start of the range, or at its end, if the index has a gap there. */
+export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number): Effect.Effect<void, Failure> =>
+  rows.filling.withPermit(rows.behind.reading(Effect.gen(function*() {
+    const { behind: { confirmed }, index, replacements } = rows
+    const gap = index.gapAt(range, reverse)
+    if (gap === undefined) return
+    const page = yield* Pages.readKeys(rows.storage, gap, reverse, Math.min(rowsMax, Limits.scanRowsMax))
+    if (rows.replacements !== replacements) return
+    const from = page.complete || !reverse ? gap.from : page.rest.to
+    const to = page.complete || reverse ? gap.to : page.rest.from
+    const found = new Map<string, CurrentRow.CurrentRow>()
+    for (const { key, value } of page.rows) {
+      const row = CurrentRow.decode(value)
+      if (row === undefined) return yield* corrupt("a current row cannot be read")
+      found.set(toText(key, 1, key.length), row)
+    }
+    AppliedBatches.overlay(confirmed, { from, to }, found)
+    for (const { draft, key } of rows.unpublished?.unindexed ?? []) if (key >= from && key < to) found.set(key, draft)
+    const packed = Array.from(found, ([key, row]) => pack(key, row, CurrentRow.absent))
+    index.trim(rows.revision)
+    index.fill({ from, to }, packed.sort(([a], [b]) => a < b ? -1 : 1))
+  })))
+
+/** Fills gaps, with pauses, until there is none or the index is nearly full. */
+export const fillAll = (rows: Rows): Effect.Effect<void, Failure> =>
+  Effect.gen(function*() {
+    const now = yield* Monotonic.reader
+    const { index } = rows
+    let gap = index.gapFrom("")
+    for (
+      ;
+      gap !== undefined && index.bytes < index.bytesMax * Limits.indexPreloadShare;
+      gap = index.gapFrom(gap.from)
+    ) {
+      const begun = now()
+      yield* fill(rows, gap, false, Limits.scanRowsMax)
+      yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, now() - begun))
+    }
+  })

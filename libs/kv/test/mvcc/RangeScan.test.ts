@@ -1,0 +1,145 @@
+/** Ranges in a store with many pages: their results, and what they need of the storage. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber, Latch } from "effect"
+import * as Command from "../../src/command/Command.ts"
+import { type Kv, Limits } from "../../src/index.ts"
+import { bytes, del, open, put, range, text, turns } from "../Harness.ts"
+import { MapStorage } from "../MapStorage.ts"
+import { Dice, Model, randomDetails } from "../Model.ts"
+
+const named = (number: number): string => `/a long prefix/${String(number).padStart(6, "0")}/${"x".repeat(60)}`
+
+const puts = (count: number, first = 0): Array<Kv.WriteOp> =>
+  Array.from({ length: count }, (_, at) => put(named(first + at), "v"))
+
+const all = (details: Kv.RangeDetails, limit = 0): Kv.RangeOp => ({ ...range("/", "0", { limit }), details })
+
+describe("a range", () => {
+  for (const indexBytesMax of [Limits.indexBytesMax, 12_000]) {
+    it.effect(
+      `agrees with the model while batches are applied, with ${indexBytesMax} bytes for the index`,
+      () =>
+        Effect.gen(function*() {
+          for (let seed = 1; seed <= 4; seed++) {
+            const dice = new Dice(seed)
+            const storage = new MapStorage()
+            const options = { indexBytesMax, cacheBytesMax: 10_000, removalKeysMax: 16, level: 3 }
+            let kv = yield* open(storage, options)
+            const model = new Model()
+            const key = () => named(dice.roll(400))
+            const write = (): Kv.WriteOp => {
+              const first = dice.roll(400)
+              if (dice.roll(60) === 0) return del(named(first), named(first + dice.roll(80)))
+              return dice.roll(4) === 0 ? del(key()) : put(key(), "v".repeat(dice.pick([0, 1, 2000])) + dice.roll(9))
+            }
+            for (let round = 0; round < 60; round++) {
+              if (round % 20 === 19) kv = yield* Effect.andThen(kv.machine.flush, open(storage, options))
+              const [from, to] = [key(), key()].sort() as [string, string]
+              const read = range(from, to, { limit: dice.pick([0, 1, 3, 50]), reverse: dice.roll(2) === 0 })
+              const reads = [{ ...read, details: randomDetails(dice, model) }, read, range(key())]
+              const reading = yield* Effect.forkChild(Effect.andThen(turns(dice.roll(12)), kv.reader.read(reads)))
+              for (let batch = 0; batch < 2; batch++) {
+                const ops = Array.from({ length: dice.roll(20) }, write)
+                assert.deepStrictEqual(yield* kv.apply(ops), ops.map((op) => model.write(op)), `seed ${seed}`)
+              }
+              const results = yield* Fiber.join(reading)
+              const revision = results[0]!._tag === "Range" ? results[0]!.revision : 0
+              const expected = reads.map((op) => ({
+                ...model.read({ ...op, details: { ...op.details, revision: op.details?.revision || revision } }),
+                revision
+              }))
+              assert.deepStrictEqual(results, expected, `seed ${seed}, round ${round}`)
+            }
+          }
+        }),
+      60_000
+    )
+  }
+
+  it.effect("is counted and sorted without the storage, also at an old revision and among deleted keys", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const kv = yield* open(storage)
+      yield* kv.apply(puts(6000))
+      yield* kv.apply([del(named(0), named(5000)), ...puts(500, 6000), ...puts(10, 5500)])
+      yield* kv.machine.flush
+      const reads = storage.reads
+      const [now, before, oldest, first] = yield* kv.reader.read([
+        all({ countOnly: true }),
+        all({ countOnly: true, revision: 5901 }),
+        all({ keysOnly: true, sortBy: "createRevision", minCreateRevision: 5100 }, 1),
+        all({ keysOnly: true }, 1)
+      ])
+      assert.deepInclude(now, { count: 1500 })
+      assert.deepInclude(before, { count: 5900 })
+      assert.deepStrictEqual([oldest, first].map((one) => one?._tag === "Range" && text(one.kvs[0]!.key)), [
+        named(5098),
+        named(5000)
+      ])
+      assert.strictEqual(storage.reads, reads)
+    }))
+
+  it.effect("in a transaction, and the put of a new key, need no read of the storage", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const kv = yield* open(storage)
+      yield* kv.apply(puts(1000))
+      yield* kv.machine.flush
+      const reads = storage.reads
+      yield* kv.applyBytes([Command.encodeTransaction({
+        _tag: "Transaction",
+        conditions: [{ key: bytes("/"), end: bytes("0"), target: "version", relation: "=", expected: 1 }],
+        success: [
+          { _tag: "Put", key: bytes("new"), value: bytes("") },
+          { _tag: "Delete", key: bytes(named(10)), end: bytes(named(13)) }
+        ],
+        failure: [{ _tag: "Range", ...range(named(1)) }]
+      })])
+      assert.deepInclude((yield* kv.reader.read([all({ countOnly: true })]))[0], { count: 997 })
+      assert.strictEqual(storage.reads, reads)
+    }))
+
+  it.effect("in another order leaves out no key before its last one, when large values end it", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      const large = "x".repeat(Limits.valueBytesMax)
+      yield* kv.apply([...["a", "b", "c", "d", "e", "f"].map((key) => put(key, large)), put("g", "small")])
+      const [result] = yield* kv.reader.read([{ ...range("a", "z"), details: { sortBy: "createRevision" } }])
+      assert.deepStrictEqual(result?._tag === "Range" && result.kvs.map(({ key }) => text(key)), ["a", "b"])
+    }))
+
+  it.effect("keeps its revision when a compaction passes it meanwhile", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const kv = yield* open(storage, { indexBytesMax: 0 })
+      yield* kv.apply([put("a", "1"), put("b", "1")])
+      yield* kv.machine.flush
+      const slow = storage.answers = Latch.makeUnsafe(false)
+      const ranging = yield* Effect.forkChild(kv.reader.read([{ ...range("a", "c"), details: { revision: 3 } }]))
+      yield* turns(20)
+      storage.answers = Latch.makeUnsafe(true)
+      yield* kv.apply([del("b"), put("a", "2"), put("c", "1")])
+      yield* kv.applyBytes([Command.encodeCompaction(6)])
+      yield* turns(200)
+      slow.openUnsafe()
+      const [result] = yield* Fiber.join(ranging)
+      assert.deepStrictEqual(result?._tag === "Range" && result.kvs.map(({ key, value }) => text(key) + text(value)), [
+        "a1",
+        "b1"
+      ])
+    }))
+
+  it.effect("stops reading the storage when its caller has left", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const kv = yield* open(storage, { indexBytesMax: 0 })
+      yield* kv.apply(puts(10 * Limits.scanRowsMax))
+      yield* kv.machine.flush
+      const before = storage.reads
+      const reading = yield* Effect.forkChild(kv.reader.read([all({ countOnly: true })]))
+      while (storage.reads === before) yield* Effect.yieldNow
+      yield* Fiber.interrupt(reading)
+      yield* turns(100)
+      assert.isAtMost(storage.reads - before, 2)
+    }))
+})
