@@ -232,16 +232,19 @@ export class LeaseDraft {
     if (terms !== undefined) this.terms.set(id, { ...terms, leftMillis })
   }
 
-  /** The keys of a lease, in order. */
-  keysOf(id: LeaseId): Array<string> {
+  /** The first keys of a lease, in order. */
+  keysOf(id: LeaseId, countMax: number): Array<string> {
     const links = this.links.get(id)
     const keys: Array<string> = []
-    for (const key of this.table.get(id)?.keys ?? []) if (links?.get(key) !== false) keys.push(key)
+    for (const key of this.table.get(id)?.keys ?? []) {
+      if (keys.length >= countMax) break
+      if (links?.get(key) !== false) keys.push(key)
+    }
     const kept = keys.length
     for (const [key, isAttached] of links ?? []) {
       if (isAttached && this.table.get(id)?.keys.has(key) !== true) keys.push(key)
     }
-    return keys.length === kept ? keys : keys.sort((one, other) => one < other ? -1 : 1)
+    return keys.length === kept ? keys : keys.sort((one, other) => one < other ? -1 : 1).slice(0, countMax)
   }
 
   /** Whether `test` holds for the keys that a lease had before the batch, without those that it has lost, and for its new keys. */

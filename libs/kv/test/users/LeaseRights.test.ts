@@ -45,7 +45,7 @@ describe("the rights on a lease", () => {
           draft.move(key, 0, 1)
           keys.add(key)
         }
-        assert.deepStrictEqual(draft.keysOf(1), [...keys].sort())
+        assert.deepStrictEqual(draft.keysOf(1, step), [...keys].sort().slice(0, step))
         if (dice.roll(2) === 0) continue
         assert.strictEqual(Permits.applied(rights, revoke, draft), expected(), `round ${round}`)
         decisions.add(expected())
