@@ -45,6 +45,7 @@ const ofService: Readonly<Record<keyof Service, Call>> = {
   renewLease: (client, { id }) => client.renewLease(id),
   lease: (client, { id }) => client.lease(id),
   leases: (client) => client.leases(),
+  allLeases: (client) => client.allLeases(),
   watch: (client) => Stream.runHead(client.watch({ key: "k", afterRevision: 1 })),
   follow: (client) => Stream.runHead(client.follow({ key: "k" })),
   compact: (client) => refused(client.compact(1)),
