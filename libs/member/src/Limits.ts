@@ -37,7 +37,7 @@ export const reminderMillis = 60_000
  */
 export const namesakeElectionTimeouts = 30
 
-/** The share of the memory of the machine, or of its container, that rows without their values may take. */
+/** The share of the memory of the machine, or of its container, that the index of the keys may take. */
 export const packedRowsShare = 0.125
 
 /** How often a member without a leader asks the others for the members of the cluster. */

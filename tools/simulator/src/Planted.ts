@@ -474,30 +474,30 @@ export const planted: ReadonlyArray<Planted> = [
     name: "transactions: carry out the first path always",
     breaks: [answers],
     file: "libs/kv/src/apply/TransactionRun.ts",
-    find: "if (succeeded && !(yield* this.holds(condition))) succeeded = false",
-    replace: "if (succeeded && !(yield* this.holds(condition))) continue"
+    find: "for (const step of succeeded ? transaction.success : transaction.failure) {",
+    replace: "for (const step of (succeeded = true) ? transaction.success : transaction.failure) {"
   },
   {
     name: "reads: show the present in place of an old revision",
     breaks: [shown],
-    file: "libs/kv/src/read/DetailedRange.ts",
-    find: "op.details.revision < revision",
-    replace: "op.details.revision < 0"
+    file: "libs/kv/src/read/RangeRead.ts",
+    find: "Selection.read(rows, op, revision, bytesMax)",
+    replace: "Selection.read(rows, op, meta.revision, bytesMax)"
   },
   {
     name: "space: put the key that was refused",
     breaks: [answers, turnedDown, errors],
     file: "libs/kv/src/apply/BatchApplier.ts",
-    find: "        if (this.isFull) return Outcome.noSpace\n        this.put(data, cached)\n",
+    find: "      if (draft.isFull) return Outcome.noSpace\n",
     replace:
-      "        const { isFull } = this\n        this.put(data, cached)\n        if (isFull) return Outcome.noSpace\n"
+      "      if (draft.isFull) return (draft.putCommand(one, data, Command.keyLengthOffset(first), Command.keyEnd(data)), Outcome.noSpace)\n"
   },
   {
     name: "space: decide by the batches that this member has applied",
     breaks: [...logs, answers, errors],
-    file: "libs/kv/src/apply/BatchApplier.ts",
+    file: "libs/kv/src/apply/Draft.ts",
     find: "return Space.isFull(this.space)",
-    replace: "return Space.isFull(this.space) && this.number % 2 === 0"
+    replace: "return Space.isFull(this.space) && this.rows.behind.pendingBytes === 0"
   },
   {
     name: "leases: renew without a majority",
@@ -605,8 +605,8 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "compaction: let compacted revisions be read",
     breaks: [shown],
-    file: "libs/kv/src/read/DetailedRange.ts",
-    find: "revision === 0 || revision >= store.compactedRevision",
+    file: "libs/kv/src/read/RangeRead.ts",
+    find: "revision >= store.compactedRevision",
     replace: "revision >= 0"
   },
   {
@@ -622,5 +622,47 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/kv/src/apply/HistoryCleaner.ts",
     find: "if (isDead && AppliedBatches.find(confirmed, key) === undefined) {",
     replace: "if (isDead && confirmed !== undefined) {"
+  },
+  {
+    name: "index: fill a gap without the batches that are not stored",
+    breaks: [...logs, answers, shown],
+    file: "libs/kv/src/mvcc/IndexLoader.ts",
+    find: "AppliedBatches.overlay(confirmed, { from, to }, found)",
+    replace: "void confirmed"
+  },
+  {
+    name: "index: fill a gap without the changes of the present batch",
+    breaks: [...logs, answers, shown],
+    file: "libs/kv/src/mvcc/IndexLoader.ts",
+    find: "rows.unpublished?.unindexed ?? []",
+    replace: "[] as Array<never>"
+  },
+  {
+    name: "index: take a key that was put again for one that is new",
+    breaks: [answers, shown],
+    file: "libs/kv/src/keyindex/IndexEntry.ts",
+    find: "return isFirstLife ? false : undefined",
+    replace: "return false"
+  },
+  {
+    name: "index: keep the pages of a state that was replaced",
+    breaks: [...logs, answers, shown, stops],
+    file: "libs/kv/src/mvcc/Rows.ts",
+    find: "    this.index.clear()\n",
+    replace: ""
+  },
+  {
+    name: "removal: forget the slices that are left after a crash",
+    breaks: [...logs, answers, shown, ...delivered],
+    file: "libs/kv/src/apply/Store.ts",
+    find: "this.removal = Option.isNone(row) ? undefined : Removal.decode(row.value)",
+    replace: "if (this.removal === undefined) return"
+  },
+  {
+    name: "removal: serve reads between the slices",
+    breaks: [answers, shown],
+    file: "libs/kv/src/apply/Store.ts",
+    find: "      this.close()\n      this.rows.replacements++\n",
+    replace: ""
   }
 ]

@@ -159,9 +159,8 @@ export class Draft implements Unpublished, StoreCommand.Draft {
   }
 
   /** Passes the keys that exist in a range now, in order, while `add` returns true. */
-  *each(range: Range, add: (one: Values.KeyRow) => boolean, needsValues = false): Work<void> {
-    const sink = { wanted: Limits.scanRowsMax, needsValues, admits: always, add }
-    yield* RangeScan.scan(this.rows, range, false, RangeScan.present, sink)
+  *each(range: Range, add: (one: Values.KeyRow) => boolean): Work<void> {
+    yield* RangeScan.scan(this.rows, range, false, RangeScan.present, { wanted: Limits.scanRowsMax, add })
   }
 
   *count(range: Range): Work<number> {
@@ -247,5 +246,3 @@ export class Draft implements Unpublished, StoreCommand.Draft {
     if (!this.rows.index.set(key, row, before, one.page)) this.unindexed.add(one)
   }
 }
-
-const always = (): boolean => true

@@ -7,7 +7,7 @@ import * as CurrentRow from "../format/CurrentRow.ts"
 import { boundsOf, isEmpty, type Range } from "../format/KeyRange.ts"
 import type { LeaseId } from "../format/LeaseId.ts"
 import * as Limits from "../Limits.ts"
-import { meets } from "../mvcc/Conditions.ts"
+import * as Conditions from "../mvcc/Conditions.ts"
 import * as RangeScan from "../mvcc/RangeScan.ts"
 import type { Work } from "../mvcc/Rows.ts"
 import * as Selection from "../mvcc/Selection.ts"
@@ -38,7 +38,7 @@ export const prepare = (
   for (const condition of conditions) {
     if (condition.end.length > 0) continue
     const one = draft.use(nameOf(condition))
-    if (condition.target !== "value") succeeds &&= meets(one.row, condition)
+    if (condition.target !== "value") succeeds &&= Conditions.meets(one.row, condition)
     else if (isLikely) draft.want(one)
   }
   for (const step of success) prepareStep(draft, step, isLikely && succeeds)
@@ -102,7 +102,7 @@ class Run {
     let succeeded = true
     for (const condition of transaction.conditions) {
       const isSimple = condition.end.length === 0 && condition.target !== "value"
-      succeeded &&= isSimple ? meets(this.keyOf(condition).draft, condition) : yield* this.holds(condition)
+      succeeded &&= isSimple ? Conditions.meets(this.keyOf(condition).draft, condition) : yield* this.holds(condition)
     }
     const steps: Array<Chosen["steps"][number]> = []
     for (const step of succeeded ? transaction.success : transaction.failure) {
@@ -112,14 +112,10 @@ class Run {
   }
 
   private *holds(condition: Operation.Condition): Work<boolean> {
-    if (condition.end.length === 0) return meets(yield* this.draft.whole(this.keyOf(condition)), condition)
-    const range = boundsOf(condition)
-    if (!this.draft.hasLargeRemovals) yield* this.limitRange(range)
-    let holds: boolean | undefined
-    if (this.refusal === undefined) {
-      yield* this.draft.each(range, ({ row }) => holds = meets(row, condition), condition.target === "value")
-    }
-    return holds ?? meets(CurrentRow.absent, condition)
+    if (condition.end.length === 0) return Conditions.meets(yield* this.draft.whole(this.keyOf(condition)), condition)
+    if (!this.draft.hasLargeRemovals) yield* this.limitRange(boundsOf(condition))
+    return this.refusal === undefined &&
+      (yield* Conditions.holds(this.draft.rows, condition, RangeScan.present)) === true
   }
 
   private keyOf(step: { readonly key: Uint8Array }): DraftKey {

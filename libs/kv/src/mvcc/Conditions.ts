@@ -1,7 +1,22 @@
-/** Whether a row meets a condition of a transaction. */
+/** The conditions of transactions. */
 import type { Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
+import { boundsOf } from "../format/KeyRange.ts"
+import * as Limits from "../Limits.ts"
+import * as RangeScan from "./RangeScan.ts"
+import type { Rows, Work } from "./Rows.ts"
+
+/** Whether all keys of a condition meet it at a revision. Undefined if a change is missing, which was lost to damage. */
+export function* holds(rows: Rows, condition: Operation.Condition, revision: number): Work<boolean | undefined> {
+  let isMet: boolean | undefined
+  const isWhole = yield* RangeScan.scan(rows, boundsOf(condition), false, revision, {
+    wanted: Limits.scanRowsMax,
+    needsValues: condition.target === "value",
+    add: ({ row }) => isMet = meets(row, condition)
+  })
+  return isWhole ? isMet ?? meets(CurrentRow.absent, condition) : undefined
+}
 
 /** For a condition on the value, the row must have it. */
 export const meets = (row: CurrentRow.CurrentRow, { expected, relation, target }: Operation.Condition): boolean => {

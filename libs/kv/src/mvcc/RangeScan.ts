@@ -27,9 +27,9 @@ export interface Sink {
   /** How many keys are collected before they are added. */
   readonly wanted: number
   /** Whether `add` needs the values. */
-  readonly needsValues: boolean
+  readonly needsValues?: boolean
   /** False if a key is not needed, whatever else is known about it. */
-  readonly admits: (key: Revisions, isExact: boolean) => boolean
+  readonly admits?: (key: Revisions, isExact: boolean) => boolean
   /** Takes an existing key, and returns whether it wants more. */
   readonly add: (one: Values.KeyRow) => boolean
 }
@@ -41,7 +41,7 @@ export function* scan(rows: Rows, range: Range, reverse: boolean, revision: numb
     passes: ({ live, newest }) => live === 0 && newest <= revision,
     visit: (entry) => {
       const existed = entry.existedAt(revision)
-      if (existed === false || (existed === true && !sink.admits(entry, entry.main <= revision))) return true
+      if (existed === false || (existed === true && sink.admits?.(entry, entry.main <= revision) === false)) return true
       return walk.collect(entry) < sink.wanted
     }
   }
@@ -49,8 +49,8 @@ export function* scan(rows: Rows, range: Range, reverse: boolean, revision: numb
     const found = yield* walk.next(visitor, sink.wanted)
     if (found === undefined) return false
     while (found.length > 0) {
-      const part = found.splice(0, sink.needsValues ? countWithin(found, Limits.scanBytesMax) : found.length)
-      if (sink.needsValues) yield* Values.load(rows, part)
+      const part = found.splice(0, sink.needsValues === true ? countWithin(found, Limits.scanBytesMax) : found.length)
+      if (sink.needsValues === true) yield* Values.load(rows, part)
       if (!part.every((one) => sink.add(one))) return true
     }
   }
