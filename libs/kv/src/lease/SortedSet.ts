@@ -1,25 +1,41 @@
 /**
  * A set in order, for the keys of a lease and the ids of all leases. It is a list of sorted blocks: a search is binary, and a
  * change moves the values of one block. Mutable. It must not change while it is iterated.
+ *
+ * A hash set costs less, so a small one is sorted only when its order is first needed.
  */
+import { Array as Arr } from "effect"
 
 /** A block that gets more values is divided. */
 const blockSizeMax = 256
 
+/** A set that gets more values is sorted at once, so that no later sort stops the member for long. */
+const unsortedSizeMax = 2 ** 14
+
 export class SortedSet<A extends string | number | bigint> {
-  size = 0
+  /** The values until they are sorted. */
+  private unsorted: Set<A> | undefined = new Set()
   /** None is empty. */
   private blocks: Array<Array<A>> = []
+  private sortedSize = 0
+
+  get size(): number {
+    return this.unsorted?.size ?? this.sortedSize
+  }
 
   has(value: A): boolean {
+    if (this.unsorted !== undefined) return this.unsorted.has(value)
     const block = this.blocks[this.blockOf(value)]
     return block !== undefined && block[positionIn(block, value)] === value
   }
 
   add(value: A): void {
+    if (this.unsorted !== undefined) {
+      if (this.unsorted.add(value).size > unsortedSizeMax) this.sort()
+      return
+    }
     const at = this.blockOf(value)
     const block = this.blocks[at]
-    // Most leases have one key. A push would reserve room for many.
     if (block === undefined) this.blocks = [[value]]
     else {
       const position = positionIn(block, value)
@@ -30,10 +46,11 @@ export class SortedSet<A extends string | number | bigint> {
         this.blocks.splice(at, 1, block.slice(0, blockSizeMax / 2), block.slice(blockSizeMax / 2))
       }
     }
-    this.size++
+    this.sortedSize++
   }
 
   delete(value: A): void {
+    if (this.unsorted !== undefined) return void this.unsorted.delete(value)
     const at = this.blockOf(value)
     const block = this.blocks[at]
     if (block === undefined) return
@@ -42,17 +59,19 @@ export class SortedSet<A extends string | number | bigint> {
     if (block.length === 1) this.blocks.splice(at, 1)
     else if (position === 0) block.shift()
     else block.splice(position, 1)
-    this.size--
+    this.sortedSize--
   }
 
   /** The lowest value that is not below `from`. */
   firstFrom(from: A): A | undefined {
+    this.sort()
     const block = this.blocks[this.blockOf(from)]
     return block?.[positionIn(block, from)]
   }
 
   /** The values above `bound` in order, or all. */
   *above(bound?: A): Generator<A> {
+    this.sort()
     const { blocks } = this
     for (let at = bound === undefined ? 0 : this.blockOf(bound); at < blocks.length; at++) {
       for (const value of blocks[at]!) if (bound === undefined || value > bound) yield value
@@ -61,6 +80,14 @@ export class SortedSet<A extends string | number | bigint> {
 
   [Symbol.iterator](): Generator<A> {
     return this.above()
+  }
+
+  private sort(): void {
+    if (this.unsorted === undefined) return
+    const values = [...this.unsorted].sort((one, other) => one < other ? -1 : 1)
+    this.unsorted = undefined
+    this.sortedSize = values.length
+    this.blocks = Arr.chunksOf(values, blockSizeMax / 2)
   }
 
   /** The first block that ends with `value` or above it, or else the last one. */

@@ -5,7 +5,7 @@ import { Dice } from "../Model.ts"
 it("a sorted set has the values of a set, in order, while it grows and shrinks", () => {
   const dice = new Dice(1)
   const [set, model] = [new SortedSet<number>(), new Set<number>()]
-  for (const addsOfTen of [9, 5, 1, 0, 0, 9]) {
+  for (const addsOfTen of [1, 9, 5, 1, 0, 0, 9]) {
     for (let step = 0; step < 10_000; step++) {
       const value = dice.roll(2000)
       assert.strictEqual(set.has(value), model.has(value))
