@@ -3,7 +3,7 @@ import type { MemberId, RaftError } from "@dkv/raft"
 import { Context } from "effect"
 import type { Effect } from "effect"
 import type { LeaseId } from "../format/LeaseId.ts"
-import type { Rights } from "../users/Rights.ts"
+import type { SortedSet } from "./SortedSet.ts"
 
 /** How a member asks the leader, because only the leader knows when leases end. */
 export interface Question {
@@ -27,12 +27,18 @@ export interface Timeout {
   readonly timeoutMillis: number
 }
 
+/** The part of `Rights` that a list needs. */
+export interface ReadRights {
+  readonly isRoot: boolean
+  readonly mayReadAll: (keys: SortedSet<string>) => boolean
+}
+
 /** All leases, or the first `limit` above `after`. */
 export interface ListOptions extends Timeout {
   readonly after?: LeaseId | undefined
   readonly limit?: number
   /** Returns the rights of the caller. A user sees the leases that have keys, if the user may read them all. */
-  readonly rights?: () => Rights | undefined
+  readonly rights?: () => ReadRights | undefined
   /** @deprecated Use `rights`. This filter gets a copy of all keys of each lease. */
   readonly sees?: () => ((keys: ReadonlySet<string>) => boolean) | undefined
 }
