@@ -8,6 +8,7 @@ import { Effect, Layer, Stream } from "effect"
 import * as Access from "./users/Access.ts"
 import type { Caller } from "./users/Access.ts"
 import * as AccountCalls from "./service/AccountCalls.ts"
+import * as AlarmCalls from "./service/AlarmCalls.ts"
 import * as AutoCompaction from "./service/AutoCompaction.ts"
 import { toText } from "./format/Bytes.ts"
 import * as Checks from "./command/Checks.ts"
@@ -19,8 +20,10 @@ import * as Limits from "./Limits.ts"
 import * as Permits from "./rights/Permits.ts"
 import { type AccessSource, gatedOperations, noAccess, propose, watchLeader, writes } from "./propose/Proposals.ts"
 import { merge, sift } from "./propose/Sift.ts"
+import * as SizeCompaction from "./service/SizeCompaction.ts"
 import * as Space from "./format/Space.ts"
 import * as SpaceCount from "./service/SpaceCount.ts"
+import * as StoreHash from "./service/StoreHash.ts"
 import * as TransactionKeys from "./command/TransactionKeys.ts"
 import type { WriteOp, RangeOp, RangeResult } from "./Types.ts"
 import * as UsersOnly from "./service/UsersOnly.ts"
@@ -99,8 +102,9 @@ const make = Effect.gen(function*() {
     })
 
   const isLed = yield* watchLeader(raft)
-  const { change, compactTo, operations, send } = gatedOperations(raft, isLed, accessSource)
+  const { change, compactTo, operations, send, setAlarm } = gatedOperations(raft, isLed, accessSource)
   yield* Effect.forkScoped(AutoCompaction.run(raft, reader, compactTo))
+  yield* Effect.forkScoped(SizeCompaction.run(raft, reader, compactTo))
   if (reader.access !== undefined) yield* Effect.forkScoped(UsersOnly.run(raft, reader.access))
   yield* Effect.forkScoped(SpaceCount.run(raft, reader, (bytes) =>
     Effect.flatMap(
@@ -146,7 +150,8 @@ const make = Effect.gen(function*() {
     transact: (ops, options) =>
       loading(reader, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options))),
     ...history === undefined ? {} : { history },
-    ...space === undefined ? {} : { space: Effect.map(space, sizeOf) },
+    ...space === undefined ? {} : { space: Effect.map(space, sizeOf), alarms: AlarmCalls.make(raft, space, setAlarm) },
+    hash: StoreHash.make(raft, reader, (range) => Effect.map(readState([range], undefined), ([result]) => result!)),
     ...keeper === undefined ? {} : { leases: keeper },
     ...watches === undefined ? {} : { watches },
     ...reader.access === undefined ? {} : { accounts: AccountCalls.make(raft, reader.access, change) },

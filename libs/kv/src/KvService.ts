@@ -6,7 +6,9 @@ import type { Effect, Stream } from "effect"
 import type { Caller } from "./users/Access.ts"
 import type { Accounts } from "./users/Accounts.ts"
 import type { Leases } from "./lease/Leases.ts"
+import type { Alarms } from "./service/AlarmCalls.ts"
 import type {
+  HashResult,
   WriteOp,
   WriteResult,
   CompactResult,
@@ -46,8 +48,8 @@ export class Kv extends Context.Service<Kv, {
   ) => Effect.Effect<ReadonlyArray<WriteResult>, RaftError>
 
   /**
-   * As `write`, for transactions, each in one revision. They are refused as `Unsupported` until the cluster has level
-   * 2. Without this method a member has no transactions.
+   * As `write`, for transactions, each in one revision. Each is refused as `Unsupported` until the cluster has the
+   * level that it needs. Without this method a member has no transactions.
    */
   readonly transact?: (
     transactions: ReadonlyArray<Transaction>,
@@ -80,6 +82,19 @@ export class Kv extends Context.Service<Kv, {
 
   /** The size of the store and its limit, as this member has them. The size is undefined until it was counted. */
   readonly space?: Effect.Effect<{ readonly bytes: number | undefined; readonly bytesMax: number }>
+
+  /** Alarms, which stop puts until they are disarmed. */
+  readonly alarms?: Alarms
+
+  /**
+   * The hash of this member's keys at a revision, which is the same on all members. 0 is the newest revision, with all
+   * writes that were acknowledged before the call. It reads all keys, with pauses. It is refused as `Compacted` if a
+   * compaction passes the revision before the end, and fails with `Busy` at the timeout.
+   */
+  readonly hash?: (
+    revision: number,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<HashResult | Invalid, RaftError>
 
   /** Renews leases and looks at them. They begin and end by transactions. */
   readonly leases?: Leases

@@ -1,6 +1,7 @@
 /** The operations on keys, and their results. */
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
+import type { Alarm } from "./format/Alarm.ts"
 
 /** A key with its value and revisions. */
 export type KeyValue = Operation.KeyValue
@@ -20,6 +21,24 @@ export type WriteResult = Operation.PutResult | Operation.DeleteResult | Operati
 /** `revision` is that of the store. All revisions before `compactedRevision` are gone. */
 export interface CompactResult {
   readonly _tag: "Compacted"
+  readonly revision: number
+  readonly compactedRevision: number
+}
+
+export type { Alarm }
+
+export interface ListedAlarm extends Alarm {
+  /** The store is at its limit. This alarm ends by itself when there is room again. */
+  readonly isAutomatic: boolean
+}
+
+export interface HashResult {
+  readonly _tag: "Hash"
+  /** 32 hexadecimal digits. */
+  readonly hash: string
+  /** The revision whose keys were hashed. */
+  readonly hashedRevision: number
+  /** The newest revision of the member. */
   readonly revision: number
   readonly compactedRevision: number
 }
@@ -61,7 +80,8 @@ export type RangeResult = Operation.RangeResult | Invalid
  * - `RangeTooLarge`: a delete would remove more keys than one command may; delete smaller ranges.
  * - `AnswerTooLarge`: the results of one call are larger than one reply may be; read this range in another call.
  * - `Compacted`, `FutureRevision`: the store has no such revision any more, or not yet.
- * - `NoSpace`: the store has reached its limit of space; delete keys, compact the history or raise the limit.
+ * - `NoSpace`: the store has reached its limit of space; delete keys, compact the history or raise the limit. Or an
+ *   alarm is raised.
  * - `Unsupported`: a member of another version applied the command and does not know it; finish the upgrade first.
  */
 export type Invalid = Operation.Invalid

@@ -23,12 +23,14 @@
  *
  * - 15 the writer of the command that follows it: see `CallerPrefix`
  * - 16 change of users, roles or logins, from cluster level 2 on: see `AccessChange`
+ * - 32 raise an alarm, 33 disarm it, from cluster level 3 on: see `Alarm`
  *
  * Those of the leader (12 to 14) are without effect if their entry has another term. So a delayed one cannot act on what a later leader
  * has decided.
  */
 import { Bytes, TransactionCodec } from "@dkv/protocol"
 import { Operation } from "@dkv/protocol"
+import * as Alarm from "../format/Alarm.ts"
 import { copy, getUint32, getUint64, putUint32, putUint64 } from "../format/Bytes.ts"
 import type { KeptHistory, WriteOp } from "../Types.ts"
 import * as Limits from "../Limits.ts"
@@ -51,7 +53,9 @@ export const tag = {
   expire: 12,
   clock: 13,
   checkpoint: 14,
-  access: 16
+  access: 16,
+  raiseAlarm: 32,
+  disarm: 33
 } as const
 
 /** @deprecated Use `Features.levels`. */
@@ -112,6 +116,14 @@ export const encodeCompaction = (revision: number, written = 0): Uint8Array =>
   encodeNumbers(tag.compact, revision, written)
 
 export const encodeSpaceLimit = (bytesMax: number): Uint8Array => encodeNumbers(tag.limitSpace, bytesMax)
+
+/** Raises or disarms a valid alarm. */
+export const encodeAlarm = (alarm: Alarm.Alarm, isRaised: boolean): Uint8Array => {
+  const bytes = new Uint8Array(1 + Alarm.bytes)
+  bytes[0] = isRaised ? tag.raiseAlarm : tag.disarm
+  Alarm.put(bytes, 1, alarm)
+  return bytes
+}
 
 /** Ends the lease that began with the command at `index`. */
 export const encodeExpiry = (term: number, id: number, index: number): Uint8Array =>

@@ -1,6 +1,6 @@
 /**
- * The cluster level from which on all members know a feature (`ClusterLevel` of @dkv/raft). Its commands must not be
- * proposed before. `TransactionLevel` tells which level the steps of a transaction need.
+ * The cluster level from which on all members know a feature (`ClusterLevel` of @dkv/raft). Its commands and messages
+ * must not be sent before. `TransactionLevel` tells which level the steps of a transaction need.
  */
 export const levels = {
   transactions: 2,
@@ -9,6 +9,7 @@ export const levels = {
   skip: 2,
   space: 2,
   users: 2,
+  comparison: 2,
   alarms: 3
 } as const
 

@@ -19,12 +19,17 @@
  *   large, 20 the store has reached its limit of space, 21 there is no such lease, 22 there is one with this id
  *   already, 23 a lease has too many keys, or there are too many leases, 24 the writer may not do this
  * - 25 a change of users or roles has no effect: position of the reason in `AccessDraft.refusals` u8
+ * - 32 refused because of an alarm `NoSpace`, 33 because of an alarm `Corrupt`, 34 there are too many alarms
+ *
+ * A command about an alarm has the result 3 if it has changed something, and otherwise 4.
  */
 import { Bytes, TransactionResultCodec } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
+import * as Alarm from "../format/Alarm.ts"
 import { getUint32, getUint64, putText, putUint32, putUint64 } from "../format/Bytes.ts"
 import { type CurrentRow, putValue } from "../format/CurrentRow.ts"
+import * as Space from "../format/Space.ts"
 import { type Refusal, refusals } from "../users/AccessDraft.ts"
 import type { CompactResult, FoundKey, Invalid, WriteResult } from "../Types.ts"
 import * as Limits from "../Limits.ts"
@@ -48,7 +53,10 @@ const tag = {
   leaseExists: 22,
   leaseFull: 23,
   denied: 24,
-  accessRefused: 25
+  accessRefused: 25,
+  spaceAlarm: 32,
+  corruptAlarm: 33,
+  alarmsFull: 34
 } as const
 
 const withRevision = (first: number, revision: number, size: number): Uint8Array => {
@@ -77,7 +85,7 @@ export const notCompacted = (revision: number, compactedRevision: number): Uint8
 /** The result of a compaction up to `wanted` for the caller. */
 export const decodeCompaction = (bytes: Uint8Array, wanted: number): CompactResult | Invalid => {
   if (bytes[0] === tag.compacted) return { _tag: "Compacted", revision: getUint64(bytes, 1), compactedRevision: wanted }
-  if (bytes[0] !== tag.notCompacted) return resultUnsupported
+  if (bytes[0] !== tag.notCompacted) return storeRefusals.get(bytes[0]) ?? resultUnsupported
   const revision = getUint64(bytes, 1)
   return wanted > revision
     ? invalid("FutureRevision", `there is no revision ${wanted} yet: the newest one is ${revision}`)
@@ -115,6 +123,14 @@ export const leaseNotFound = Uint8Array.of(tag.leaseNotFound)
 export const leaseExists = Uint8Array.of(tag.leaseExists)
 export const leaseFull = Uint8Array.of(tag.leaseFull)
 
+export const corruptAlarm = Uint8Array.of(tag.corruptAlarm)
+export const alarmsFull = Uint8Array.of(tag.alarmsFull)
+const spaceAlarm = Uint8Array.of(tag.spaceAlarm)
+
+/** The result of a put in a store that refuses it (`Space.isFull`). */
+export const refusedPut = (space: Space.Space): Uint8Array =>
+  space.alarms === undefined ? noSpace : Space.hasAlarm(space, "Corrupt") ? corruptAlarm : spaceAlarm
+
 export const denied = Uint8Array.of(tag.denied)
 
 export const accessRefused = (refusal: Refusal): Uint8Array =>
@@ -143,6 +159,28 @@ const resultNoSpace = invalid(
   "NoSpace",
   "the store is full, and nothing was written: delete keys, or remove old revisions with dkvctl compact, or raise the limit with dkvctl cluster-settings --space-limit"
 )
+
+const storeRefusals: ReadonlyMap<number | undefined, Invalid> = new Map([
+  [tag.noSpace, resultNoSpace],
+  [
+    tag.spaceAlarm,
+    invalid("NoSpace", "the alarm NoSpace is raised, and nothing was written: make room, then disarm it")
+  ],
+  [
+    tag.corruptAlarm,
+    invalid("NoSpace", "the alarm Corrupt is raised, and nothing was changed: repair the member, then disarm it")
+  ]
+])
+
+const resultAlarmsFull = invalid("LimitInvalid", `${Alarm.raisedMax} alarms are raised already: disarm some of them`)
+
+/** The result of a command about an alarm: whether it has changed something. */
+export const decodeAlarm = (bytes: Uint8Array): boolean | Invalid =>
+  bytes[0] === tag.done || bytes[0] === tag.missing
+    ? bytes[0] === tag.done
+    : bytes[0] === tag.alarmsFull
+    ? resultAlarmsFull
+    : resultUnsupported
 
 const resultAnswerTooLarge = invalid(
   "AnswerTooLarge",
@@ -179,9 +217,8 @@ export const decodeAccess = (bytes: Uint8Array): Refusal | Invalid | undefined =
 export const decodeTransaction = (bytes: Uint8Array): Operation.TransactionResult | Invalid => {
   if (bytes[0] === tag.denied) return resultDenied
   if (bytes[0] === tag.answerTooLarge) return resultAnswerTooLarge
-  if (bytes[0] === tag.noSpace) return resultNoSpace
   if (bytes[0] === tag.rangeTooLarge) return resultRangesTooLarge
-  const refusal = leaseRefusals.get(bytes[0])
+  const refusal = leaseRefusals.get(bytes[0]) ?? storeRefusals.get(bytes[0])
   if (refusal !== undefined) return refusal
   const reader = new Bytes.Reader(bytes)
   return (reader.uint8() === tag.transaction ? TransactionResultCodec.read(reader) : undefined) ?? resultUnsupported
@@ -208,12 +245,10 @@ export const decode = (bytes: Uint8Array): WriteResult => {
       }
     case tag.rangeTooLarge:
       return resultRangeTooLarge
-    case tag.noSpace:
-      return resultNoSpace
     case tag.denied:
       return resultDenied
     default:
-      return resultUnsupported
+      return storeRefusals.get(bytes[0]) ?? resultUnsupported
   }
 }
 

@@ -1,4 +1,5 @@
-/** The commands that change no key, but the store as a whole: its history and its limits. */
+/** The commands that change no key, but the store as a whole: its history, its limits and its alarms. */
+import * as Alarm from "../format/Alarm.ts"
 import { getUint64 } from "../format/Bytes.ts"
 import { tag } from "./Command.ts"
 import * as Limits from "../Limits.ts"
@@ -20,7 +21,9 @@ const bytesOf: ReadonlyMap<number, number> = new Map([
   [tag.skip, 9],
   [tag.limitSpace, 9],
   [tag.beginCount, 1],
-  [tag.endCount, 17]
+  [tag.endCount, 17],
+  [tag.raiseAlarm, 1 + Alarm.bytes],
+  [tag.disarm, 1 + Alarm.bytes]
 ])
 
 /** Whether the command is one of these. */
@@ -34,6 +37,9 @@ export const run = (store: Draft, data: Uint8Array): Uint8Array => {
   switch (data[0]) {
     case tag.compact:
       return compact(store, getUint64(data, 1), getUint64(data, 9))
+    case tag.raiseAlarm:
+    case tag.disarm:
+      return setAlarm(store, Alarm.get(data, 1), data[0] === tag.raiseAlarm)
     case tag.keepHistory:
       store.history = { millis: getUint64(data, 1), revisions: getUint64(data, 9) }
       break
@@ -62,6 +68,7 @@ export const run = (store: Draft, data: Uint8Array): Uint8Array => {
  */
 const compact = (store: Draft, revision: number, written: number): Uint8Array => {
   const { compactedRevision, revision: newest, space } = store
+  if (Space.hasAlarm(space, "Corrupt")) return Outcome.corruptAlarm
   if (revision > newest || revision <= compactedRevision) return Outcome.notCompacted(newest, compactedRevision)
   const isKnown = revision > space.since && written > 0 && written >= space.compacted && written <= space.written
   space.compacted = revision === newest
@@ -71,6 +78,18 @@ const compact = (store: Draft, revision: number, written: number): Uint8Array =>
     : Space.estimate(space, compactedRevision, newest, revision)
   store.compactedRevision = revision
   return Outcome.compacted(newest)
+}
+
+const setAlarm = ({ revision, space }: Draft, alarm: Alarm.Alarm | undefined, isRaised: boolean): Uint8Array => {
+  if (alarm === undefined) return Outcome.unsupported
+  const before = Space.alarmsOf(space)
+  const others = before.filter((other) => !Alarm.equals(other, alarm))
+  const wasRaised = others.length < before.length
+  if (wasRaised === isRaised) return Outcome.missing(revision)
+  const alarms = isRaised ? [...others, alarm] : others
+  if (alarms.length > Alarm.raisedMax) return Outcome.alarmsFull
+  space.alarms = alarms.length === 0 ? undefined : alarms
+  return Outcome.done(revision)
 }
 
 /** A store that was larger than the default limit before there was one can still grow. */

@@ -13,7 +13,7 @@
  * - `S` key: the ordered records that raft passes, such as its session table.
  * - `U` users, roles and logins (`Access`).
  *
- * Reserved for later replicated data: `P`, `G`, `X` alarms, `C` settings of the cluster, `H` hashes for corruption checks.
+ * Layout 3 has the rows of layout 2, and the alarms in `StoreMeta`. Reserved for later replicated data: `P`, `G`, `X`, `C`, `H`.
  *
  * All rows belong to the replicated state and are part of snapshots. Nothing else may be stored in the same `Storage`.
  *

@@ -3,6 +3,7 @@
  * compute the same number, because it depends only on the commands in the log. The size on disk does not: it depends on
  * how each member groups and compacts its rows.
  */
+import type { Alarm } from "./Alarm.ts"
 import { type CurrentRow, exists } from "./CurrentRow.ts"
 import * as Limits from "../Limits.ts"
 
@@ -19,6 +20,8 @@ export interface Space {
   readonly since: number
   /** Whether `live` has everything. */
   readonly isCounted: boolean
+  /** The raised alarms, oldest first. Undefined if there are none. */
+  readonly alarms?: ReadonlyArray<Alarm> | undefined
 }
 
 /** The same while a batch is applied. */
@@ -30,7 +33,8 @@ export const initial: Space = {
   written: 0,
   compacted: 0,
   since: 0,
-  isCounted: false
+  isCounted: false,
+  alarms: undefined
 }
 
 /** The space that a key takes. */
@@ -47,7 +51,15 @@ export const count = (space: Draft, keyBytes: number, before: CurrentRow, after:
 export const used = ({ compacted, isCounted, live, written }: Space): number =>
   isCounted ? live + written - compacted : 0
 
-export const isFull = (space: Space): boolean => space.bytesMax > 0 && used(space) >= space.bytesMax
+export const isAtLimit = (space: Space): boolean => space.bytesMax > 0 && used(space) >= space.bytesMax
+
+export const alarmsOf = ({ alarms = [] }: Space): ReadonlyArray<Alarm> => alarms
+
+export const hasAlarm = (space: Space, kind: Alarm["kind"]): boolean =>
+  alarmsOf(space).some((alarm) => alarm.kind === kind)
+
+/** Whether puts are refused: at the limit, and while any alarm is raised. */
+export const isFull = (space: Space): boolean => space.alarms !== undefined || isAtLimit(space)
 
 /** The part of `written` up to a revision between the compacted and the newest one, as if all changes had one size. */
 export const estimate = (

@@ -1,8 +1,10 @@
 /**
  * The metadata of the store, in one row: layout version u8, revision u64, compacted revision u64. From layout 2 on, also
  * how long the history is kept: milliseconds u64, revisions u64; and `Space`: limit, live, written and compacted bytes,
- * revision where the count begins, u64 each, whether it is complete u8.
+ * revision where the count begins, u64 each, whether it is complete u8. From layout 3 on, the raised alarms follow
+ * (`Alarm`).
  */
+import * as Alarm from "./Alarm.ts"
 import { getInt64, getUint64, putInt64, putUint64 } from "./Bytes.ts"
 import type { KeptHistory } from "../Types.ts"
 import * as Layout from "./Layout.ts"
@@ -33,15 +35,16 @@ export const initial: StoreMeta = {
   space: Space.initial
 }
 
-/** The same store after everything before its revision was compacted. */
-export const compacted = (meta: StoreMeta): StoreMeta => ({
+/** The same store in a backup: everything before its revision is compacted, and no alarm is raised. */
+export const ofBackup = (meta: StoreMeta): StoreMeta => ({
   ...meta,
   compactedRevision: meta.revision,
-  space: { ...meta.space, compacted: meta.space.written }
+  space: { ...meta.space, compacted: meta.space.written, alarms: undefined }
 })
 
 const firstBytes = 17
 const bytes = 74
+const alarmsVersion = 3
 
 /** The same store after a batch, in a cluster of this level. */
 export const after = (
@@ -58,7 +61,8 @@ export const after = (
 
 export const encode = (meta: StoreMeta): Uint8Array => {
   const isFirst = meta.layoutVersion === Layout.firstVersion
-  const row = new Uint8Array(isFirst ? firstBytes : bytes)
+  const alarms = meta.layoutVersion < alarmsVersion ? [] : Space.alarmsOf(meta.space)
+  const row = new Uint8Array(isFirst ? firstBytes : bytes + alarms.length * Alarm.bytes)
   row[0] = meta.layoutVersion
   putUint64(row, 1, meta.revision)
   putUint64(row, 9, meta.compactedRevision)
@@ -73,6 +77,7 @@ export const encode = (meta: StoreMeta): Uint8Array => {
   putUint64(row, 57, space.compacted)
   putUint64(row, 65, space.since)
   row[73] = space.isCounted ? 1 : 0
+  for (const [at, alarm] of alarms.entries()) Alarm.put(row, bytes + at * Alarm.bytes, alarm)
   return row
 }
 
@@ -82,7 +87,14 @@ export const decode = (row: Uint8Array): StoreMeta | undefined => {
   if (version === undefined || version === 0) return undefined
   if (version > Layout.layoutVersion) return { ...initial, layoutVersion: version }
   const isFirst = version === Layout.firstVersion
-  if (row.length !== (isFirst ? firstBytes : bytes)) return undefined
+  const alarms: Array<Alarm.Alarm> = []
+  let end = isFirst ? firstBytes : bytes
+  for (; version >= alarmsVersion && end + Alarm.bytes <= row.length; end += Alarm.bytes) {
+    const alarm = Alarm.get(row, end)
+    if (alarm === undefined) return undefined
+    alarms.push(alarm)
+  }
+  if (row.length !== end) return undefined
   const meta = { ...initial, layoutVersion: version, revision: getUint64(row, 1), compactedRevision: getUint64(row, 9) }
   if (!Number.isSafeInteger(meta.revision) || meta.revision < 1 || meta.compactedRevision > meta.revision) {
     return undefined
@@ -96,7 +108,8 @@ export const decode = (row: Uint8Array): StoreMeta | undefined => {
       written: getUint64(row, 49),
       compacted: getUint64(row, 57),
       since: getUint64(row, 65),
-      isCounted: row[73] === 1
+      isCounted: row[73] === 1,
+      alarms: alarms.length === 0 ? undefined : alarms
     }
   }
 }

@@ -10,6 +10,7 @@ import * as Access from "../users/Access.ts"
 import type { Caller } from "../users/Access.ts"
 import * as AccessChange from "../users/AccessChange.ts"
 import type { Refusal as AccessRefusal } from "../users/AccessDraft.ts"
+import * as Alarm from "../format/Alarm.ts"
 import * as Checks from "../command/Checks.ts"
 import * as Command from "../command/Command.ts"
 import * as Denial from "../rights/Denial.ts"
@@ -160,6 +161,24 @@ const storeCommands = {
   decode: () => undefined
 }
 
+interface AlarmChange {
+  readonly alarm: Alarm.Alarm
+  readonly isRaised: boolean
+}
+
+const alarmInvalid: Invalid = {
+  _tag: "Invalid",
+  reason: "LimitInvalid",
+  message: `this is no alarm: give the kind ${Alarm.kinds.join(" or ")}, and a member id of 16 hexadecimal digits`
+}
+
+const alarmChanges = {
+  check: ({ alarm }: AlarmChange) => Alarm.isValid(alarm) ? undefined : alarmInvalid,
+  encodeAll: (all: ReadonlyArray<AlarmChange>) =>
+    all.map(({ alarm, isRaised }) => Command.encodeAlarm(alarm, isRaised)),
+  decode: Outcome.decodeAlarm
+}
+
 const accessChanges = {
   check: () => undefined,
   encodeAll: (all: ReadonlyArray<AccessChange.AccessChange>) =>
@@ -185,6 +204,8 @@ export interface GatedOperations {
     bytes: Uint8Array,
     options: Timeout
   ) => Effect.Effect<Refusal | undefined, RaftError>
+  /** Raises or disarms an alarm. Returns whether that has changed something. */
+  readonly setAlarm: (change: AlarmChange, options: Timeout) => Effect.Effect<boolean | Refusal, RaftError>
   /** Changes users, roles or logins. Returns why it had no effect, or undefined. */
   readonly change: (
     change: AccessChange.AccessChange,
@@ -193,7 +214,12 @@ export interface GatedOperations {
 }
 
 /** The operations that need a cluster level above the lowest one. */
-export const gatedOperations = (raft: Raft, isLed: () => boolean, access: AccessSource = noAccess): GatedOperations => {
+export const gatedOperations = (
+  raft: Raft,
+  isLed: () => boolean,
+  access: AccessSource = noAccess,
+  levelOfTransaction: (transaction: Transaction) => number = TransactionLevel.of
+): GatedOperations => {
   const gate = new LevelGate(raft)
   const gated = <Op, Result>(kind: Kind<Op, Result>, levelOf: (op: Op) => number): Propose<Op, Result> => {
     const proposeAll = propose(raft, isLed, access, kind)
@@ -217,7 +243,7 @@ export const gatedOperations = (raft: Raft, isLed: () => boolean, access: Access
   const checked = (fault: Invalid | undefined, feature: Features.Feature, bytes: () => Uint8Array, options: Timeout) =>
     fault === undefined ? send(feature, bytes(), options) : Effect.succeed(fault)
   const operations: GatedOperations["operations"] = {
-    transact: gated(transactions, TransactionLevel.of),
+    transact: gated(transactions, levelOfTransaction),
     compact: (revision, options) => compactTo({ revision }, options),
     keepHistory: (history, options) =>
       checked(
@@ -229,7 +255,7 @@ export const gatedOperations = (raft: Raft, isLed: () => boolean, access: Access
     limitSpace: (bytesMax, options) =>
       checked(Checks.revisionFault(bytesMax), "space", () => Command.encodeSpaceLimit(bytesMax), options)
   }
-  return { operations, compactTo, send, change: one(accessChanges, "users") }
+  return { operations, compactTo, send, setAlarm: one(alarmChanges, "alarms"), change: one(accessChanges, "users") }
 }
 
 /** Returns a function that tells whether the member has a leader now. */

@@ -56,14 +56,14 @@ export const measure = (store: Store): Effect.Effect<
 
 const warning = (space: Space.Space): string => {
   const size = `it has ${Phrases.size(Space.used(space))}, and the limit is ${Phrases.size(space.bytesMax)}`
-  const what = Space.isFull(space)
+  const what = Space.isAtLimit(space)
     ? `the store is full: ${size}. Writes that add data are refused`
     : `the store is nearly full: ${size}. There, writes that add data are refused`
   return `${what}: delete keys, remove old revisions with dkvctl compact, ` +
     "or raise the limit with dkvctl cluster-settings --space-limit"
 }
 
-/** Of a leader: counts the store if that was not done, and warns when it is nearly full. */
+/** Of a leader: counts the store if that was not done, and warns when it is nearly full or has an alarm. */
 export const run = (
   raft: RaftNode.RaftNode["Service"],
   { countSpace, space }: KvReader["Service"],
@@ -71,6 +71,7 @@ export const run = (
 ): Effect.Effect<void> =>
   countSpace === undefined || space === undefined ? Effect.void : Effect.gen(function*() {
     let warnedAt = -Infinity
+    let alarmed = ""
     const count = Effect.gen(function*() {
       yield* send(Command.beginCount)
       const { live, since } = yield* countSpace
@@ -88,6 +89,11 @@ export const run = (
         yield* Effect.catch(count, ({ message }) => Effect.logDebug(`the store could not be counted: ${message}`))
         continue
       }
+      const alarms = Space.alarmsOf(present).map(({ kind, member }) => `${kind} of member ${member}`).join(", ")
+      if (alarms !== alarmed && alarms !== "") {
+        yield* Effect.logWarning(`writes that add data are refused until these alarms are disarmed: ${alarms}`)
+      }
+      alarmed = alarms
       const at = yield* Monotonic.now
       const isNearlyFull = present.bytesMax > 0 &&
         Space.used(present) >= Limits.spaceWarningShare * present.bytesMax

@@ -1,7 +1,7 @@
 /**
  * The part of a state that a backup has: the present keys, each with its newest change, which reads at later revisions
- * need. Everything else counts as compacted there, and is left out: old revisions, deleted keys, logins, and the answers
- * that raft keeps for its clients.
+ * need. Everything else counts as compacted there, and is left out: old revisions, deleted keys, logins, alarms, and the
+ * answers that raft keeps for its clients.
  */
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
@@ -38,7 +38,7 @@ export const select = Effect.fnUntraced(function*(
     } else if (equals(key, Layout.storeMetaKey)) {
       const meta = StoreMeta.decode(value)
       if (meta === undefined) return yield* corrupt("the row of the store's revision cannot be read")
-      selected.push({ key, value: StoreMeta.encode(StoreMeta.compacted(meta)) })
+      selected.push({ key, value: StoreMeta.encode(StoreMeta.ofBackup(meta)) })
     } else if (key[0] !== Layout.prefix.records && !Access.isLogin(key)) selected.push(row)
   }
   return selected

@@ -7,13 +7,13 @@
  * checksum. A member gets a new state only if a majority of the members with data agree against it, and a majority of
  * the voters among them. Otherwise nothing is replaced, and the log and the status name the members that differ.
  */
+import { Features, hashOfPage } from "@dkv/kv"
 import type { Kv, KvReader } from "@dkv/kv"
 import { KeyBounds, Monotonic } from "@dkv/protocol"
 import { Configuration, StateMachine } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
 import { Effect, Option } from "effect"
-import { createHash } from "node:crypto"
 import type { Stretch, HashedStretch, ComparedState } from "../identity/ComparedState.ts"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import * as Limits from "../Limits.ts"
@@ -50,7 +50,7 @@ export const stateOf = (
   return {
     hash: Effect.fnUntraced(function*(stretch) {
       if (!(yield* reached(stretch.revision))) return Option.none()
-      return Option.map(yield* read(stretch, 0), hashOf)
+      return Option.map(yield* read(stretch, 0), ({ kvs, more }) => hashOfPage(kvs, more))
     }),
     next: Effect.fnUntraced(function*(from) {
       const revision = yield* reader.revision
@@ -61,22 +61,13 @@ export const stateOf = (
           from,
           to: last === undefined ? unbounded : KeyBounds.successor(last),
           revision,
-          hash: hashOf({ kvs, more: false })
+          hash: hashOfPage(kvs, false)
         }
       })
     }),
     replace: (reason) =>
       Effect.asVoid(reportDamage(new StateMachine.StateMachineError({ reason: "Corrupt", message: reason })))
   }
-}
-
-const hashOf = ({ kvs, more }: Pick<Extract<Kv.RangeResult, { readonly _tag: "Range" }>, "kvs" | "more">): string => {
-  const hash = createHash("sha256")
-  for (const { createRevision, key, lease, modRevision, value, version } of kvs) {
-    hash.update(`${createRevision} ${modRevision} ${version} ${lease} ${key.length} ${value.length} `)
-    hash.update(key).update(value)
-  }
-  return hash.update(String(more)).digest("hex").slice(0, 32)
 }
 
 interface Comparison {
@@ -112,7 +103,7 @@ export const run = Effect.fnUntraced(function*(
     took = 0
     const { configuration, level = 1, role } = yield* node.status
     const others = configuration.members.filter(({ id, witness }) => id !== node.id && !witness)
-    if (role !== "Leader" || level < 2 || others.length === 0) {
+    if (role !== "Leader" || level < Features.levels.comparison || others.length === 0) {
       self.setDiffering([])
       continue
     }

@@ -1,11 +1,11 @@
 /**
- * Logs each change of users, roles, members and settings, with who has made it. The member that a client has called
+ * Logs each change of users, roles, members, settings and alarms, with who has made it. The member that a client has called
  * writes the line, whatever the protocol. A call that was refused has changed nothing, and is not logged.
  *
  * The message has only fixed words. All text of a client is in fields, which are chosen one by one, so that a password
  * cannot get there.
  */
-import { Access } from "@dkv/kv"
+import { Access, type Kv } from "@dkv/kv"
 import type { Admin } from "@dkv/protocol"
 import { Configuration } from "@dkv/raft"
 import { Cause, Effect, Exit, Option } from "effect"
@@ -42,8 +42,12 @@ export const maintenance = (call: Call, calls: Unguarded<Maintenance>): Unguarde
   settings: (changes) =>
     Object.keys(changes).length === 0
       ? calls.settings(changes)
-      : record(call, "change settings", changes, calls.settings(changes))
+      : record(call, "change settings", changes, calls.settings(changes)),
+  raiseAlarm: (alarm) => record(call, "raise alarm", ofAlarm(alarm), calls.raiseAlarm(alarm)),
+  disarm: (alarm) => record(call, "disarm alarm", ofAlarm(alarm), calls.disarm(alarm))
 })
+
+const ofAlarm = ({ kind, member }: Kv.Alarm): Fields => ({ kind, member })
 
 export const users = (call: Call, calls: Unguarded<Users>): Unguarded<Users> => ({
   ...calls,

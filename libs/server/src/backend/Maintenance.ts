@@ -1,4 +1,4 @@
-/** The state of a member, the settings of its cluster, compaction and backups. */
+/** The state of a member, the settings of its cluster, compaction, alarms, hashes and backups. */
 import type { Kv } from "@dkv/kv"
 import { Admin, Bytes, KeyBounds } from "@dkv/protocol"
 import { Effect, Option, Stream } from "effect"
@@ -19,6 +19,14 @@ export interface Maintenance {
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
   readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
+  /** The raised alarms, and an automatic one while the store is at its limit. */
+  readonly alarms: () => Effect.Effect<ReadonlyArray<Kv.ListedAlarm>, BackendError>
+  /** Stops puts until the alarm is disarmed. Returns false if it was raised already. */
+  readonly raiseAlarm: (alarm: Kv.Alarm) => Effect.Effect<boolean, BackendError>
+  /** Returns false if the alarm was not raised. */
+  readonly disarm: (alarm: Kv.Alarm) => Effect.Effect<boolean, BackendError>
+  /** The hash of this member's keys at a revision, or at the newest. It reads all keys within the time of the call. */
+  readonly hash: (revision: Option.Option<number>) => Effect.Effect<Kv.HashResult, BackendError>
   /** The bytes of a backup, with all writes that were acknowledged before the call. A stale one may miss some. */
   readonly backup: (isStale?: boolean) => Stream.Stream<Uint8Array, BackendError>
 }
@@ -49,6 +57,13 @@ export const make = (call: Call): Unguarded<Maintenance> => {
       return Option.isNone(revision) && result.reason === "Compacted"
         ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
         : yield* Effect.fail(result)
+    }),
+    alarms: () => Effect.suspend(() => store.alarms.list({ timeoutMillis })),
+    raiseAlarm: (alarm) => changed(() => store.alarms.raise(alarm, { timeoutMillis })),
+    disarm: (alarm) => changed(() => store.alarms.disarm(alarm, { timeoutMillis })),
+    hash: Effect.fnUntraced(function*(revision) {
+      const result = yield* store.hash(Option.getOrElse(revision, () => 0), { timeoutMillis })
+      return result._tag === "Hash" ? result : yield* Effect.fail(result)
     }),
     backup: (stale) =>
       sendBackup(
@@ -104,6 +119,13 @@ const inOrder = Effect.fnUntraced(function*(parts: ReadonlyArray<Part>) {
 /** Fails if the store has refused a change of its settings. */
 const applied = (change: Effect.Effect<Failure | undefined, Failure>): Effect.Effect<void, Failure> =>
   Effect.flatMap(change, (refusal) => refusal === undefined ? Effect.void : Effect.fail(refusal))
+
+/** Whether a change of an alarm had an effect. Fails if the store has refused it. */
+const changed = (change: () => Effect.Effect<boolean | Failure, Failure>): Effect.Effect<boolean, Failure> =>
+  Effect.flatMap(
+    Effect.suspend(change),
+    (result) => typeof result === "boolean" ? Effect.succeed(result) : Effect.fail(result)
+  )
 
 const newestRevision = Effect.fnUntraced(function*(store: Store, within: Within) {
   const any: Kv.RangeOp = { key: KeyBounds.zero, end: Bytes.empty, limit: 1, reverse: false }

@@ -3,7 +3,7 @@
  * and a program may serve a `Kv` without raft. What is missing refuses with a reason, so no other file has to check for it.
  */
 import { Kv } from "@dkv/kv"
-import type { Access, Accounts, Leases, Watches } from "@dkv/kv"
+import type { Access, Accounts, Alarms, Leases, Watches } from "@dkv/kv"
 import { RaftError, RaftNode } from "@dkv/raft"
 import { Effect, Option, Stream } from "effect"
 import type { Logins } from "../auth/Logins.ts"
@@ -67,6 +67,8 @@ const storeOf = (kv: Partial<Kv.Kv["Service"]>): Store => {
     keepHistory: (history && kv.keepHistory) ?? (() => lacks("history")),
     space: space ?? Effect.undefined,
     limitSpace: (space && kv.limitSpace) ?? (() => lacks("limit of space")),
+    alarms: kv.alarms ?? noAlarms,
+    hash: kv.hash ?? (() => lacks("data")),
     leases: kv.leases ?? noLeases,
     watch: watches?.openFor ?? (() => watches?.open ?? lacks("data")),
     canWatch: watches === undefined ? lacks("data") : Effect.void,
@@ -80,6 +82,8 @@ const noTransactions: Kv.Invalid = {
   reason: "Unsupported",
   message: "this member's store has no transactions"
 }
+
+const noAlarms: Alarms = { list: () => lacks("alarms"), raise: () => lacks("alarms"), disarm: () => lacks("alarms") }
 
 const noLeases: Leases = {
   answer: () => lacks("leases"),

@@ -39,6 +39,10 @@ export const maintenance: Table<Maintenance> = {
   status: "login",
   settings: (changes) => Object.keys(changes).length > 0 ? "root" : "login",
   compact: "root",
+  alarms: "login",
+  raiseAlarm: "root",
+  disarm: "root",
+  hash: "root",
   backup: (isStale) => isStale === true ? "staleRoot" : "root"
 }
 

@@ -78,6 +78,32 @@ describe("the audit", () => {
     }).pipe(Effect.scoped, provide)
   }, 60_000)
 
+  it.effect("has alarms that are raised or disarmed, but not those that are refused", () => {
+    const { audit, provide } = recorder()
+    const alarm = { kind: "Corrupt", member: "00000000000000aa" } as const
+    const refusal = { _tag: "Invalid", reason: "Unsupported", message: "" } as const
+    return Effect.gen(function*() {
+      const backend = yield* backendOver({
+        alarms: {
+          list: () => Effect.succeed([]),
+          raise: ({ kind }) => Effect.succeed(kind === "Corrupt" ? true : refusal),
+          disarm: () => Effect.succeed(false)
+        }
+      })
+      const { maintenance } = backend.as(Caller.program)
+      assert.isTrue(yield* maintenance.raiseAlarm(alarm))
+      assert.strictEqual(
+        (yield* Effect.flip(maintenance.raiseAlarm({ ...alarm, kind: "NoSpace" }))).reason,
+        "Unsupported"
+      )
+      assert.isFalse(yield* maintenance.disarm(alarm))
+      assert.deepStrictEqual(audit().map((line) => line.replace(/ from=.*/, "")), [
+        "Info audit: raise alarm kind=Corrupt member=00000000000000aa",
+        "Info audit: disarm alarm kind=Corrupt member=00000000000000aa"
+      ])
+    }).pipe(Effect.scoped, provide)
+  })
+
   it.effect("has an unknown outcome after a timeout, and when the client has left", () => {
     const { audit, provide } = recorder()
     const failing = (reason: RaftError["reason"]) => Effect.fail(new RaftError({ reason, message: "" }))
