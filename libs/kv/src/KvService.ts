@@ -6,9 +6,10 @@ import type { Effect, Stream } from "effect"
 import type { Caller } from "./users/Access.ts"
 import type { Accounts } from "./users/Accounts.ts"
 import type { Leases } from "./lease/Leases.ts"
-import type { Alarms } from "./service/AlarmCalls.ts"
 import type {
+  Alarm,
   HashResult,
+  ListedAlarm,
   WriteOp,
   WriteResult,
   CompactResult,
@@ -34,6 +35,19 @@ export interface CallerOption {
 interface TimelineOption {
   /** For dkv's own libraries: it gets the stages of the call. */
   readonly timeline?: Timeline | undefined
+}
+
+interface Timeout {
+  readonly timeoutMillis: number
+}
+
+export interface Alarms {
+  /** The raised alarms, oldest first, with all changes acknowledged before the call. A full store adds an automatic one. */
+  readonly list: (options: Timeout) => Effect.Effect<ReadonlyArray<ListedAlarm>, RaftError>
+  /** Returns false if it was raised already. It is refused as `Unsupported` until the cluster has level 3. */
+  readonly raise: (alarm: Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
+  /** Returns false if it was not raised. An automatic alarm cannot be disarmed. */
+  readonly disarm: (alarm: Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
 }
 
 export class Kv extends Context.Service<Kv, {

@@ -1,7 +1,6 @@
 /** The operations on keys, and their results. */
 import type { Operation } from "@dkv/protocol"
-import type { RaftError } from "@dkv/raft"
-import type { Alarm } from "./format/Alarm.ts"
+import type { MemberId, RaftError } from "@dkv/raft"
 
 /** A key with its value and revisions. */
 export type KeyValue = Operation.KeyValue
@@ -25,7 +24,12 @@ export interface CompactResult {
   readonly compactedRevision: number
 }
 
-export type { Alarm }
+/** While it is raised, the whole cluster refuses puts. `Corrupt` also stops compaction. */
+export interface Alarm {
+  readonly kind: "NoSpace" | "Corrupt"
+  /** 16 hexadecimal digits in lower case. It need not be a member of the cluster. */
+  readonly member: MemberId
+}
 
 export interface ListedAlarm extends Alarm {
   /** The store is at its limit. This alarm ends by itself when there is room again. */

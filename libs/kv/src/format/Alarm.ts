@@ -8,18 +8,15 @@
  * Reads, deletes and the ends of leases go on. Layout: kind u8, member id u64.
  */
 import type { MemberId } from "@dkv/raft"
+import type { Alarm } from "../Types.ts"
 
 /** *Replicated.* The most alarms that can be raised at a time. */
 export const raisedMax = 64
 
 /** The position of a kind, plus 1, is stored. */
-export const kinds = ["NoSpace", "Corrupt"] as const
+export const kinds: ReadonlyArray<Alarm["kind"]> = ["NoSpace", "Corrupt"]
 
-export interface Alarm {
-  readonly kind: (typeof kinds)[number]
-  /** 16 hexadecimal digits in lower case. It need not be a member of the cluster. */
-  readonly member: MemberId
-}
+export type { Alarm }
 
 /** The member of an alarm that is about the whole cluster. */
 export const noMember: MemberId = "0000000000000000"

@@ -1,23 +1,11 @@
 /** Lists, raises and disarms alarms (`Alarm`). */
-import type { RaftError, RaftNode } from "@dkv/raft"
+import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
 import * as Alarm from "../format/Alarm.ts"
+import type { Alarms } from "../KvService.ts"
 import * as Space from "../format/Space.ts"
 import type { GatedOperations } from "../propose/Proposals.ts"
-import type { Failed, Invalid, ListedAlarm } from "../Types.ts"
-
-interface Timeout {
-  readonly timeoutMillis: number
-}
-
-export interface Alarms {
-  /** The raised alarms, oldest first, with all changes acknowledged before the call. A full store adds an automatic one. */
-  readonly list: (options: Timeout) => Effect.Effect<ReadonlyArray<ListedAlarm>, RaftError>
-  /** Returns false if it was raised already. It is refused as `Unsupported` until the cluster has level 3. */
-  readonly raise: (alarm: Alarm.Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
-  /** Returns false if it was not raised. An automatic alarm cannot be disarmed. */
-  readonly disarm: (alarm: Alarm.Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
-}
+import type { ListedAlarm } from "../Types.ts"
 
 const automatic: ListedAlarm = { kind: "NoSpace", member: Alarm.noMember, isAutomatic: true }
 

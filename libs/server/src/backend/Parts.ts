@@ -3,7 +3,7 @@
  * and a program may serve a `Kv` without raft. What is missing refuses with a reason, so no other file has to check for it.
  */
 import { Kv } from "@dkv/kv"
-import type { Access, Accounts, Alarms, Leases, Watches } from "@dkv/kv"
+import type { Access, Accounts, Leases, Watches } from "@dkv/kv"
 import { RaftError, RaftNode } from "@dkv/raft"
 import { Effect, Option, Stream } from "effect"
 import type { Logins } from "../auth/Logins.ts"
@@ -83,7 +83,7 @@ const noTransactions: Kv.Invalid = {
   message: "this member's store has no transactions"
 }
 
-const noAlarms: Alarms = { list: () => lacks("alarms"), raise: () => lacks("alarms"), disarm: () => lacks("alarms") }
+const noAlarms: Kv.Alarms = { list: () => lacks("alarms"), raise: () => lacks("alarms"), disarm: () => lacks("alarms") }
 
 const noLeases: Leases = {
   answer: () => lacks("leases"),
