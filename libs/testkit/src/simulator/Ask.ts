@@ -15,7 +15,7 @@ const hopMeanMillis = 1
 export const ask = <Services, A, E>(
   world: World,
   prng: Prng,
-  member: SimMember<Services>,
+  member: Partial<Pick<SimMember<Services>, "machine" | "services">>,
   use: (services: Context.Context<RaftNode.RaftNode | Services>) => Effect.Effect<A, E>,
   answered: (exit: Exit.Exit<A, E> | undefined) => void
 ): void => {

@@ -76,7 +76,7 @@ export class DkvMember {
   machine: Machine | undefined
   /** Why it stopped by itself. */
   stopped: string | undefined
-  private services: Context.Context<Dkv.Services> | undefined
+  services: Context.Context<Dkv.Services> | undefined
   private medium: Medium
   readonly storage: SimStorage
   private readonly around: Surroundings

@@ -2,6 +2,7 @@
  * The options of a run. All of them are drawn from the seed. A run may have none of a kind of fault, or no faults at
  * all, so each fault is also tested without the others (swarm testing; Groce et al., ISSTA 2012).
  */
+import { ClusterLevel } from "@dkv/raft"
 import type { ClusterSettings, RaftNode } from "@dkv/raft"
 import { clockDriftMax } from "@dkv/raft/core/Lease"
 import type { Prng } from "./Prng.ts"
@@ -47,8 +48,10 @@ export interface Options {
   readonly meanMillis: { readonly [Kind in FaultKind]: number }
   /** How many of the first members are witnesses. If there are any, some members that join later are witnesses too. */
   readonly witnesses: number
-  /** Whether the first members begin with a program that knows only the lowest level. A restart upgrades a member. */
+  /** Whether the first members begin with a program that knows only a lower level. A restart upgrades a member. */
   readonly upgrade: boolean
+  /** The level of that program, and of the cluster at its beginning. Default: the lowest one. */
+  readonly olderLevel?: number
 }
 
 export const faultKinds = [
@@ -158,11 +161,16 @@ export const isCalm = ({ capacity, meanMillis, network: { duplicate, loss, reord
 /** The share of the independent kinds of fault in a run that is not turbulent. */
 const shares = [0, 0.05, 0.15, 0.4, 0.4]
 
+/** The share of runs that begin with an older program. */
+const upgradeShare = 0.3
+
 export const draw = (prng: Prng): Options => {
   const steady = drawSteady(prng)
   const options = prng.chance(0.5) ? turbulent(prng, steady) : steady
   const roomy = prng.chance(0.2) ? { ...options, capacity: littleRoom(prng) } : options
-  return { ...roomy, upgrade: prng.chance(0.3) }
+  const roll = prng.next()
+  const olderLevel = ClusterLevel.lowest + Math.floor(roll / upgradeShare * (ClusterLevel.known - ClusterLevel.lowest))
+  return roll < upgradeShare ? { ...roomy, upgrade: true, olderLevel } : { ...roomy, upgrade: false }
 }
 
 /** Makes the queues so small that a few callers reach limits that are otherwise reached by a hundred thousand. */

@@ -38,6 +38,8 @@ export const names = [
   "a member shuts down in time",
   "queues stay within their limits",
   "members that applied the same have the same state",
+  "members have the same hash at a revision",
+  "an alarm stops puts until it is disarmed",
   "a membership call returns by its deadline",
   "a refused proposal never takes effect",
   // clients

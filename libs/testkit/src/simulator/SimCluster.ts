@@ -1,5 +1,5 @@
 /** A simulated cluster: the world, the members, the network between them, and their operator. */
-import { Configuration } from "@dkv/raft"
+import { ClusterLevel, Configuration } from "@dkv/raft"
 import type { MemberId, RaftNode, Term } from "@dkv/raft"
 import { Option } from "effect"
 import { idOf, memberOf, name } from "./Names.ts"
@@ -63,8 +63,11 @@ export class SimCluster<Services = never> {
     this.sockets = new SimSockets(this.world, options.sockets)
     const numbers = Array.from({ length: options.members }, (_, position) => position + 1)
     const isWitness = (number: number) => number > options.members - options.witnesses
+    const level = options.upgrade ? options.olderLevel ?? ClusterLevel.lowest : ClusterLevel.lowest
+    this.watch.levelSeen = level
     const founding: Configuration.Configuration = {
       ...Configuration.empty,
+      ...level > ClusterLevel.lowest && { level },
       members: numbers.map((number) => ({
         ...memberOf(number, isWitness(number)),
         priority: options.priorities ? this.prng.pick([0, 0, 1]) : 0

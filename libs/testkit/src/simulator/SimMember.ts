@@ -28,6 +28,7 @@ export interface MemberOptions extends
     | "segmentBytes"
     | "syncMillis"
     | "upgrade"
+    | "olderLevel"
   >
 {
   readonly id: MemberId
@@ -124,7 +125,8 @@ export class SimMember<Services = never> {
 
   boot(): void {
     if (this.machine !== undefined || this.isRetired || this.isLost) return
-    this.level = this.options.upgrade && this.boots === 0 ? ClusterLevel.lowest : ClusterLevel.known
+    const { olderLevel = ClusterLevel.lowest, upgrade } = this.options
+    this.level = upgrade && this.boots === 0 ? olderLevel : ClusterLevel.known
     this.watch.levels.set(this.id, this.level)
     if (this.boots++ > 0) this.watch.events.add("members restarted")
     const { clockRate, onLog, wallMillis } = this.options

@@ -75,7 +75,8 @@ export class Watch {
   private committed: { readonly index: LogIndex; readonly term: Term } = { index: 0, term: 0 }
   /** The highest cluster level that each member's program knows. */
   readonly levels = new Map<MemberId, number>()
-  private levelSeen: number = ClusterLevel.lowest
+  /** The highest level in any log. */
+  levelSeen: number = ClusterLevel.lowest
   /** The cluster's level, as far as it is committed. */
   level: number = ClusterLevel.lowest
   private readonly boots = new Map<MemberId, Boot>()

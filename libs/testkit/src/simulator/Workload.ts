@@ -5,10 +5,9 @@
  */
 import { Transaction } from "@dkv/client"
 import type { Client, ClientError } from "@dkv/client"
-import { Limits as KvLimits } from "@dkv/kv"
+import { Features, Limits as KvLimits } from "@dkv/kv"
 import type { Kv } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
-import { ClusterLevel } from "@dkv/raft"
 import { Cause, Effect, Exit, Option } from "effect"
 import * as History from "../linearizability/History.ts"
 import * as KvCheck from "../linearizability/KvCheck.ts"
@@ -18,6 +17,7 @@ import * as Picture from "../linearizability/Picture.ts"
 import * as Deadline from "./Deadline.ts"
 import { awaitedCalls, collect, pauseMeanMillis, restCallers } from "./Load.ts"
 import type { Load, Verdict } from "./Load.ts"
+import { MaintenanceLoad } from "./MaintenanceLoad.ts"
 import { hasLittleRoom, isCalm } from "./Options.ts"
 import type { Options } from "./Options.ts"
 import type { Prng } from "./Prng.ts"
@@ -48,7 +48,8 @@ export interface Served {
   readonly sockets: SimSockets
   readonly watch: Watch
   readonly members: ReadonlyArray<
-    Pick<SimMember<Kv.Kv>, "id" | "address" | "witness"> & Partial<Pick<SimMember<Kv.Kv>, "storage">>
+    & Pick<SimMember<Kv.Kv>, "id" | "address" | "witness">
+    & Partial<Pick<SimMember<Kv.Kv>, "machine" | "services" | "storage">>
   >
   clients: ReadonlyArray<SimClient>
   readonly say: (line: string) => void
@@ -84,8 +85,9 @@ export class Workload implements Load<Kv.Kv> {
   private compactedMax = 0
   /** The highest revision up to which a compaction was acknowledged. */
   private compacted = 0
-  /** Whether a client has asked for a limit of the store's size, so that writes may be refused. */
+  /** Whether a client has asked for a limit of the store's size, so that writes may be refused and history may go. */
   private isLimited = false
+  private readonly maintenance: MaintenanceLoad
   private readonly staleReads: Array<StaleReads.StaleRead> = []
 
   constructor(cluster: Served, options: Options) {
@@ -96,6 +98,7 @@ export class Workload implements Load<Kv.Kv> {
     this.sizes = this.prng.fork()
     this.staleness = this.prng.fork()
     this.ways = this.prng.fork()
+    this.maintenance = new MaintenanceLoad(cluster, this.ways.fork(), this.outcomes)
     cluster.clients = Array.from(
       { length: options.clients },
       (_, number) => this.client(`c${number}`, this.some(this.prng.chance(options.loyal) ? 1 : Infinity))
@@ -139,7 +142,8 @@ export class Workload implements Load<Kv.Kv> {
     const again = (attempt: () => void) => this.cluster.world.after(downMillis, attempt)
     const unlimited = (): void => this.limitSpace(client, 0, (done) => again(done ? write : unlimited))
     // A late call of another client may have limited the space again.
-    const begin = () => again(this.isLimited ? unlimited : write)
+    const makeRoom = () => again(this.isLimited ? unlimited : write)
+    const begin = () => this.maintenance.disarmAll(makeRoom)
     begin()
   }
 
@@ -230,7 +234,7 @@ export class Workload implements Load<Kv.Kv> {
     }
     if (!client.isUp) return void cluster.world.after(downMillis, () => this.attempt(client, caller))
     this.issued++
-    const isCompacting = this.ways.chance(0.02) && cluster.watch.level > ClusterLevel.lowest
+    const isCompacting = this.ways.chance(0.02) && cluster.watch.level >= Features.levels.compaction
     const done = () => this.later(client, caller)
     // Late calls must have ended when the members are probed.
     const mayLimit = !this.isCalm && !this.isProbing && this.issued < options.operations / 2
@@ -238,7 +242,10 @@ export class Workload implements Load<Kv.Kv> {
       this.limitSpace(client, this.ways.pick([0, 5000, 50_000]), done)
     } else if (isCompacting && mayLimit && this.ways.chance(0.5)) this.compactTombstone(client, caller, done)
     else if (isCompacting) this.compact(client, this.ways.pick([...this.revisions.values(), 1]), done)
-    else if (prng.chance(0.03)) this.list(client, () => this.later(client, caller))
+    else if (mayLimit && this.maintenance.mayRaise && this.ways.chance(0.01)) this.raiseAlarm(client, caller, done)
+    else if (this.ways.chance(0.02)) {
+      this.maintenance.compareHashes(this.ways.pick([...this.revisions.values(), 0]), done)
+    } else if (prng.chance(0.03)) this.list(client, () => this.later(client, caller))
     else if (prng.chance(0.06)) this.readStale(client, caller, () => this.later(client, caller))
     else this.call(client, caller, this.draw(), () => this.later(client, caller))
   }
@@ -286,8 +293,9 @@ export class Workload implements Load<Kv.Kv> {
   private call(client: SimClient, caller: string, input: Input, done: (carriedOut: boolean) => void): void {
     const { cluster: { world }, events } = this
     events.push({ _tag: "Call", client: caller, timeMillis: world.now, input })
-    // Transactions need the second level, and can do the same as all other writes.
-    const isTransaction = isWrite(input) && this.ways.chance(0.3) && this.cluster.watch.level > ClusterLevel.lowest
+    // Transactions can do the same as all other writes.
+    const isTransaction = isWrite(input) && this.ways.chance(0.3) &&
+      this.cluster.watch.level >= Features.levels.transactions
     const ask = (service: Service, timeoutMillis: number) =>
       isTransaction ? transact(service, input, timeoutMillis) : carryOut(service, input, timeoutMillis)
     this.ask(client, isWrite(input) ? "write" : "read", ask, (outcome) => {
@@ -321,7 +329,10 @@ export class Workload implements Load<Kv.Kv> {
         ? read(service, input, { timeoutMillis, consistency })
         : read(service, input, { timeoutMillis, revision: old }).pipe(
           Effect.map((found) => ({ ...found, revision: old })),
-          Effect.catchIf(({ detail }) => detail === "Compacted" && old < this.compactedMax, () => Effect.undefined)
+          Effect.catchIf(
+            ({ detail }) => detail === "Compacted" && (old < this.compactedMax || this.isLimited),
+            () => Effect.undefined
+          )
         )
     this.ask(client, "read", ask, (outcome) => {
       const _tag = `Stale ${typeof outcome === "string" ? outcome : "Return"}`
@@ -393,6 +404,12 @@ export class Workload implements Load<Kv.Kv> {
     })
   }
 
+  /** Tries a put while an alarm is raised. */
+  private raiseAlarm(client: SimClient, caller: string, done: () => void): void {
+    const input: Input = { _tag: "Put", key: "ka", value: this.value() }
+    this.maintenance.raise((tried) => client.isUp ? this.call(client, caller, input, tried) : tried(false), done)
+  }
+
   /** Makes an admin call. Its reply is not part of the history. */
   private list(client: SimClient, done: () => void): void {
     this.ask(client, "rare", (service, timeoutMillis) => service.members({ timeoutMillis }), (outcome) => {
@@ -441,7 +458,7 @@ export class Workload implements Load<Kv.Kv> {
       if (Exit.isSuccess(exit)) return answered(exit.value)
       const error = exit.cause.reasons.find(Cause.isFailReason)?.error
       const reason = error?.reason
-      if (this.isLimited && error?.detail === "NoSpace" && kind === "write") {
+      if ((this.isLimited || this.maintenance.hasRaised) && error?.detail === "NoSpace" && kind === "write") {
         this.outcomes.set("NoSpace", (this.outcomes.get("NoSpace") ?? 0) + 1)
         return answered("Failed")
       }

@@ -4,11 +4,12 @@
  */
 import { ClientError } from "@dkv/client"
 import type { Watch } from "@dkv/client"
-import type { Kv } from "@dkv/kv"
+import { Kv } from "@dkv/kv"
 import { RaftNode } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Layer, Option, Stream } from "effect"
+import { Context, Effect, Exit, Layer, Option, Stream } from "effect"
 import * as Aftermath from "../../src/simulator/Aftermath.ts"
+import { MaintenanceLoad } from "../../src/simulator/MaintenanceLoad.ts"
 import { Holders } from "../../src/simulator/Holders.ts"
 import { DkvRun, Options, Prng, Rules, SimCluster, Stack, World } from "../../src/simulator/index.ts"
 import type { SimClient, SimMember } from "../../src/simulator/index.ts"
@@ -51,6 +52,19 @@ const options: Options.Options = {
 const advance = <Services>({ watch: { rules }, world }: SimCluster.SimCluster<Services>, isSo = () => false): void => {
   while (!isSo() && rules.violation === undefined && world.now < options.millis) assert.isTrue(world.step())
 }
+
+/** Returns the rule that is broken when two members answer calls of maintenance with `kv`. */
+const maintained = (kv: Partial<Kv.Kv["Service"]>, begin: (load: MaintenanceLoad) => void): Case => () => {
+  const cluster = new SimCluster.SimCluster(1, Stack.kv, { ...options, members: 2 }, undefined)
+  for (const member of cluster.members) member.boot()
+  advance(cluster, () => cluster.members.every(({ services }) => services !== undefined))
+  for (const member of cluster.members) member.services = Context.add(member.services!, Kv.Kv, kv as Kv.Kv["Service"])
+  begin(new MaintenanceLoad(cluster, new Prng.Prng(1), new Map()))
+  advance(cluster)
+  return cluster.watch.rules.violation
+}
+
+const hashes = ["one", "other"].values()
 
 type Raft = Parameters<SimState["layer"]>[0]
 type SimState = Stack.State<never>
@@ -338,6 +352,13 @@ const cases: { readonly [Rule in Rules.Rule]: Case } = {
     withRights({
       put: () => Effect.fail(new ClientError({ reason: "Invalid", message: "", detail: "PermissionDenied" }))
     }),
+  "members have the same hash at a revision": maintained({
+    hash: () =>
+      Effect.succeed({ _tag: "Hash", hash: hashes.next().value!, hashedRevision: 2, revision: 2, compactedRevision: 0 })
+  }, (load) => load.compareHashes(2, () => {})),
+  "an alarm stops puts until it is disarmed": maintained({
+    alarms: { raise: () => Effect.succeed(true), disarm: () => Effect.succeed(true), list: () => Effect.succeed([]) }
+  }, (load) => load.raise((tried) => tried(true), () => {})),
   "a lock has one holder at a time, and a new token for each": () => {
     const rules = new Rules.Rules()
     const holders = new Holders(rules)
