@@ -1,17 +1,22 @@
 /**
- * Upgrades a cluster of the first release under load, one member at a time, as the manual says: first with
+ * Upgrades a cluster of an earlier release under load, one member at a time, as the manual says: first with
  * `--keep-level`, then back to the old program, then for good. No write may fail, and at the end all members hold the
- * same. After that the old program refuses the data, and changes nothing. Then the cluster gets TLS and users (`Secure`).
+ * same. After that the old program refuses the data, and changes nothing.
+ *
+ * A cluster of the first release then gets TLS and users (`Secure`). A later one has a user, a lease and a watch all the
+ * time (`Tenants`), and makes backups (`Backups`).
  */
 import { cpSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
+import * as Backups from "./Backups.ts"
 import { clusterMillisMax } from "./Limits.ts"
 import { expect, startLoad, until } from "./Load.ts"
 import * as Members from "./Members.ts"
-import type * as OldRelease from "./OldRelease.ts"
+import * as OldRelease from "./OldRelease.ts"
 import * as Ports from "./Ports.ts"
 import * as Secure from "./Secure.ts"
 import * as Shell from "./Shell.ts"
+import * as Tenants from "./Tenants.ts"
 
 interface Status {
   readonly level: number | null
@@ -19,17 +24,31 @@ interface Status {
   readonly fenced: string | null
 }
 
-export const run = (old: OldRelease.Programs, today: OldRelease.Programs, options: Shell.Options): Promise<void> =>
-  Members.withMembers(old.dkv, options, async (members) => {
+/** The level that today's programs reach. */
+const levelOfToday = 3
+
+export const run = (
+  release: OldRelease.Release,
+  old: OldRelease.Programs,
+  today: OldRelease.Programs,
+  anonymous: Shell.Options
+): Promise<void> =>
+  Members.withMembers(old.dkv, anonymous, async (members) => {
+    const isFirst = release === OldRelease.first
     const endpoints = Members.endpointsOf(members)
-    const call = ({ dkvctl }: OldRelease.Programs, endpoint: string, ...args: ReadonlyArray<string>) =>
-      Shell.run(
-        dkvctl[0],
-        [...dkvctl.slice(1), `--endpoint=${endpoint}`, `--timeout=${clusterMillisMax}ms`, ...args],
-        options
-      )
+    let options = anonymous
+    const ctl = ({ dkvctl }: OldRelease.Programs, endpoint: string): Members.Command => [
+      ...dkvctl,
+      `--endpoint=${endpoint}`,
+      `--timeout=${clusterMillisMax}ms`
+    ]
+    const call = (programs: OldRelease.Programs, endpoint: string, ...args: ReadonlyArray<string>) => {
+      const [name, ...flags] = ctl(programs, endpoint)
+      return Shell.run(name, [...flags, ...args], options)
+    }
     const statuses = async (): Promise<ReadonlyArray<Status>> =>
       JSON.parse(await call(today, endpoints, "--write-out=json", "status"))
+    const save = async (file: string) => isFirst || await call(old, endpoints, "backup", "save", file)
 
     /** Restarts one member after the other, and waits after each until it serves a read that the leader confirms. */
     const replace = async (dkv: Members.Command, ...args: ReadonlyArray<string>) => {
@@ -41,27 +60,39 @@ export const run = (old: OldRelease.Programs, today: OldRelease.Programs, option
     }
 
     await until(() => call(old, endpoints, "set", "before", "the upgrade").then(() => true))
+    const tenants = isFirst ? undefined : await Tenants.begin(ctl(old, endpoints), anonymous)
+    if (tenants !== undefined) options = { ...anonymous, env: { ...anonymous.env, ...Tenants.login } }
     const load = startLoad((key) => call(old, endpoints, "set", key, `value of ${key}`))
-
-    await replace(today.dkv, "--keep-level")
-    for (const { level } of await statuses()) expect(level === 1, `--keep-level let the level rise to ${level}`)
-    await replace(old.dkv)
-    await replace(today.dkv)
-    await until(async () => (await statuses()).every(({ level }) => level === 2))
+    try {
+      await save(Backups.files.old)
+      await replace(today.dkv, "--keep-level")
+      for (const { level } of await statuses()) {
+        expect(level === release.level, `with --keep-level, the level is ${level}`)
+      }
+      await save(Backups.files.kept)
+      await replace(old.dkv)
+      await replace(today.dkv)
+      await until(async () => (await statuses()).every(({ level }) => level === levelOfToday))
+      await save(Backups.files.raised)
+      await tenants?.check(await load.stop())
+    } finally {
+      tenants?.stop()
+    }
     const written = await load.stop()
 
     const contents = await Promise.all(
       members.map(({ endpoint }) => call(today, endpoint, "--write-out=json", "range"))
     )
     for (const content of contents) expect(content === contents[0], "the members hold different data")
-    for (const key of written) expect(contents[0]!.includes(`"value of ${key}"`), `${key} was acknowledged and is lost`)
+    const values = await call(today, endpoints, "range", "--prefix=key-")
+    for (const key of written) expect(values.includes(`value of ${key}\n`), `${key} was acknowledged and is lost`)
 
     const [first] = members
     await first!.stop()
     await refuses(old.dkv, first!.dataDirectory, options)
     first!.start(today.dkv)
     await until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
-    await Secure.run(members, today, options)
+    await (isFirst ? Secure.run(members, today, options) : Backups.check(old, today, options))
   })
 
 /** The old program ends with an error on data of a higher level, and leaves the data as it is. */

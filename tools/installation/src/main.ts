@@ -126,7 +126,8 @@ const main = async (outside: string, isOnlyDocs: boolean): Promise<boolean> => {
           options,
           (endpoints) => Members.tryCalls(npx("dkvctl"), options, endpoints)
         )
-      })
+      }),
+      await withRelease(OldRelease.second, "project")
     ]
     return results.every((works) => works)
   }
@@ -148,18 +149,17 @@ const main = async (outside: string, isOnlyDocs: boolean): Promise<boolean> => {
     return results.every((works) => works)
   }
 
-  const fromGit = async (): Promise<boolean> =>
-    await attempt("npm install from git", inProject("git", `git+file://${clone}`)) &&
-    await attempt("the first release", async () => {
-      if (!(await OldRelease.isAvailable(clone, plain))) {
-        console.error(
-          "NOT TESTED: the history of this clone ends before the first release; `git fetch --unshallow` brings it"
-        )
+  /** Uses an earlier release with the programs that are installed in the folder `installed`, and upgrades it to them. */
+  const withRelease = (release: OldRelease.Release, installed: string): Promise<boolean> => {
+    const name = release.commit.slice(0, 7)
+    return attempt(`the release ${name}`, async () => {
+      if (!(await OldRelease.isAvailable(release, clone, plain))) {
+        console.error(`NOT TESTED: the history of this clone ends before ${name}; \`git fetch --unshallow\` brings it`)
         return
       }
-      const cwd = folder("old")
-      const old = await OldRelease.install(clone, cwd, plain)
-      const bin = join(outside, "git", "node_modules", ".bin")
+      const cwd = folder(`old-${name}`)
+      const old = await OldRelease.install(release, clone, cwd, plain)
+      const bin = join(outside, installed, "node_modules", ".bin")
       const today: OldRelease.Programs = { dkv: [join(bin, "dkv")], dkvctl: [join(bin, "dkvctl")] }
       await Members.withCluster(today.dkv, { cwd, env }, async (endpoints) => {
         const { dkvctl } = old
@@ -169,10 +169,15 @@ const main = async (outside: string, isOnlyDocs: boolean): Promise<boolean> => {
           await Shell.run(dkvctl[0], [...dkvctl.slice(1), `--endpoint=${endpoints}`, command], { cwd, env: plain })
         }
       })
-      // The first release starts from its sources. The cache halves that time.
+      // The release starts from its sources. The cache halves that time.
       const cached = { ...env, NODE_COMPILE_CACHE: join(outside, "compiled") }
-      await Upgrade.run(old, today, { cwd: folder("upgrade"), env: cached })
+      await Upgrade.run(release, old, today, { cwd: folder(`upgrade-${name}`), env: cached })
     })
+  }
+
+  const fromGit = async (): Promise<boolean> =>
+    await attempt("npm install from git", inProject("git", `git+file://${clone}`)) &&
+    await withRelease(OldRelease.first, "git")
 
   const results = await Promise.all([thenExamples(fromTarball(), "project"), thenExamples(fromGit(), "git")])
   return results.every((works) => works)
