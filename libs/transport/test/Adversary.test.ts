@@ -184,7 +184,7 @@ describe("a peer that is refused", () => {
     ["that is not in the configuration", { from: other }, "Unknown"],
     ["that uses the id of this member", { from: self }, "Unknown"],
     ["on a lane that is not served", { kind: "control" }, "NotReady"],
-    ["that supports only newer versions", { versions: { min: 3, max: 7 } }, "VersionTooNew"],
+    ["that supports only newer versions", { versions: { min: 4, max: 7 } }, "VersionTooNew"],
     ["that supports only older versions", { versions: { min: 0, max: 0 } }, "VersionTooOld"]
   ]
   for (const [which, changes, refusal] of cases) {
@@ -245,7 +245,7 @@ describe("versions", () => {
       peer.write(frame(Frame.FrameType.Hello, newer))
       const answer = yield* peer.answer
       assert.strictEqual(answer.code, 0)
-      assert.strictEqual(answer.version, 2)
+      assert.strictEqual(answer.version, Handshake.versions.max)
     })))
 
   it.effect("once the cluster has reached a level, a member that does not know it is refused, both ways", () =>

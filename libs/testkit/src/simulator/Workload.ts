@@ -242,7 +242,7 @@ export class Workload implements Load<Kv.Kv> {
       this.limitSpace(client, this.ways.pick([0, 5000, 50_000]), done)
     } else if (isCompacting && mayLimit && this.ways.chance(0.5)) this.compactTombstone(client, caller, done)
     else if (isCompacting) this.compact(client, this.ways.pick([...this.revisions.values(), 1]), done)
-    else if (mayLimit && this.maintenance.mayRaise && this.ways.chance(0.01)) this.raiseAlarm(client, caller, done)
+    else if (mayLimit && this.maintenance.mayRaise && this.ways.chance(0.02)) this.raiseAlarm(client, caller, done)
     else if (this.ways.chance(0.02)) {
       this.maintenance.compareHashes(this.ways.pick([...this.revisions.values(), 0]), done)
     } else if (prng.chance(0.03)) this.list(client, () => this.later(client, caller))

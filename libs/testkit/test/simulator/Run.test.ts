@@ -85,6 +85,7 @@ describe("the simulator", () => {
       // Every twentieth seed has members that repair themselves, with faults of their own.
       const isMissed = () => Options.memberFaultKinds.some((kind) => !struck.has(kind))
       for (let seed = 20 * Math.ceil((seeds + 1) / 20); isMissed() && seed <= 1000; seed += 20) run(seed)
+      for (let seed = seeds + 1; looked.size < Rules.names.length && seed <= 100; seed++) run(seed)
       assert.deepStrictEqual([...struck].sort(), [...Options.faultKinds, ...Options.memberFaultKinds].sort())
       assert.deepStrictEqual(Rules.names.filter((rule) => !looked.has(rule)), [])
       for (const [kind, count] of Object.entries(frames)) assert.isAbove(count, 0, kind)
