@@ -635,7 +635,7 @@ export const planted: ReadonlyArray<Planted> = [
     breaks: [...logs, answers, shown],
     file: "libs/kv/src/mvcc/IndexLoader.ts",
     find: "rows.unpublished?.unindexed ?? []",
-    replace: "[] as Array<never>"
+    replace: "rows.unpublished?.used.values().take(0) ?? []"
   },
   {
     name: "index: take a key that was put again for one that is new",
