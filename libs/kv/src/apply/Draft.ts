@@ -6,6 +6,7 @@ import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
 import type * as StoreCommand from "../command/StoreCommand.ts"
 import type { Arena } from "../format/Arena.ts"
+import { getUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import { HistoryRows } from "../format/HistoryRow.ts"
@@ -74,6 +75,8 @@ export class Draft implements Unpublished, StoreCommand.Draft {
   private readonly removalKeysMax: number
   private readonly arena: Arena
   private readonly changes: HistoryRows
+  /** The rows of `changes` by their keys, once a command has read one. */
+  private historyRows: Map<string, Uint8Array> | undefined
   /** What the next `load` has to read. */
   private missing: Array<DraftKey> = []
   private wanted: Array<DraftKey> = []
@@ -216,6 +219,16 @@ export class Draft implements Unpublished, StoreCommand.Draft {
       if (at > 0 && at % Limits.stretchRowsMax === 0) yield* Effect.yieldNow
       this.remove(one, sub + at, ofMany)
     }
+  }
+
+  historyRow(key: Uint8Array): Uint8Array | undefined {
+    if (getUint64(key, 1) <= this.rows.revision) return undefined
+    this.changes.finish()
+    this.historyRows ??= new Map()
+    for (const write of this.writes.slice(this.historyRows.size)) {
+      if (write._tag === "Put") this.historyRows.set(toText(write.key, 0, write.key.length), write.value)
+    }
+    return this.historyRows.get(toText(key, 0, key.length))
   }
 
   /** Completes `writes`. */

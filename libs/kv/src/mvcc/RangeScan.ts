@@ -3,8 +3,8 @@
  * commands may be applied meanwhile. So it treats every read as one of an old revision: a row that is newer is looked up in
  * the history, unless the index shows that its key is not needed.
  *
- * The revision must not be compacted. `present` includes the changes of the batch that is being applied, and is only for its
- * own commands.
+ * The revision must not be compacted. Only the commands of the batch that is being applied may read its revisions, or
+ * `present`, which has all its changes so far.
  */
 import { Effect } from "effect"
 import * as CurrentRow from "../format/CurrentRow.ts"
@@ -115,7 +115,7 @@ class Walk {
     this.steps += Limits.collectedSteps
     return this.found.push({
       key,
-      row: this.revision === present ? entry.row() : this.rows.published(key, entry.row())
+      row: this.revision > this.rows.revision ? entry.row() : this.rows.published(key, entry.row())
     })
   }
 
@@ -137,7 +137,7 @@ class Walk {
     if (newer.length > 0) yield* rows.behind.settled
     for (let start = 0; start < newer.length; start += Limits.largeRowsMax) {
       const part = newer.slice(start, start + Limits.largeRowsMax)
-      for (const [at, row] of (yield* History.rowsAt(rows.storage, part.map(({ row }) => row), revision)).entries()) {
+      for (const [at, row] of (yield* History.rowsAt(rows.history, part.map(({ row }) => row), revision)).entries()) {
         if (row === undefined) return undefined
         // A thousand long values would take too much memory.
         part[at]!.row = row.valueBytes > Limits.inlineValueBytesMax ? CurrentRow.withValue(row, undefined) : row

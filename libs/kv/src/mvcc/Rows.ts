@@ -6,7 +6,7 @@
  * see these: `published` gives them the row before.
  */
 import type { Storage } from "@dkv/storage"
-import { type Effect, Semaphore } from "effect"
+import { Effect, Semaphore } from "effect"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as Layout from "../format/Layout.ts"
 import { corrupt, type Failure, fromStorage } from "../format/StoreFailure.ts"
@@ -35,10 +35,14 @@ export interface Unpublished {
   readonly used: ReadonlyMap<string, Used>
   /** The keys that it has changed while the index had a gap there. */
   readonly unindexed: Iterable<Used>
+  /** One of its own rows of the history. */
+  readonly historyRow: (key: Uint8Array) => Uint8Array | undefined
 }
 
 export class Rows {
   readonly storage: Storage.Reader
+  /** The same, but `getMany` also has the history rows of the batch that is being applied, for its commands. */
+  readonly history: Storage.Reader
   readonly behind: WriteBehind
   readonly index: KeyIndex
   readonly cache: RowCache
@@ -54,6 +58,11 @@ export class Rows {
 
   constructor(storage: Storage.Reader, behind: WriteBehind, index: KeyIndex, cache: RowCache) {
     this.storage = storage
+    this.history = {
+      ...storage,
+      getMany: (keys) =>
+        Effect.map(storage.getMany(keys), (found) => found.map((row, at) => row ?? this.unpublished?.historyRow(keys[at]!)))
+    }
     this.behind = behind
     this.index = index
     this.cache = cache

@@ -31,7 +31,7 @@ export function* load(rows: Rows, all: ReadonlyArray<KeyRow>): Work<void> {
   }
   const others = stored.filter(({ row }) => row.value === undefined)
   for (let start = 0; start < others.length; start += Limits.valueRowsMax) {
-    yield* fromHistory(rows.storage, others.slice(start, start + Limits.valueRowsMax))
+    yield* fromHistory(rows.history, others.slice(start, start + Limits.valueRowsMax))
   }
 }
 
