@@ -19,12 +19,16 @@ import * as GrowthRow from "./rows/GrowthRow.ts"
 import * as GrpcRow from "./rows/GrpcRow.ts"
 import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
 import * as KeysRow from "./rows/KeysRow.ts"
+import * as LeasedPutsRow from "./rows/LeasedPutsRow.ts"
 import * as LeasesRow from "./rows/LeasesRow.ts"
+import * as LockQueueRow from "./rows/LockQueueRow.ts"
 import * as LocksRow from "./rows/LocksRow.ts"
 import * as MemoryClusterRow from "./rows/MemoryClusterRow.ts"
 import * as MemoryRow from "./rows/MemoryRow.ts"
+import * as PagesRow from "./rows/PagesRow.ts"
 import * as SecurityRow from "./rows/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
+import * as TransactionsRow from "./rows/TransactionsRow.ts"
 import * as WatchesRow from "./rows/WatchesRow.ts"
 
 type Requirements = Progress | FileSystem.FileSystem | ChildProcessSpawner.ChildProcessSpawner
@@ -39,6 +43,10 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return GeneratorRow.run(options)
     case "cluster":
       return ClusterRow.run(options)
+    case "transactions":
+      return TransactionsRow.run(options)
+    case "pages":
+      return PagesRow.run(options)
     case "failover":
       return FailoverRow.run(options)
     case "memory":
@@ -53,6 +61,10 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return WatchesRow.run(options)
     case "locks":
       return LocksRow.run(options)
+    case "lock-queue":
+      return LockQueueRow.run(options)
+    case "leased-puts":
+      return LeasedPutsRow.run(options)
     case "security":
       return SecurityRow.run(options)
     case "grpc":
@@ -88,11 +100,12 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const progress = yield* Progress
   const date = DateTime.formatIso(DateTime.makeUnsafe(yield* Clock.currentTimeMillis))
   const machine = yield* Machine.describe(options.dataDirectory)
-  const versions = yield* Machine.versions
+  const versions = yield* Machine.versions(options.baseline)
   yield* Console.log(
     `dkv ${versions.dkv} (${versions.commit}), Node ${versions.node}, etcd ${
       versions.etcd ?? "not installed"
     }, ${date}\n` +
+      (versions.baseline === undefined ? "" : `baseline ${versions.baseline}\n`) +
       `${machine.processor}, ${machine.cores} cores, ${
         Math.round(machine.memoryBytes / 2 ** 30)
       } GiB, ${machine.system}, data on ${machine.fileSystem}\n`
@@ -118,7 +131,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
       valueBytes,
       dkvClients: options.dkvClients,
       etcdClient: options.etcdClient,
-      etcdConnections: options.etcdConnections
+      etcdConnections: options.etcdConnections,
+      scale: options.scale
     },
     rows
   } satisfies Report

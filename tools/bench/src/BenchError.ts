@@ -10,3 +10,6 @@ export class BenchError extends Schema.TaggedError<BenchError>()("BenchError", {
 export class Missing extends Schema.TaggedError<Missing>()("Missing", {
   message: Schema.String
 }) {}
+
+export const toBenchError = (cause: unknown): BenchError =>
+  cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause })

@@ -8,7 +8,8 @@ import type { Cell } from "./Report.ts"
 import * as Statistics from "./Statistics.ts"
 import * as Table from "./Table.ts"
 
-export interface Bar extends Pick<Cell, "system" | "operation" | "callers"> {
+export interface Bar extends Pick<Cell, "operation" | "callers"> {
+  readonly system: Exclude<Cell["system"], "baseline">
   readonly perSecond: number
 }
 
@@ -16,7 +17,9 @@ export interface Bar extends Pick<Cell, "system" | "operation" | "callers"> {
 export const barsOf = (cells: ReadonlyArray<Cell>): ReadonlyArray<Bar> =>
   cells.flatMap(({ callers, measurements, operation, system }) => {
     const median = Statistics.median(measurements.map(({ perSecond }) => perSecond))
-    return median === null ? [] : [{ system, operation, callers, perSecond: Math.round(median) }]
+    return median === null || system === "baseline"
+      ? []
+      : [{ system, operation, callers, perSecond: Math.round(median) }]
   })
 
 const titles: Record<Operation, string> = { put: "Durable puts", get: "Linearizable reads", txn: "Transactions" }

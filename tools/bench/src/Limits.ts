@@ -33,10 +33,10 @@ export const drainMillis = 30_000
 export const countedMillis = 600_000
 
 /**
- * If etcd has fewer puts per second than this at 100 callers, the generator or the machine is too slow. Then the report
- * contains no ratio to etcd.
+ * The generator has one thread. If it uses more of a core than this for etcd, it may be what limits etcd. Then the report
+ * has no ratio to etcd for that load.
  */
-export const etcdPutsPerSecondMin = 5_000
+export const generatorCoresMax = 0.9
 
 /** Largest frame of a ceiling process. A longer one ends the connection. */
 export const ceilingFrameBytesMax = 64 * 1024 * 1024
@@ -99,6 +99,44 @@ export const otherWatchers = 10_000
 export const lockCallers = 100
 export const lockMillis = 2000
 export const lockDeaths = 10
+
+/** Callers of the transactions row. */
+export const transactionCallers = 500
+
+/** A prime. Keys that are so far apart are written one after the other, which spreads the writes over all keys. */
+export const scatterStep = 7_919
+
+/** The pages row: keys of the list and of a page, how many pages are read in turn, and puts at once while it is filled. */
+export const listedKeys = 100_000
+export const pageKeys = 500
+export const measuredPages = 10
+export const listFillCallers = 500
+
+/** The writers while a list is read at an old revision, and their puts per second. A slow system gets fewer. */
+export const listWriters = 20
+export const listPutsPerSecond = 500
+
+/** Time for one call of the pages row. If it takes longer, the row fails. */
+export const pageMillis = 60_000
+
+/** The lock-queue row: waiters of a short and of a long queue. Each queue has as many turns as the long one has waiters. */
+export const fewWaiters = 125
+export const manyWaiters = 1000
+
+/** The rivals for a new and a worn lock, their turns, and the earlier turns of the worn one. */
+export const lockRivals = 4
+export const rivalTurns = 400
+export const earlierTurns = 5000
+
+/** The leases of the waiters are so long that none is renewed. */
+export const queueLeaseMillis = 600_000
+
+/** A measurement of a lock ends after so many times `--seconds`. Its cost is then that of the turns so far. */
+export const queueTimeFactor = 5
+
+/** Keys of the two leases in the leased-puts row. */
+export const smallLeaseKeys = 10
+export const largeLeaseKeys = 10_000
 
 /** Watches of the row `idle-watches`, and how long they are idle while the memory is measured. */
 export const idleWatches = 1000

@@ -3,6 +3,7 @@ import { Effect, FileSystem } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import { createRequire } from "node:module"
 import * as Os from "node:os"
+import * as Checkout from "./Checkout.ts"
 import * as EtcdCluster from "./clusters/EtcdCluster.ts"
 
 const output = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {
@@ -31,16 +32,20 @@ export const describe = Effect.fnUntraced(function*(directory: string) {
   }
 })
 
-/**
- * Versions of all programs that affect the figures. A `+` after the commit means that there were uncommitted changes.
- */
-export const versions = Effect.gen(function*() {
-  const commit = yield* output("git", ["rev-parse", "HEAD"])
-  const changes = yield* output("git", ["status", "--porcelain"])
+/** A `+` after the commit means that there were uncommitted changes. */
+const commitOf = Effect.fnUntraced(function*(checkout: string) {
+  const commit = yield* output("git", ["-C", checkout, "rev-parse", "HEAD"])
+  const changes = yield* output("git", ["-C", checkout, "--no-optional-locks", "status", "--porcelain"])
+  return commit === "" ? "unknown" : `${commit}${changes === "" ? "" : "+"}`
+})
+
+/** Versions of all programs that affect the figures. */
+export const versions = Effect.fnUntraced(function*(baseline: string | undefined) {
   const etcd = yield* EtcdCluster.version.pipe(Effect.orElseSucceed(() => null))
   return {
     dkv: yield* versionOf("../package.json"),
-    commit: commit === "" ? "unknown" : `${commit}${changes === "" ? "" : "+"}`,
+    commit: yield* commitOf(Checkout.own),
+    ...baseline === undefined ? {} : { baseline: yield* commitOf(baseline) },
     node: process.version,
     effect: yield* versionOf("effect/package.json"),
     rocksdbNative: yield* versionOf("rocksdb-native/package"),

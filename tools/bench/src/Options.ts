@@ -22,13 +22,21 @@ export interface Options {
   readonly etcdConnections: number
   /** Directory for the data of the clusters. It must be on the disk that you want to measure. */
   readonly dataDirectory: string
+  /** Another checkout of dkv, which the rows `cluster` and `keys` compare with. */
+  readonly baseline: string | undefined
+  /** Factor for sizes and warm-ups. Below 1 it gives a quick trial of a row. */
+  readonly scale: number
 }
+
+export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number => Math.ceil(scale * size)
 
 /**
  * - `core`: only the pure Raft core.
  * - `memory-cluster`: three members in one process on memory layers.
  * - `cluster`: a real dkv cluster, etcd and the ceiling, in turn.
  * - `generator`: CPU time of the load generator for etcd, with a server that answers at once.
+ * - `transactions`: transactions as Kubernetes makes them, and with a new range each, over puts.
+ * - `pages`: a page of a long list with its count, over one without and over etcd's.
  * - `failover`: time from the death of the leader to the next acknowledged write.
  * - `memory`: memory of each member during a million puts. One follower is down for half of them.
  * - `keys`: memory, start and lists of members with a million keys.
@@ -36,6 +44,8 @@ export interface Options {
  * - `leases`: what a hundred thousand leases cost while they are renewed.
  * - `watches`: how soon watchers see a put, and what watchers of other keys cost.
  * - `locks`: locks without rivals, and the time until the next in line has one when its holder and the leader die.
+ * - `lock-queue`: what a turn of a lock costs with many waiters, and after many turns.
+ * - `leased-puts`: what a put with a large lease costs for a user who is not root.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
@@ -47,6 +57,8 @@ export const rowNames = [
   "memory-cluster",
   "generator",
   "cluster",
+  "transactions",
+  "pages",
   "failover",
   "memory",
   "keys",
@@ -54,6 +66,8 @@ export const rowNames = [
   "leases",
   "watches",
   "locks",
+  "lock-queue",
+  "leased-puts",
   "security",
   "grpc",
   "idle-watches",

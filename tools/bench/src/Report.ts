@@ -26,6 +26,8 @@ export const Machine = Schema.Struct({
 const Versions = Schema.Struct({
   dkv: Schema.String,
   commit: Schema.String,
+  /** The commit of `--baseline`. */
+  baseline: Schema.optional(Schema.String),
   node: Schema.String,
   effect: Schema.String,
   rocksdbNative: Schema.String,
@@ -34,7 +36,7 @@ const Versions = Schema.Struct({
 
 /** The measurements of one system, one operation and one number of callers, one per round. */
 export const Cell = Schema.Struct({
-  system: Schema.Literals(["dkv", "etcd", "ceiling"]),
+  system: Schema.Literals(["dkv", "etcd", "ceiling", "baseline"]),
   operation: Schema.Literals(operations),
   callers: Schema.Int,
   /** Connections per member that the generator used. */
@@ -49,8 +51,9 @@ export type Cell = typeof Cell.Type
 
 /** The ratio of dkv to another system, for each round. */
 export const Ratio = Schema.Struct({
-  over: Schema.Literals(["etcd", "ceiling"]),
-  measure: Schema.Literals(["perSecond", "p99Millis"]),
+  over: Schema.Literals(["etcd", "ceiling", "baseline"]),
+  /** `cpuPerCall` is the CPU time of all members. */
+  measure: Schema.Literals(["perSecond", "p99Millis", "cpuPerCall"]),
   operation: Schema.Literals(operations),
   callers: Schema.Int,
   ratio: Spread
@@ -91,7 +94,8 @@ export const Report = Schema.Struct({
     valueBytes: Schema.Int,
     dkvClients: Schema.Int,
     etcdClient: EtcdClient,
-    etcdConnections: Schema.Int
+    etcdConnections: Schema.Int,
+    scale: Schema.optional(Schema.Number)
   }),
   rows: Schema.Array(Row)
 })

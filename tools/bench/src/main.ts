@@ -1,12 +1,13 @@
 /** `npm run bench`: prints a table for each row. `--json` also writes all figures to a file, and `--chart` a chart. */
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
-import { Effect, Layer, Option, Schema } from "effect"
+import { Effect, FileSystem, Layer, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Os from "node:os"
 import * as Bench from "./Bench.ts"
 import { BenchError } from "./BenchError.ts"
 import * as Chart from "./Chart.ts"
-import { outputFile, positive, write } from "./CommandLine.ts"
+import * as Checkout from "./Checkout.ts"
+import { absolute, outputFile, positive, write } from "./CommandLine.ts"
 import { callersMax } from "./Limits.ts"
 import { operations } from "./load/Workload.ts"
 import { rowNames, systems } from "./Options.ts"
@@ -83,6 +84,19 @@ const bench = Command.make(
       Flag.withDescription("Directory for the data of the clusters, on the disk that you want to measure"),
       Flag.withDefault(Os.tmpdir())
     ),
+    baseline: Flag.String("baseline").pipe(
+      Flag.withDescription("Another installed checkout of dkv, which the rows cluster and keys compare with"),
+      Flag.optional
+    ),
+    scale: positive(
+      Flag.Finite("scale").pipe(
+        Flag.withDescription(
+          "Factor for the sizes of the rows transactions, pages, keys, lock-queue and leased-puts, such as 0.01 for a quick trial"
+        ),
+        Flag.withDefault(1)
+      ),
+      "scale"
+    ),
     json: Flag.Path("json").pipe(Flag.withDescription("Also write all figures to this file"), Flag.optional),
     chart: Flag.Path("chart").pipe(Flag.withDescription("Also draw the cluster row into this SVG file"), Flag.optional)
   },
@@ -90,9 +104,16 @@ const bench = Command.make(
     if (Option.isSome(chart) && !options.only.includes("cluster")) {
       return yield* new BenchError({ message: "--chart draws the cluster row: add cluster to --only" })
     }
+    const baseline = Option.getOrUndefined(Option.map(options.baseline, absolute))
+    const files = yield* FileSystem.FileSystem
+    if (baseline !== undefined && !(yield* files.exists(Checkout.memberOf(baseline)))) {
+      return yield* new BenchError({
+        message: `${baseline} is no checkout of dkv: give --baseline the root of a clone`
+      })
+    }
     const jsonFile = yield* outputFile(json)
     const chartFile = yield* outputFile(chart)
-    const report = yield* Bench.run(options)
+    const report = yield* Bench.run({ ...options, baseline })
     if (Option.isSome(jsonFile)) yield* write(jsonFile.value, `${yield* Schema.encodeEffect(Report.Json)(report)}\n`)
     if (Option.isNone(chartFile)) return
     const bars = Chart.barsOf(report.rows.flatMap((row) => row._tag === "Cluster" ? row.cells : []))

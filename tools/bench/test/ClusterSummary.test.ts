@@ -56,14 +56,22 @@ describe("ClusterSummary", () => {
     assert.deepStrictEqual(ratios.map((one) => [one.operation, one.callers, one.ratio.median]), [["put", 100, 0.5]])
   })
 
-  it("has no ratio to etcd if its generator was too slow", () => {
+  it("has a ratio to a slow etcd, but none for a load at which its generator was too busy", () => {
+    const busy = sample("etcd", 0, 30_000, 1000)
     const cells = ClusterSummary.cells([
-      sample("dkv", 0, 20_000),
-      sample("etcd", 0, 4_999),
-      sample("ceiling", 0, 50_000)
+      sample("dkv", 0, 2000),
+      sample("etcd", 0, 1000),
+      sample("dkv", 0, 60_000, 1000),
+      { ...busy, measurement: { ...busy.measurement, generatorCpuSeconds: 0.95 } }
     ])
-    assert.isTrue(ClusterSummary.etcdGeneratorAtFault(cells))
-    assert.deepStrictEqual([...new Set(ClusterSummary.ratios(cells).map((one) => one.over))], ["ceiling"])
+    assert.deepStrictEqual([...new Set(ClusterSummary.ratios(cells).map((one) => one.callers))], [100])
+  })
+
+  it("compares the CPU time for a call with that of the baseline, which the chart leaves out", () => {
+    const cells = ClusterSummary.cells([sample("dkv", 0, 2000, 1), sample("baseline", 0, 1000, 1)])
+    const ratio = ClusterSummary.ratios(cells).find((one) => one.measure === "cpuPerCall")
+    assert.deepStrictEqual([ratio?.over, ratio?.ratio.median], ["baseline", 0.5])
+    assert.deepStrictEqual(Chart.barsOf(cells).map(({ system }) => system), ["dkv"])
   })
 
   it("gives the chart one bar for each cell, with its rounded median", () => {

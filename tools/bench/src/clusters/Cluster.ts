@@ -5,6 +5,7 @@ import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import { BenchError } from "../BenchError.ts"
 import { stopMillis } from "../Limits.ts"
 import type { Target } from "../load/Protocol.ts"
+import * as Processes from "../Processes.ts"
 
 export interface Member {
   readonly name: string
@@ -20,6 +21,10 @@ export interface Cluster {
   /** The number of changes that the store has counted. It is compared with the number of answered puts. */
   readonly revision: Option.Option<Effect.Effect<number, BenchError>>
 }
+
+/** The CPU time of all members since their start. */
+export const cpuSecondsOf = ({ members }: Cluster): number =>
+  members.reduce((sum, { pid }) => sum + Processes.usage(pid).cpuSeconds, 0)
 
 export interface MemberProcess extends Member {
   /** Sends SIGKILL and waits until the process has ended. */

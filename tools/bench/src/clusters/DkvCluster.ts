@@ -1,14 +1,13 @@
 /** Three dkv processes, started with the normal command line, with their data in `directory`. */
 import { Client } from "@dkv/client"
 import type { ClientError } from "@dkv/client"
-import { Effect, Option, Schedule } from "effect"
-import { fileURLToPath } from "node:url"
+import { Context, Effect, Layer, Option, Schedule } from "effect"
+import type { Scope } from "effect"
 import { BenchError } from "../BenchError.ts"
+import * as Checkout from "../Checkout.ts"
 import { startMillis, statusMillis } from "../Limits.ts"
 import * as Ports from "../Ports.ts"
 import * as Cluster from "./Cluster.ts"
-
-const program = fileURLToPath(new URL("../../../../apps/node/bin/dkv.mjs", import.meta.url))
 
 /** One member of a cluster. Its process can be stopped and started again. */
 export interface Seat {
@@ -28,35 +27,37 @@ export interface Security {
 }
 
 /** Prepares three members without starting them. */
-export const seats = Effect.fnUntraced(function*(directory: string, security?: Security) {
-  const clients = yield* Ports.freeAddresses(3)
-  const peers = yield* Ports.freeAddresses(3)
-  const names = clients.map((_, index) => `dkv-${index}`)
-  const cluster = names.map((name, index) => `${name}=${peers[index]}`).join(",")
-  const advertised = names.map((name, index) => `${name}=${clients[index]}`).join(",")
-  return names.map((name, index): Seat => ({
-    name,
-    endpoint: clients[index]!,
-    tls: security?.tls,
-    start: Cluster.spawn({
+export const seats = Effect.fnUntraced(
+  function*(directory: string, security?: Security, checkout: string = Checkout.own) {
+    const clients = yield* Ports.freeAddresses(3)
+    const peers = yield* Ports.freeAddresses(3)
+    const names = clients.map((_, index) => `dkv-${index}`)
+    const cluster = names.map((name, index) => `${name}=${peers[index]}`).join(",")
+    const advertised = names.map((name, index) => `${name}=${clients[index]}`).join(",")
+    return names.map((name, index): Seat => ({
       name,
-      command: process.execPath,
-      args: [
-        program,
-        `--name=${name}`,
-        `--initial-cluster=${cluster}`,
-        "--initial-cluster-state=new",
-        `--advertise-nodes=${advertised}`,
-        `--data-dir=${directory}/${name}`,
-        `--listen-peer-address=${peers[index]}`,
-        `--listen-client-address=${clients[index]}`,
-        "--log-level=warn",
-        ...security?.args(name) ?? []
-      ],
-      logFile: `${directory}/${name}.log`
-    })
-  }))
-})
+      endpoint: clients[index]!,
+      tls: security?.tls,
+      start: Cluster.spawn({
+        name,
+        command: process.execPath,
+        args: [
+          Checkout.memberOf(checkout),
+          `--name=${name}`,
+          `--initial-cluster=${cluster}`,
+          "--initial-cluster-state=new",
+          `--advertise-nodes=${advertised}`,
+          `--data-dir=${directory}/${name}`,
+          `--listen-peer-address=${peers[index]}`,
+          `--listen-client-address=${clients[index]}`,
+          "--log-level=warn",
+          ...security?.args(name) ?? []
+        ],
+        logFile: `${directory}/${name}.log`
+      })
+    }))
+  }
+)
 
 const unready = (message: string, cause?: unknown): BenchError =>
   new BenchError({ message: `the dkv cluster is not ready: ${message}`, cause })
@@ -89,8 +90,8 @@ export const awaitLeader = (
     Effect.retry(Schedule.spaced("50 millis").pipe(Schedule.upTo({ duration: startMillis })))
   )
 
-export const start = Effect.fnUntraced(function*(directory: string, security?: Security) {
-  const all = yield* seats(directory, security)
+export const start = Effect.fnUntraced(function*(directory: string, security?: Security, checkout?: string) {
+  const all = yield* seats(directory, security, checkout)
   const members = yield* Effect.forEach(all, (seat) => seat.start)
   const leader = yield* awaitLeader(all).pipe(
     Effect.raceFirst(Effect.raceAllFirst(members.map((member) => member.exited)))
@@ -103,6 +104,10 @@ export const start = Effect.fnUntraced(function*(directory: string, security?: S
     revision: Option.some(revisionOf(all[leader]!))
   } satisfies Cluster.Cluster
 })
+
+/** A client that stays open until the scope closes. */
+export const connect = (options: Client.Options): Effect.Effect<Client.Client["Service"], ClientError, Scope.Scope> =>
+  Effect.map(Layer.build(Client.layer(options)), Context.get(Client.Client))
 
 /** Reads the revision of the store from one of the members. */
 const revisionOf = (seat: Seat): Effect.Effect<number, BenchError> =>

@@ -3,8 +3,8 @@ import { Effect, Exit, Scope } from "effect"
 import type { MemberProcess } from "./Cluster.ts"
 import * as DkvCluster from "./DkvCluster.ts"
 
-export const start = Effect.fnUntraced(function*(directory: string, security?: DkvCluster.Security) {
-  const seats = yield* DkvCluster.seats(directory, security)
+export const start = Effect.fnUntraced(function*(directory: string, security?: DkvCluster.Security, checkout?: string) {
+  const seats = yield* DkvCluster.seats(directory, security, checkout)
   const parent = yield* Effect.scope
   const scopes: Array<Scope.Closeable> = []
   const members: Array<MemberProcess> = []

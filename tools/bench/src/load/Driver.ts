@@ -10,8 +10,8 @@ export class DriverError extends Schema.TaggedError<DriverError>()("DriverError"
   cause: Schema.optional(Schema.Defect())
 }) {}
 
-export interface RunOptions {
-  readonly operation: Operation
+export interface RunOptions<Kind = Operation> {
+  readonly operation: Kind
   /** Number of callers, spread evenly over the endpoints. Each has one call in progress. */
   readonly callers: number
   /** Connections per endpoint, if the driver supports more than one. */
@@ -19,10 +19,10 @@ export interface RunOptions {
   readonly meter: Meter
 }
 
-export interface Driver {
+export interface Driver<Kind = Operation> {
   /**
    * Connects and runs `callers` callers as long as `meter.start()` returns true. Succeeds when the last call is
    * answered.
    */
-  readonly run: (options: RunOptions) => Effect.Effect<void, DriverError, Scope.Scope>
+  readonly run: (options: RunOptions<Kind>) => Effect.Effect<void, DriverError, Scope.Scope>
 }

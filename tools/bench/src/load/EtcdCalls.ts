@@ -35,6 +35,22 @@ export const number = (position: number, value: number): Buffer => {
 /** The contents of the fields of a message that have bytes, with their positions. */
 export const fieldsOf = (message: Uint8Array): ReadonlyArray<readonly [position: number, content: Uint8Array]> => {
   const found: Array<readonly [number, Uint8Array]> = []
+  eachField(message, (position, content) => {
+    if (typeof content !== "number") found.push([position, content])
+  })
+  return found
+}
+
+/** The number in a field of a message. A field that is left out is 0. */
+export const numberOf = (message: Uint8Array, wanted: number): number => {
+  let found = 0
+  eachField(message, (position, content) => {
+    if (position === wanted && typeof content === "number") found = content
+  })
+  return found
+}
+
+const eachField = (message: Uint8Array, visit: (position: number, content: Uint8Array | number) => void): void => {
   let at = 0
   const varint = (): number => {
     let value = 0
@@ -47,14 +63,13 @@ export const fieldsOf = (message: Uint8Array): ReadonlyArray<readonly [position:
   while (at < message.length) {
     const tag = varint()
     if ((tag & 7) !== 2) {
-      varint()
+      visit(tag >>> 3, varint())
       continue
     }
     const length = varint()
-    found.push([tag >>> 3, message.subarray(at, at + length)])
+    visit(tag >>> 3, message.subarray(at, at + length))
     at += length
   }
-  return found
 }
 
 export interface EtcdCalls {

@@ -3,7 +3,7 @@
  * command, and writes the measurement before it reads the next one.
  */
 import { Schema } from "effect"
-import { operations } from "./Workload.ts"
+import { dkvOperations } from "./Workload.ts"
 
 /**
  * The client for etcd: `http2` is Node's client, `raw` is a minimal client of our own. `raw` leaves almost the whole
@@ -23,7 +23,7 @@ export const Target = Schema.Struct({
 export type Target = typeof Target.Type
 
 export const Command = Schema.Struct({
-  operation: Schema.Literals(operations),
+  operation: Schema.Literals(dkvOperations),
   callers: Schema.Int,
   /** Connections per member, if the driver supports several. */
   connections: Schema.Int,

@@ -8,6 +8,15 @@ import { keyBytes, keys, valueBytes } from "../Limits.ts"
 export const operations = ["put", "get", "txn"] as const
 export type Operation = (typeof operations)[number]
 
+/**
+ * Only dkv's driver has these two further transactions.
+ *
+ * - `update`: if the key has the last known revision, put it, else get it. Kubernetes writes in this way.
+ * - `clear`: a put, and a delete of a small range that no call has used before.
+ */
+export const dkvOperations = [...operations, "update", "clear"] as const
+export type DkvOperation = (typeof dkvOperations)[number]
+
 /** All keys one after the other, `keyBytes` each. */
 export const keyTable: Buffer = Buffer.alloc(keys * keyBytes)
 for (let number = 0; number < keys; number++) {

@@ -7,24 +7,33 @@ import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Console, Effect, Schema, Stdio, Stream } from "effect"
 import * as CeilingDriver from "./CeilingDriver.ts"
 import * as DkvDriver from "./DkvDriver.ts"
-import type { Driver } from "./Driver.ts"
+import { type Driver, DriverError } from "./Driver.ts"
 import * as EtcdHttp2Driver from "./EtcdHttp2Driver.ts"
 import * as EtcdRawDriver from "./EtcdRawDriver.ts"
 import { measure } from "./Measure.ts"
 import * as Protocol from "./Protocol.ts"
+import type { DkvOperation } from "./Workload.ts"
+
+/** A driver for another system, which refuses the operations that only dkv's driver has. */
+const ofOther = (driver: Driver): Driver<DkvOperation> => ({
+  run: ({ operation, ...options }) =>
+    operation === "update" || operation === "clear"
+      ? Effect.fail(new DriverError({ message: `only the driver for dkv has the operation ${operation}` }))
+      : driver.run({ ...options, operation })
+})
 
 const makeDriver = Effect.fnUntraced(function*(target: Protocol.Target) {
   switch (target.system) {
     case "ceiling":
-      return CeilingDriver.make(target.endpoints[0] ?? "")
+      return ofOther(CeilingDriver.make(target.endpoints[0] ?? ""))
     case "etcd":
-      return (target.etcdClient === "raw" ? EtcdRawDriver : EtcdHttp2Driver).make(target.endpoints)
+      return ofOther((target.etcdClient === "raw" ? EtcdRawDriver : EtcdHttp2Driver).make(target.endpoints))
     case "dkv":
       return yield* DkvDriver.make(target.endpoints, target.dkvClients)
   }
 })
 
-const answer = Effect.fnUntraced(function*(driver: Driver, line: string) {
+const answer = Effect.fnUntraced(function*(driver: Driver<DkvOperation>, line: string) {
   const command = yield* Schema.decodeEffect(Protocol.CommandLine)(line)
   return yield* measure(driver, command).pipe(
     Effect.map((measurement): Protocol.Answer => ({ _tag: "Measured", measurement })),

@@ -1,6 +1,6 @@
 /**
- * Measures a real dkv cluster, etcd and the ceiling with the same load. In each round, every system is started with no
- * data, filled, warmed up, measured and stopped before the next one starts. Each round starts with another system.
+ * Measures a real dkv cluster, etcd, the ceiling and a baseline with the same load. In each round, every system is started
+ * with no data, filled, warmed up, measured and stopped before the next one starts. Each round starts with another system.
  */
 import { Effect, Option } from "effect"
 import type { FileSystem, Scope } from "effect"
@@ -11,9 +11,9 @@ import type { Cluster } from "../clusters/Cluster.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as EtcdCluster from "../clusters/EtcdCluster.ts"
-import { connectionsPerMemberMax, etcdPutsPerSecondMin, restMillis, warmupCallers, warmupMillis } from "../Limits.ts"
+import { connectionsPerMemberMax, generatorCoresMax, restMillis, warmupCallers, warmupMillis } from "../Limits.ts"
 import * as Generator from "../load/Generator.ts"
-import type { Command, Measurement } from "../load/Protocol.ts"
+import type { Command, Measurement, Target } from "../load/Protocol.ts"
 import type { Operation } from "../load/Workload.ts"
 import type { Options } from "../Options.ts"
 import * as Processes from "../Processes.ts"
@@ -26,7 +26,7 @@ export type System = Cell["system"]
 
 type Requirements = FileSystem.FileSystem | ChildProcessSpawner.ChildProcessSpawner | Scope.Scope
 
-const starters: Record<System, (directory: string) => Effect.Effect<Cluster, BenchError, Requirements>> = {
+const starters: Record<Target["system"], (directory: string) => Effect.Effect<Cluster, BenchError, Requirements>> = {
   dkv: DkvCluster.start,
   etcd: EtcdCluster.start,
   ceiling: CeilingCluster.start
@@ -50,10 +50,19 @@ export interface Sample {
 /** Starts a cluster in a new directory, and a generator that has written each key. */
 const prepared = Effect.fnUntraced(function*(system: System, options: Options) {
   const directory = yield* temporaryDirectory(options.dataDirectory, system)
-  const cluster = yield* starters[system](directory)
+  const checkout = system === "baseline" ? options.baseline : undefined
+  const cluster: Cluster = system === "baseline"
+    ? yield* DkvCluster.start(directory, undefined, checkout)
+    : yield* starters[system](directory)
   const generator = yield* Generator.start(
-    { system, endpoints: cluster.endpoints, dkvClients: options.dkvClients, etcdClient: options.etcdClient },
-    `${directory}/generator.log`
+    {
+      system: cluster.system,
+      endpoints: cluster.endpoints,
+      dkvClients: options.dkvClients,
+      etcdClient: options.etcdClient
+    },
+    `${directory}/generator.log`,
+    checkout
   )
   yield* generator.fill
   return { cluster, generator }
@@ -175,7 +184,7 @@ const orderOf = (systems: ReadonlyArray<System>, round: number): ReadonlyArray<S
 export const run = Effect.fnUntraced(function*(options: Options) {
   const progress = yield* Progress
   const remarks: Array<string> = []
-  const systems: Array<System> = [...options.systems]
+  const systems: Array<System> = [...options.systems, ...options.baseline === undefined ? [] : ["baseline" as const]]
   let connections: ReadonlyMap<number, number> = new Map()
   const remark = Effect.fnUntraced(function*(text: string) {
     remarks.push(text)
@@ -211,11 +220,10 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   }
 
   const cells = ClusterSummary.cells(samples)
-  if (ClusterSummary.etcdGeneratorAtFault(cells)) {
+  for (const { callers, operation } of cells.filter(ClusterSummary.isGeneratorAtFault)) {
     yield* remark(
-      `generator at fault: etcd took fewer than ${
-        Table.figure(etcdPutsPerSecondMin)
-      } puts/s at 100 callers, so there is no ratio over it`
+      `generator at fault: it used more than ${generatorCoresMax} cores for etcd's ${operation} at ${callers} callers, ` +
+        "so there is no ratio for that load. Try --etcd-client raw."
     )
   }
   return { _tag: "Cluster", cells, ratios: ClusterSummary.ratios(cells), remarks } satisfies Row

@@ -1,5 +1,6 @@
 /** Computes figures and ratios from the measurements of the cluster row, and formats them as tables. */
-import { etcdPutsPerSecondMin } from "../Limits.ts"
+import { generatorCoresMax } from "../Limits.ts"
+import type { Measurement } from "../load/Protocol.ts"
 import type { Operation } from "../load/Workload.ts"
 import type { Cell, Ratio, Row } from "../Report.ts"
 import * as Statistics from "../Statistics.ts"
@@ -32,6 +33,17 @@ export const cells = (samples: ReadonlyArray<Sample>): ReadonlyArray<Cell> => {
 const find = (all: ReadonlyArray<Cell>, system: System, operation: Operation, callers: number): Cell | undefined =>
   all.find((cell) => cell.system === system && cell.operation === operation && cell.callers === callers)
 
+const measures: Record<Ratio["measure"], { readonly name: string; readonly of: (one: Measurement) => number | null }> =
+  {
+    perSecond: { name: "per second", of: ({ perSecond }) => perSecond },
+    p99Millis: { name: "p99", of: ({ p99Millis }) => p99Millis },
+    cpuPerCall: {
+      name: "members' CPU for a call",
+      of: ({ calls, cpuSeconds }) =>
+        calls === 0 || cpuSeconds.includes(null) ? null : cpuSeconds.reduce<number>((sum, cpu) => sum + cpu!, 0) / calls
+    }
+  }
+
 /** Returns the values of the rounds that both cells have, in the same order. */
 const paired = (
   cell: Cell,
@@ -40,30 +52,31 @@ const paired = (
 ): Statistics.Spread => {
   const rounds = cell.rounds.filter((round) => over.rounds.includes(round))
   const of = (from: Cell): Array<number | null> =>
-    rounds.map((round) => from.measurements[from.rounds.indexOf(round)]![measure])
+    rounds.map((round) => measures[measure].of(from.measurements[from.rounds.indexOf(round)]!))
   return Statistics.ratios(of(cell), of(over))
 }
 
-/** Whether etcd was so slow at 100 callers that the generator or the machine must be the cause. */
-export const etcdGeneratorAtFault = (all: ReadonlyArray<Cell>): boolean => {
-  const cell = find(all, "etcd", "put", 100)
-  if (cell === undefined) return false
-  const puts = Statistics.median(cell.measurements.map((measurement) => measurement.perSecond))
-  return puts !== null && puts < etcdPutsPerSecondMin
+/** Whether the generator for etcd was so busy that it may have limited etcd. */
+export const isGeneratorAtFault = ({ measurements, system }: Cell): boolean => {
+  const cores = Statistics.spread(measurements.map(generatorCores)).median
+  return system === "etcd" && cores !== null && cores > generatorCoresMax
 }
 
+const generatorCores = ({ generatorCpuSeconds, seconds }: Measurement): number | null =>
+  generatorCpuSeconds === null ? null : generatorCpuSeconds / seconds
+
 /**
- * Returns the ratios of dkv to etcd and to the ceiling, if both were measured. There is no ratio to etcd if its
- * generator was too slow.
+ * Returns the ratios of dkv to each other system that was measured. There is no ratio to etcd for a load at which its
+ * generator was too busy.
  */
 export const ratios = (all: ReadonlyArray<Cell>): ReadonlyArray<Ratio> => {
-  const others: ReadonlyArray<Ratio["over"]> = etcdGeneratorAtFault(all) ? ["ceiling"] : ["etcd", "ceiling"]
+  const others: ReadonlyArray<Ratio["over"]> = ["etcd", "ceiling", "baseline"]
   return all.filter((cell) => cell.system === "dkv").flatMap((cell) =>
     others.flatMap((over) => {
       const other = find(all, over, cell.operation, cell.callers)
-      if (other === undefined) return []
+      if (other === undefined || isGeneratorAtFault(other)) return []
       const { callers, operation } = cell
-      return (["perSecond", "p99Millis"] as const).map((measure) => ({
+      return (["perSecond", "p99Millis", "cpuPerCall"] as const).map((measure) => ({
         over,
         measure,
         operation,
@@ -104,18 +117,14 @@ const cellRow = (cell: Cell): ReadonlyArray<string> => {
     Table.figure(of((measurement) => measurement.p999Millis).median),
     processorText(cell),
     Table.figure(
-      mean(
-        cell.measurements.map((measurement) =>
-          measurement.generatorCpuSeconds === null ? null : measurement.generatorCpuSeconds / measurement.seconds
-        )
-      )
+      mean(cell.measurements.map(generatorCores))
     ),
     peakText(cell)
   ]
 }
 
 const ratioRow = (ratio: Ratio): ReadonlyArray<string> => [
-  `${ratio.operation}, ${ratio.measure === "perSecond" ? "per second" : "p99"}, over ${ratio.over}`,
+  `${ratio.operation}, ${measures[ratio.measure].name}, over ${ratio.over}`,
   String(ratio.callers),
   Table.spread(ratio.ratio)
 ]

@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import * as Fs from "node:fs"
-import { BenchError } from "../BenchError.ts"
+import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import { diskKeys, diskOverwrites, diskValueBytes, reclaimCheckMillis, reclaimMillis } from "../Limits.ts"
@@ -52,5 +52,5 @@ export const run = Effect.fnUntraced(
     } satisfies Row
   },
   Effect.scoped,
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )

@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import { performance } from "node:perf_hooks"
-import { BenchError } from "../BenchError.ts"
+import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import {
@@ -12,7 +12,8 @@ import {
   grownPutsOfOne,
   grownValueBytes,
   keys as fewKeys,
-  restMillis
+  restMillis,
+  scatterStep
 } from "../Limits.ts"
 import type { Options } from "../Options.ts"
 import { Progress } from "../Progress.ts"
@@ -32,7 +33,7 @@ export const run = Effect.fnUntraced(
       const cost = Effect.fnUntraced(function*(keys: number, callers: number, puts: number) {
         yield* Effect.sleep(restMillis)
         const begun = performance.now()
-        yield* Filling.fill(client, { keys, puts, value, step: 7_919, callers })
+        yield* Filling.fill(client, { keys, puts, value, step: scatterStep, callers })
         const micros = 1000 * (performance.now() - begun) / puts
         yield* progress.say(`${callers} callers, ${keys} keys: a put takes ${Table.figure(micros)} µs`)
         return micros
@@ -60,5 +61,5 @@ export const run = Effect.fnUntraced(
     } satisfies Row
   },
   Effect.scoped,
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )

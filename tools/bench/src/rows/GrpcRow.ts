@@ -21,7 +21,7 @@ import * as Table from "../Table.ts"
 const program = fileURLToPath(new URL("../load/answering.ts", import.meta.url))
 const paths = { dkv: "/dkv.v1.DkvAPI/Set", etcd: "/etcdserverpb.KV/Put" }
 
-const load = (options: Options, driver: Driver, isFirst: boolean, more?: Partial<Command>) =>
+const load = (options: Options, driver: Driver, isFirst: boolean, more?: Partial<Omit<Command, "operation">>) =>
   measure(driver, {
     operation: "put",
     callers: warmupCallers,

@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import { performance } from "node:perf_hooks"
-import { BenchError } from "../BenchError.ts"
+import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import { fillCallers, leases, leaseMillis, leaseRenewMillis, leaseRounds } from "../Limits.ts"
@@ -51,5 +51,5 @@ export const run = Effect.fnUntraced(
     } satisfies Row
   },
   Effect.scoped,
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )

@@ -5,7 +5,7 @@
 import { Client, Lease, Lock, Transaction } from "@dkv/client"
 import { Clock, Context, Effect, Fiber, Layer } from "effect"
 import { performance } from "node:perf_hooks"
-import { BenchError } from "../BenchError.ts"
+import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as DkvMembers from "../clusters/DkvMembers.ts"
@@ -139,5 +139,5 @@ export const run = Effect.fnUntraced(
       ]
     } satisfies Row
   },
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )

@@ -3,7 +3,7 @@
  * for half of them.
  */
 import { Effect } from "effect"
-import { BenchError } from "../BenchError.ts"
+import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as DkvMembers from "../clusters/DkvMembers.ts"
@@ -67,5 +67,5 @@ export const run = Effect.fnUntraced(
     return { _tag: "Series", row: `peak memory over ${memoryPuts} puts`, series } satisfies Row
   },
   Effect.scoped,
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )

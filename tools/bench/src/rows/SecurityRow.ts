@@ -3,7 +3,7 @@
  * authorization, and while others guess passwords.
  */
 import { Client } from "@dkv/client"
-import type { Admin } from "@dkv/protocol"
+import { KeyBounds } from "@dkv/protocol"
 import { SshKeys } from "@dkv/transport/ssh"
 import type { FileSystem } from "effect"
 import { Clock, Effect } from "effect"
@@ -12,6 +12,7 @@ import { BenchError } from "../BenchError.ts"
 import * as Certificates from "../clusters/Certificates.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
+import * as Users from "../clusters/Users.ts"
 import { warmupCallers, warmupMillis } from "../Limits.ts"
 import * as Guesses from "../load/Guesses.ts"
 import { keyOf, value } from "../load/Workload.ts"
@@ -31,37 +32,14 @@ const ssh = Effect.fnUntraced(function*(directory: string) {
 
 const open = () => Effect.succeed<DkvCluster.Security>({ args: () => [] })
 
-const password = "correct horse battery staple"
-
-/** A user who may write the keys of the measurement. */
-const accounts: ReadonlyArray<Admin.AccessChange> = [
-  { _tag: "AddUser", user: "root", password },
-  { _tag: "GrantRole", user: "root", role: "root" },
-  { _tag: "AddUser", user: "writer", password },
-  { _tag: "AddRole", role: "writer" },
-  {
-    _tag: "GrantPermission",
-    role: "writer",
-    permission: { kind: "readwrite", key: Uint8Array.of(0), end: Uint8Array.of(0) }
-  },
-  { _tag: "GrantRole", user: "writer", role: "writer" }
-]
-
-const change = (changes: ReadonlyArray<Admin.AccessChange>, options: Client.Options) =>
-  Effect.flatMap(Client.Client, (client) => Effect.forEach(changes, (change) => client.changeAccess(change))).pipe(
-    Effect.provide(Client.layer(options)),
-    Effect.mapError(failed("authorization could not be turned on"))
-  )
-
 const perSecond = Effect.fnUntraced(
   function*(options: Options, { guessers, securityOf }: Kind) {
     const directory = yield* temporaryDirectory(options.dataDirectory, "security")
     const security = yield* securityOf(`${directory}/keys`)
     const { endpoints } = yield* DkvCluster.start(directory, security)
-    const login = guessers === undefined ? undefined : { user: "writer", password }
+    const login = guessers === undefined ? undefined : Users.writer
     if (login !== undefined) {
-      yield* change(accounts, { endpoints })
-      yield* change([{ _tag: "Enable" }], { endpoints, login: { user: "root", password } })
+      yield* Users.enable(endpoints, { key: KeyBounds.zero, end: KeyBounds.zero })
       yield* Guesses.run(endpoints, guessers!)
     }
     const clock = yield* Clock.Clock

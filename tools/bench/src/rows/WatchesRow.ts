@@ -6,7 +6,7 @@ import { Client } from "@dkv/client"
 import { Clock, Context, Effect, FileSystem, Layer, Schedule, Stream } from "effect"
 import { performance } from "node:perf_hooks"
 import { fileURLToPath } from "node:url"
-import { BenchError } from "../BenchError.ts"
+import { BenchError, toBenchError } from "../BenchError.ts"
 import * as Cluster from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as EtcdCluster from "../clusters/EtcdCluster.ts"
@@ -204,5 +204,5 @@ export const run = Effect.fnUntraced(
       ]
     } satisfies Row
   },
-  Effect.mapError((cause) => cause instanceof BenchError ? cause : new BenchError({ message: String(cause), cause }))
+  Effect.mapError(toBenchError)
 )
