@@ -30,17 +30,21 @@ export interface Change {
 
 /**
  * - `Cluster`: the cluster that the member belongs to. It comes first. The revisions of another cluster mean something else.
- * - `Begun`: the watch has begun, and delivers all changes after this revision.
+ * - `Begun`: the watch has begun, and delivers all changes after this revision. `storeRevision` is the member's revision at
+ *   that moment. It is for gateways, and the client protocol leaves it out.
  * - `Changes`: all changes of a revision that belong to watches of this connection. If `more` is true, others of the same
  *   revision follow. Revisions come in order for each watch.
  * - `Compacted`: the watch has ended, because the next revision is gone. It can begin again at `revision`.
  * - `Refused`: the watch did not begin. Correct it.
  * - `Denied`: the caller may not read these keys, or not any more.
- * - `Progress`: all changes up to this revision were delivered, except for the watches in `except`, which still catch up.
+ * - `Progress`: all changes up to this revision were delivered, except for the watches in `except`. These still catch
+ *   up, or are at a later revision. It comes each second while the member follows the leader.
+ * - `RequestedProgress`: the same, as the answer to the requests for progress. No watch still catches up, so `except` has only
+ *   those at a later revision.
  */
 export type Delivery =
   | { readonly _tag: "Cluster"; readonly name: string }
-  | { readonly _tag: "Begun"; readonly id: number; readonly revision: number }
+  | { readonly _tag: "Begun"; readonly id: number; readonly revision: number; readonly storeRevision?: number }
   | {
     readonly _tag: "Changes"
     readonly revision: number
@@ -50,3 +54,4 @@ export type Delivery =
   | { readonly _tag: "Compacted"; readonly id: number; readonly revision: number }
   | { readonly _tag: "Refused" | "Denied"; readonly id: number; readonly message: string }
   | { readonly _tag: "Progress"; readonly revision: number; readonly except: ReadonlyArray<number> }
+  | { readonly _tag: "RequestedProgress"; readonly revision: number; readonly except: ReadonlyArray<number> }

@@ -6,6 +6,7 @@
  * - 1 begin a watch: id u32, first revision u64, flags u8 (1 previous keys, 2 puts, 4 deletes), key length u32, end length
  *   u32, key, end
  * - 2 end a watch: id u32
+ * - 3 request progress, from version 3: nothing more. The answer is linearizable. Requests that wait together get one answer.
  *
  * From the server (`Watch.Delivery`):
  *
@@ -14,7 +15,7 @@
  *   u32, ids u32 each, key-value, previous key-value (`KeyValueCodec`)
  * - 3 `Compacted`: id u32, revision u64
  * - 4 `Refused`, 8 `Denied`: id u32, message length u16, message
- * - 5 `Progress`: revision u64, count u32, ids u32 each
+ * - 5 `Progress`, 9 `RequestedProgress`: revision u64, count u32, ids u32 each
  * - 7 `Cluster`: length u16, name
  * - 6 notice: code u8, message length u16, message. The server closes the connection.
  */
@@ -28,6 +29,13 @@ export interface End {
   readonly _tag: "End"
   readonly id: number
 }
+
+export interface ProgressRequest {
+  readonly _tag: "ProgressRequest"
+}
+
+/** The first version of the protocol with requests for progress. */
+export const progressRequestsSince = 3
 
 /** `Leave`: the client should use another member. `Malformed`: it broke the protocol. */
 export const noticeCodes = ["Leave", "Malformed"] as const
@@ -57,6 +65,8 @@ export const encodeEnd = (id: number): Uint8Array => {
   return writer.bytes
 }
 
+export const encodeProgressRequest = (): Uint8Array => frame(1, 3).bytes
+
 const frame = (length: number, tag: number): Bytes.Writer => {
   const writer = new Bytes.Writer(lengthBytes + length)
   writer.uint32(length)
@@ -67,9 +77,10 @@ const frame = (length: number, tag: number): Bytes.Writer => {
 const malformed = (what: string): Violation => ({ code: "Malformed", message: `${what} cannot be read` })
 
 /** Decodes what a client sent. Key and end are views of the frame. */
-export const decodeRequest = (bytes: Uint8Array): Watch | End | Violation => {
+export const decodeRequest = (bytes: Uint8Array): Watch | End | ProgressRequest | Violation => {
   const reader = new Bytes.Reader(bytes)
   const tag = reader.uint8()
+  if (tag === 3) return reader.remaining > 0 ? malformed("a request for progress") : { _tag: "ProgressRequest" }
   const id = reader.uint32()
   if (tag === 2) return reader.failed || reader.remaining > 0 ? malformed("the end of a watch") : { _tag: "End", id }
   const from = reader.uint64()
@@ -94,6 +105,7 @@ const deliveryBytes = (delivery: Delivery, message: Uint8Array): number => {
     case "Cluster":
       return 3 + message.length
     case "Progress":
+    case "RequestedProgress":
       return 13 + 4 * delivery.except.length
     case "Changes": {
       let bytes = 14
@@ -144,7 +156,8 @@ const write = (writer: Bytes.Writer, delivery: Delivery, message: Uint8Array): v
       writer.uint16(message.length)
       return writer.put(message)
     case "Progress":
-      writer.uint8(5)
+    case "RequestedProgress":
+      writer.uint8(delivery._tag === "Progress" ? 5 : 9)
       writer.uint64(delivery.revision)
       return writeIds(writer, delivery.except)
     case "Changes":
@@ -199,7 +212,8 @@ const read = (reader: Bytes.Reader): Delivery | Notice | undefined => {
         message: Bytes.text(reader.take(reader.uint16()))
       }
     case 5:
-      return { _tag: "Progress", revision: reader.uint64(), except: readIds(reader) }
+    case 9:
+      return { _tag: tag === 5 ? "Progress" : "RequestedProgress", revision: reader.uint64(), except: readIds(reader) }
     case 7:
       return { _tag: "Cluster", name: Bytes.text(reader.take(reader.uint16())) }
     case 6: {

@@ -367,11 +367,14 @@ describe("a watch connection", () => {
     { _tag: "Compacted", id: 7, revision: 9 },
     { _tag: "Refused", id: 7, message: "no" },
     { _tag: "Denied", id: 7, message: "no" },
-    { _tag: "Progress", revision: 9, except: [1, 2] }
+    { _tag: "Progress", revision: 9, except: [1, 2] },
+    { _tag: "RequestedProgress", revision: 2 ** 40, except: [3] }
   ]
 
   it("has its messages as they were sent", () => {
     assert.deepStrictEqual(WatchCodec.decodeRequest(WatchCodec.encodeBegin(watch).subarray(4)), watch)
+    const request = WatchCodec.encodeProgressRequest().subarray(4)
+    assert.deepStrictEqual(WatchCodec.decodeRequest(request), { _tag: "ProgressRequest" })
     for (const delivery of deliveries) {
       assert.deepStrictEqual(WatchCodec.decode(WatchCodec.encode([delivery]).subarray(4)), delivery)
     }

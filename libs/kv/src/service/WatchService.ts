@@ -6,7 +6,7 @@ import type { Caller } from "../users/Access.ts"
 import * as Denial from "../rights/Denial.ts"
 import type { KvReader } from "../KvReader.ts"
 import * as Limits from "../Limits.ts"
-import type { StateWatchStream, Watches } from "../watch/Watches.ts"
+import type { CallOptions, StateWatchStream, Watches } from "../watch/Watches.ts"
 
 const stopped = (error: StateMachine.StateMachineError): RaftError =>
   new RaftError({ reason: "Stopped", message: `this member cannot read its history: ${error.message}` })
@@ -50,6 +50,8 @@ export const make = Effect.fnUntraced(function*(
     // Without a leader there is no progress, and the clients look for another member.
     Effect.andThen(Effect.sleep(Limits.watchProgressMillis), Effect.catch(confirm, () => missed))
   ))
+  const barrier = ({ stale = false, timeoutMillis }: CallOptions) =>
+    stale ? Effect.void : Effect.asVoid(raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }))
   const openFor: Watches["openFor"] = Effect.fnUntraced(function*(caller: () => Caller, { needsLeader = false } = {}) {
     const stream = yield* Effect.acquireRelease(
       Effect.suspend(() => {
@@ -65,9 +67,11 @@ export const make = Effect.fnUntraced(function*(
           if (!needsLeader || needLeader.delete(stream)) stream.close()
         })
     )
+    const requestProgress = stream.requestProgress?.bind(stream)
     return {
-      begin: Effect.fnUntraced(function*(watches, { timeoutMillis }) {
-        if (watches.some(({ from }) => from === 0)) yield* raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 })
+      ...requestProgress && { requestProgress: (options) => Effect.map(barrier(options), requestProgress) },
+      begin: Effect.fnUntraced(function*(watches, options) {
+        if (watches.some(({ from }) => from === 0)) yield* barrier(options)
         for (const each of watches) if (!stream.begin(each)) return yield* full
       }),
       end: (id) => stream.end(id),

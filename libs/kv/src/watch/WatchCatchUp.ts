@@ -17,16 +17,11 @@ export const step = (stream: WatchStream): Effect.Effect<void, Failure> => {
   const far: Array<OpenWatch> = []
   const near: Array<OpenWatch> = []
   for (const watch of stream.behind) {
-    if (watch.next > begun) rejoin(stream, watch)
+    if (watch.next > begun) stream.rejoin(watch)
     else (watch.next >= recent!.first ? near : far).push(watch)
   }
   if (near.length > 0) fromMemory(stream, near)
   return far.length === 0 ? Effect.void : fromStorage(stream, far)
-}
-
-const rejoin = (stream: WatchStream, watch: OpenWatch): void => {
-  stream.behind.delete(watch)
-  stream.store.watches.join(watch)
 }
 
 const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): void => {
@@ -48,7 +43,7 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
   for (const revision of found.revisions) stream.queue.push(revision)
   for (const watch of watches) {
     watch.next = Math.max(watch.next, next)
-    if (watch.next > begun) rejoin(stream, watch)
+    if (watch.next > begun) stream.rejoin(watch)
   }
 }
 

@@ -57,6 +57,7 @@ export class WatchHub {
   close(stream: WatchStream): void {
     this.dropFallen()
     this.streams.delete(stream)
+    this.woken.delete(stream)
     if (this.streams.size > 0) return
     this.recent = undefined
     this.clear()
@@ -121,6 +122,11 @@ export class WatchHub {
     this.isProgressWanted = true
     this.filled.raise()
   })
+
+  /** Wakes the stream when `done` has grown. */
+  wakeLater(stream: WatchStream): void {
+    this.woken.add(stream)
+  }
 
   /** Makes a watch live. It must have everything up to `begun`. */
   join(watch: OpenWatch): void {

@@ -37,6 +37,10 @@ export class WatchStream implements StateWatchStream {
   isOpen = true
 
   private readonly watches = new Map<number, OpenWatch>()
+  /** The watches that were beyond `WatchHub.done` when they became live, such as those from a future revision. */
+  private readonly ahead = new Set<OpenWatch>()
+  /** The revision of the store at the last request for progress. Undefined when that is answered. */
+  private requested: number | undefined
   private present: Revision | undefined
   private isStopped = false
   private readonly caller: () => Access.Caller
@@ -77,17 +81,16 @@ export class WatchStream implements StateWatchStream {
     this.watches.set(id, watch)
     watches.watches++
     this.behind.add(watch)
-    this.tell({ _tag: "Begun", id, revision: from - 1 })
+    this.tell({ _tag: "Begun", id, revision: from - 1, storeRevision: meta.revision })
     return true
   }
 
-  private faultOf({ deletes, end, from, id, key, puts }: Watch.Watch): string | undefined {
+  private faultOf({ end, from, id, key }: Watch.Watch): string | undefined {
     const fault = Checks.keys(key, end) ?? Checks.revisionFault(from)
     if (fault !== undefined) return fault.message
     if (end.length > 0 && !Layout.isUnbounded(end) && compare(key, end) >= 0) {
       return "no key comes before the end of this range"
     }
-    if (!puts && !deletes) return "a watch without puts and deletes would never deliver anything"
     if (this.watches.has(id)) return `the id ${id} is in use by another watch of this connection`
     return this.watches.size >= Limits.streamWatchesMax
       ? `this connection has ${Limits.streamWatchesMax} watches, as many as one may have: end some, or watch a prefix`
@@ -145,6 +148,18 @@ export class WatchStream implements StateWatchStream {
     watches.watches--
     if (watch.isLive) watches.leave(watch)
     this.behind.delete(watch)
+    this.ahead.delete(watch)
+  }
+
+  /** Makes a watch live that has caught up. */
+  rejoin(watch: OpenWatch): void {
+    this.behind.delete(watch)
+    this.store.watches.join(watch)
+    if (this.isAhead(watch)) this.ahead.add(watch)
+  }
+
+  private isAhead({ isLive, next }: OpenWatch): boolean {
+    return isLive && next > this.store.watches.done + 1
   }
 
   /** All live watches continue from the history, from this revision on. */
@@ -168,11 +183,33 @@ export class WatchStream implements StateWatchStream {
 
   /** Adds a progress after everything that was delivered so far. */
   noteProgress(): void {
-    this.queue.tell({
-      _tag: "Progress",
+    this.queue.tell({ _tag: "Progress", ...this.progress() })
+  }
+
+  requestProgress(): void {
+    this.requested = this.store.meta.revision
+    this.filled.raise()
+  }
+
+  /**
+   * Adds the answer to the requests for progress, if all watches have caught up. It runs only when the client takes
+   * something, so a client that only sends requests costs no memory.
+   */
+  private answerRequest(): void {
+    if (this.requested === undefined || this.behind.size > 0) return
+    const { watches } = this.store
+    if (watches.done < this.requested) return watches.wakeLater(this)
+    this.requested = undefined
+    this.queue.tell({ _tag: "RequestedProgress", ...this.progress() })
+  }
+
+  /** A client continues a watch after its last progress. So a watch that is ahead must not get one: it would go back. */
+  private progress(): { readonly revision: number; readonly except: ReadonlyArray<number> } {
+    for (const watch of this.ahead) if (!this.isAhead(watch)) this.ahead.delete(watch)
+    return {
       revision: this.store.watches.done,
-      except: Array.from(this.behind, ({ request }) => request.id)
-    })
+      except: [...this.behind, ...this.ahead].map(({ request }) => request.id)
+    }
   }
 
   /** Call it before the first change of a revision. */
@@ -209,6 +246,7 @@ export class WatchStream implements StateWatchStream {
   private readonly catchUp = Effect.suspend(() => WatchCatchUp.step(this))
 
   private readonly takeOrWait: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
+    this.answerRequest()
     if (!this.queue.isEmpty) {
       return Effect.flatMap(this.queue.take, (taken) => taken.length > 0 ? Effect.succeed(taken) : this.next)
     }

@@ -262,6 +262,77 @@ describe("watches", () => {
       assert.deepStrictEqual(yield* next, ["2 a", "3 b", "Progress 3"])
     }))
 
+  /** The revisions of changes, and the answers to requests for progress. */
+  const answered = (line: StateWatchStream) =>
+    Effect.map(drain(line), (deliveries) =>
+      deliveries.flatMap((delivery) =>
+        delivery._tag === "Changes"
+          ? [`${delivery.revision}`]
+          : delivery._tag === "RequestedProgress"
+          ? [[`reached ${delivery.revision}`, ...delivery.except].join(" except ")]
+          : []
+      ))
+
+  it.effect("requested progress comes without a write, is never 0, and many requests get one answer", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      const line = kv.reader.watch!()!
+      for (let count = 0; count < 1000; count++) line.requestProgress!()
+      assert.deepStrictEqual(yield* answered(line), ["reached 1"])
+      assert.deepStrictEqual(yield* answered(line), [])
+    }))
+
+  it.effect("requested progress waits for changes that are applied but not yet given to the watches", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      const line = kv.reader.watch!()!
+      line.begin(watch(1, "first", ""))
+      yield* drain(line)
+      const count = 3 * Limits.watchStretchMax
+      yield* kv.apply([put("first", ""), ...Array.from({ length: count }, (_, at) => put(`k${at}`, ""))])
+      line.requestProgress!()
+      assert.deepStrictEqual(yield* answered(line), ["2", `reached ${count + 2}`])
+    }))
+
+  it.effect("requested progress waits for a watch that reads many pages of the history (kine b71c7b0)", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      for (let at = 0; at < 20; at++) yield* kv.apply([put("k", "v".repeat(Limits.watchPageBytes))])
+      const line = kv.reader.watch!()!
+      line.begin(watch(1, "k", "", { from: 1 }))
+      line.requestProgress!()
+      assert.deepStrictEqual(yield* answered(line), [
+        ...Array.from({ length: 20 }, (_, at) => `${at + 2}`),
+        "reached 21"
+      ])
+    }))
+
+  it.effect("a watch from a future revision gets no progress, and does not delay that of others (etcd 20221)", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      const line = kv.reader.watch!()!
+      line.begin(watch(1, "k", ""))
+      line.begin(watch(2, "k", "", { from: 4 }))
+      assert.deepInclude(yield* drain(line), { _tag: "Begun", id: 2, revision: 3, storeRevision: 1 })
+      yield* kv.reader.watchProgress!
+      assert.deepStrictEqual(yield* drain(line), [{ _tag: "Progress", revision: 1, except: [2] }])
+      for (const answer of ["reached 2 except 2", "reached 3"]) {
+        yield* kv.apply([put("other", "")])
+        line.requestProgress!()
+        assert.deepStrictEqual(yield* answered(line), [answer])
+      }
+    }))
+
+  it.effect("a watch without puts and deletes gets only progress", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      const line = kv.reader.watch!()!
+      line.begin(watch(1, "k", "", { puts: false, deletes: false }))
+      yield* kv.apply([put("k", ""), del("k")])
+      line.requestProgress!()
+      assert.deepStrictEqual((yield* drain(line)).map(({ _tag }) => _tag), ["Begun", "RequestedProgress"])
+    }))
+
   it.effect("#18: a compaction at a delete hides it from a watch that begins there (etcd 18089, 19179)", () =>
     Effect.gen(function*() {
       const kv = yield* open(new MapStorage())

@@ -5,14 +5,25 @@ import type { Scope } from "effect"
 import { userOf } from "../auth/Caller.ts"
 import { type BackendError, errorOf, type Failure, refuse } from "../BackendError.ts"
 import type { Call } from "./Call.ts"
+import { lacks } from "./Parts.ts"
 
 /** Waits until there is something for the client. Call it again when the client has received that. */
 export type Next = Effect.Effect<ReadonlyArray<Watch.Delivery>, BackendError>
 
+export interface Staleness {
+  /** "Now" is the state of this member, which may be old, as in etcd. The call needs no leader. */
+  readonly stale?: boolean
+}
+
 /** The watches of one client. What they deliver waits in the member, up to a limit, and after that in the history. */
 export interface WatchStream {
   /** A watch from now on delivers no change that was acknowledged before this call. So it needs a leader. */
-  readonly begin: (watches: ReadonlyArray<Watch.Watch>) => Effect.Effect<void, BackendError>
+  readonly begin: (watches: ReadonlyArray<Watch.Watch>, options?: Staleness) => Effect.Effect<void, BackendError>
+  /**
+   * `next` delivers a `RequestedProgress` as soon as all watches have caught up. Its revision covers every change that was
+   * acknowledged before this call. So it needs a leader. Requests that wait together get one answer.
+   */
+  readonly requestProgress: (options?: Staleness) => Effect.Effect<void, BackendError>
   /** Nothing is delivered for the watch after this call. */
   readonly end: (id: number) => void
   readonly next: Next
@@ -33,7 +44,12 @@ export const make = ({ caller, shared: { store }, timeoutMillis }: Call): Watche
     Effect.mapBoth(store.watch(() => userOf(caller), options), {
       onFailure: toError,
       onSuccess: (stream) => ({
-        begin: (watches) => Effect.mapError(stream.begin(watches, { timeoutMillis }), toError),
+        begin: (watches, options) => Effect.mapError(stream.begin(watches, { ...options, timeoutMillis }), toError),
+        requestProgress: (options) =>
+          Effect.mapError(
+            stream.requestProgress?.({ ...options, timeoutMillis }) ?? lacks("progress on request"),
+            toError
+          ),
         end: (id) => stream.end(id),
         next: Effect.mapError(stream.next, toError)
       })

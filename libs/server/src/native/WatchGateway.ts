@@ -74,25 +74,28 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
   })
 ).pipe(Layer.provide(Backend.layerOfGateway))
 
-/** Begins and ends watches as the client asks. Returns how it broke the protocol. */
+/** Begins and ends watches, and requests progress, as the client asks. Returns how it broke the protocol. */
 const read = Effect.fnUntraced(function*(stream: WatchStream, pull: Handshake.Accepted["pull"]) {
   const decoder = new Frame.Decoder(WireLimits.watchFrameBytesMax)
   while (true) {
     const begins: Array<Watch.Watch> = []
     const ends: Array<number> = []
+    let wantsProgress = false
     let violation: Frame.Violation | undefined
     for (const chunk of yield* pull) {
       violation ??= decoder.push(chunk, (frame) => {
         const request = WatchCodec.decodeRequest(frame)
         if ("code" in request) violation ??= request
-        else if ("_tag" in request) ends.push(request.id)
-        else begins.push(request)
+        else if (!("_tag" in request)) begins.push(request)
+        else if (request._tag === "End") ends.push(request.id)
+        else wantsProgress = true
       })
     }
     if (begins.length > 0) yield* stream.begin(begins)
     // After the new ones, because one of them may have to end at once.
     for (const id of ends) stream.end(id)
     if (violation !== undefined) return violation.message
+    if (wantsProgress) yield* stream.requestProgress()
   }
 })
 
