@@ -8,6 +8,11 @@ import * as Limits from "../Limits.ts"
 import type { ReceivedChange } from "./ReceivedChange.ts"
 import type { Change, Changes, Compacted } from "./Watch.ts"
 
+export interface Request extends Omit<Wire.Watch, "id"> {
+  /** The program also gets the revisions that the watch reaches without a change. */
+  readonly withProgress?: boolean
+}
+
 export class OpenWatch {
   /** Completes when a member serves the watch for the first time. */
   readonly begun = Deferred.makeUnsafe<void, ClientError | Compacted>()
@@ -21,7 +26,8 @@ export class OpenWatch {
   /** The next revision. 0: changes from now on. */
   next: number
 
-  private readonly request: Omit<Wire.Watch, "id" | "from">
+  readonly request: Omit<Request, "from">
+
   private readonly resume: (watch: OpenWatch) => void
   private readonly filled = new Signal()
   private waiting: Array<Changes> = []
@@ -31,7 +37,7 @@ export class OpenWatch {
   private failure: ClientError | Compacted | undefined
 
   /** `resume` is called when the member should serve a parked watch again. */
-  constructor(request: Omit<Wire.Watch, "id">, resume: (watch: OpenWatch) => void) {
+  constructor(request: Request, resume: (watch: OpenWatch) => void) {
     const { from, ...others } = request
     this.request = others
     this.next = from
@@ -55,7 +61,7 @@ export class OpenWatch {
 
   begin(revision: number): void {
     this.isServed = true
-    if (this.next === 0) this.next = revision + 1
+    if (this.next === 0) this.reach(revision)
     Deferred.doneUnsafe(this.begun, Effect.void)
   }
 
@@ -70,7 +76,9 @@ export class OpenWatch {
   reach(revision: number): void {
     if (revision < this.next) return
     this.next = revision + 1
-    if (this.part.length === 0) return
+    if (this.part.length === 0 && this.request.withProgress !== true) return
+    // A later revision includes the progress that the program has not taken yet.
+    if (this.waiting.at(-1)?.changes.length === 0) this.waiting.pop()
     this.waiting.push({ revision, changes: this.part })
     this.part = []
     this.filled.raise()

@@ -26,14 +26,14 @@ export const serve = Effect.fnUntraced(function*(
   to: string,
   answered: () => void
 ): Effect.fn.Return<void, ClientError, Scope.Scope> {
-  const { pull, writer } = yield* greeter.open(to, "watch")
+  const { pull, version, writer } = yield* greeter.open(to, "watch")
   let receivedAt = now()
   let usedAt = now()
-  table.connected()
+  table.connected(version)
   const check = Effect.gen(function*() {
     while (true) {
       yield* Effect.sleep(Limits.watchSilenceMillis / 5)
-      if (table.served.size > 0) usedAt = now()
+      if (table.needsConnection) usedAt = now()
       else if (now() - usedAt > Limits.watchIdleMillis) return
       if (now() - receivedAt > Limits.watchSilenceMillis) {
         return yield* unavailable(`the member has not confirmed its watches for ${Limits.watchSilenceMillis} ms`)

@@ -4,20 +4,25 @@
  */
 import { Signal, WatchCodec } from "@dkv/protocol"
 import type { Watch as Wire } from "@dkv/protocol"
+import { Deferred, Effect } from "effect"
 import { ClientError, unavailable } from "../ClientError.ts"
-import { OpenWatch } from "./OpenWatch.ts"
+import { OpenWatch, type Request } from "./OpenWatch.ts"
+import { ProgressRequests } from "./ProgressRequests.ts"
 import { ReceivedChange } from "./ReceivedChange.ts"
 import { Compacted } from "./Watch.ts"
 
 export class WatchTable {
   /** The watches that the member serves, or has to serve, by id. */
   readonly served = new Map<number, OpenWatch>()
-  /** Raised when a watch is added to `served`. */
+  /** Raised when `needsConnection` may have become true. */
   readonly wanted = new Signal()
   /** The frames to be sent. Undefined without a connection. */
   outgoing: Array<Uint8Array> | undefined
   /** Raised when a frame is added to `outgoing`. */
   readonly written = new Signal()
+  readonly requests = new ProgressRequests((frame) => this.send(frame), () => this.wanted.raise())
+  /** Completes at the next progress, and is replaced then. */
+  progressed = Deferred.makeUnsafe<void>()
   isClosed = false
 
   private readonly now: () => number
@@ -33,7 +38,11 @@ export class WatchTable {
     this.now = now
   }
 
-  add(request: Omit<Wire.Watch, "id">): OpenWatch {
+  get needsConnection(): boolean {
+    return this.served.size > 0 || this.requests.callers > 0
+  }
+
+  add(request: Request): OpenWatch {
     const watch = new OpenWatch(request, this.begin)
     this.all.add(watch)
     this.begin(watch)
@@ -51,13 +60,15 @@ export class WatchTable {
   }
 
   /** There is a new connection. All served watches begin again on it. */
-  connected(): void {
+  connected(version: number): void {
     this.outgoing = Array.from(this.served.values(), (watch) => WatchCodec.encodeBegin(watch.wanted))
     this.partial.clear()
+    this.requests.connected(version)
   }
 
   disconnected(): void {
     this.outgoing = undefined
+    this.requests.disconnected()
   }
 
   /** Asks a member to serve the watch from its next revision on. */
@@ -95,15 +106,7 @@ export class WatchTable {
   /** Gives a message of the member to the watches that it concerns. */
   receive(delivery: Wire.Delivery): void {
     if (delivery._tag === "Cluster") return this.join(delivery.name)
-    if (delivery._tag === "Progress") {
-      const except = new Set(delivery.except)
-      const at = this.now()
-      for (const [id, watch] of this.served) {
-        if (watch.isServed) watch.confirmedAt = at
-        if (watch.isServed && !except.has(id)) watch.reach(delivery.revision)
-      }
-      return
-    }
+    if (delivery._tag === "Progress" || delivery._tag === "RequestedProgress") return this.receiveProgress(delivery)
     if (delivery._tag === "Changes") return this.receiveChanges(delivery)
     const watch = this.served.get(delivery.id)
     if (watch === undefined) return
@@ -127,6 +130,19 @@ export class WatchTable {
           })
         )
     }
+  }
+
+  private receiveProgress(delivery: Extract<Wire.Delivery, { readonly except: unknown }>): void {
+    const except = new Set(delivery.except)
+    const at = this.now()
+    for (const [id, watch] of this.served) {
+      if (watch.isServed) watch.confirmedAt = at
+      if (watch.isServed && !except.has(id)) watch.reach(delivery.revision)
+    }
+    if (delivery._tag === "RequestedProgress") this.requests.answered(delivery.revision)
+    const { progressed } = this
+    this.progressed = Deferred.makeUnsafe()
+    Deferred.doneUnsafe(progressed, Effect.void)
   }
 
   private receiveChanges({ changes, more, revision }: Extract<Wire.Delivery, { readonly _tag: "Changes" }>): void {

@@ -2,8 +2,7 @@
  * Keeps one connection for all watches of a client, while there are any. If the member fails, or does not confirm any more
  * that it follows the cluster, all watches continue on the next endpoint, each from its next revision.
  */
-import { Signal } from "@dkv/protocol"
-import type { Watch as Wire } from "@dkv/protocol"
+import { Bytes, KeyBounds, Signal } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import type { Scope } from "effect"
 import { ClientError, unavailable } from "../ClientError.ts"
@@ -11,7 +10,7 @@ import * as Backoff from "../connection/Backoff.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import { until } from "../connection/Until.ts"
 import * as Limits from "../Limits.ts"
-import type { OpenWatch } from "./OpenWatch.ts"
+import type { OpenWatch, Request } from "./OpenWatch.ts"
 import type { Compacted } from "./Watch.ts"
 import * as WatchConnection from "./WatchConnection.ts"
 import { WatchTable } from "./WatchTable.ts"
@@ -19,9 +18,14 @@ import { WatchTable } from "./WatchTable.ts"
 export interface Watches {
   /** Begins a watch, which ends with the scope. Fails if no member serves it in time. */
   readonly open: (
-    request: Omit<Wire.Watch, "id">,
+    request: Request,
     times: { readonly timeoutMillis: number; readonly silenceMillisMax: number }
   ) => Effect.Effect<OpenWatch, ClientError | Compacted, Scope.Scope>
+  /**
+   * Returns a revision that covers every change that was acknowledged before the call, when all watches have received
+   * their changes up to it.
+   */
+  readonly requestProgress: (timeoutMillis: number) => Effect.Effect<number, ClientError>
 }
 
 /** `endpoint` is the one that calls use, where the first connection goes. */
@@ -43,7 +47,7 @@ export const make = Effect.fnUntraced(function*(
     let failures = 0
     let refusals = 0
     while (true) {
-      yield* until(() => table.served.size > 0, table.wanted)
+      yield* until(() => table.needsConnection, table.wanted)
       position ??= Math.max(0, endpoints.indexOf(endpoint()))
       const to = endpoints[position]!
       const result = yield* WatchConnection.serve({ table, greeter, now }, to, () => {
@@ -85,34 +89,63 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
-  yield* Effect.addFinalizer(() => Effect.sync(() => table.close()))
+  const whenClosed = Deferred.makeUnsafe<never, ClientError>()
+  yield* Effect.addFinalizer(() =>
+    Effect.andThen(Effect.sync(() => table.close()), Deferred.fail(whenClosed, unavailable("the client is closed")))
+  )
   yield* Effect.forkScoped(failover)
   yield* Effect.forkScoped(Effect.forever(endUnconfirmed))
 
-  return {
-    open: (request, { silenceMillisMax, timeoutMillis }) =>
-      Effect.gen(function*() {
-        if (table.isClosed) return yield* unavailable("the client is closed")
-        const watch = yield* Effect.acquireRelease(
+  const open: Watches["open"] = (request, { silenceMillisMax, timeoutMillis }) =>
+    Effect.gen(function*() {
+      if (table.isClosed) return yield* unavailable("the client is closed")
+      const watch = yield* Effect.acquireRelease(
+        Effect.sync(() => {
+          const watch = table.add(request)
+          if (silenceMillisMax < Infinity) {
+            impatient.set(watch, silenceMillisMax)
+            impatientAdded.raise()
+          }
+          return watch
+        }),
+        (watch) =>
           Effect.sync(() => {
-            const watch = table.add(request)
-            if (silenceMillisMax < Infinity) {
-              impatient.set(watch, silenceMillisMax)
-              impatientAdded.raise()
-            }
-            return watch
-          }),
-          (watch) =>
-            Effect.sync(() => {
-              impatient.delete(watch)
-              table.remove(watch)
-            })
-        )
-        yield* Effect.timeoutOrElse(Deferred.await(watch.begun), {
-          duration: timeoutMillis,
-          orElse: () => Effect.fail(unavailable(`the watch has not begun within ${timeoutMillis} ms: ${trouble}`))
-        })
-        return watch
+            impatient.delete(watch)
+            table.remove(watch)
+          })
+      )
+      yield* Effect.timeoutOrElse(Deferred.await(watch.begun), {
+        duration: timeoutMillis,
+        orElse: () => Effect.fail(unavailable(`the watch has not begun within ${timeoutMillis} ms: ${trouble}`))
       })
-  }
+      return watch
+    })
+
+  /** For a member that takes no requests. A watch from now on finds the revision, and the progress of each second follows. */
+  const awaitProgress = Effect.fnUntraced(function*(timeoutMillis: number) {
+    // The caller has the right to read the key of one of its watches.
+    const [some] = table.served.values()
+    const key = some?.request.key ?? KeyBounds.zero
+    const probe = { key, end: Bytes.empty, from: 0, previous: false, puts: false, deletes: true }
+    const { next } = yield* Effect.scoped(open(probe, { timeoutMillis, silenceMillisMax: Infinity })).pipe(
+      Effect.catchTag("Compacted", ({ message }) => Effect.fail(unavailable(message)))
+    )
+    while ([...table.served.values()].some((watch) => watch.next < next)) yield* Deferred.await(table.progressed)
+    return next - 1
+  })
+
+  const requestProgress: Watches["requestProgress"] = (timeoutMillis) =>
+    table.requests.ask.pipe(
+      Effect.flatMap((revision) => revision === undefined ? awaitProgress(timeoutMillis) : Effect.succeed(revision)),
+      Effect.raceFirst(Deferred.await(whenClosed)),
+      Effect.timeoutOrElse({
+        duration: timeoutMillis,
+        orElse: () =>
+          Effect.fail(
+            unavailable(`the watches have not caught up within ${timeoutMillis} ms (last failure: ${trouble})`)
+          )
+      })
+    )
+
+  return { open, requestProgress }
 })
