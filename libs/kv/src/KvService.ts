@@ -7,6 +7,9 @@ import type { Caller } from "./users/Access.ts"
 import type { Accounts } from "./users/Accounts.ts"
 import type { Leases } from "./lease/Leases.ts"
 import type {
+  Alarm,
+  HashResult,
+  ListedAlarm,
   WriteOp,
   WriteResult,
   CompactResult,
@@ -34,6 +37,19 @@ interface TimelineOption {
   readonly timeline?: Timeline | undefined
 }
 
+interface Timeout {
+  readonly timeoutMillis: number
+}
+
+export interface Alarms {
+  /** The raised alarms, oldest first, with all changes acknowledged before the call. A full store adds an automatic one. */
+  readonly list: (options: Timeout) => Effect.Effect<ReadonlyArray<ListedAlarm>, RaftError>
+  /** Returns false if it was raised already. It is refused as `Unsupported` until the cluster has level 3. */
+  readonly raise: (alarm: Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
+  /** Returns false if it was not raised. An automatic alarm cannot be disarmed. */
+  readonly disarm: (alarm: Alarm, options: Timeout) => Effect.Effect<boolean | Invalid | Failed, RaftError>
+}
+
 export class Kv extends Context.Service<Kv, {
   /**
    * Replicates the operations in order as one group, and returns one result for each. Each operation is a separate
@@ -46,8 +62,8 @@ export class Kv extends Context.Service<Kv, {
   ) => Effect.Effect<ReadonlyArray<WriteResult>, RaftError>
 
   /**
-   * As `write`, for transactions, each in one revision. They are refused as `Unsupported` until the cluster has level
-   * 2. Without this method a member has no transactions.
+   * As `write`, for transactions, each in one revision. Each is refused as `Unsupported` until the cluster has the
+   * level that it needs. Without this method a member has no transactions.
    */
   readonly transact?: (
     transactions: ReadonlyArray<Transaction>,
@@ -80,6 +96,19 @@ export class Kv extends Context.Service<Kv, {
 
   /** The size of the store and its limit, as this member has them. The size is undefined until it was counted. */
   readonly space?: Effect.Effect<{ readonly bytes: number | undefined; readonly bytesMax: number }>
+
+  /** Alarms, which stop puts until they are disarmed. */
+  readonly alarms?: Alarms
+
+  /**
+   * The hash of this member's keys at a revision, which is the same on all members. 0 is the newest revision, with all
+   * writes that were acknowledged before the call. It reads all keys, with pauses. It is refused as `Compacted` if a
+   * compaction passes the revision before the end, and fails with `Busy` at the timeout.
+   */
+  readonly hash?: (
+    revision: number,
+    options: { readonly timeoutMillis: number }
+  ) => Effect.Effect<HashResult | Invalid, RaftError>
 
   /** Renews leases and looks at them. They begin and end by transactions. */
   readonly leases?: Leases
