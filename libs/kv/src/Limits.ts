@@ -22,11 +22,10 @@ export const commandKeyBytesMax = 64 * 1024
 
 /**
  * *Replicated.* The ranges and leases that a transaction deletes before its last operation have at most so many keys
- * together. Otherwise it is answered with `RangeTooLarge` and changes nothing. Below `largeRemovalsLevel`, this is the limit
+ * together. Otherwise it is answered with `RangeTooLarge` and changes nothing. Below cluster level 3, this is the limit
  * of every delete, and of all ranges of a transaction together.
  */
 export const deleteKeysMax = 100_000
-export const largeRemovalsLevel = 3
 
 /**
  * A transaction with more conditions, or more operations of one kind, is refused as `TransactionInvalid`. Transactions
@@ -199,7 +198,7 @@ export const denialMillis = 1000
 
 /**
  * *Replicated.* A put with a lease that has so many keys, and a lease above so many, are refused as `LeaseFull`. The second
- * number of keys holds below `largeRemovalsLevel`, and for the leases of keys with a time to live.
+ * number of keys holds below cluster level 3, and for the leases of keys with a time to live.
  */
 export const largeLeaseKeysMax = 10_000_000
 export const leaseKeysMax = 10_000
@@ -225,6 +224,35 @@ export const spaceWarningMillis: number = 60 * 60 * 1000
  */
 export const spaceCheckMillis = 10_000
 export const spaceFirstCheckMillis = 500
+
+/** History may fill the store up to this share of its limit, which is below that of the warning. */
+export const historyFillShare = 0.75
+
+/** If the keys leave little room, history may still take this share of the room. */
+export const historyRoomShare = 0.25
+
+/** History below this share of the limit is never compacted by size. That would gain little, and end watches. */
+export const historyLeastShare = 0.02
+
+/** A compaction keeps this share of what is allowed, so that the next one is not due at once. */
+export const historyKeptShare = 0.75
+
+/** A member looks again before writes at this rate could fill the store, but within these bounds. */
+export const growthBytesPerMilliMax: number = 256 * 1024
+export const growthCheckMillisMin = 100
+export const growthCheckMillisMax = 1000
+
+/** A member has about this many notes for a history as large as the limit. */
+export const historyNotesMax = 256
+
+/** A hash reads this many keys at a time, or fewer if they are large. Then it pauses for as long as that took. */
+export const hashPageKeysMax = 1000
+
+/** The hashes that a member computes at a time. Further ones wait. */
+export const hashesMax = 1
+
+/** *Replicated.* The most alarms that can be raised at a time. A further one is refused. */
+export const alarmsMax = 64
 
 /** A leader looks this often whether there is history to compact. */
 export const compactionCheckMillis = 60_000

@@ -488,7 +488,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "space: put the key that was refused",
     breaks: [answers, turnedDown, errors],
     file: "libs/kv/src/apply/BatchApplier.ts",
-    find: "      if (draft.isFull) return Outcome.noSpace\n",
+    find: "      if (draft.isFull) return Outcome.refusedPut(draft.space)\n",
     replace:
       "      if (draft.isFull) return (draft.putCommand(one, data, Command.keyLengthOffset(first), Command.keyEnd(data)), Outcome.noSpace)\n"
   },
@@ -664,5 +664,19 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/kv/src/apply/Store.ts",
     find: "      this.close()\n      this.rows.replacements++\n",
     replace: ""
+  },
+  {
+    name: "alarms: take puts while one is raised",
+    breaks: ["an alarm stops puts until it is disarmed"],
+    file: "libs/kv/src/format/Space.ts",
+    find: "space.alarms !== undefined || isAtLimit(space)",
+    replace: "isAtLimit(space)"
+  },
+  {
+    name: "hash: read the newest revision",
+    breaks: ["members have the same hash at a revision"],
+    file: "libs/kv/src/service/StoreHash.ts",
+    find: "const details = { revision: hashedRevision }",
+    replace: "const details = { revision: 0 }"
   }
 ]

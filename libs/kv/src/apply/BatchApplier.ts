@@ -127,7 +127,7 @@ export class BatchApplier {
       return CurrentRow.lacksInline(row) ? undefined : Outcome.differs(draft.revision, one.key, row)
     }
     if (first === Command.tag.put || first === Command.tag.compareAndSwap) {
-      if (draft.isFull) return Outcome.noSpace
+      if (draft.isFull) return Outcome.refusedPut(draft.space)
       draft.putCommand(one, data, Command.keyLengthOffset(first), Command.keyEnd(data))
     } else if (exists) {
       draft.revision++

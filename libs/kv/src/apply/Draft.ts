@@ -4,6 +4,7 @@
  */
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
+import { levels } from "../command/Features.ts"
 import type * as StoreCommand from "../command/StoreCommand.ts"
 import type { Arena } from "../format/Arena.ts"
 import { getUint64, toText } from "../format/Bytes.ts"
@@ -103,7 +104,7 @@ export class Draft implements Unpublished, StoreCommand.Draft {
 
   /** Whether the last operation of a command may delete any number of keys. */
   get hasLargeRemovals(): boolean {
-    return this.level >= Limits.largeRemovalsLevel
+    return this.level >= levels.largeRemovals
   }
 
   /** The keys of one slice. */

@@ -6,6 +6,7 @@ import type { Entry, StateMachine } from "@dkv/raft"
 import { Storage } from "@dkv/storage"
 import { KeyBounds, Signal } from "@dkv/protocol"
 import { Duration, Effect, Exit, Latch, Option, type Scope, Semaphore } from "effect"
+import { levels } from "../command/Features.ts"
 import { Arena } from "../format/Arena.ts"
 import { getUint64 } from "../format/Bytes.ts"
 import * as Layout from "../format/Layout.ts"
@@ -257,7 +258,7 @@ export class Store {
   readonly finishRemoval: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {
     while (this.removal !== undefined) {
       yield* this.behind.pendingBytes > Limits.pendingBytesMax ? this.settled : Effect.yieldNow
-      const draft = this.rows.unpublished = new Draft(this, Limits.largeRemovalsLevel)
+      const draft = this.rows.unpublished = new Draft(this, levels.largeRemovals)
       yield* Removal.run(draft, this.removal, true, draft.sliceKeys)
       yield* this.complete(draft, undefined, [])
     }

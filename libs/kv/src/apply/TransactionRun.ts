@@ -158,7 +158,7 @@ class Run {
   private checkPut(step: Put): void {
     const { draft } = this
     const one = this.keyOf(step)
-    if (draft.isFull) this.refusal ??= Outcome.noSpace
+    if (draft.isFull) this.refusal ??= Outcome.refusedPut(draft.space)
     this.changes++
     if (step.previous === true) this.reserve(one.key, one.draft)
     this.puts.push([one, step])

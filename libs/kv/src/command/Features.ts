@@ -10,6 +10,7 @@ export const levels = {
   space: 2,
   users: 2,
   comparison: 2,
+  largeRemovals: 3,
   alarms: 3
 } as const
 

@@ -26,7 +26,6 @@
 import { Bytes, TransactionResultCodec } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Option } from "effect"
-import * as Alarm from "../format/Alarm.ts"
 import { getUint32, getUint64, putText, putUint32, putUint64 } from "../format/Bytes.ts"
 import { type CurrentRow, putValue } from "../format/CurrentRow.ts"
 import * as Space from "../format/Space.ts"
@@ -172,7 +171,7 @@ const storeRefusals: ReadonlyMap<number | undefined, Invalid> = new Map([
   ]
 ])
 
-const resultAlarmsFull = invalid("LimitInvalid", `${Alarm.raisedMax} alarms are raised already: disarm some of them`)
+const resultAlarmsFull = invalid("LimitInvalid", `${Limits.alarmsMax} alarms are raised already: disarm some of them`)
 
 /** The result of a command about an alarm: whether it has changed something. */
 export const decodeAlarm = (bytes: Uint8Array): boolean | Invalid =>

@@ -87,7 +87,7 @@ const setAlarm = ({ revision, space }: Draft, alarm: Alarm.Alarm | undefined, is
   const wasRaised = others.length < before.length
   if (wasRaised === isRaised) return Outcome.missing(revision)
   const alarms = isRaised ? [...others, alarm] : others
-  if (alarms.length > Alarm.raisedMax) return Outcome.alarmsFull
+  if (alarms.length > Limits.alarmsMax) return Outcome.alarmsFull
   space.alarms = alarms.length === 0 ? undefined : alarms
   return Outcome.done(revision)
 }

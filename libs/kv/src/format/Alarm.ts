@@ -10,9 +10,6 @@
 import type { MemberId } from "@dkv/raft"
 import type { Alarm } from "../Types.ts"
 
-/** *Replicated.* The most alarms that can be raised at a time. */
-export const raisedMax = 64
-
 /** The position of a kind, plus 1, is stored. */
 export const kinds: ReadonlyArray<Alarm["kind"]> = ["NoSpace", "Corrupt"]
 

@@ -13,26 +13,6 @@ import type { KvReader } from "../KvReader.ts"
 import * as Limits from "../Limits.ts"
 import type { GatedOperations } from "../propose/Proposals.ts"
 
-/** History may fill the store up to this share of its limit, which is below that of the warning. */
-const fillShare = 0.75
-
-/** If the keys leave little room, history may still take this share of the room. */
-const roomShare = 0.25
-
-/** History below this share of the limit is never compacted by size. That would gain little, and end watches. */
-const leastShare = 0.02
-
-/** A compaction keeps this share of what is allowed, so that the next one is not due at once. */
-const keptShare = 0.75
-
-/** A member looks again before writes at this rate could fill the store, but within these bounds. */
-const bytesPerMilliMax: number = 256 * 1024
-const checkMillisMin = 100
-const checkMillisMax = 1000
-
-/** A member has about this many notes for a history as large as the limit. */
-const notesMax = 256
-
 /** `Space.written` at a revision. */
 interface Note {
   readonly revision: number
@@ -41,7 +21,11 @@ interface Note {
 
 /** The bytes of history that a store may have. */
 export const allowance = ({ bytesMax, live }: Pick<Space.Space, "bytesMax" | "live">): number =>
-  Math.max(fillShare * bytesMax - live, roomShare * (bytesMax - live), leastShare * bytesMax)
+  Math.max(
+    Limits.historyFillShare * bytesMax - live,
+    Limits.historyRoomShare * (bytesMax - live),
+    Limits.historyLeastShare * bytesMax
+  )
 
 export const run = (
   raft: RaftNode.RaftNode["Service"],
@@ -51,7 +35,7 @@ export const run = (
   history === undefined || space === undefined ? Effect.void : Effect.gen(function*() {
     let notes: Array<Note> = []
     let loggedAt = -Infinity
-    let pauseMillis = checkMillisMax
+    let pauseMillis = Limits.growthCheckMillisMax
     while (true) {
       yield* Effect.sleep(pauseMillis)
       const { compactedRevision, millis, revisions } = yield* history
@@ -59,20 +43,20 @@ export const run = (
       const { bytesMax, compacted, revision, written } = present
       if (!present.isCounted || bytesMax === 0 || (millis === 0 && revisions === 0)) {
         notes = []
-        pauseMillis = checkMillisMax
+        pauseMillis = Limits.growthCheckMillisMax
         continue
       }
-      const untilFull = (bytesMax - Space.used(present)) / bytesPerMilliMax
-      pauseMillis = Math.min(checkMillisMax, Math.max(checkMillisMin, untilFull))
+      const untilFull = (bytesMax - Space.used(present)) / Limits.growthBytesPerMilliMax
+      pauseMillis = Math.min(Limits.growthCheckMillisMax, Math.max(Limits.growthCheckMillisMin, untilFull))
       const oldest: Note = { revision: Math.max(compactedRevision, present.since), written: compacted }
       const newest: Note = { revision, written }
       // A member that gets a new state may go back.
       notes = notes.filter((note) => isBefore(oldest, note) && note.revision <= revision)
-      if (written - (notes.at(-1) ?? oldest).written >= bytesMax / notesMax) notes.push(newest)
+      if (written - (notes.at(-1) ?? oldest).written >= bytesMax / Limits.historyNotesMax) notes.push(newest)
       const allowed = allowance(present)
       if (written - compacted <= allowed || Space.hasAlarm(present, "Corrupt")) continue
       if ((yield* raft.status).role !== "Leader") continue
-      const cut = cutAt([oldest, ...notes, newest], written - keptShare * allowed)
+      const cut = cutAt([oldest, ...notes, newest], written - Limits.historyKeptShare * allowed)
       const result = yield* Effect.result(compact(cut, { timeoutMillis: Limits.spaceCheckMillis }))
       const outcome = result._tag === "Failure" ? result.failure : result.success
       const now = yield* Monotonic.now

@@ -16,7 +16,7 @@ import * as Limits from "../Limits.ts"
 import * as Pages from "../format/Pages.ts"
 import * as Space from "../format/Space.ts"
 import { type Store, storedMeta } from "../apply/Store.ts"
-import { corrupt, fromStorage } from "../format/StoreFailure.ts"
+import { corrupt } from "../format/StoreFailure.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
 
 /** Reads all keys, with pauses, so that the member can do other work. */
@@ -25,8 +25,7 @@ export const measure = (store: Store): Effect.Effect<
   StateMachine.StateMachineError
 > =>
   Effect.scoped(Effect.gen(function*() {
-    yield* store.settled
-    const reader = yield* fromStorage(store.storage.snapshot)
+    const reader = yield* store.snapshot
     const { compactedRevision, space: { since } } = yield* storedMeta(reader)
     // Then old changes are missing although nothing is damaged.
     if (compactedRevision > since) {

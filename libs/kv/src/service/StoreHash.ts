@@ -9,14 +9,9 @@ import { Effect, Semaphore } from "effect"
 import { createHash, type Hash } from "node:crypto"
 import * as Checks from "../command/Checks.ts"
 import type { KvReader } from "../KvReader.ts"
+import * as Limits from "../Limits.ts"
 import type { Kv } from "../KvService.ts"
 import type { HashResult, Invalid, KeyValue, RangeOp, RangeResult } from "../Types.ts"
-
-/** A hash reads this many keys at a time, or fewer if they are large. Then it pauses for as long as that took. */
-const pageKeysMax = 1000
-
-/** The hashes that a member computes at a time. Further ones wait. */
-const runningMax = 1
 
 /** The hash of one page of keys. Members of different versions compare it, so it never changes. */
 export const ofPage = (kvs: ReadonlyArray<KeyValue>, more: boolean): string => end(add(createHash("sha256"), kvs), more)
@@ -37,7 +32,7 @@ export const make = (
   reader: Pick<KvReader["Service"], "history" | "revision">,
   read: (range: RangeOp) => Effect.Effect<RangeResult, RaftError>
 ): NonNullable<Kv["Service"]["hash"]> => {
-  const running = Semaphore.makeUnsafe(runningMax)
+  const running = Semaphore.makeUnsafe(Limits.hashesMax)
   const hashAt = Effect.fnUntraced(function*(wanted: number): Effect.fn.Return<HashResult | Invalid, RaftError> {
     const hashedRevision = wanted === 0 ? yield* reader.revision : wanted
     const details = { revision: hashedRevision }
@@ -45,7 +40,7 @@ export const make = (
     let key: Uint8Array = KeyBounds.zero
     while (true) {
       const begun = yield* Monotonic.now
-      const page = yield* read({ key, end: KeyBounds.zero, limit: pageKeysMax, reverse: false, details })
+      const page = yield* read({ key, end: KeyBounds.zero, limit: Limits.hashPageKeysMax, reverse: false, details })
       if (page._tag === "Invalid") return page
       add(hash, page.kvs)
       if (!page.more) break

@@ -43,7 +43,7 @@ const nextPage = Effect.fnUntraced(function*(snapshot: Storage.Reader, from: Uin
 })
 
 export interface Options {
-  /** The snapshot is read through this. */
+  /** The snapshot is read through this, also if the store has failed within a removal. Its receiver completes that. */
   readonly readWith?: (reader: Storage.Reader) => Storage.Reader
   /** Returns what to send of consecutive rows. */
   readonly select?: (
@@ -54,9 +54,10 @@ export interface Options {
 
 /** Opens a snapshot of everything applied so far. */
 export const reader = Effect.fnUntraced(
-  function*(store: Store, { readWith = (reader) => reader, select }: Options = {}) {
-    yield* store.settled
-    const snapshot = readWith(yield* fromStorage(store.storage.snapshot))
+  function*(store: Store, { readWith, select }: Options = {}) {
+    const snapshot = readWith === undefined
+      ? yield* store.snapshot
+      : readWith(yield* Effect.andThen(store.settled, fromStorage(store.storage.snapshot)))
     const read = Effect.fnUntraced(function*(cursor: Uint8Array) {
       if (cursor.length > 0 && cursor.length <= cursorBytes) return yield* refused("this is not a cursor of a snapshot")
       const first = cursor.length === 0

@@ -92,7 +92,10 @@ for (const [title, command] of Object.entries(commands)) {
         const sender = yield* open(source)
         source.rows = storage.crash(2).rows
         const receiver = yield* open(new MapStorage(), sliced)
-        yield* install(receiver, yield* chunksOf(sender))
+        yield* install(
+          receiver,
+          yield* chunksOf({ ...sender, machine: { ...sender.machine, snapshot: sender.machine.salvage! } })
+        )
         assert.deepStrictEqual(yield* stateOf(receiver), state)
       }))
   })

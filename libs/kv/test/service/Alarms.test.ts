@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Outcome from "../../src/command/Outcome.ts"
 import * as Alarm from "../../src/format/Alarm.ts"
+import * as Limits from "../../src/Limits.ts"
 import * as Space from "../../src/format/Space.ts"
 import * as StoreMeta from "../../src/format/StoreMeta.ts"
 import type { Kv } from "../../src/index.ts"
@@ -86,7 +87,7 @@ describe("an alarm", () => {
       const { kv } = yield* openMember()
       const raise = (member: string) => Effect.map(kv.alarms.raise({ kind: "NoSpace", member }, options), kindOf)
       assert.strictEqual(yield* raise("dkv-0"), "LimitInvalid")
-      for (let id = 0; id < Alarm.raisedMax; id++) assert.isTrue(yield* raise(String(id).padStart(16, "0")))
+      for (let id = 0; id < Limits.alarmsMax; id++) assert.isTrue(yield* raise(String(id).padStart(16, "0")))
       assert.strictEqual(yield* raise(noSpace.member), "LimitInvalid")
       assert.isFalse(yield* raise(Alarm.noMember))
     }))
