@@ -53,10 +53,14 @@ export class Reader {
   failed = false
   offset = 0
   readonly bytes: Uint8Array
-  readonly view: DataView
+  private lazyView: DataView | undefined
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  }
+
+  /** Made at its first use: it costs more than to read a short message. */
+  get view(): DataView {
+    return this.lazyView ??= viewOf(this.bytes)
   }
 
   get remaining(): number {
@@ -76,14 +80,14 @@ export class Reader {
 
   uint16(): number {
     if (!this.has(2)) return 0
-    const value = this.view.getUint16(this.offset)
+    const value = (this.bytes[this.offset]! << 8) | this.bytes[this.offset + 1]!
     this.offset += 2
     return value
   }
 
   uint32(): number {
     if (!this.has(4)) return 0
-    const value = this.view.getUint32(this.offset)
+    const value = uint32At(this.bytes, this.offset)
     this.offset += 4
     return value
   }
@@ -91,8 +95,8 @@ export class Reader {
   /** Sets `failed` if the value is not a safe integer. */
   uint64(): number {
     if (!this.has(8)) return 0
-    const high = this.view.getUint32(this.offset)
-    const low = this.view.getUint32(this.offset + 4)
+    const high = uint32At(this.bytes, this.offset)
+    const low = uint32At(this.bytes, this.offset + 4)
     this.offset += 8
     if (high > 0x1f_ffff) {
       this.failed = true
@@ -114,10 +118,14 @@ export class Reader {
 export class Writer {
   offset = 0
   readonly bytes: Uint8Array
-  readonly view: DataView
+  private lazyView: DataView | undefined
   constructor(length: number) {
     this.bytes = new Uint8Array(length)
-    this.view = new DataView(this.bytes.buffer)
+  }
+
+  /** Made at its first use: it moves a short array out of the heap of V8. */
+  get view(): DataView {
+    return this.lazyView ??= viewOf(this.bytes)
   }
 
   uint8(value: number): void {
@@ -125,19 +133,22 @@ export class Writer {
   }
 
   uint16(value: number): void {
-    this.view.setUint16(this.offset, value)
-    this.offset += 2
+    this.bytes[this.offset++] = value >>> 8
+    this.bytes[this.offset++] = value
   }
 
   uint32(value: number): void {
-    this.view.setUint32(this.offset, value)
-    this.offset += 4
+    const { bytes, offset } = this
+    bytes[offset] = value >>> 24
+    bytes[offset + 1] = value >>> 16
+    bytes[offset + 2] = value >>> 8
+    bytes[offset + 3] = value
+    this.offset = offset + 4
   }
 
   uint64(value: number): void {
-    this.view.setUint32(this.offset, Math.floor(value / 0x1_0000_0000))
-    this.view.setUint32(this.offset + 4, value >>> 0)
-    this.offset += 8
+    this.uint32(Math.floor(value / 0x1_0000_0000))
+    this.uint32(value >>> 0)
   }
 
   put(bytes: Uint8Array): void {
@@ -153,3 +164,8 @@ export class Writer {
     this.offset = offset + length
   }
 }
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+
+const uint32At = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
