@@ -33,8 +33,8 @@ export const batchOperationsMax = 512
 export const batchBytesMax = 1024 * 1024
 
 /**
- * Transactions that return keys in one batch. Their results always fit into one reply. They could not be asked for
- * again, because members store only short ones.
+ * Transactions that return keys in one batch, for a member that speaks version 2 of the protocol. For a newer one, the most
+ * that their results can have counts instead (`BatchReply.answerBoundsMax`).
  */
 export const batchAnswersMax = 2
 
@@ -204,8 +204,11 @@ export const rewatchMillis = 1000
 /** A holder that can neither watch nor read its key has lost the lock after the time of its lease, and at least this. */
 export const holderBlindMillisMin = 10_000
 
-/** Keys below a name that are read at once to find a place in its queue. Few of them are anything else. */
+/** @deprecated Nothing uses it: the search for a place in a queue sets its own limit. */
 export const placesMax = 16
+
+/** A waiter whose read or watch has failed tries again after a pause that doubles up to this, with jitter. */
+export const waiterRetryMillisMax = 2000
 
 /**
  * A client that logs in waits so much longer for each connection, if the member answers a hello without a login, or at the

@@ -7,6 +7,13 @@ import { Effect } from "effect"
 import * as Bytes from "./Bytes.ts"
 import type * as Operation from "./Operation.ts"
 
+/**
+ * Keys that a search reads first: a place and the one before it. If other keys are below the name, it goes on with pages of the
+ * second size.
+ */
+const firstKeys = 2
+const pageKeys = 16
+
 export const prefixOf = (name: string): string => `${name}/`
 
 /** A lease that has several places in one queue numbers the further ones, from 1. */
@@ -32,9 +39,20 @@ export interface Found {
 /** How to read the keys with the prefix of the lock. */
 export interface Search extends Operation.RangeDetails {
   readonly reverse: boolean
+  readonly limit: number
 }
 
-/** Finds a place. `read` returns the first keys of a search, as many as it likes. */
+/** The search for the last places. In the transaction that adds a place, it shows that one and the one before it. */
+export const last: Search = { sortBy: "createRevision", reverse: true, keysOnly: true, limit: firstKeys }
+
+/** The place before the one with this token, among the keys of a search. */
+export const placeIn = (
+  prefixBytes: number,
+  { kvs }: Operation.RangeResult,
+  token: number | undefined
+): Operation.KeyValue | undefined => kvs.find((kv) => kv.createRevision !== token && isPlace(prefixBytes, kv))
+
+/** Finds a place. `read` returns the first keys of a search, at least one if there is any. */
 export const find = Effect.fnUntraced(function*<E, R>(
   prefixBytes: number,
   wanted: Wanted,
@@ -44,19 +62,14 @@ export const find = Effect.fnUntraced(function*<E, R>(
   const token = typeof wanted === "string" ? undefined : wanted.before
   let bound = token
   let revision: number | undefined
-  while (true) {
+  for (let limit = firstKeys;; limit = pageKeys) {
     const part = reverse ? { maxCreateRevision: bound } : { minCreateRevision: bound }
-    const page: Operation.RangeResult = yield* read({
-      ...part,
-      sortBy: "createRevision",
-      reverse,
-      keysOnly: true,
-      revision
-    })
+    const page: Operation.RangeResult = yield* read({ ...last, ...part, reverse, limit, revision })
     const isGone = token !== undefined && revision === undefined && page.kvs[0]?.createRevision !== token
     revision ??= page.revision
-    const place = page.kvs.find((kv) => kv.createRevision !== token && isPlace(prefixBytes, kv))
+    const place = placeIn(prefixBytes, page, token)
     if (isGone || place !== undefined || !page.more) return { place, revision, isGone }
-    bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
+    // The short first page may end among the keys of one revision, so they are read again.
+    if (limit === pageKeys) bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
   }
 })

@@ -18,6 +18,7 @@
  */
 import { LockKeys } from "@dkv/protocol"
 import { Effect, Exit, Option, Scope, Stream } from "effect"
+import * as KeyText from "../arguments/KeyText.ts"
 import { Client } from "../Client.ts"
 import type { KeyValue } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
@@ -86,12 +87,13 @@ export const withLeadership = <A, E, R>(
 
 /** The present leader with its value. None if no candidate leads. */
 export const leader = (name: string): Effect.Effect<Option.Option<KeyValue>, ClientError, Client> =>
-  Effect.flatMap(Client, (client) =>
-    client.stream({ prefix: LockKeys.prefixOf(name) }).pipe(
-      Stream.filter((kv) => LockQueue.isPlace(name, kv)),
-      Stream.runFold((): KeyValue | undefined => undefined, older),
-      Effect.map(Option.fromUndefinedOr)
-    ))
+  Effect.gen(function*() {
+    const client = yield* Client
+    const prefix = LockKeys.prefixOf(name)
+    const read = (search: LockKeys.Search) => client.page({ prefix, ...search })
+    const { place, revision } = yield* LockKeys.find(KeyText.bytesOf(prefix).length, "first", read)
+    return place === undefined ? Option.none() : yield* client.get(place.key, { revision })
+  })
 
 /** The present leader, and again whenever it changes or proclaims another value. */
 export const observe = (name: string): Stream.Stream<Option.Option<KeyValue>, ClientError, Client> =>

@@ -80,10 +80,25 @@ export const patiently = <A, E extends ClientError | Lease.LeaseLost, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.retry(effect, { while: isTemporary, schedule: Schedule.spaced(Limits.renewalRetryMillis) })
 
+/** The same for a waiter. There may be thousands, and all fail at the same moment, so they spread their attempts. */
+const inTurn = <A, E extends ClientError | Lease.LeaseLost, R>(
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> => Effect.retry(effect, { while: isTemporary, schedule: waiterPauses })
+
+const waiterPauses = Schedule.jittered(
+  Schedule.min([Schedule.exponential(Limits.renewalRetryMillis), Schedule.spaced(Limits.waiterRetryMillisMax)])
+)
+
+/** The place just before another one, and the revision at which it is. */
+interface Ahead {
+  readonly before: Operation.KeyValue | undefined
+  readonly revision: number
+}
+
 interface Entered {
   readonly token: number
-  /** There is no other key below the name. */
-  readonly isAlone: boolean
+  /** Undefined if the transaction did not show it. */
+  readonly ahead: Ahead | undefined
 }
 
 /** Puts the key. `again`: an earlier attempt may have put it. */
@@ -95,19 +110,29 @@ const enter = (
   again: boolean
 ): Effect.Effect<Entered, ClientError | Lease.LeaseLost> =>
   Effect.flatMap(
-    // Only the number of keys: members put more of such transactions into one batch.
     client.transact({
       if: again ? [Transaction.isMissing(key)] : [],
-      then: { put: Transaction.put(key, value, { lease }), count: Transaction.count({ prefix: prefixOf(name) }) }
+      then: {
+        put: Transaction.put(key, value, { lease }),
+        last: Transaction.page({ prefix: prefixOf(name), ...LockKeys.last })
+      }
     }),
     ({ revision, ...outcome }): Effect.Effect<Entered, ClientError | Lease.LeaseLost> =>
       outcome.succeeded
-        ? Effect.succeed({ token: revision, isAlone: outcome.results.count === 1 })
+        ? Effect.succeed({ token: revision, ahead: aheadIn(name, outcome.results.last, revision) })
         : Effect.flatMap(client.get(key), (own) =>
           Option.isNone(own)
             ? Effect.fail(lostKey(key))
-            : Effect.succeed({ token: own.value.createRevision, isAlone: false }))
+            : Effect.succeed({ token: own.value.createRevision, ahead: undefined }))
   )
+
+/** `last` has the last keys below the name, as of the transaction that has put the own one. */
+const aheadIn = (name: string, last: Operation.RangeResult, revision: number): Ahead | undefined => {
+  // The key was there before, and has kept its place.
+  if (last.kvs[0]?.createRevision !== revision) return undefined
+  const before = last.kvs.length === 1 ? undefined : LockKeys.placeIn(prefixBytesOf(name), last, revision)
+  return before === undefined && last.more ? undefined : { before, revision }
+}
 
 interface Place {
   readonly name: string
@@ -122,7 +147,7 @@ const look = Effect.fnUntraced(function*(client: Client["Service"], name: string
   const { isGone, place, revision } = yield* LockKeys.find(
     prefixBytesOf(name),
     own === undefined ? "last" : { before: own.token },
-    (search) => client.page({ prefix: prefixOf(name), limit: Limits.placesMax, ...search })
+    (search) => client.page({ prefix: prefixOf(name), ...search })
   )
   return isGone ? yield* lostKey(own!.key) : { before: place, revision }
 })
@@ -133,12 +158,28 @@ interface Own {
   readonly token: number
 }
 
-/** Waits until no older key is left, and returns the revision of that. */
-const waitUntilFirst = Effect.fnUntraced(function*(client: Client["Service"], name: string, own: Own) {
+/** Waits until no older key is left, and returns the revision of that. Only the place just before the own one is watched. */
+const waitUntilFirst = Effect.fnUntraced(function*(
+  client: Client["Service"],
+  name: string,
+  own: Own,
+  known: Ahead | undefined
+) {
+  let ahead = known
+  const next = inTurn(Effect.suspend(() => {
+    const looked: Effect.Effect<Ahead, ClientError | Lease.LeaseLost> = ahead === undefined
+      ? look(client, name, own)
+      : Effect.succeed(ahead)
+    ahead = undefined
+    return Effect.tap(
+      looked,
+      ({ before, revision }) =>
+        before === undefined ? Effect.void : untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)
+    )
+  }))
   while (true) {
-    const { before, revision } = yield* look(client, name, own)
+    const { before, revision } = yield* next
     if (before === undefined) return revision
-    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)
   }
 })
 
@@ -189,7 +230,7 @@ export const take = (name: string, value: Bytes, options: Options): Taking<Held>
     return options.lease !== undefined ? once : Effect.catchTag(once, "LeaseLost", () =>
       Effect.retry(once, {
         while: (error) => error._tag === "LeaseLost" || isTemporary(error),
-        schedule: Schedule.spaced(Limits.renewalRetryMillis)
+        schedule: waiterPauses
       }))
   })
 
@@ -301,16 +342,16 @@ const join = (
       const entered = Effect.catchIf(
         enter(client, { name, key }, value, lease.id, false),
         (error) => patience === "wait" && isTemporary(error),
-        () => lease.whileHeld(patiently(enter(client, { name, key }, value, lease.id, true)))
+        () => lease.whileHeld(inTurn(enter(client, { name, key }, value, lease.id, true)))
       )
-      return Effect.flatMap(entered, ({ isAlone, token }) => {
+      return Effect.flatMap(entered, ({ ahead, token }) => {
         state.isEntered = true
         const own = { key, token }
         const heldAt = (revision: number) => heldOf(client, own, lease, state, revision)
-        return isAlone
+        return ahead !== undefined && ahead.before === undefined
           ? Effect.succeed(heldAt(token))
           : patience === "wait"
-          ? Effect.map(lease.whileHeld(patiently(waitUntilFirst(client, name, own))), heldAt)
+          ? Effect.map(lease.whileHeld(waitUntilFirst(client, name, own, ahead)), heldAt)
           : Effect.map(
             look(client, name, own),
             ({ before, revision }) => before === undefined ? heldAt(revision) : undefined

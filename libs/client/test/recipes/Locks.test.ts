@@ -352,3 +352,17 @@ describe("one try for a lock", () => {
       assert.lengthOf(yield* client.leases(), 2)
     })))
 })
+
+describe("a long queue", () => {
+  it.effect("has its turns in order, and each waiter reads a few keys once", () =>
+    inVirtualTime(Effect.gen(function*() {
+      const { client } = yield* (yield* start("a")).ready
+      const limits: Array<number | undefined> = []
+      const counting = by({ ...client, page: (range) => (limits.push(range.limit), client.page(range)) })
+      const tokens: Array<number> = []
+      const turn = counting(Lock.withLock("job", ({ token }) => Effect.sync(() => tokens.push(token))))
+      yield* Effect.replicateEffect(turn, 200, { concurrency: "unbounded" })
+      assert.deepStrictEqual(tokens, [...new Set(tokens)].sort((one, other) => one - other))
+      assert.deepStrictEqual(limits, Array.from({ length: 199 }, () => 2))
+    })))
+})

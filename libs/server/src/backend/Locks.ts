@@ -86,8 +86,12 @@ const keyOf = (name: Uint8Array, lease: number): Uint8Array =>
 
 const find = (keys: Keys, name: Uint8Array, wanted: LockKeys.Wanted): Effect.Effect<LockKeys.Found, BackendError> => {
   const prefix = prefixOf(name)
-  const range = { _tag: "Range", ...KeyBounds.ofPrefix(prefix), limit: Limits.restPageKeys } as const
-  return LockKeys.find(prefix.length, wanted, ({ reverse, ...details }) => keys.run({ ...range, reverse, details }))
+  const range = { _tag: "Range", ...KeyBounds.ofPrefix(prefix) } as const
+  return LockKeys.find(
+    prefix.length,
+    wanted,
+    ({ limit, reverse, ...details }) => keys.run({ ...range, limit, reverse, details })
+  )
 }
 
 /** Returns the key, or undefined if a condition is not met. A put keeps the create revision of a key that exists. */
@@ -97,9 +101,14 @@ const enter = (
   conditions: ReadonlyArray<Operation.Condition>
 ): Effect.Effect<Operation.KeyValue | undefined, BackendError> => {
   const key = keyOf(name, lease)
+  // Without the value the result is small, so that many rivals enter in one group.
+  const own = { ...single(key), details: { keysOnly: true } }
   return Effect.map(
-    keys.run(transactionOf({ conditions, success: [{ _tag: "Put", key, value, lease }, single(key)] })),
-    ({ results }) => (results[1] as Operation.RangeResult | undefined)?.kvs[0]
+    keys.run(transactionOf({ conditions, success: [{ _tag: "Put", key, value, lease }, own] })),
+    ({ results }) => {
+      const found = (results[1] as Operation.RangeResult | undefined)?.kvs[0]
+      return found && { ...found, value }
+    }
   )
 }
 
