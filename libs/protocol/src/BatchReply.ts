@@ -21,8 +21,8 @@ import { lengthBytes } from "./Frame.ts"
 import type { Violation } from "./Frame.ts"
 import * as KeyValueCodec from "./KeyValueCodec.ts"
 import * as Limits from "./Limits.ts"
-import { failureReasons, invalidReasons } from "./Operation.ts"
-import type { Failed, FoundKey, KeyValue, Result } from "./Operation.ts"
+import { failureReasons, invalidReasons, returnsKeys } from "./Operation.ts"
+import type { Failed, FoundKey, KeyValue, Result, Step, Transaction } from "./Operation.ts"
 import * as TransactionResultCodec from "./TransactionResultCodec.ts"
 
 export interface Reply {
@@ -45,6 +45,42 @@ export interface Notice {
   readonly _tag: "Notice"
   readonly code: (typeof noticeCodes)[number]
   readonly message: string
+}
+
+/**
+ * The sum of `answerBound` over the transactions of a batch, from version 3 of the protocol on. It fits into the one frame in
+ * which a leader answers a follower. A member may refuse a batch with more as `AnswerTooLarge`.
+ */
+export const answerBoundsMax: number = 6.5 * 1024 * 1024
+
+/** The store cuts or refuses the result of a transaction at 4 MiB. The first key of a range may exceed that. */
+const transactionKeysBytesMax = 4 * 1024 * 1024 + KeyValueCodec.headBytes + Limits.keyBytesMax + Limits.valueBytesMax
+
+/** The result of a step without its keys, and that of a transaction without its steps. */
+const stepBytesMax = 16
+
+/** The most bytes that the result of a transaction can have. 0 if it returns no keys: then it is shorter than the request. */
+export const answerBound = (transaction: Transaction): number => {
+  const keys = keysBound(transaction)
+  return keys === 0 ? 0 : Math.min(keys, transactionKeysBytesMax) + stepsIn(transaction) * stepBytesMax
+}
+
+const sumOf = (steps: ReadonlyArray<Step>, of: (step: Step) => number): number => {
+  let sum = 0
+  for (const step of steps) sum += of(step)
+  return sum
+}
+
+const stepsIn = (step: Step): number =>
+  step._tag === "Transaction" ? 1 + Math.max(sumOf(step.success, stepsIn), sumOf(step.failure, stepsIn)) : 1
+
+const keysBound = (step: Step): number => {
+  if (step._tag === "Transaction") return Math.max(sumOf(step.success, keysBound), sumOf(step.failure, keysBound))
+  if (step._tag === "Grant" || step._tag === "Revoke" || !returnsKeys(step)) return 0
+  const isBare = step._tag === "Range" && step.details?.keysOnly === true
+  const rest = KeyValueCodec.headBytes + (isBare ? 0 : Limits.valueBytesMax)
+  if (step._tag === "Put" || step.end.length === 0) return step.key.length + rest
+  return ((step._tag === "Range" && step.limit) || Infinity) * (Limits.keyBytesMax + rest)
 }
 
 const headBytes = 6

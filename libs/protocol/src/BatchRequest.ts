@@ -28,7 +28,7 @@ import * as Bytes from "./Bytes.ts"
 import { lengthBytes } from "./Frame.ts"
 import type { Violation } from "./Frame.ts"
 import * as Limits from "./Limits.ts"
-import type { Consistency, Operation, Run, Stamp } from "./Operation.ts"
+import type { Consistency, Operation, Range, Run, Stamp } from "./Operation.ts"
 import * as RangeCodec from "./RangeCodec.ts"
 import * as TransactionCodec from "./TransactionCodec.ts"
 
@@ -54,6 +54,21 @@ export interface Trace {
   readonly position: number
   readonly traceId: string
   readonly spanId: string
+}
+
+/** A range with a limit up to this is short. */
+const shortRangeKeysMax = 16
+
+/**
+ * How much work a read is: one key, a short range, or a scan of any length. A batch is answered as a whole, and waits like its
+ * heaviest read. So a client sends each kind in batches of its own.
+ */
+export type Effort = "key" | "short" | "scan"
+
+export const effortOf = ({ details, end, limit }: Range): Effort => {
+  if (end.length === 0) return "key"
+  const readsAll = details?.count === true || details?.countOnly === true || details?.sortBy === "value"
+  return limit > 0 && limit <= shortRangeKeysMax && !readsAll ? "short" : "scan"
 }
 
 const headBytes = 16

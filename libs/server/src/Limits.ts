@@ -111,16 +111,31 @@ export const answerBytesMin = 16 * 1024
 
 /**
  * Scans, and reads of keys with a large reply, that run at once over all connections, for each consistency. Further
- * ones wait, and fail with `Busy` at their timeout. The reply of each is at most 16 MiB. It is also the most ranges in one group
- * of `Backend`.
+ * ones wait, and fail with `Busy` at their timeout. The reply of each is at most 16 MiB. As many groups of short ranges run
+ * beside them, so that those never wait for a scan. It is also the most ranges in one group of `Backend`.
  */
 export const scanReadsMax = 16
 
+/** Keys in one piece of a range that is read as a stream. A piece also ends at 4 MiB. */
+export const pieceKeysMax = 10_000
+
+/** A range in the order of versions or values is read whole for each piece. One such pass keeps this many bytes. */
+export const sortedBytesMax: number = 8 * 1024 * 1024
+
 /**
- * Transactions that return keys and are proposed together; a batch with more of them is refused. The result of each has
- * at most 4 MiB, so together they have no more than one large read. As many such groups as large reads run at once, and
- * further ones wait in the same way.
+ * A group of transactions starts at once if the result of each can have at most the first size, and if the results of all such
+ * groups together can have at most the second.
  */
+export const smallAnswerBytesMax: number = 256 * 1024
+export const smallAnswersBytesTotalMax: number = 128 * 1024 * 1024
+
+/**
+ * Other groups of transactions that return keys and run at once. Further ones wait like scans, but a batch for only half of
+ * its timeout. The results of each group have at most 6.5 MiB (`BatchReply.answerBoundsMax`).
+ */
+export const transactionGroupsMax = 32
+
+/** A batch whose results can be larger than those of a group is divided if it has at most this many transactions, or else refused. */
 export const rangeTransactionsMax = 4
 
 /**

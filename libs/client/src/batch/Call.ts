@@ -1,5 +1,5 @@
 /** One call that waits for an answer, from the caller's fiber to the batch that carries it. */
-import { BatchRequest } from "@dkv/protocol"
+import { BatchReply, BatchRequest } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Cause, Exit } from "effect"
 import type { ClientError } from "../ClientError.ts"
@@ -40,6 +40,10 @@ export class Call {
   readonly bytes: number
   /** A batch with transactions has no other writes. */
   readonly isTransaction: boolean
+  /** The most bytes that the result of a transaction can have; 0 if it has no keys. */
+  readonly answerBytes: number
+  /** A batch has reads of one effort. Undefined for a write. */
+  readonly effort: BatchRequest.Effort | undefined
   /** The version of the protocol that it needs. */
   readonly version: number
   readonly timeoutMillis: number
@@ -63,6 +67,8 @@ export class Call {
     this.maxStalenessMillis = maxStalenessMillis
     this.bytes = BatchRequest.operationBytes(operation)
     this.isTransaction = operation._tag === "Transaction"
+    this.answerBytes = operation._tag === "Transaction" ? BatchReply.answerBound(operation) : 0
+    this.effort = operation._tag === "Range" ? BatchRequest.effortOf(operation) : undefined
     this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
     this.timeoutMillis = timeoutMillis
     this.deadline = deadline

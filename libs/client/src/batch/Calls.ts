@@ -5,8 +5,8 @@
  *
  * Mutable; used by the callers and by the fibers of one client, all on one thread.
  */
-import { BatchRequest, Limits as WireLimits, Signal } from "@dkv/protocol"
-import { Operation } from "@dkv/protocol"
+import { BatchReply, BatchRequest, Limits as WireLimits, Signal } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
 import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
 import type { Lane, Read } from "./Call.ts"
@@ -28,6 +28,9 @@ interface Member {
   /** The version of the protocol that it understands. */
   readonly version: number
 }
+
+/** From this version of the protocol on, a member judges a batch by the bytes that its results can have. */
+const answerBoundsSince = 3
 
 const operationBytesMax = WireLimits.requestBytesMax - BatchRequest.overheadBytes
 
@@ -168,6 +171,9 @@ export class Calls {
     const runs = new RunCount()
     let bytes = 0
     let answers = 0
+    let answerBytes = 0
+    /** Reads of another effort. They stay in the queue. */
+    const passed: Array<Call> = []
     let position = queue.head
     for (; position < calls.length && taken.length < Limits.batchOperationsMax; position++) {
       const call = calls[position]!
@@ -183,10 +189,20 @@ export class Calls {
       }
       if (taken.length > 0) {
         const first = taken[0]!
+        if (first.effort !== call.effort) {
+          if (passed.length === Limits.batchOperationsMax) break
+          passed.push(call)
+          continue
+        }
         if (call.isAlone || first.isAlone || bytes + call.bytes > Limits.batchBytesMax) break
         if (first.isTransaction !== call.isTransaction) break
       }
-      if (call.isTransaction && Operation.returnsKeys(call.operation) && ++answers > Limits.batchAnswersMax) break
+      if (call.answerBytes > 0) {
+        const isFull = version < answerBoundsSince
+          ? ++answers > Limits.batchAnswersMax
+          : (answerBytes += call.answerBytes) > BatchReply.answerBoundsMax
+        if (isFull && taken.length > 0) break
+      }
       if (call.isWrite && this.session !== undefined) {
         if (!this.session.admit(call)) {
           this.fail(call, "Unknown", "the cluster closed its session, because it had too many")
@@ -198,6 +214,7 @@ export class Calls {
       call.state = "out"
       taken.push(call)
     }
+    while (passed.length > 0) calls[--position] = passed.pop()!
     if (position === calls.length) clear(queue)
     else queue.head = position
   }

@@ -2,24 +2,19 @@
  * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
  * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
  */
-import { Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
+import { BatchReply, BatchRequest, Monotonic, type Operation } from "@dkv/protocol"
 import { Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
-import { groupBytesMax } from "./Batches.ts"
 import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
 import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
 import type { Monitor } from "./Monitor.ts"
 import type { Store } from "./Parts.ts"
-import * as Sizes from "./Sizes.ts"
 
 export interface KeyGroups {
   /** Returns the group of the call, unless it was refused. */
   readonly add: (item: Item) => Group | undefined
 }
-
-/** So many keys of the largest size fit into the answer that the leader forwards for one group. */
-const keysForwardedMax = Math.floor(groupBytesMax / (WireLimits.keyBytesMax + WireLimits.valueBytesMax))
 
 export const make = Effect.fnUntraced(function*(
   store: Store,
@@ -39,6 +34,8 @@ export const make = Effect.fnUntraced(function*(
   }
   const transaction: Kind = {
     ...write,
+    weightOf: (operation) => BatchReply.answerBound(operation as Operation.Transaction),
+    weightMax: BatchReply.answerBoundsMax,
     name: "transaction",
     send: (transactions, { user }, timeoutMillis, timeline) =>
       store.transact(transactions, { caller: user, timeoutMillis, timeline })
@@ -54,15 +51,10 @@ export const make = Effect.fnUntraced(function*(
   const numberOf = numbering()
   const writes = new Lane(write, runtime)
   const transactions = new Lane(transaction, runtime)
-  const readingTransactions = new Lane({
-    ...transaction,
-    busyCount: Infinity,
-    weightOf: Sizes.keysReturned,
-    weightMax: keysForwardedMax,
-    permitOf: () => "transaction"
-  }, runtime)
+  const readingTransactions = new Lane(transaction, runtime)
+  const largeTransactions = new Lane({ ...transaction, busyCount: Infinity, permitOf: () => "transaction" }, runtime)
   const gets = new Lane(get, runtime)
-  const scans = new Lane({
+  const scan: Kind = {
     ...get,
     weightMax: Limits.scanReadsMax,
     // The ranges of a group are read one after the other. So a slow one delays only its own client.
@@ -70,12 +62,18 @@ export const make = Effect.fnUntraced(function*(
     permitOf: ({ consistency }) => readKindOf(consistency),
     send: (ranges, { consistency, user }, timeoutMillis, timeline) =>
       store.read(ranges, { caller: user, consistency, timeoutMillis, timeline })
-  }, runtime)
+  }
+  const scans = new Lane(scan, runtime)
+  const shortRanges = new Lane({ ...scan, permitOf: ({ consistency }) => `short ${readKindOf(consistency)}` }, runtime)
 
   const laneOf = (operation: Operation.Operation): Lane => {
-    if (operation._tag === "Range") return operation.end.length === 0 && operation.details === undefined ? gets : scans
+    if (operation._tag === "Range") {
+      const effort = BatchRequest.effortOf(operation)
+      return effort === "scan" ? scans : effort === "key" && operation.details === undefined ? gets : shortRanges
+    }
     if (operation._tag !== "Transaction") return writes
-    return Operation.returnsKeys(operation) ? readingTransactions : transactions
+    const bound = BatchReply.answerBound(operation)
+    return bound === 0 ? transactions : bound <= Limits.smallAnswerBytesMax ? readingTransactions : largeTransactions
   }
   return { add: (item) => laneOf(item.operation).add(item) }
 })

@@ -52,7 +52,10 @@ const fail = (item: Item, error: BackendError): void => {
 export interface Kind {
   /** While this many calls are under way, new ones collect for a moment, because a larger group costs hardly more. */
   readonly busyCount: number
-  /** The calls of a group weigh at most `weightMax` together. A heavier one is a group of its own. */
+  /**
+   * The calls of a group weigh at most `weightMax` together. A heavier one is a group of its own.
+   * The weight of a transaction is the most bytes that its result can have.
+   */
   readonly weightOf: (operation: Operation.Operation) => number
   readonly weightMax: number
   readonly name: GroupKind
@@ -177,9 +180,9 @@ const waits = ({ waiter }: Item): boolean => !waiter.isOver
 
 const mayReceive = ({ connection }: Item): boolean => (connection?.unsentBytes ?? 0) < Limits.answerBytesMax
 
-const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, { items: all, timeline }: Group) {
+const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, group: Group) {
+  const { items: all, timeline } = group
   const deadline = now() + Limits.apiTimeoutMillis
-  const permit = kind.permitOf(all[0]!)
   let waiting = all
   let failure = unread
   let areLarge = false
@@ -188,13 +191,7 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, { 
     const items = areLarge ? waiting.filter(mayReceive) : waiting
     const others = areLarge ? waiting.filter((item) => !mayReceive(item)) : []
     const leftMillis = Math.ceil(deadline - now())
-    const cut = yield* Effect.result(
-      permit === undefined
-        ? attempt(kind, items, leftMillis, timeline)
-        : budget.withPermit(permit, leftMillis, (millis) =>
-          // With only the rest of its time, the outcome of a change would often be unknown.
-          attempt(kind, items.filter(waits), kind.name === "read" ? millis : leftMillis, timeline, budget.pace))
-    )
+    const cut = yield* Effect.result(admitted(kind, budget, group, items, leftMillis))
     if (Result.isFailure(cut)) {
       failure = errorOf(cut.failure, all[0]!.user)
       if (!isBetweenLeaders(failure)) break
@@ -209,6 +206,25 @@ const run = Effect.fnUntraced(function*(kind: Kind, { budget, now }: Runtime, { 
   timeline.enter("reply")
   for (const item of waiting) if (waits(item)) fail(item, failure)
 })
+
+/** Makes an attempt for some calls of a group, when the budget has room for their results. */
+const admitted = (
+  kind: Kind,
+  budget: MemoryBudget,
+  { items: all, timeline, weight }: Group,
+  items: ReadonlyArray<Item>,
+  leftMillis: number
+): Effect.Effect<ReadonlyArray<Item>, Failure> => {
+  const paced = (millis: number) => attempt(kind, items.filter(waits), millis, timeline, budget.pace)
+  const inTurn = (permit: ScanKind) =>
+    // With only the rest of its time, the outcome of a change would often be unknown.
+    budget.withPermit(permit, leftMillis, (millis) => paced(kind.name === "read" ? millis : leftMillis))
+  const permit = kind.permitOf(all[0]!)
+  if (permit !== undefined) return inTurn(permit)
+  return kind.name === "transaction" && weight > 0
+    ? budget.withRoom(weight, () => paced(leftMillis), () => inTurn("transaction"))
+    : attempt(kind, items, leftMillis, timeline)
+}
 
 /** Returns the reads whose results did not fit behind those before them. Each large result waits for `pace`. */
 const attempt = Effect.fnUntraced(function*(

@@ -2,12 +2,14 @@
 import type { Operation } from "@dkv/protocol"
 import { Bytes } from "@dkv/protocol"
 import { Effect } from "effect"
+import type { Stream } from "effect"
 import { userOf } from "../auth/Caller.ts"
 import type { BackendError } from "../BackendError.ts"
 import type { Call } from "./Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import type { Group, Waiter } from "./KeyLane.ts"
 import type { KeyCounters } from "./Monitor.ts"
+import * as RangePieces from "./RangePieces.ts"
 
 export type ResultOf<Op extends Operation.Operation> = {
   readonly Put: Operation.PutResult
@@ -34,6 +36,15 @@ export interface Keys {
     waiter: Waiter<ResultOf<Op>>,
     consistency?: Operation.Consistency
   ): void
+  /**
+   * Reads a range of any size in pieces, all at one revision. A piece is read when the one before it was taken, and has its own
+   * timeout. Each has the `revision` and the `count` of the whole. `more` of the last one is true if the limit has left keys out.
+   * Fails with `Compacted` if the revision is compacted meanwhile.
+   */
+  stream(
+    range: Operation.Range,
+    consistency?: Operation.Consistency
+  ): Stream.Stream<Operation.RangeResult, BackendError>
   /** Puts or deletes one key, with any options, if it has one of these revisions. Undefined if it has another one. */
   change(
     change: Operation.Change,
@@ -79,6 +90,15 @@ export class CallerKeys implements Keys {
     const counter = this.counters?.[operation._tag]
     const span = counter?.begin(parent)
     return shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span })
+  }
+
+  stream(
+    range: Operation.Range,
+    consistency?: Operation.Consistency
+  ): Stream.Stream<Operation.RangeResult, BackendError> {
+    // After the first piece, this member has the revision, and needs no leader for it.
+    const others = new CallerKeys(this.call)
+    return RangePieces.stream(range, (first) => this.run(first, consistency), (next) => others.run(next, "stale"))
   }
 
   change(

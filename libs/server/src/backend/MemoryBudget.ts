@@ -16,7 +16,7 @@ export type ReadKind = "linearizable" | "bounded" | "stale"
 export const readKindOf = (consistency: Operation.Consistency): ReadKind =>
   typeof consistency === "string" ? consistency : "bounded"
 
-export type ScanKind = ReadKind | "transaction"
+export type ScanKind = ReadKind | `short ${ReadKind}` | "transaction"
 
 const noRoom = refuse(
   "Busy",
@@ -36,13 +36,16 @@ export class Account {
 export class MemoryBudget {
   /**
    * Scans that run at once, for each consistency: without a majority, linearizable scans wait, and stale ones must
-   * still run. Also groups of transactions that return ranges.
+   * still run. Short ranges have their own permits, and so have groups of transactions whose results may be large.
    */
   readonly scans = {
     linearizable: Semaphore.makeUnsafe(Limits.scanReadsMax),
     bounded: Semaphore.makeUnsafe(Limits.scanReadsMax),
     stale: Semaphore.makeUnsafe(Limits.scanReadsMax),
-    transaction: Semaphore.makeUnsafe(Limits.scanReadsMax)
+    "short linearizable": Semaphore.makeUnsafe(Limits.scanReadsMax),
+    "short bounded": Semaphore.makeUnsafe(Limits.scanReadsMax),
+    "short stale": Semaphore.makeUnsafe(Limits.scanReadsMax),
+    transaction: Semaphore.makeUnsafe(Limits.transactionGroupsMax)
   }
   /**
    * Waits for a turn of the event loop that no other large result has. To encode many in one turn would delay the
@@ -52,6 +55,8 @@ export class MemoryBudget {
   /** The sums of all accounts. */
   bytes = 0
   unsent = 0
+  /** The most that the results of the running groups of `withRoom` can have. */
+  private reserved = 0
   private readonly taken = Latch.makeUnsafe(true)
   private readonly waiting = new Set<Account>()
   private favoured: Account | undefined
@@ -107,6 +112,23 @@ export class MemoryBudget {
       const late = Effect.flatMap(Effect.sleep(timeoutMillis), () => isWaiting ? Effect.fail(noRoom) : Effect.never)
       const permitted = this.scans[kind].withPermits(1)(Effect.andThen(this.untilTaken, begin))
       return Effect.raceFirst(Effect.andThen(ready, permitted), late)
+    })
+  }
+
+  /** Runs a group of transactions whose results have at most `bytes`. Without room for them, it runs `otherwise`. */
+  withRoom<A, E, E2>(
+    bytes: number,
+    run: () => Effect.Effect<A, E>,
+    otherwise: () => Effect.Effect<A, E2>
+  ): Effect.Effect<A, E | E2> {
+    return Effect.suspend((): Effect.Effect<A, E | E2> => {
+      const isFull = this.reserved + bytes > Limits.smallAnswersBytesTotalMax ||
+        this.unsent >= Limits.unsentBytesTotalMax
+      return isFull ? otherwise() : Effect.acquireUseRelease(
+        Effect.sync(() => void (this.reserved += bytes)),
+        run,
+        () => Effect.sync(() => void (this.reserved -= bytes))
+      )
     })
   }
 

@@ -1,5 +1,5 @@
 /** The memory that operations and results take, roughly. It is more than they take in the log. */
-import { Operation } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
 import * as Limits from "../Limits.ts"
 
 const overhead = Limits.operationOverheadBytes
@@ -32,14 +32,3 @@ export const ofResult = (result: Operation.StepResult | Operation.ComparedResult
     : result._tag === "Delete"
     ? ofKeys(result.previous ?? [])
     : 0
-
-/** The most keys that the result of a transaction, or of one of its steps, can have. */
-export const keysReturned = (step: Operation.Operation | Operation.Step): number => {
-  if (step._tag === "Transaction") {
-    const ofBranch = (steps: ReadonlyArray<Operation.Step>) => steps.reduce((all, one) => all + keysReturned(one), 0)
-    return Math.max(ofBranch(step.success), ofBranch(step.failure))
-  }
-  if (!Operation.returnsKeys(step)) return 0
-  if (!("end" in step) || step.end.length === 0) return 1
-  return (step._tag === "Range" && step.limit) || Infinity
-}

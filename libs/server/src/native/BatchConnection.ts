@@ -12,11 +12,12 @@ import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import type { Batches } from "../backend/Batches.ts"
 import type { KeyCounters } from "../backend/Monitor.ts"
-import { largeOf, type Pending } from "./BatchGroup.ts"
+import type { Pending } from "./BatchGroup.ts"
 import { BatchOutbox } from "./BatchOutbox.ts"
 import { ConnectionLoad } from "./ConnectionLoad.ts"
 import { GroupRunner } from "./GroupRunner.ts"
 import * as Limits from "../Limits.ts"
+import * as PendingBatch from "./PendingBatch.ts"
 import type { MemoryBudget } from "../backend/MemoryBudget.ts"
 
 export class BatchConnection {
@@ -161,22 +162,14 @@ export class BatchConnection {
   }
 
   private admit(batch: BatchRequest.Batch, frameBytes: number): void {
-    const { consistency, id, operations, stamp, timeoutMillis } = batch
-    let writes = 0
-    let hasScans = false
-    for (let i = 0; i < operations.length; i++) {
-      const operation = operations[i]!
-      if (operation._tag !== "Range") writes++
-      else if (operation.end.length > 0) hasScans = true
-    }
+    const { operations, timeoutMillis } = batch
     const bytes = frameBytes + operations.length * Limits.operationOverheadBytes
-    const groups = (writes > 0 ? 1 : 0) + (operations.length > writes ? 1 : 0)
-    const spans = batch.traces && this.spansOf(operations, batch.traces)
-    const pending: Pending = { id, operations, consistency, stamp, bytes, writes, results: [], spans, groups }
+    const pending = PendingBatch.of(batch, bytes, batch.traces && this.spansOf(operations, batch.traces))
     this.load.requested(operations.length, bytes)
-    if (writes > 0 && largeOf(pending) > Limits.rangeTransactionsMax) return this.refuse(pending, tooManyAnswers)
-    if (!this.isClosing && groups > 0) return this.runner.add(pending, hasScans, timeoutMillis)
-    this.refuse(pending, stopped)
+    if (this.isClosing || pending.groups === 0) this.refuse(pending, stopped)
+    else if (pending.answerBytes <= BatchReply.answerBoundsMax) this.runner.add(pending, timeoutMillis)
+    else if (operations.filter(isReading).length > Limits.rangeTransactionsMax) this.refuse(pending, tooManyAnswers)
+    else for (const part of PendingBatch.divide(pending)) this.runner.add(part, timeoutMillis)
   }
 
   private spansOf(
@@ -206,6 +199,11 @@ export class BatchConnection {
   }
 
   private readonly reply = (pending: Pending, results: ReadonlyArray<Operation.Result>): void => {
+    if (pending.whole !== undefined) {
+      const { at, pending: whole } = pending.whole
+      whole.results[at] = results[0]!
+      return --whole.groups === 0 ? this.reply(whole, whole.results) : undefined
+    }
     this.count(pending, results)
     const bytes = BatchReply.encode(pending.id, this.version > 1 ? results : results.map(asFirstVersion))
     this.load.replied(pending.bytes, bytes.length)
@@ -217,6 +215,9 @@ export class BatchConnection {
   }
 }
 
+const isReading = (operation: Operation.Operation): boolean =>
+  operation._tag === "Transaction" && BatchReply.answerBound(operation) > 0
+
 /** What a client of the first version does not know. It shows the message, and does not repeat the operation. */
 const newReasons: ReadonlySet<string> = new Set<Operation.InvalidReason>(["NoSpace", "PermissionDenied"])
 
@@ -226,7 +227,7 @@ const asFirstVersion = (result: Operation.Result): Operation.Result =>
 const tooManyAnswers: Operation.Failed = {
   _tag: "Failed",
   reason: "AnswerTooLarge",
-  message: `a batch may have at most ${Limits.rangeTransactionsMax} transactions that return keys: send fewer at a time`
+  message: "the results of these transactions may be too large for one reply: send fewer at a time"
 }
 
 const stopped: Operation.Failed = {

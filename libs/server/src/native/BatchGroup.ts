@@ -2,7 +2,8 @@
  * Operations of several batches that go to `Backend` in one call, and how their results get back to the
  * batches. A batch with writes and reads is part of two groups.
  */
-import { Operation } from "@dkv/protocol"
+import { BatchReply } from "@dkv/protocol"
+import type { BatchRequest, Operation } from "@dkv/protocol"
 import type { Timeline } from "@dkv/telemetry"
 import type { Tracer } from "effect"
 import { groupBytesMax, groupCommandsMax } from "../backend/Batches.ts"
@@ -18,6 +19,13 @@ export interface Pending {
   /** Its memory, which is more than its commands take in the log. */
   readonly bytes: number
   readonly writes: number
+  /** That of its heaviest read. */
+  readonly effort: BatchRequest.Effort
+  /** The most bytes that the results of its transactions can have: of all together, and of the largest. */
+  readonly answerBytes: number
+  readonly answerBytesOfOne: number
+  /** For a part of a batch: the batch, and the position of the one operation of this part. */
+  readonly whole?: { readonly pending: Pending; readonly at: number }
   readonly results: Array<Operation.Result>
   /** The spans of its sampled operations, by position. */
   readonly spans: ReadonlyMap<number, Tracer.Span> | undefined
@@ -31,16 +39,6 @@ export type Kind = ChangeKind | ReadKind
 export const changeKindOf = (operations: ReadonlyArray<Operation.Operation>): ChangeKind =>
   operations.some(({ _tag }) => _tag === "Transaction") ? "transaction" : "write"
 
-/** The number of transactions whose results may be large. */
-export const largeOf = ({ operations }: Pick<Pending, "operations">): number => {
-  let large = 0
-  for (let i = 0; i < operations.length; i++) {
-    const operation = operations[i]!
-    if (operation._tag === "Transaction" && Operation.returnsKeys(operation)) large++
-  }
-  return large
-}
-
 /** Mutable until it starts. */
 export class Group {
   readonly kind: Kind
@@ -49,8 +47,10 @@ export class Group {
   timeoutMillis = 0
   /** The reply may be large, so the group waits until there is room for one. */
   isHeavy = false
-  /** Transactions whose results may be large. */
-  private large = 0
+  /** It has only keys and short ranges, and does not wait for scans. */
+  isShort = false
+  /** The most bytes that the results of its transactions can have. */
+  answerBytes = 0
   /** Bytes reserved for the reply, if the group did not wait. */
   allowance = 0
   private bytes = 0
@@ -59,10 +59,6 @@ export class Group {
 
   constructor(kind: Kind) {
     this.kind = kind
-  }
-
-  private largeIn(pending: Pending): number {
-    return this.kind === "transaction" ? largeOf(pending) : 0
   }
 
   private get isChange(): boolean {
@@ -74,9 +70,8 @@ export class Group {
    * always fits.
    */
   fits(pending: Pending, count: number): boolean {
-    const large = this.largeIn(pending)
     return (!this.isChange || isOfOne(this.batches[0]?.stamp, pending.stamp)) &&
-      (large > 0) === (this.large > 0) && this.large + large <= Limits.rangeTransactionsMax &&
+      (!this.isChange || this.answerBytes + pending.answerBytes <= BatchReply.answerBoundsMax) &&
       this.operations + count <= groupCommandsMax &&
       this.bytes + pending.bytes <= groupBytesMax
   }
@@ -87,8 +82,7 @@ export class Group {
     this.operations += count
     this.bytes += pending.bytes
     if (timeoutMillis > this.timeoutMillis) this.timeoutMillis = timeoutMillis
-    this.large += this.largeIn(pending)
-    if (this.large > 0) this.isHeavy = true
+    if (this.isChange) this.answerBytes += pending.answerBytes
     if (this.isChange) { for (const run of pending.stamp?.runs ?? []) this.runs.push(run) }
     else if (typeof pending.consistency !== "string") {
       this.maxStalenessMillis = Math.min(this.maxStalenessMillis, pending.consistency.maxStalenessMillis)
@@ -128,7 +122,11 @@ export class Group {
   }
 
   get transactions(): Array<Operation.Transaction> {
-    return this.batches.flatMap(({ operations }) => operations.filter((each) => each._tag === "Transaction"))
+    const transactions: Array<Operation.Transaction> = []
+    for (const { operations } of this.batches) {
+      for (const operation of operations) if (operation._tag === "Transaction") transactions.push(operation)
+    }
+    return transactions
   }
 
   get ranges(): Array<Operation.Range> {
@@ -161,6 +159,7 @@ export class Group {
       if ((at > 0 || !this.isHeavy) && !this.isChange && cameShort(results, at, own)) {
         again ??= new Group(this.kind)
         again.isHeavy = true
+        again.isShort = this.isShort
         again.join(pending, own, this.timeoutMillis)
       } else if (own === pending.operations.length) {
         reply(pending, own === results.length ? results : results.slice(at, at + own))

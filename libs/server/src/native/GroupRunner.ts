@@ -1,16 +1,17 @@
 /**
  * Runs the batches of one connection. Batches that were read together form groups: one of writes, and one of reads for
- * each consistency. A group that reaches its limit starts, and the next one begins.
+ * each consistency. Batches that have to wait for a permit form other groups than those that do not. A group that reaches its limit starts, and the next one begins.
  *
  * Mutable; part of a `BatchConnection`.
  */
-import type { Operation } from "@dkv/protocol"
+import type { BatchRequest, Operation } from "@dkv/protocol"
 import type { Timeline } from "@dkv/telemetry"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import type { Context, Scope } from "effect"
 import type { Batches } from "../backend/Batches.ts"
 import { readKindOf } from "../backend/MemoryBudget.ts"
 import type { BackendError } from "../BackendError.ts"
+import * as Limits from "../Limits.ts"
 import { changeKindOf, Group } from "./BatchGroup.ts"
 import type { Kind, Pending } from "./BatchGroup.ts"
 import type { ConnectionLoad } from "./ConnectionLoad.ts"
@@ -26,67 +27,98 @@ export interface Options {
   readonly completed: () => void
 }
 
+type Gathering = Record<Kind, Group | undefined>
+
+const none = (): Gathering => ({
+  write: undefined,
+  transaction: undefined,
+  linearizable: undefined,
+  bounded: undefined,
+  stale: undefined
+})
+
+const kinds: ReadonlyArray<Kind> = ["write", "transaction", "linearizable", "bounded", "stale"]
+
 export class GroupRunner {
   private readonly options: Options
   /** The groups that batches join while they are read. They start when all bytes of the read are decoded. */
-  private readonly gathering: Record<Kind, Group | undefined> = {
-    write: undefined,
-    transaction: undefined,
-    linearizable: undefined,
-    bounded: undefined,
-    stale: undefined
-  }
+  private readonly gathering: Record<BatchRequest.Effort, Gathering> = { key: none(), short: none(), scan: none() }
 
   constructor(options: Options) {
     this.options = options
   }
 
   /** Adds a batch to the groups that its operations belong to. */
-  add(pending: Pending, hasScans: boolean, timeoutMillis: number): void {
-    const reads = pending.operations.length - pending.writes
-    if (pending.writes > 0) this.gather(changeKindOf(pending.operations), pending, pending.writes, timeoutMillis)
-    if (reads === 0) return
-    const group = this.gather(readKindOf(pending.consistency), pending, reads, timeoutMillis)
-    if (hasScans) group.isHeavy = true
+  add(pending: Pending, timeoutMillis: number): void {
+    const { answerBytesOfOne, consistency, effort, operations, writes } = pending
+    if (writes > 0) {
+      // A transaction whose result may be large waits like a scan.
+      const like = answerBytesOfOne > Limits.smallAnswerBytesMax ? "scan" : "key"
+      this.gather(changeKindOf(operations), like, pending, writes, timeoutMillis)
+    }
+    const reads = operations.length - writes
+    if (reads > 0) this.gather(readKindOf(consistency), effort, pending, reads, timeoutMillis)
   }
 
-  private gather(kind: Kind, pending: Pending, count: number, timeoutMillis: number): Group {
-    if (this.gathering[kind]?.fits(pending, count) === false) this.startGathered(kind)
-    const group = this.gathering[kind] ??= new Group(kind)
+  private gather(
+    kind: Kind,
+    effort: BatchRequest.Effort,
+    pending: Pending,
+    count: number,
+    timeoutMillis: number
+  ): void {
+    const gathering = this.gathering[effort]
+    if (gathering[kind]?.fits(pending, count) === false) this.startGathered(gathering, kind)
+    const group = gathering[kind] ??= new Group(kind)
+    group.isHeavy = effort !== "key"
+    group.isShort = effort === "short"
     group.join(pending, count, timeoutMillis)
-    return group
   }
 
   /** Starts all gathered groups. */
   startAll(): void {
-    this.startGathered("write")
-    this.startGathered("transaction")
-    this.startGathered("linearizable")
-    this.startGathered("bounded")
-    this.startGathered("stale")
+    const { key, scan, short } = this.gathering
+    for (const kind of kinds) {
+      this.startGathered(key, kind)
+      this.startGathered(short, kind)
+      this.startGathered(scan, kind)
+    }
   }
 
-  private startGathered(kind: Kind): void {
-    const group = this.gathering[kind]
+  private startGathered(gathering: Gathering, kind: Kind): void {
+    const group = gathering[kind]
     if (group === undefined) return
-    this.gathering[kind] = undefined
+    gathering[kind] = undefined
     this.start(group)
   }
 
   private start(group: Group): void {
-    const { isHeavy, kind, timeoutMillis } = group
-    const { batches: { monitor }, load } = this.options
+    const { kind } = group
+    const { monitor } = this.options.batches
     const timeline = monitor.stopwatch.start()
     group.trace(timeline)
-    const effect = isHeavy && kind !== "write"
-      ? load.budget.withPermit(kind, timeoutMillis, (left) => this.send(group, left, timeline), load.untilSent)
-      : this.send(group, timeoutMillis, timeline)
-    const fiber = Effect.runForkWith(this.options.context)(effect)
+    const fiber = Effect.runForkWith(this.options.context)(this.admitted(group, timeline))
     fiber.addObserver((exit) => {
       monitor.finish(timeline, kind === "write" || kind === "transaction" ? kind : "read", group.operations)
       this.complete(group, exit)
     })
     Fiber.runIn(fiber, this.options.scope)
+  }
+
+  /** Sends the group when the budget has room for its results. */
+  private admitted(group: Group, timeline: Timeline): Effect.Effect<ReadonlyArray<Operation.Result>, BackendError> {
+    const { answerBytes, isHeavy, isShort, kind, timeoutMillis } = group
+    const { budget, untilSent } = this.options.load
+    if (kind === "write" || (!isHeavy && answerBytes === 0)) return this.send(group, timeoutMillis, timeline)
+    if (kind !== "transaction") {
+      const permit = isShort ? `short ${kind}` as const : kind
+      return budget.withPermit(permit, timeoutMillis, (left) => this.send(group, left, timeline), untilSent)
+    }
+    // With only a short rest of its time, the outcome of a change would often be unknown.
+    const half = Math.floor(timeoutMillis / 2)
+    const inTurn = () =>
+      budget.withPermit(kind, timeoutMillis - half, (left) => this.send(group, half + left, timeline), untilSent)
+    return isHeavy ? inTurn() : budget.withRoom(answerBytes, () => this.send(group, timeoutMillis, timeline), inTurn)
   }
 
   private send(

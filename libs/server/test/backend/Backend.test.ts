@@ -17,6 +17,7 @@ import { backendOver } from "../Backends.ts"
 const key = Uint8Array.of(1)
 const put = { _tag: "Put", key, value: key } as const
 const scan = { ...single(key), end: Uint8Array.of(0) }
+const whole = { ...scan, limit: 0 }
 const empty: Operation.RangeResult = { _tag: "Range", revision: 1, kvs: [], more: false }
 const kinds = { put, transaction: transactionOf({ success: [put] }), get: single(key), scan }
 const reading = transactionOf({ success: [scan] })
@@ -91,13 +92,33 @@ describe("groups", () => {
       assert.deepStrictEqual(groups, ["ann 4", "ann 2", "ann 1", "ann 2", "ann 1"])
     }))
 
+  it.live("of transactions with small results are large, and need no permit", () =>
+    Effect.gen(function*() {
+      const { backend: { budget }, groups, start } = yield* open()
+      yield* budget.scans.transaction.take(Limits.transactionGroupsMax)
+      const bare = transactionOf({ failure: [{ ...single(key), details: { keysOnly: true } }] })
+      assert.notInclude(yield* Fiber.joinAll(yield* Effect.replicateEffect(start(bare), 500)), "Busy")
+      assert.deepStrictEqual(groups, ["ann 500"])
+    }))
+
+  it.live("of single keys and short ranges do not wait for scans", () =>
+    Effect.gen(function*() {
+      const { backend: { budget }, groups, run, start } = yield* open()
+      yield* budget.scans.linearizable.take(Limits.scanReadsMax)
+      yield* start(whole, "bob")
+      yield* start({ ...scan, details: { count: true } }, "bob")
+      const light = [single(key), { ...single(key), details: { revision: 1 } }, scan]
+      assert.deepStrictEqual(yield* Effect.forEach(light, run), ["done", "done", "done"])
+      assert.deepStrictEqual(groups, ["ann 1", "ann 1", "ann 1"])
+    }))
+
   it.effect("of changes get their full time after they have waited for a permit", () =>
     Effect.gen(function*() {
       const { as, budget } = yield* backendOver({
         transact: (_, { timeoutMillis }) =>
           Effect.succeed([{ _tag: "Transaction", revision: timeoutMillis, succeeded: true, results: [] }])
       })
-      yield* budget.scans.transaction.take(Limits.scanReadsMax)
+      yield* budget.scans.transaction.take(Limits.transactionGroupsMax)
       const call = yield* Effect.forkChild(as(Caller.program).keys.run(reading), { startImmediately: true })
       yield* Effect.promise(() => setImmediate())
       yield* TestClock.adjust(Limits.apiTimeoutMillis - 1)

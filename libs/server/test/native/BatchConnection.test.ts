@@ -8,6 +8,7 @@ import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
 import * as Caller from "../../src/auth/Caller.ts"
+import { transactionOf } from "../../src/backend/Keys.ts"
 import { BatchConnection } from "../../src/native/BatchConnection.ts"
 import { Account, MemoryBudget } from "../../src/backend/MemoryBudget.ts"
 import * as Limits from "../../src/Limits.ts"
@@ -282,7 +283,7 @@ describe("a batch connection", () => {
     Effect.gen(function*() {
       const calls: Array<number> = []
       const { replies, send } = yield* connect(bounded(calls))
-      send(batch(1, [scan, scan, scan, scan, scan, scan]), batch(2, [get]))
+      send(batch(1, [scan, scan, scan, scan, scan, scan]), batch(2, [scan]))
       yield* until(() => replies.size === 2)
       assert.deepStrictEqual(calls, [7, 1])
       const tags = replies.get(1)!.map((result) => "reason" in result ? result.reason : result._tag)
@@ -428,12 +429,11 @@ describe("a batch connection", () => {
       const { replies, send } = yield* connect(kv)
       const transaction = (step: Operation.Operation): Operation.Operation =>
         ({ _tag: "Transaction", conditions: [], success: [step], failure: [] }) as Operation.Transaction
-      const count = Limits.rangeTransactionsMax * (Limits.scanReadsMax + 3)
+      const count = 4 * (Limits.transactionGroupsMax + 3)
       const ids = Array.from({ length: count }, (_, at) => at + 1)
-      const steps = [scan, get]
-      send(...ids.map((id) => batch(id, [transaction(steps[id % 2]!)])), batch(count + 1, [transaction(put(1))]))
+      send(...ids.map((id) => batch(id, [transaction(get)])), batch(count + 1, [transaction(put(1))]))
       yield* settled
-      assert.deepStrictEqual(running, Array.from({ length: Limits.scanReadsMax }, () => Limits.rangeTransactionsMax))
+      assert.deepStrictEqual(running, Array.from({ length: Limits.transactionGroupsMax }, () => 4))
       assert.deepStrictEqual([...replies.keys()], [count + 1])
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => replies.size === count + 1)
@@ -442,6 +442,65 @@ describe("a batch connection", () => {
       send(batch(count + 2, tooMany))
       yield* until(() => replies.has(count + 2))
       assert.deepInclude(replies.get(count + 2)![0], { _tag: "Failed", reason: "AnswerTooLarge" })
+    }).pipe(Effect.scoped))
+
+  it.effect("divides a batch whose results may not fit into the answer of a leader, with their numbers in the session", () =>
+    Effect.gen(function*() {
+      const groups: Array<ReadonlyArray<Operation.Run> | undefined> = []
+      const { intake, replies, send } = yield* connect({
+        ...sized(1, []),
+        transact: (all, { session }) => {
+          groups.push(session?.runs)
+          const revision = session!.runs[0]!.sequence
+          return Effect.succeed(all.map(() => ({ _tag: "Transaction", revision, succeeded: true, results: [] })))
+        }
+      })
+      const reading = transactionOf({ success: [scan as Operation.Range] })
+      const stamp = { session: { index: 1, term: 1 }, lowestUnanswered: 1, runs: [{ sequence: 7, count: 2 }] }
+      const operations = [reading, get, reading]
+      send(BatchRequest.encode({ id: 1, consistency: "stale", timeoutMillis: 1000, stamp, operations }))
+      yield* until(() => replies.has(1))
+      assert.deepStrictEqual(groups, [[{ sequence: 7, count: 1 }], [{ sequence: 8, count: 1 }]])
+      assert.deepStrictEqual(replies.get(1)!.map((result) => "revision" in result && result.revision), [7, 2, 8])
+      yield* until(() => intake.bytes === 0)
+    }).pipe(Effect.scoped))
+
+  it.effect("starts transactions with small results at once while there is room for all of those", () =>
+    Effect.gen(function*() {
+      const intake = new MemoryBudget()
+      yield* intake.scans.transaction.take(Limits.transactionGroupsMax)
+      const gate = yield* Deferred.make<void>()
+      let started = 0
+      const { replies, send } = yield* connect(
+        {
+          transact: (all) => {
+            started += all.length
+            const done = { _tag: "Transaction", revision: 1, succeeded: true, results: [] } as const
+            return Effect.as(Deferred.await(gate), all.map(() => done))
+          }
+        },
+        { intake }
+      )
+      const bare = transactionOf({ success: [{ ...scan as Operation.Range, limit: 1, details: { keysOnly: true } }] })
+      const full = Array.from({ length: 500 }, () => bare)
+      const fitting = Math.floor(Limits.smallAnswersBytesTotalMax / (500 * BatchReply.answerBound(bare)))
+      send(...Array.from({ length: fitting + 1 }, (_, at) => batch(at + 1, full)))
+      yield* settled
+      assert.strictEqual(started, fitting * 500)
+      yield* Deferred.succeed(gate, undefined)
+      yield* until(() => replies.size === fitting)
+      send(batch(100, full))
+      yield* until(() => replies.has(100))
+    }).pipe(Effect.scoped))
+
+  it.effect("reads keys and short ranges while the scans that came with them wait for a turn", () =>
+    Effect.gen(function*() {
+      const intake = new MemoryBudget()
+      yield* intake.scans.linearizable.take(Limits.scanReadsMax)
+      const { replies, send } = yield* connect(sized(1, []), { intake })
+      send(batch(1, [scan]), batch(2, [get]), batch(3, [{ ...scan as Operation.Range, limit: 1 }]))
+      yield* settled
+      assert.deepStrictEqual([...replies.keys()].sort(), [2, 3])
     }).pipe(Effect.scoped))
 
   it.effect("fails scans that wait for a turn until their timeout, and runs later ones", () =>

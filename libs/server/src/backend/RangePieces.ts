@@ -1,0 +1,127 @@
+/**
+ * Reads a range of any size in pieces, at one revision. The store returns at most 4 MiB for a read, so each piece continues after
+ * the last key of the one before it. In every order but that of the keys, equal ones are sorted by key, ascending.
+ */
+import { Bytes, KeyBounds } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { Effect, Option, Stream } from "effect"
+import type { BackendError } from "../BackendError.ts"
+import * as Limits from "../Limits.ts"
+import * as Sizes from "./Sizes.ts"
+
+type Range = Operation.Range
+type KeyValue = Operation.KeyValue
+type Read = (range: Range) => Effect.Effect<Operation.RangeResult, BackendError>
+type Keys = Pick<Operation.RangeResult, "kvs" | "more">
+
+/** Reads the keys of a range that follow `last` in its order, at least one if there is any. */
+type Continue = (range: Range, last: KeyValue, read: Read) => Effect.Effect<Keys, BackendError>
+
+/** Where the stream is after a piece. */
+interface Position {
+  /** The result of the first read, without its keys. */
+  readonly head: Operation.RangeResult
+  readonly last: KeyValue
+  /** Keys that the limit still allows. */
+  readonly left: number
+}
+
+/** `readFirst` chooses the revision, and `readNext` reads at it. The stream has at least one piece. */
+export const stream = (
+  range: Range,
+  readFirst: Read,
+  readNext: Read
+): Stream.Stream<Operation.RangeResult, BackendError> => {
+  const { keysOnly = false, revision, sortBy = "key" } = range.details ?? {}
+  // To continue in the order of values, the last one has to be known.
+  const hidesValues = keysOnly && sortBy === "value"
+  const details = hidesValues ? { ...range.details, keysOnly: false } : range.details
+  const limit = range.limit || Infinity
+
+  const pieceOf = (head: Operation.RangeResult, { kvs, more }: Keys, allowed: number) => {
+    const last = kvs.at(-1)
+    const left = allowed - kvs.length
+    const piece = { ...head, kvs: hidesValues ? kvs.map((kv) => ({ ...kv, value: Bytes.empty })) : kvs, more }
+    return [
+      [piece],
+      more && last !== undefined && left > 0 ? Option.some({ head, last, left }) : Option.none()
+    ] as const
+  }
+  const first = () =>
+    Effect.map(
+      readFirst({ ...range, details, limit: Math.min(limit, Limits.pieceKeysMax) }),
+      (result) => pieceOf({ ...result, kvs: [] }, result, limit)
+    )
+  const next = ({ head, last, left }: Position) => {
+    const fixed = { ...details, count: false, revision: revision || head.revision }
+    const rest = { ...range, details: fixed, limit: Math.min(left, Limits.pieceKeysMax) }
+    return Effect.map(continuations[sortBy](rest, last, readNext), (keys) => pieceOf(head, keys, left))
+  }
+  return Stream.paginate<Position | undefined, Operation.RangeResult, BackendError>(
+    undefined,
+    (position) => position === undefined ? first() : next(position)
+  )
+}
+
+const none: Keys = { kvs: [], more: false }
+
+const byKey: Continue = (range, last, read) => {
+  const bounds = KeyBounds.after(range, last.key, range.reverse)
+  return bounds === undefined ? Effect.succeed(none) : read({ ...range, ...bounds })
+}
+
+/** The store filters by revision. So this reads the other keys of the last revision, and then those of the following ones. */
+const byRevision = (
+  name: "createRevision" | "modRevision",
+  min: "minCreateRevision" | "minModRevision",
+  max: "maxCreateRevision" | "maxModRevision"
+): Continue =>
+  Effect.fnUntraced(function*(range, last, read) {
+    const { details, reverse } = range
+    const revision = last[name]
+    const following = {
+      ...range,
+      details: { ...details, ...reverse ? { [max]: revision - 1 } : { [min]: revision + 1 } }
+    }
+    const same = { ...details, sortBy: "key", [min]: revision, [max]: revision } as const
+    const equal = yield* byKey({ ...range, reverse: false, details: same }, last, read)
+    // A bound of 0 would be none.
+    if (equal.more || (reverse && revision === 1)) return equal
+    if (equal.kvs.length === 0) return yield* read(following)
+    return { kvs: equal.kvs, more: (yield* read({ ...following, limit: 1 })).kvs.length > 0 }
+  })
+
+/** The store cannot start after a version or a value. So this reads the whole range, and keeps the next keys. */
+const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): Continue =>
+  Effect.fnUntraced(function*(range, last, read) {
+    const compare = (one: KeyValue, other: KeyValue): number =>
+      (range.reverse ? -1 : 1) * compareField(one, other) || Buffer.compare(one.key, other.key)
+    const details = { ...range.details, sortBy: "key" } as const
+    const all: Range = { ...range, reverse: false, limit: Limits.pieceKeysMax, details }
+    let kvs: Array<KeyValue> = []
+    /** The first key in the order that had no room. */
+    let leftOut: KeyValue | undefined
+    const isNext = (kv: KeyValue) => compare(kv, last) > 0 && (leftOut === undefined || compare(kv, leftOut) < 0)
+    for (let page: Keys = yield* read(all);; page = yield* byKey(all, page.kvs.at(-1)!, read)) {
+      kvs = kvs.concat(page.kvs.filter(isNext)).sort(compare)
+      const count = fitting(kvs, range.limit)
+      leftOut = kvs[count] ?? leftOut
+      kvs.length = count
+      if (!page.more) return { kvs, more: leftOut !== undefined }
+    }
+  })
+
+/** How many of the first keys fit into a piece. */
+const fitting = (kvs: ReadonlyArray<KeyValue>, limit: number): number => {
+  let bytes = 0
+  const end = kvs.findIndex((kv, at) => at === limit || (bytes += Sizes.ofKeys([kv])) > Limits.sortedBytesMax)
+  return end < 0 ? kvs.length : end
+}
+
+const continuations: Record<Operation.SortKey, Continue> = {
+  key: byKey,
+  createRevision: byRevision("createRevision", "minCreateRevision", "maxCreateRevision"),
+  modRevision: byRevision("modRevision", "minModRevision", "maxModRevision"),
+  version: bySelection((one, other) => one.version - other.version),
+  value: bySelection((one, other) => Buffer.compare(one.value, other.value))
+}
