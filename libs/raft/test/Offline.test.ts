@@ -92,6 +92,17 @@ describe("a member that does not run", () => {
       assert.strictEqual(new TextDecoder().decode(data.log.entries.at(-1)!.data), "more")
     }))
 
+  it.effect("gets the level that its commands need, and never a lower one than it has", () =>
+    Effect.gen(function*() {
+      const { data, id } = yield* survivor
+      const levels: Array<number | undefined> = []
+      for (const [command, level] of [2, 3, 2].entries()) {
+        yield* on(data, Offline.takeOver(id, [Uint8Array.of(command)], level))
+        levels.push((yield* on(data, Offline.inspect)).configuration.level)
+      }
+      assert.deepStrictEqual(levels, [2, 3, 3])
+    }))
+
   it.effect("that is not in its configuration cannot be made a voter", () =>
     Effect.gen(function*() {
       const { data } = yield* survivor
