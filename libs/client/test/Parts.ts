@@ -142,6 +142,7 @@ const serve = Effect.fnUntraced(function*(loopback: Loopback.Loopback["Service"]
   let sessions = 0
   const node = Layer.mock(RaftNode.RaftNode, {
     id: address,
+    status: Effect.succeed({ level: 2 } as RaftNode.Status),
     openSession: () => Effect.sync(() => ({ index: ++sessions, term: 1 }))
   })
   const gateways = Layer.mergeAll(BatchGateway.layer, RpcGateway.layer, WatchGateway.layer).pipe(

@@ -62,7 +62,9 @@ const stepBytesMax = 16
 /** The most bytes that the result of a transaction can have. 0 if it returns no keys: then it is shorter than the request. */
 export const answerBound = (transaction: Transaction): number => {
   const keys = keysBound(transaction)
-  return keys === 0 ? 0 : Math.min(keys, transactionKeysBytesMax) + stepsIn(transaction) * stepBytesMax
+  return keys === 0
+    ? 0
+    : Math.min(keys, transaction.answerBytesMax ?? keys, transactionKeysBytesMax) + stepsIn(transaction) * stepBytesMax
 }
 
 const sumOf = (steps: ReadonlyArray<Step>, of: (step: Step) => number): number => {

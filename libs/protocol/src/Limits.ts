@@ -47,6 +47,21 @@ export const replyBytesTarget = 16 * 1024 * 1024
  */
 export const replyBytesMax = 32 * 1024 * 1024
 
+/**
+ * The room for the keys in the result of a transaction (`AnswerLimits`). Those that wait together divide `shared`, and each gets
+ * between `least` and `first`. One that needs more is sent again with `growth` times as much, and above `last` without a limit.
+ */
+export const answerLimitBytes = {
+  shared: 4 * 1024 * 1024,
+  least: 8 * 1024,
+  first: 64 * 1024,
+  growth: 16,
+  last: 192 * 1024
+} as const
+
+/** After a cluster has refused such a limit, transactions have none for this time. */
+export const answerLimitsPauseMillis = 1000
+
 /** Longest message in an error or notice. A longer one is cut. */
 export const messageBytesMax = 1024
 

@@ -166,6 +166,11 @@ export interface Transaction {
   readonly conditions: ReadonlyArray<Condition>
   readonly success: ReadonlyArray<Step>
   readonly failure: ReadonlyArray<Step>
+  /**
+   * If the keys that it returns may have more bytes, it changes nothing and is refused as `AnswerTooLarge` (`AnswerLimits`).
+   * Only for the outermost transaction. Needs version 3 of the client protocol, and cluster level 3.
+   */
+  readonly answerBytesMax?: number | undefined
 }
 
 export type Operation = Write | Range | Transaction

@@ -1,6 +1,7 @@
 /**
  * Layout of a transaction, in a batch and in the log, big-endian: number of conditions u16, conditions, number of
- * operations u16 and operations for success, the same for failure.
+ * operations u16 and operations for success, the same for failure. With `answerBytesMax`, 65535 as u16 and that
+ * limit as u32 come first.
  *
  * A condition: position in `conditionTargets` u8, position in `relations` u8, key length u32, end length u32, key, end,
  * then the expected number u64, or length u32 and bytes of the expected value.
@@ -38,7 +39,10 @@ const tag = {
   revoke: 13
 }
 
-export const bytesOf = ({ conditions, failure, success }: Transaction): number => {
+export const bytesOf = (transaction: Transaction): number =>
+  (transaction.answerBytesMax === undefined ? 0 : 6) + partsBytes(transaction)
+
+const partsBytes = ({ conditions, failure, success }: Transaction): number => {
   let bytes = 6
   for (const condition of conditions) bytes += conditionBytes(condition)
   for (const step of success) bytes += stepBytes(step)
@@ -62,13 +66,24 @@ const stepBytes = (step: Step): number => {
     case "Range":
       return 1 + RangeCodec.bytesOf(step)
     case "Transaction":
-      return 1 + bytesOf(step)
+      return 1 + partsBytes(step)
   }
 }
 
 const lastsOf = ({ lease, ttl }: Extract<Step, { readonly _tag: "Put" }>): number | undefined => lease ?? ttl
 
-export const write = (writer: Bytes.Writer, { conditions, failure, success }: Transaction): void => {
+/** In place of the number of conditions. No valid transaction has so many. */
+const withAnswerLimit = 0xffff
+
+export const write = (writer: Bytes.Writer, transaction: Transaction): void => {
+  if (transaction.answerBytesMax !== undefined) {
+    writer.uint16(withAnswerLimit)
+    writer.uint32(transaction.answerBytesMax)
+  }
+  writeParts(writer, transaction)
+}
+
+const writeParts = (writer: Bytes.Writer, { conditions, failure, success }: Transaction): void => {
   writer.uint16(conditions.length)
   for (const condition of conditions) writeCondition(writer, condition)
   for (const steps of [success, failure]) {
@@ -117,7 +132,7 @@ const writeStep = (writer: Bytes.Writer, step: Step): void => {
     }
     case "Transaction": {
       writer.uint8(tag.transaction)
-      return write(writer, step)
+      return writeParts(writer, step)
     }
   }
 }
@@ -132,14 +147,22 @@ const writePair = (writer: Bytes.Writer, a: Uint8Array, b: Uint8Array): void => 
 /** Keys and values are views of the reader's bytes. Undefined if it is not valid or has too many levels. */
 export const read = (reader: Bytes.Reader, level = 1): Transaction | undefined => {
   if (level > Limits.transactionLevelsMax) return undefined
-  const conditions = readAll(reader, readCondition)
+  const first = reader.uint16()
+  const answerBytesMax = level === 1 && first === withAnswerLimit ? reader.uint32() : undefined
+  const conditions = readAll(reader, readCondition, answerBytesMax === undefined ? first : reader.uint16())
   const success = conditions && readAll(reader, (reader) => readStep(reader, level))
   const failure = success && readAll(reader, (reader) => readStep(reader, level))
-  return conditions && success && failure && { _tag: "Transaction", conditions, success, failure }
+  if (conditions === undefined || success === undefined || failure === undefined) return undefined
+  return answerBytesMax === undefined
+    ? { _tag: "Transaction", conditions, success, failure }
+    : { _tag: "Transaction", conditions, success, failure, answerBytesMax }
 }
 
-const readAll = <A>(reader: Bytes.Reader, readOne: (reader: Bytes.Reader) => A | undefined): Array<A> | undefined => {
-  const count = reader.uint16()
+const readAll = <A>(
+  reader: Bytes.Reader,
+  readOne: (reader: Bytes.Reader) => A | undefined,
+  count: number = reader.uint16()
+): Array<A> | undefined => {
   const all: Array<A> = []
   for (let i = 0; i < count; i++) {
     const one = readOne(reader)

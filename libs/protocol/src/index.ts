@@ -1,6 +1,7 @@
 /** The native protocol of the client port: batches of key-value operations, admin calls, and the hello before both. */
 export * as Address from "./Address.ts"
 export * as Admin from "./Admin.ts"
+export { AnswerLimits } from "./AnswerLimits.ts"
 export * as BackupFile from "./BackupFile.ts"
 export * as BatchReply from "./BatchReply.ts"
 export * as BatchRequest from "./BatchRequest.ts"

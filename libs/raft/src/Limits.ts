@@ -16,6 +16,12 @@ export const groupBytesMax = 7 * 1024 * 1024
 export const forwardedAnswersBytesMax = 7 * 1024 * 1024
 
 /**
+ * Bytes of such frames that wait at a leader until the transport has room. Each waits until the deadline of its group. For a
+ * further one, the caller gets `Unknown`.
+ */
+export const unsentAnswersBytesMax: number = 512 * 1024 * 1024
+
+/**
  * Open client sessions, and how many sequence numbers a session may use from its lowest unanswered command on. Both are
  * part of the replicated state: with another value the members would disagree. With more sessions, the least recently
  * used one is evicted. Commands beyond the window are refused as `Busy`.

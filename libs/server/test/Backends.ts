@@ -1,14 +1,18 @@
 /** A backend over a store that the test controls. */
 import { Kv } from "@dkv/kv"
+import { RaftNode } from "@dkv/raft"
 import { Context, Effect, Layer } from "effect"
 import * as Backend from "../src/backend/Backend.ts"
 import { Gateways } from "../src/Gateways.ts"
 
 /** Reads and writes that the test does not give get no answer. */
-export const backendOver = Effect.fnUntraced(function*(kv: Partial<Kv.Kv["Service"]>) {
-  const store = Layer.succeed(Kv.Kv, { write: () => Effect.never, read: () => Effect.never, ...kv })
-  return Context.get(
-    yield* Layer.build(Layer.provide(Backend.layerOfGateway, [store, Gateways.layer])),
-    Backend.Backend
-  )
-})
+export const backendOver = Effect.fnUntraced(
+  function*(kv: Partial<Kv.Kv["Service"]>, node?: RaftNode.RaftNode["Service"]) {
+    const raft = node === undefined ? Layer.empty : Layer.succeed(RaftNode.RaftNode, node)
+    const store = Layer.succeed(Kv.Kv, { write: () => Effect.never, read: () => Effect.never, ...kv })
+    return Context.get(
+      yield* Layer.build(Layer.provide(Backend.layerOfGateway, [store, raft, Gateways.layer])),
+      Backend.Backend
+    )
+  }
+)

@@ -191,6 +191,8 @@ export class BatchSession {
       bytes += call.bytes
       // a member stops reading a range at the end of its time, and would do so again with the same time
       if (call.isScan) attemptMillis = Math.max(attemptMillis, Limits.attemptMillis * 2 ** call.refusals)
+      // A session does not store a large result, so a further attempt would not get it.
+      if (call.isWrite && call.effort === "scan") attemptMillis = Infinity
       if (call.deadline > deadline) deadline = call.deadline
     }
     const left = deadline - now
@@ -209,7 +211,7 @@ export class BatchSession {
     this.operationsOut += calls.length
     this.bytesOut += bytes
     const operations = new Array<Operation.Operation>(calls.length)
-    for (let i = 0; i < calls.length; i++) operations[i] = calls[i]!.operation
+    for (let i = 0; i < calls.length; i++) operations[i] = calls[i]!.sent
     return BatchRequest.encode({
       id,
       consistency: consistencyOf(calls),

@@ -33,6 +33,13 @@ export class Call {
   refusals = 0
   /** Why the last attempt failed. */
   lastFailure = ""
+  /** Of a transaction: the limit of its result in the last attempt, and the one that was too small, or 0. */
+  answerLimit: number | undefined
+  exceededLimit = 0
+  /** An attempt with its present number had a limit, so the session may have stored that it was exceeded. */
+  wasLimited = false
+  /** The operation as the last attempt has it. */
+  sent: Operation.Operation
   readonly operation: Operation.Operation
   readonly lane: Lane
   /** The limit of a read with the consistency `bounded`. */
@@ -42,8 +49,8 @@ export class Call {
   readonly isTransaction: boolean
   /** The most bytes that the result of a transaction can have; 0 if it has no keys. */
   readonly answerBytes: number
-  /** A batch has reads of one effort. Undefined for a write. */
-  readonly effort: BatchRequest.Effort | undefined
+  /** A batch has reads of one effort. A transaction with a large result counts as a scan, and other writes have none. */
+  effort: BatchRequest.Effort | undefined
   /** The version of the protocol that it needs. */
   readonly version: number
   readonly timeoutMillis: number
@@ -62,7 +69,7 @@ export class Call {
     read: Read<unknown>,
     resume: (exit: Exit.Exit<never, ClientError>) => void
   ) {
-    this.operation = operation
+    this.sent = this.operation = operation
     this.lane = lane
     this.maxStalenessMillis = maxStalenessMillis
     this.bytes = BatchRequest.operationBytes(operation)
@@ -79,6 +86,15 @@ export class Call {
 
   get isWrite(): boolean {
     return this.lane === "write"
+  }
+
+  /** Sets the limit of the result for the next attempt, and returns the most bytes that the result can then have. */
+  limit(answerBytesMax: number | undefined): number {
+    this.answerLimit = answerBytesMax
+    this.sent = this.operation
+    if (answerBytesMax === undefined || this.operation._tag !== "Transaction") return this.answerBytes
+    this.wasLimited = true
+    return BatchReply.answerBound(this.sent = { ...this.operation, answerBytesMax })
   }
 
   get isScan(): boolean {

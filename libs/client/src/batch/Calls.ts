@@ -5,7 +5,7 @@
  *
  * Mutable; used by the callers and by the fibers of one client, all on one thread.
  */
-import { BatchReply, BatchRequest, Limits as WireLimits, Signal } from "@dkv/protocol"
+import { AnswerLimits, BatchReply, BatchRequest, Limits as WireLimits, Signal } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
@@ -29,7 +29,7 @@ interface Member {
   readonly version: number
 }
 
-/** From this version of the protocol on, a member judges a batch by the bytes that its results can have. */
+/** From this version of the protocol on, a member judges a batch by the bytes that its results can have, and takes limits for them. */
 const answerBoundsSince = 3
 
 const operationBytesMax = WireLimits.requestBytesMax - BatchRequest.overheadBytes
@@ -56,6 +56,7 @@ export class Calls {
    * Writes to be sent again, which have a number in the session. They go first, because a full session waits for them.
    */
   private readonly repeats: Queue = { calls: [], head: 0 }
+  private readonly answerLimits = new AnswerLimits()
   private parked: Array<Call> = []
   private count = 0
   private closedFor: string | undefined
@@ -172,7 +173,8 @@ export class Calls {
     let bytes = 0
     let answers = 0
     let answerBytes = 0
-    /** Reads of another effort. They stay in the queue. */
+    const now = this.nowUnsafe()
+    /** Calls of another effort. They stay in the queue. */
     const passed: Array<Call> = []
     let position = queue.head
     for (; position < calls.length && taken.length < Limits.batchOperationsMax; position++) {
@@ -198,9 +200,12 @@ export class Calls {
         if (first.isTransaction !== call.isTransaction) break
       }
       if (call.answerBytes > 0) {
-        const isFull = version < answerBoundsSince
-          ? ++answers > Limits.batchAnswersMax
-          : (answerBytes += call.answerBytes) > BatchReply.answerBoundsMax
+        const isOld = version < answerBoundsSince
+        const waiting = calls.length - queue.head
+        answerBytes += call.limit(
+          isOld ? undefined : this.answerLimits.choose(call.answerBytes, call.bytes, waiting, call.exceededLimit, now)
+        )
+        const isFull = isOld ? ++answers > Limits.batchAnswersMax : answerBytes > BatchReply.answerBoundsMax
         if (isFull && taken.length > 0) break
       }
       if (call.isWrite && this.session !== undefined) {
@@ -249,7 +254,11 @@ export class Calls {
         this.park(call, now)
         return false
       case "AnswerTooLarge":
-        if (call.isAlone) this.fail(call, "Invalid", message)
+        if (result._tag === "Invalid" && call.wasLimited) this.exceeded(call)
+        else if (call.answerLimit !== undefined) {
+          this.answerLimits.refused(now)
+          this.requeue(call)
+        } else if (call.isAlone) this.fail(call, "Invalid", message)
         else {
           call.isAlone = true
           this.park(call, now)
@@ -267,6 +276,27 @@ export class Calls {
         this.sessionWanted.raise()
         return false
     }
+  }
+
+  /** The result of a transaction would have exceeded its limit, so it has changed nothing. It is sent again with more room. */
+  private exceeded(call: Call): void {
+    call.exceededLimit = call.answerLimit ?? Infinity
+    call.wasLimited = false
+    call.effort = "scan"
+    call.lastFailure = ""
+    this.session?.release(call)
+    this.requeue(call)
+  }
+
+  private requeue(call: Call): void {
+    this.enqueue(call)
+    this.filled[call.lane].raise()
+  }
+
+  private enqueue(call: Call): void {
+    call.state = "queued"
+    const queue = this.session?.has(call) === true ? this.repeats : this.queues[call.lane]
+    queue.calls.push(call)
   }
 
   /**
@@ -299,11 +329,7 @@ export class Calls {
       if (call.state === "done") continue
       if (call.deadline <= now) this.expire(call)
       else if (call.retryAt > now) waiting.push(call)
-      else {
-        call.state = "queued"
-        const queue = this.session?.has(call) === true ? this.repeats : this.queues[call.lane]
-        queue.calls.push(call)
-      }
+      else this.enqueue(call)
     }
     this.parked = waiting
     this.sweepQueue(this.repeats, now)

@@ -15,7 +15,7 @@ export class WriteSession {
   id: Operation.SessionId | undefined
   private nextSequence = 1
   /** Sent calls that may still wait for a reply, in the order of their numbers. */
-  private sent: Array<Call> = []
+  private sent: Array<Pick<Call, "state" | "sequence">> = []
   private head = 0
 
   open(id: Operation.SessionId): void {
@@ -52,6 +52,14 @@ export class WriteSession {
     call.sequence = this.nextSequence++
     this.sent.push(call)
     return true
+  }
+
+  /** The call has had no effect, and the session has stored that. It gets a new number when it is sent again. */
+  release(call: Call): void {
+    const { sequence } = call
+    if (this.has(call)) this.sent[this.sent.length - (this.nextSequence - sequence)] = { state: "done", sequence }
+    call.session = undefined
+    call.isDoubtful = false
   }
 
   /** The stamp of a batch of calls that were admitted. */

@@ -63,11 +63,23 @@ export function* run(
   const chosen = yield* run.choose(transaction)
   yield* run.check(chosen)
   if (run.refusal !== undefined) return run.refusal
+  const { answerBytesMax } = transaction
+  if (answerBytesMax !== undefined && !(yield* run.fits(chosen, answerBytesMax))) return Outcome.answerTooLarge
   const { results, succeeded } = yield* run.carryOut(chosen)
   return Outcome.transaction({ _tag: "Transaction", revision: draft.revision, succeeded, results })
 }
 
 const nameOf = ({ key }: { readonly key: Uint8Array }): string => toText(key, 0, key.length)
+
+/** The reads that may return several keys. */
+const rangesIn = ({ steps }: Chosen): ReadonlyArray<Operation.Range> =>
+  steps.flatMap((step) =>
+    step._tag === "Chosen"
+      ? rangesIn(step)
+      : step._tag === "Range" && step.end.length > 0 && Operation.returnsKeys(step)
+      ? [step]
+      : []
+  )
 
 class Run {
   /** Why the transaction changes nothing. */
@@ -86,6 +98,7 @@ class Run {
   private limitedKeys = 0
   /** The bytes of keys and values that the result may still have. */
   private left = Limits.transactionAnswerBytesMax
+  private readsRanges = false
   /** The puts before the present operation. */
   private readonly puts: Array<readonly [DraftKey, Put]> = []
   /** The leases that the operations before the present one begin or end. */
@@ -150,9 +163,37 @@ class Run {
       else if (step._tag === "Revoke") this.checkRevoke(step)
       else if (step._tag === "Delete") yield* this.checkDelete(step)
       else if (step.end.length === 0) this.checkGet(step)
-      else if (!this.draft.hasLargeRemovals) yield* this.limitRange(boundsOf(step))
+      else {
+        this.readsRanges = true
+        if (!this.draft.hasLargeRemovals) yield* this.limitRange(boundsOf(step))
+      }
       if (this.left < 0) this.refusal ??= Outcome.answerTooLarge
     }
+  }
+
+  /** After `check`: whether the keys and values of the result certainly have at most so many bytes. */
+  *fits(chosen: Chosen, bytesMax: number): Work<boolean> {
+    let left = bytesMax - (Limits.transactionAnswerBytesMax - this.left)
+    if (!this.readsRanges) return left >= 0
+    for (const range of rangesIn(chosen)) if (left >= 0) left -= yield* this.boundOf(range, left)
+    return left >= 0
+  }
+
+  /**
+   * The most bytes that a range returns, or more than `bytesMax`. If the transaction changes keys, it is not known which ones
+   * the range will choose, so all of them count, and all puts.
+   */
+  private *boundOf(op: Operation.Range, bytesMax: number): Work<number> {
+    if (this.changes === 0) {
+      const { bytes, result } = (yield* Selection.read(this.draft.rows, op, RangeScan.present, bytesMax + 1))!
+      return result.more && result.kvs.length !== op.limit ? Infinity : bytes
+    }
+    let bytes = 0
+    const add = (key: string, valueBytes: number): boolean =>
+      (bytes += Selection.sizeOf(key.length, op.details?.keysOnly === true ? 0 : valueBytes)) <= bytesMax
+    for (const [{ key }, { value }] of this.puts) add(key, value.length)
+    yield* this.draft.each(boundsOf(op), ({ key, row }) => add(key, row.valueBytes))
+    return bytes
   }
 
   private checkPut(step: Put): void {

@@ -1,4 +1,6 @@
 /** The cluster level that a transaction needs. */
 import type { Operation } from "@dkv/protocol"
+import * as Features from "./Features.ts"
 
-export const of = (_transaction: Operation.Transaction): number => 2
+export const of = (transaction: Operation.Transaction): number =>
+  transaction.answerBytesMax === undefined ? Features.levels.transactions : Features.levels.answerLimits

@@ -52,6 +52,7 @@ const turn = (member: NodeContext): void => {
   if (read !== 0) core.step({ _tag: "Read", id: read })
   for (const change of changes.take()) stepChange(member, change.id, change.wish)
   carryOut(member, core.settle(), time)
+  member.unsentAnswers.flush(member.transport, time)
   if (isReplaced) member.logWriter.afterUnsafe(member.receiver.loggedUnsafe)
 }
 

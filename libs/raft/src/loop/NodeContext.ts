@@ -28,6 +28,7 @@ import type { Disconnections } from "../peer/Disconnections.ts"
 import type { Encoded, Slot } from "../peer/Replicator.ts"
 import type { SnapshotReceiver } from "../peer/SnapshotReceiver.ts"
 import type { Transfer } from "../peer/SnapshotSender.ts"
+import type { UnsentAnswers } from "../peer/UnsentAnswers.ts"
 import type { ProposalLatency } from "../ProposalLatency.ts"
 import type { StateMachine } from "../StateMachine.ts"
 import * as StopReason from "../StopReason.ts"
@@ -50,6 +51,7 @@ export interface NodeContext {
   readonly applier: Applier
   readonly proposals: Proposals
   readonly forwards: Forwards
+  readonly unsentAnswers: UnsentAnswers
   readonly changeRequests: Forwards
   readonly readers: Readers
   readonly changes: MembershipRequests

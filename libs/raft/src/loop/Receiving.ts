@@ -89,7 +89,8 @@ const propose = (member: NodeContext, from: MemberId, message: Forward, time: nu
     timeline.end("forwarded write", commands.length)
     for (const call of calls) spans!.end(call, failure?.reason)
     if (exit._tag === "Failure") return void send(failure!)
-    if (!send({ _tag: "ForwardDone", id, results: ForwardedAnswers.fit(exit.value) })) send(failureOf(id, undefined))
+    const done = Codec.encode({ _tag: "ForwardDone", id, results: ForwardedAnswers.fit(exit.value) })
+    if (!member.unsentAnswers.send(member.transport, from, done, time + timeoutMillis)) send(failureOf(id, undefined))
   }
   const refused = member.proposals.add(commands, purpose, time, time + timeoutMillis, answer, true, timeline)
   if (refused !== undefined) answer(Exit.fail(refused))

@@ -24,6 +24,7 @@ import { now } from "../loop/NodeContext.ts"
 import { Disconnections } from "../peer/Disconnections.ts"
 import * as Replicator from "../peer/Replicator.ts"
 import * as SnapshotReceiver from "../peer/SnapshotReceiver.ts"
+import { UnsentAnswers } from "../peer/UnsentAnswers.ts"
 import { Forwards } from "../proposal/Forwards.ts"
 import { Proposals } from "../proposal/Proposals.ts"
 import { ProposalLatency } from "../ProposalLatency.ts"
@@ -128,6 +129,7 @@ export const assemble = Effect.fnUntraced(function*(options: Options) {
     applier,
     proposals,
     forwards: new Forwards(),
+    unsentAnswers: new UnsentAnswers(),
     changeRequests: new Forwards(),
     readers: new Readers(mailbox.wakeup, firstId(), capacity.readsMax),
     changes: new MembershipRequests(mailbox.wakeup, firstId()),

@@ -2,7 +2,7 @@
  * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
  * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
  */
-import { BatchReply, BatchRequest, Monotonic, type Operation } from "@dkv/protocol"
+import { AnswerLimits, BatchReply, BatchRequest, Monotonic, type Operation } from "@dkv/protocol"
 import { Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
@@ -10,6 +10,7 @@ import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.
 import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
 import type { Monitor } from "./Monitor.ts"
 import type { Store } from "./Parts.ts"
+import * as Sizes from "./Sizes.ts"
 
 export interface KeyGroups {
   /** Returns the group of the call, unless it was refused. */
@@ -52,6 +53,7 @@ export const make = Effect.fnUntraced(function*(
   const writes = new Lane(write, runtime)
   const transactions = new Lane(transaction, runtime)
   const readingTransactions = new Lane(transaction, runtime)
+  const limitedTransactions = new Lane(transaction, runtime)
   const largeTransactions = new Lane({ ...transaction, busyCount: Infinity, permitOf: () => "transaction" }, runtime)
   const gets = new Lane(get, runtime)
   const scan: Kind = {
@@ -66,16 +68,34 @@ export const make = Effect.fnUntraced(function*(
   const scans = new Lane(scan, runtime)
   const shortRanges = new Lane({ ...scan, permitOf: ({ consistency }) => `short ${readKindOf(consistency)}` }, runtime)
 
-  const laneOf = (operation: Operation.Operation): Lane => {
-    if (operation._tag === "Range") {
-      const effort = BatchRequest.effortOf(operation)
-      return effort === "scan" ? scans : effort === "key" && operation.details === undefined ? gets : shortRanges
-    }
-    if (operation._tag !== "Transaction") return writes
-    const bound = BatchReply.answerBound(operation)
-    return bound === 0 ? transactions : bound <= Limits.smallAnswerBytesMax ? readingTransactions : largeTransactions
+  const laneOf = (range: Operation.Range): Lane => {
+    const effort = BatchRequest.effortOf(range)
+    return effort === "scan" ? scans : effort === "key" && range.details === undefined ? gets : shortRanges
   }
-  return { add: (item) => laneOf(item.operation).add(item) }
+
+  const limits = new AnswerLimits()
+  /** `exceeded` is the limit that was too small for its result, or 0. */
+  const addTransaction = (item: Item, operation: Operation.Transaction, exceeded: number): Group | undefined => {
+    const bound = BatchReply.answerBound(operation)
+    if (bound === 0) return transactions.add(item)
+    const limit = limits.choose(bound, Sizes.ofOperation(operation), limitedTransactions.size + 1, exceeded, now())
+    if (limit === undefined) {
+      return (bound <= Limits.smallAnswerBytesMax ? readingTransactions : largeTransactions).add(item)
+    }
+    const again = (isExceeded: boolean): void => {
+      if (!isExceeded) limits.refused(now())
+      addTransaction(item, operation, isExceeded ? limit : exceeded)
+    }
+    return limitedTransactions.add({ ...item, operation: { ...operation, answerBytesMax: limit }, again })
+  }
+
+  return {
+    add: (item) => {
+      const { operation } = item
+      if (operation._tag === "Transaction") return addTransaction(item, operation, 0)
+      return (operation._tag === "Range" ? laneOf(operation) : writes).add(item)
+    }
+  }
 })
 
 const readerOf = ({ consistency, user }: Item): string | number => {

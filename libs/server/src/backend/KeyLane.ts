@@ -36,6 +36,8 @@ export interface Item {
   /** Undefined once the call is counted. */
   counter: Counter | undefined
   readonly span: Tracer.Span | undefined
+  /** Of a transaction with a limit for its result: makes the next attempt, after it has exceeded that, or the limit was refused. */
+  readonly again?: (isExceeded: boolean) => void
 }
 
 const count = (item: Item, reason: string | undefined): void => {
@@ -108,6 +110,8 @@ export class Lane {
   private readonly runtime: Runtime
   private open = new Map<unknown, Group>()
   private underWay = 0
+  /** Calls that are collected or under way. */
+  size = 0
   private timer: Fiber.Fiber<void> | undefined
 
   constructor(kind: Kind, runtime: Runtime) {
@@ -128,6 +132,7 @@ export class Lane {
     const group = fits ? present : new Group(monitor.stopwatch.start())
     if (item.span !== undefined) group.timeline.trace(item.span)
     group.items.push(item)
+    this.size++
     group.bytes += bytes
     group.weight += weight
     budget.hold(account, account.held + bytes)
@@ -166,6 +171,7 @@ export class Lane {
       monitor.finish(group.timeline, this.kind.name, group.items.length)
       for (const item of group.items) count(item, cancelled)
       this.underWay -= group.items.length
+      this.size -= group.items.length
       budget.hold(account, account.held - group.bytes)
       if (this.open.size > 0) setImmediate(this.endTurn)
     })
@@ -248,7 +254,10 @@ const attempt = Effect.fnUntraced(function*(
       count(item, undefined)
       item.waiter.succeed(result)
     } else if (name === "read" && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
-    else fail(item, errorOf(result, item.user))
+    else if (item.again !== undefined && result.reason === "AnswerTooLarge") {
+      item.counter = undefined
+      item.again(result._tag === "Invalid")
+    } else fail(item, errorOf(result, item.user))
   }
   return cut
 })
