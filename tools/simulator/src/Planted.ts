@@ -592,15 +592,15 @@ export const planted: ReadonlyArray<Planted> = [
     name: "locks: take one without waiting",
     breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
-    find: "return isAlone\n",
+    find: "return ahead !== undefined && ahead.before === undefined\n",
     replace: "return token > 0\n"
   },
   {
     name: "locks: wait only for the last in the queue",
     breaks: [oneHolder],
     file: "libs/client/src/recipes/LockQueue.ts",
-    find: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n",
-    replace: "    yield* untilDeleted(client, before.key, revision, Limits.waiterSilenceMillis)\n    return revision\n"
+    find: "if (before === undefined) return revision\n",
+    replace: "if (before !== null) return revision\n"
   },
   {
     name: "compaction: let compacted revisions be read",
