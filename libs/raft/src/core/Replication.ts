@@ -170,7 +170,15 @@ export const settle = (core: Core): void => {
   StateDamage.settle(core)
   Transfer.settle(core)
   Read.settle(core)
-  for (const progress of core.progress.values()) feed(core, progress)
+  let isCommitOwed = false
+  for (const progress of core.progress.values()) {
+    feed(core, progress)
+    isCommitOwed ||= needsCommit(core, progress)
+  }
+  // Once appends have carried a commit index, the next one gets the whole delay again.
+  core.commitDeadline = isCommitOwed
+    ? Math.min(core.commitDeadline, core.now + core.settings.commitDelayMillis)
+    : Infinity
 }
 
 /** The highest index at which a member's log is known to be durable and to agree with this leader's. */
@@ -220,25 +228,20 @@ const feed = (core: Core, progress: Progress): void => {
   const ready = progress.state === "Probe"
     ? !progress.probed
     : progress.next <= sendable && !progress.window.isFull
-  if (ready) {
-    progress.permitted = true
-    progress.permit = ++core.permitNumber
-    progress.sentCommit = core.commitIndex
-    core.out.permits.push({
-      peer: progress.id,
-      permit: progress.permit,
-      term: core.term,
-      previousIndex: progress.next - 1,
-      previousTerm: core.log.termAt(progress.next - 1),
-      to: Math.min(sendable, progress.next - 1 + core.settings.messageEntriesMax),
-      commit: core.commitIndex,
-      bytesMax: Math.min(core.settings.messageBytesMax, core.settings.windowBytesMax - progress.window.bytes)
-    })
-    return
-  }
-  if (needsCommit(core, progress)) {
-    core.commitDeadline = Math.min(core.commitDeadline, core.now + core.settings.commitDelayMillis)
-  }
+  if (!ready) return
+  progress.permitted = true
+  progress.permit = ++core.permitNumber
+  progress.sentCommit = core.commitIndex
+  core.out.permits.push({
+    peer: progress.id,
+    permit: progress.permit,
+    term: core.term,
+    previousIndex: progress.next - 1,
+    previousTerm: core.log.termAt(progress.next - 1),
+    to: Math.min(sendable, progress.next - 1 + core.settings.messageEntriesMax),
+    commit: core.commitIndex,
+    bytesMax: Math.min(core.settings.messageBytesMax, core.settings.windowBytesMax - progress.window.bytes)
+  })
 }
 
 const needsCommit = (core: Core, progress: Progress): boolean =>

@@ -171,6 +171,20 @@ describe("commit", () => {
     assert.strictEqual(core.commitDeadline, Infinity)
   })
 
+  it("writes that follow each other closely need no heartbeat for their commit indexes", () => {
+    const script = three()
+    script.elect(1)
+    const { core } = script.node(1)
+    Object.assign(core, { settings: { ...core.settings, commitDelayMillis: 5 } })
+    for (let count = 0; count < 4; count++) {
+      script.now += 3
+      script.propose(1, "a")
+      script.run()
+      assert.strictEqual(core.commitDeadline, script.now + 5)
+      assert.strictEqual(script.core(2).commitIndex, core.commitIndex - 1)
+    }
+  })
+
   it("an append commits at the follower only entries that it covers", () => {
     const script = three()
     script.send(3, 2, append(2, 1, 1, ["x@2", "y@2"]))
