@@ -12,6 +12,7 @@ export const levels = {
   comparison: 2,
   largeRemovals: 3,
   wideLeases: 3,
+  answerLimits: 3,
   alarms: 3
 } as const
 

@@ -3,4 +3,7 @@ import { Operation } from "@dkv/protocol"
 import { levels } from "./Features.ts"
 
 export const of = (transaction: Operation.Transaction): number =>
-  Operation.hasWideLease(transaction) ? levels.wideLeases : levels.transactions
+  Math.max(
+    transaction.answerBytesMax === undefined ? levels.transactions : levels.answerLimits,
+    Operation.hasWideLease(transaction) ? levels.wideLeases : levels.transactions
+  )

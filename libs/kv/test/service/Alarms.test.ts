@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Outcome from "../../src/command/Outcome.ts"
+import * as Alarm from "../../src/format/Alarm.ts"
 import * as Limits from "../../src/Limits.ts"
 import * as Space from "../../src/format/Space.ts"
 import * as StoreMeta from "../../src/format/StoreMeta.ts"
