@@ -196,7 +196,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     timeoutOf: (options) => timeoutOf(options, timeoutMillis)
   })
 
-  const { follow, watch } = yield* WatchCalls.make({
+  const { follow, requestProgress, watch } = yield* WatchCalls.make({
     endpoints,
     endpoint,
     greeter,
@@ -248,6 +248,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     transact,
     ...leaseCalls,
     watch,
+    requestProgress,
     follow,
     compact: (revision, options) =>
       admin(

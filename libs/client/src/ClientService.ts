@@ -162,6 +162,12 @@ export class Client extends Context.Service<Client, AccessCalls & {
    */
   readonly watch: (options?: Watch.WatchOptions) => Stream.Stream<Watch.Changes, ClientError | Watch.Compacted>
   /**
+   * Waits until all watches of this client have caught up, and returns the revision that they have reached. It covers
+   * every write that was acknowledged before the call. A watch with `withProgress` delivers this revision or a later
+   * one, after all earlier changes.
+   */
+  readonly requestProgress: (options?: CallOptions) => Effect.Effect<number, ClientError>
+  /**
    * All keys of a range as they are now, and again after each change. For ranges of up to some thousand keys. If it falls
    * behind, it skips to the newest state. The map has each key under its `keyText`.
    */

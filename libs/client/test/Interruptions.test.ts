@@ -47,6 +47,7 @@ const ofService: Readonly<Record<keyof Service, Call>> = {
   leases: (client) => client.leases(),
   allLeases: (client) => client.allLeases(),
   watch: (client) => Stream.runHead(client.watch({ key: "k", afterRevision: 1 })),
+  requestProgress: (client) => client.requestProgress(),
   follow: (client) => Stream.runHead(client.follow({ key: "k" })),
   compact: (client) => refused(client.compact(1)),
   staleBackup: (client) => Effect.ignore(Stream.runDrain(client.staleBackup)),

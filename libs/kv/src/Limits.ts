@@ -89,6 +89,13 @@ export const leaseRetryMillis = 1000
 export const leaseCheckpointMillis: number = 5 * 60 * 1000
 export const leaseCheckpointsMax = 1000
 
+/**
+ * The keys of a lease are kept in order in blocks. A block that gets more is divided. A lease that gets more keys than the
+ * second limit is sorted at once, so that no later sort stops the member for long.
+ */
+export const sortedBlockMax = 256
+export const unsortedKeysMax: number = 16 * 1024
+
 /** A new leader takes over so many leases without a pause. */
 export const leaseStretchMax = 10_000
 

@@ -49,6 +49,7 @@ const held = "a lease does not end early"
 const delivered = [
   "a watch delivers each revision once, in order",
   "a watch misses no change",
+  "progress never overtakes a change",
   "a watch delivers what was written"
 ]
 
@@ -535,6 +536,21 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "if (watch.next > 0 && !except.has(id))"
   },
   {
+    name: "watches: answer a request for progress before the changes that wait",
+    breaks: delivered,
+    file: "libs/kv/src/watch/WatchQueue.ts",
+    find: "    this.items.push(news)\n",
+    replace:
+      "    this.items.splice(news._tag === \"RequestedProgress\" ? this.items.findLastIndex(({ _tag }) => _tag !== \"Revision\") + 1 : Infinity, 0, news)\n"
+  },
+  {
+    name: "watches: answer a request for progress without asking the leader",
+    breaks: ["requested progress covers every acknowledged write"],
+    file: "libs/server/src/native/WatchGateway.ts",
+    find: "stream.requestProgress()",
+    replace: "stream.requestProgress({ stale: true })"
+  },
+  {
     name: "watches: leave out a change after a reconnect",
     breaks: delivered,
     file: "libs/client/src/watch/OpenWatch.ts",
@@ -678,5 +694,12 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/kv/src/service/StoreHash.ts",
     find: "const details = { revision: hashedRevision }",
     replace: "const details = { revision: 0 }"
+  },
+  {
+    name: "leases: take a high id for one of the store's own",
+    breaks: [held],
+    file: "libs/kv/src/lease/LeaseTable.ts",
+    find: "typeof id === \"bigint\" || id < firstTimed",
+    replace: "id < firstTimed"
   }
 ]

@@ -30,6 +30,7 @@ const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBa
   leases: { options },
   allLeases: { options },
   watch: { options: Is.optional(Is.watched) },
+  requestProgress: { options },
   follow: { range: Is.watched },
   compact: { revision: Is.nullable(Is.number), options },
   members: { options },

@@ -43,70 +43,81 @@ const rangeOf = ({ from, key, prefix, to }: Watched) =>
 
 export const make: (
   needs: Needs
-) => Effect.Effect<Pick<Service, "watch" | "follow">, never, Scope.Scope> = Effect.fnUntraced(function*(
-  { endpoint, endpoints, greeter, nowUnsafe, read, timeoutOf }
-) {
-  const watches = yield* Watches.make(endpoints, endpoint, greeter, nowUnsafe)
+) => Effect.Effect<Pick<Service, "watch" | "follow" | "requestProgress">, never, Scope.Scope> = Effect.fnUntraced(
+  function*(
+    { endpoint, endpoints, greeter, nowUnsafe, read, timeoutOf }
+  ) {
+    const watches = yield* Watches.make(endpoints, endpoint, greeter, nowUnsafe)
 
-  const open = Effect.fnUntraced(function*(options: WatchOptions) {
-    const { afterRevision, maxSilence = Infinity, only, withPrevious = false } = options
-    const timeoutMillis = timeoutOf(options)
-    if (!isTimeout(timeoutMillis)) return yield* invalidTimeout(timeoutMillis)
-    if (afterRevision !== undefined && !isCount(afterRevision, Number.MAX_SAFE_INTEGER - 1)) {
-      return yield* invalid(revisionFault(afterRevision))
-    }
-    const range = yield* rangeOf(options)
-    // The end of a prefix of the longest keys has the same length. A longer frame would close the connection of all.
-    const longest = Math.max(range.key.length, range.end.length)
-    if (longest > Limits.keyBytesMax + 1) {
-      return yield* invalid(`the key has ${longest} bytes, at most ${Limits.keyBytesMax} are allowed`)
-    }
-    const request = {
-      ...range,
-      from: afterRevision === undefined ? 0 : afterRevision + 1,
-      previous: withPrevious,
-      puts: only !== "deletes",
-      deletes: only !== "puts"
-    }
-    return yield* watches.open(request, { timeoutMillis, silenceMillisMax: millisOf(maxSilence) })
-  })
-
-  const watch: Service["watch"] = (options = {}) =>
-    Stream.unwrap(Effect.map(open(options), ({ take }) => Stream.fromPull(Effect.succeed(take))))
-
-  /** Reads the keys and follows them, until the next changes are compacted. */
-  const followOnce = Effect.fnUntraced(function*(options: FollowOptions) {
-    const { end, key } = yield* rangeOf(options)
-    const range = end.length === 0 ? { from: key, to: KeyBounds.successor(key) } : KeyBounds.isZero(end)
-      ? { from: key }
-      : { from: key, to: end }
-    let keys = new Map<string, Operation.KeyValue>()
-    let revision = 0
-    yield* Stream.runForEach(read(range, options), (page) =>
-      Effect.sync(() => {
-        // The first page decides about the revision of all.
-        if (revision === 0) revision = page.revision
-        for (const kv of page.kvs) keys.set(KeyText.of(kv.key), copy(kv))
-      }))
-    const { take } = yield* open({ ...options, afterRevision: revision })
-    const pull = Effect.map(take, (revisions): NonEmptyReadonlyArray<ReadonlyMap<string, Operation.KeyValue>> => {
-      keys = after(keys, revisions)
-      return [keys]
+    const open = Effect.fnUntraced(function*(options: WatchOptions) {
+      const { afterRevision, maxSilence = Infinity, only, withPrevious = false, withProgress = false } = options
+      const timeoutMillis = timeoutOf(options)
+      if (!isTimeout(timeoutMillis)) return yield* invalidTimeout(timeoutMillis)
+      if (afterRevision !== undefined && !isCount(afterRevision, Number.MAX_SAFE_INTEGER - 1)) {
+        return yield* invalid(revisionFault(afterRevision))
+      }
+      const range = yield* rangeOf(options)
+      // The end of a prefix of the longest keys has the same length. A longer frame would close the connection of all.
+      const longest = Math.max(range.key.length, range.end.length)
+      if (longest > Limits.keyBytesMax + 1) {
+        return yield* invalid(`the key has ${longest} bytes, at most ${Limits.keyBytesMax} are allowed`)
+      }
+      const request = {
+        ...range,
+        from: afterRevision === undefined ? 0 : afterRevision + 1,
+        previous: withPrevious,
+        puts: only !== "deletes",
+        deletes: only !== "puts",
+        withProgress
+      }
+      return yield* watches.open(request, { timeoutMillis, silenceMillisMax: millisOf(maxSilence) })
     })
-    return Stream.concat(
-      Stream.succeed<ReadonlyMap<string, Operation.KeyValue>>(keys),
-      Stream.fromPull(Effect.succeed(pull))
-    )
-  })
 
-  const follow: Service["follow"] = (options) =>
-    Stream.catch(
-      Stream.unwrap(followOnce(options)),
-      (error) => error._tag === "Compacted" || error.detail === "Compacted" ? follow(options) : Stream.fail(error)
-    )
+    const watch: Service["watch"] = (options = {}) =>
+      Stream.unwrap(Effect.map(open(options), ({ take }) => Stream.fromPull(Effect.succeed(take))))
 
-  return { watch, follow }
-})
+    /** Reads the keys and follows them, until the next changes are compacted. */
+    const followOnce = Effect.fnUntraced(function*(options: FollowOptions) {
+      const { end, key } = yield* rangeOf(options)
+      const range = end.length === 0 ? { from: key, to: KeyBounds.successor(key) } : KeyBounds.isZero(end)
+        ? { from: key }
+        : { from: key, to: end }
+      let keys = new Map<string, Operation.KeyValue>()
+      let revision = 0
+      yield* Stream.runForEach(read(range, options), (page) =>
+        Effect.sync(() => {
+          // The first page decides about the revision of all.
+          if (revision === 0) revision = page.revision
+          for (const kv of page.kvs) {
+            keys.set(KeyText.of(kv.key), copy(kv))
+          }
+        }))
+      const { take } = yield* open({ ...options, afterRevision: revision })
+      const pull = Effect.map(take, (revisions): NonEmptyReadonlyArray<ReadonlyMap<string, Operation.KeyValue>> => {
+        keys = after(keys, revisions)
+        return [keys]
+      })
+      return Stream.concat(
+        Stream.succeed<ReadonlyMap<string, Operation.KeyValue>>(keys),
+        Stream.fromPull(Effect.succeed(pull))
+      )
+    })
+
+    const follow: Service["follow"] = (options) =>
+      Stream.catch(
+        Stream.unwrap(followOnce(options)),
+        (error) => error._tag === "Compacted" || error.detail === "Compacted" ? follow(options) : Stream.fail(error)
+      )
+
+    const requestProgress: Service["requestProgress"] = (options) =>
+      Effect.suspend(() => {
+        const timeoutMillis = timeoutOf(options)
+        return isTimeout(timeoutMillis) ? watches.requestProgress(timeoutMillis) : invalidTimeout(timeoutMillis)
+      })
+
+    return { watch, follow, requestProgress }
+  }
+)
 
 /** Otherwise a small key would keep the whole received frame in memory. */
 const copy = (

@@ -135,6 +135,7 @@ export const make = (
     leases: (options) => call(client.leases(options), options),
     allLeases: (options) => call(client.allLeases(options), options),
     watch: (options) => endless(client.watch(options), options),
+    requestProgress: (options) => call(client.requestProgress(options), options),
     follow: (range) => endless(client.follow(range), range),
     ...Held.make(client, scope, closed),
     leader: (name, options) => call(withClient(Election.leader(name)), options),

@@ -35,6 +35,11 @@ export interface WatchOptions extends Watched {
   readonly afterRevision?: number | undefined
   /** Also deliver each key as it was before the change. */
   readonly withPrevious?: boolean | undefined
+  /**
+   * Also deliver revisions with empty `changes`: the watch has delivered everything up to them. One comes each second if
+   * the store has changed, and at once after `requestProgress`. A watch from now on begins with one.
+   */
+  readonly withProgress?: boolean | undefined
   readonly only?: "puts" | "deletes" | undefined
   /** How long the watch may take to begin. After that it has no deadline. Default: the `timeout` of the client. */
   readonly timeout?: CallOptions["timeout"]
@@ -61,7 +66,7 @@ export interface Delete {
 /** A changed key. Keys and values are bytes, and views of the received frame: copy what you keep for long. */
 export type Change = Put | Delete
 
-/** All changes of one revision. */
+/** All changes of one revision. They are empty only with `withProgress`. */
 export interface Changes {
   readonly revision: number
   readonly changes: ReadonlyArray<Change>

@@ -8,7 +8,8 @@
 import { Operation } from "@dkv/protocol"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 import * as Command from "../command/Command.ts"
-import { getUint64, toText } from "../format/Bytes.ts"
+import { toText } from "../format/Bytes.ts"
+import * as LeaseId from "../format/LeaseId.ts"
 import { boundsOf, isEmpty, type Range } from "../format/KeyRange.ts"
 import type { Summary } from "../keyindex/IndexPage.ts"
 import type { KeyIndex } from "../keyindex/KeyIndex.ts"
@@ -62,7 +63,7 @@ export class BatchPlanner {
 
   private shareOfCommand(data: Uint8Array, index: number | undefined): number {
     if (data[0] === Command.tag.delete) return this.shareOfStep(deleteIn(data))
-    if (data[0] === Command.tag.expire) return this.shareOfStep({ _tag: "Revoke", id: getUint64(data, 9) })
+    if (data[0] === Command.tag.expire) return this.shareOfStep({ _tag: "Revoke", id: LeaseId.getMarked(data, 9) })
     const transaction = Command.transactionOf(data)
     if (transaction === undefined) return 0
     if (index !== undefined) this.decoded.set(index, transaction)

@@ -5,11 +5,10 @@
 import type { Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import * as Checks from "./Checks.ts"
-import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { Invalid } from "../Types.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
-import type { Range } from "../format/KeyRange.ts"
+import { boundsOf, type Range } from "../format/KeyRange.ts"
 
 const refuse = (message: string): Invalid => ({ _tag: "Invalid", reason: "TransactionInvalid", message })
 
@@ -87,7 +86,7 @@ const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined =>
   const puts = new Set<string>()
   // As in etcd, a delete without an upper bound does not count. The order of the operations then matters.
   const deletes = steps.flatMap((step) =>
-    step._tag === "Delete" && !Layout.isUnbounded(step.end) ? [KeyScan.boundsOf(step)] : []
+    step._tag === "Delete" && !Layout.isUnbounded(step.end) ? [boundsOf(step)] : []
   )
   const isTaken = (key: string) => puts.has(key) || deletes.some(({ from, to }) => key >= from && key < to)
   for (const step of steps) {

@@ -2,7 +2,7 @@
 import type { Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import type { LeaseId } from "../format/LeaseId.ts"
-import * as KeyScan from "../mvcc/KeyScan.ts"
+import { boundsOf } from "../format/KeyRange.ts"
 
 /** The single keys that the transaction may use. Their rows have to be in memory before it runs. */
 export const keysOf = (transaction: Operation.Transaction): ReadonlyArray<string> => {
@@ -33,7 +33,7 @@ export const rowsIn = ({ conditions, failure, success }: Operation.Transaction, 
   let rows = 0
   const add = (range: { readonly key: Uint8Array; readonly end: Uint8Array }): void => {
     if (range.end.length === 0) return
-    const { from, to } = KeyScan.boundsOf(range)
+    const { from, to } = boundsOf(range)
     rows += small.range(from, to) ?? Infinity
   }
   for (const condition of conditions) add(condition)

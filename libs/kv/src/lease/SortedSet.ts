@@ -5,12 +5,7 @@
  * A hash set costs less, so a small one is sorted only when its order is first needed.
  */
 import { Array as Arr } from "effect"
-
-/** A block that gets more values is divided. */
-const blockSizeMax = 256
-
-/** A set that gets more values is sorted at once, so that no later sort stops the member for long. */
-const unsortedSizeMax = 2 ** 14
+import * as Limits from "../Limits.ts"
 
 export class SortedSet<A extends string | number | bigint> {
   /** The values until they are sorted. */
@@ -31,7 +26,7 @@ export class SortedSet<A extends string | number | bigint> {
 
   add(value: A): void {
     if (this.unsorted !== undefined) {
-      if (this.unsorted.add(value).size > unsortedSizeMax) this.sort()
+      if (this.unsorted.add(value).size > Limits.unsortedKeysMax) this.sort()
       return
     }
     const at = this.blockOf(value)
@@ -42,8 +37,8 @@ export class SortedSet<A extends string | number | bigint> {
       if (block[position] === value) return
       if (position === block.length) block.push(value)
       else block.splice(position, 0, value)
-      if (block.length > blockSizeMax) {
-        this.blocks.splice(at, 1, block.slice(0, blockSizeMax / 2), block.slice(blockSizeMax / 2))
+      if (block.length > Limits.sortedBlockMax) {
+        this.blocks.splice(at, 1, block.slice(0, Limits.sortedBlockMax / 2), block.slice(Limits.sortedBlockMax / 2))
       }
     }
     this.sortedSize++
@@ -87,7 +82,7 @@ export class SortedSet<A extends string | number | bigint> {
     const values = [...this.unsorted].sort((one, other) => one < other ? -1 : 1)
     this.unsorted = undefined
     this.sortedSize = values.length
-    this.blocks = Arr.chunksOf(values, blockSizeMax / 2)
+    this.blocks = Arr.chunksOf(values, Limits.sortedBlockMax / 2)
   }
 
   /** The first block that ends with `value` or above it, or else the last one. */

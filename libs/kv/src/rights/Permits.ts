@@ -8,23 +8,22 @@
 import { LeaseId, type Operation } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import * as Command from "../command/Command.ts"
-import * as KeyScan from "../mvcc/KeyScan.ts"
 import type { RangeOp, WriteOp } from "../Types.ts"
 import * as Layout from "../format/Layout.ts"
 import type { LeaseDraft } from "../lease/LeaseTable.ts"
 import type { SortedSet } from "../lease/SortedSet.ts"
 import type { Rights } from "../users/Rights.ts"
-import { endOfKeys, type Range } from "../format/KeyRange.ts"
+import { boundsOf, endOfKeys, type Range } from "../format/KeyRange.ts"
 
 /** The keys of a lease. Undefined if there is no such lease. */
 export type KeysOf = (lease: LeaseId.LeaseId) => SortedSet<string> | undefined
 
-export const range = (rights: Rights, op: Pick<RangeOp, "key" | "end">): boolean => rights.mayRead(KeyScan.boundsOf(op))
+export const range = (rights: Rights, op: Pick<RangeOp, "key" | "end">): boolean => rights.mayRead(boundsOf(op))
 
 const noEnd = new Uint8Array(0)
 
 export const write = (rights: Rights, op: WriteOp): boolean => {
-  const bounds = KeyScan.boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
+  const bounds = boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
   // A comparison that fails returns the present key.
   const reads = op._tag === "CompareAndSwap" || op._tag === "CompareAndDelete"
   return rights.mayWrite(bounds) && (!reads || rights.mayRead(bounds))
@@ -61,7 +60,7 @@ const allows = (
         if (!write(rights, op)) return false
         // The key would end with those of others, or keep them.
         if (op._tag === "Put" && op.lease !== undefined && !mayUse(op.lease)) return false
-        const bounds = KeyScan.boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
+        const bounds = boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
         return op.previous !== true || rights.mayRead(bounds)
       }
     }

@@ -124,6 +124,7 @@ const noting = (
     begin: (watch) => stream.begin(watch),
     end: (id) => stream.end(id),
     close: () => stream.close(),
+    requestProgress: stream.requestProgress?.bind(stream),
     denialsHold: () => stream.denialsHold?.() ?? true,
     next: Effect.tapError(stream.next, noteDamage)
   }

@@ -54,6 +54,8 @@ export const names = [
   "a watch delivers each revision once, in order",
   "a watch misses no change",
   "a watch delivers what was written",
+  "progress never overtakes a change",
+  "requested progress covers every acknowledged write",
   "a watch ends only after a compaction",
   "a write that is refused has no effect",
   "a user who has the right is never denied",

@@ -1,6 +1,6 @@
 /**
  * Clients that change keys and watch them in a simulated cluster, while others compact the history. Each watch must get
- * every change once, in order, and go on after its client was restarted.
+ * every change once, in order, and go on after its client was restarted. Progress must never come before a change.
  */
 import { Transaction } from "@dkv/client"
 import type { ClientError } from "@dkv/client"
@@ -10,7 +10,7 @@ import { againMillis, ClientLoad } from "./ClientLoad.ts"
 import type { Options } from "./Options.ts"
 import type { SimClient } from "./SimClient.ts"
 import type { SimCluster } from "./SimCluster.ts"
-import { Delivered, Watcher } from "./Watcher.ts"
+import { checkRequested, Delivered, Watcher } from "./Watcher.ts"
 
 /** One seed in 10 is such a run. */
 const share = 10
@@ -42,7 +42,7 @@ export class WatchLoad extends ClientLoad {
     this.watchers = Array.from({ length: watchers }, (_, at) =>
       new Watcher(
         `w${at}`,
-        { prefix: prng.pick(prefixes), withPrevious: prng.chance(0.3) },
+        { prefix: prng.pick(prefixes), withPrevious: prng.chance(0.3), withProgress: prng.chance(0.5) },
         this.delivered,
         cluster.watch.rules
       ))
@@ -50,6 +50,7 @@ export class WatchLoad extends ClientLoad {
       cluster.world.after(prng.between(0, options.millis / 2), () => this.watch(watcher, this.some()))
     }
     for (let writer = 0; writer < 4; writer++) cluster.world.after(prng.between(0, 100), () => this.write())
+    for (let caller = 0; caller < 2; caller++) this.keepRequesting()
   }
 
   get probed(): boolean {
@@ -100,6 +101,7 @@ export class WatchLoad extends ClientLoad {
       service.watch({
         prefix: watcher.prefix,
         withPrevious: watcher.withPrevious,
+        withProgress: watcher.withProgress,
         ...after === undefined ? {} : { afterRevision: after }
       }).pipe(
         Stream.takeUntil((event) => {
@@ -115,6 +117,24 @@ export class WatchLoad extends ClientLoad {
       if (error?._tag === "Compacted") watcher.compacted()
       this.cluster.world.after(this.prng.between(0, againMillis), () => this.watch(watcher, this.some()))
     }, "rare")
+    // The new watch has to catch up, and the answer has to wait for that.
+    if (!this.isProbing && this.prng.chance(0.5)) this.requestProgress(client, () => {})
+  }
+
+  private requestProgress(client: SimClient, done: () => void): void {
+    const { known } = this
+    this.call(client, "progress", (service) => service.requestProgress({ timeoutMillis }), (exit) => {
+      if (exit !== undefined && Exit.isSuccess(exit)) {
+        checkRequested(this.cluster.watch.rules, client.name, { known, revision: exit.value })
+      }
+      done()
+    }, "rare")
+  }
+
+  private keepRequesting(): void {
+    this.cluster.world.after(this.prng.between(0, againMillis), () => {
+      if (!this.isProbing) this.requestProgress(this.some(), () => this.keepRequesting())
+    })
   }
 
   /** The revision after which a new watch begins. Undefined: from now on. */

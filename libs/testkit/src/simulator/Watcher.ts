@@ -52,6 +52,18 @@ export class Delivered {
   }
 }
 
+/** A request for progress has returned `revision`. A client had seen `known` before the request. */
+export const checkRequested = (
+  rules: Rules,
+  name: string,
+  { known, revision }: { readonly known: number; readonly revision: number }
+): void =>
+  rules.check(
+    "requested progress covers every acknowledged write",
+    revision >= known,
+    () => `${name} got revision ${revision}, but the store had ${known} before the call`
+  )
+
 interface Last {
   readonly revision: number
   /** 0 after a delete. */
@@ -64,6 +76,7 @@ export class Watcher {
   after: number | undefined
   readonly prefix: string
   readonly withPrevious: boolean
+  readonly withProgress: boolean
   readonly name: string
   private readonly delivered: Delivered
   private readonly rules: Rules
@@ -71,13 +84,14 @@ export class Watcher {
 
   constructor(
     name: string,
-    options: { readonly prefix: string; readonly withPrevious: boolean },
+    options: { readonly prefix: string; readonly withPrevious: boolean; readonly withProgress: boolean },
     delivered: Delivered,
     rules: Rules
   ) {
     this.name = name
     this.prefix = options.prefix
     this.withPrevious = options.withPrevious
+    this.withProgress = options.withProgress
     this.delivered = delivered
     this.rules = rules
   }
@@ -86,6 +100,7 @@ export class Watcher {
 
   receive(event: Watch.Changes): void {
     const { changes, revision } = event
+    if (changes.length === 0) return this.progress(revision)
     const { after = 0, delivered, name, rules } = this
     rules.check(
       "a watch delivers each revision once, in order",
@@ -105,6 +120,22 @@ export class Watcher {
       () => `${name}, revision ${revision}: ${fault}`
     )
     for (const change of changes) this.follow(change, revision)
+    this.after = revision
+  }
+
+  private progress(revision: number): void {
+    const { after, delivered, name, rules } = this
+    rules.check(
+      "a watch delivers each revision once, in order",
+      revision > (after ?? 0),
+      () => `${name} got progress to revision ${revision} after ${after}`
+    )
+    const missed = after === undefined ? [] : delivered.missedBetween(after, revision + 1, this.isWatched)
+    rules.check(
+      "progress never overtakes a change",
+      missed.length === 0,
+      () => `${name} got progress to revision ${revision} after ${after}, but not the changes of ${missed.join()}`
+    )
     this.after = revision
   }
 

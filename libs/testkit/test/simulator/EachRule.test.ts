@@ -13,7 +13,7 @@ import { MaintenanceLoad } from "../../src/simulator/MaintenanceLoad.ts"
 import { Holders } from "../../src/simulator/Holders.ts"
 import { DkvRun, Options, Prng, Rules, SimCluster, Stack, World } from "../../src/simulator/index.ts"
 import type { SimClient, SimMember } from "../../src/simulator/index.ts"
-import { Delivered, Watcher } from "../../src/simulator/Watcher.ts"
+import { checkRequested, Delivered, Watcher } from "../../src/simulator/Watcher.ts"
 import { counter, load } from "../examples/Counter.ts"
 import { a, b, c, d, empty, entries, entry, make, of, reform } from "./Parts.ts"
 
@@ -161,7 +161,7 @@ const watching =
   () => {
     const rules = new Rules.Rules()
     const delivered = new Delivered()
-    const watcher = new Watcher("w", { prefix: "", withPrevious: false }, delivered, rules)
+    const watcher = new Watcher("w", { prefix: "", withPrevious: false, withProgress: true }, delivered, rules)
     happen((revision, change) => watcher.receive({ revision, changes: [change] }), delivered, watcher)
     return rules.violation
   }
@@ -343,6 +343,16 @@ const cases: { readonly [Rule in Rules.Rule]: Case } = {
     delivered.wrote(3, new Map([["k", "other"]]))
     receive(3, put("k", 1))
   }),
+  "progress never overtakes a change": watching((receive, delivered, watcher) => {
+    receive(3, put("k", 1))
+    delivered.wrote(4, new Map([["k", "v"]]))
+    watcher.receive({ revision: 4, changes: [] })
+  }),
+  "requested progress covers every acknowledged write": () => {
+    const rules = new Rules.Rules()
+    checkRequested(rules, "c", { known: 4, revision: 3 })
+    return rules.violation
+  },
   "a watch ends only after a compaction": watching((receive, _, watcher) => {
     receive(3, put("k", 1))
     watcher.compacted()
