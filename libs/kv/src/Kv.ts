@@ -2,11 +2,9 @@
  * The key-value service of one member, which gateways call. Writes go through raft as one group. Reads use the local
  * state machine, after a read barrier unless the caller accepts stale data.
  */
-import { Monotonic } from "@dkv/protocol"
-import { RaftError, RaftNode, type Session, type StateMachine } from "@dkv/raft"
+import { RaftError, RaftNode, type Session } from "@dkv/raft"
 import { Effect, Layer, Stream } from "effect"
 import * as Access from "./users/Access.ts"
-import type { Caller } from "./users/Access.ts"
 import * as AccountCalls from "./service/AccountCalls.ts"
 import * as AlarmCalls from "./service/AlarmCalls.ts"
 import * as AutoCompaction from "./service/AutoCompaction.ts"
@@ -20,13 +18,15 @@ import * as LeaseKeeper from "./expiry/LeaseKeeper.ts"
 import * as Limits from "./Limits.ts"
 import * as Permits from "./rights/Permits.ts"
 import { type AccessSource, gatedOperations, noAccess, propose, watchLeader, writes } from "./propose/Proposals.ts"
-import { merge, sift } from "./propose/Sift.ts"
+import * as Reads from "./service/Reads.ts"
+import { aroundLog, type Transact } from "./service/ReadOnlyTransactions.ts"
+import * as TransactionChecks from "./command/TransactionChecks.ts"
 import * as SizeCompaction from "./service/SizeCompaction.ts"
 import * as Space from "./format/Space.ts"
 import * as SpaceCount from "./service/SpaceCount.ts"
 import * as StoreHash from "./service/StoreHash.ts"
 import * as TransactionKeys from "./command/TransactionKeys.ts"
-import type { WriteOp, RangeOp, RangeResult } from "./Types.ts"
+import type { RangeOp, WriteOp } from "./Types.ts"
 import * as UsersOnly from "./service/UsersOnly.ts"
 import * as WatchService from "./service/WatchService.ts"
 
@@ -36,9 +36,6 @@ export type * from "./Types.ts"
 /** From this cluster level on, a transaction may have `answerBytesMax`. */
 export const answerLimitsLevel: number = Features.levels.answerLimits
 
-const stopped = (error: StateMachine.StateMachineError): RaftError =>
-  new RaftError({ reason: "Stopped", message: `this member cannot read its state: ${error.message}` })
-
 const make = Effect.gen(function*() {
   const raft = yield* RaftNode.RaftNode
   const reader = yield* KvReader
@@ -47,63 +44,18 @@ const make = Effect.gen(function*() {
   const access = () => reader.access?.() ?? Access.initial
   const accessSource: AccessSource = { access, keysOf: (id) => reader.leases?.()?.get(id)?.keys }
 
-  const readState = (ops: ReadonlyArray<RangeOp>, answerBytesMax: number | undefined) =>
-    Effect.mapError(reader.read(ops, answerBytesMax), stopped)
-
-  /** Reads from the present state what the caller may read. `isConfirmed`: this member has the present rights. */
-  const readLocally = (
-    ops: ReadonlyArray<RangeOp>,
-    caller: Caller,
-    answerBytesMax: number | undefined,
-    isConfirmed: boolean
-  ): Effect.Effect<ReadonlyArray<RangeResult>, RaftError> =>
-    Effect.suspend(() => {
-      if (caller === undefined) return readState(ops, answerBytesMax)
-      const present = access()
-      const rights = present.isEnabled ? Access.rightsOf(present, caller) : undefined
-      const { accepted, results } = sift<RangeOp, RangeResult>(
-        ops,
-        (op) =>
-          rights === undefined || Permits.range(rights, op)
-            ? undefined
-            : Denial.of(present, caller, Denial.deed(op, true))
-      )
-      const denial = isConfirmed || accepted.length === ops.length ? undefined : results.find(Denial.is)
-      if (denial !== undefined) {
-        return Effect.andThen(
-          Denial.confirm(raft, caller, denial.message),
-          readLocally(ops, caller, answerBytesMax, true)
-        )
-      }
-      if (accepted.length === 0) return Effect.succeed(results)
-      return Effect.flatMap(readState(accepted, answerBytesMax), (answers) => {
-        const { isEnabled, revision } = access()
-        // A snapshot may have come meanwhile, with other data and other rights.
-        return isEnabled === present.isEnabled && revision === present.revision
-          ? Effect.succeed(merge(results, answers, (answer) => answer))
-          : readLocally(ops, caller, answerBytesMax, isConfirmed)
-      })
-    })
-
-  const read: Kv["Service"]["read"] = (ops, { answerBytesMax, caller, consistency, timeline, timeoutMillis }) =>
-    Effect.suspend(() => {
-      const { accepted, results } = sift<RangeOp, RangeResult>(ops, Checks.range)
-      if (accepted.length === 0) return Effect.succeed(results)
-      const isConfirmed = consistency === "linearizable" && caller !== Access.unchecked
-      const local = Effect.suspend(() => {
-        timeline?.enter("read")
-        const answers = readLocally(accepted, caller, answerBytesMax, isConfirmed)
-        return Effect.map(answers, (all) => merge(results, all, (answer) => answer))
-      })
-      if (consistency !== "stale") timeline?.enter("barrier")
-      const barrier = consistency === "stale" ? Effect.void : raft.readBarrier({
-        timeoutMillis,
-        maxStalenessMillis: consistency === "linearizable" ? 0 : consistency.maxStalenessMillis
-      })
-      if (accepted.some(isScan)) return inTime(barrier, local, timeoutMillis)
-      const inOrder = Effect.andThen(barrier, local)
-      return consistency === "stale" ? inOrder : loading(reader, accepted, singleKey, inOrder)
-    })
+  const read = Reads.make(raft, access, {
+    check: Checks.range,
+    isPermitted: Permits.range,
+    isScan: (op: RangeOp) => op.end.length > 0,
+    read: reader.read
+  })
+  const readOnly = reader.transact && Reads.make(raft, access, {
+    check: TransactionChecks.check,
+    isPermitted: (rights, op) => Permits.transaction(rights, op, accessSource.keysOf),
+    isScan: () => true,
+    read: reader.transact
+  })
 
   const isLed = yield* watchLeader(raft)
   const { change, compactTo, operations, send, setAlarm } = gatedOperations(raft, isLed, accessSource)
@@ -145,17 +97,22 @@ const make = Effect.gen(function*() {
     options.session === undefined || options.caller === undefined || (isCurrent && !access().isEnabled)
       ? effect
       : Effect.andThen(ownSession(options), effect)
+  const transact: Transact = (ops, options) =>
+    loading(reader, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options)))
   const { backup, history, leases, space } = reader
   const watches = yield* WatchService.make(raft, reader)
   const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases, reader.access)
   return Kv.of({
     ...operations,
     write: (ops, options) => loading(reader, ops, singleKey, checking(options, write(ops, options))),
-    transact: (ops, options) =>
-      loading(reader, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options))),
+    transact: readOnly === undefined ? transact : aroundLog(transact, readOnly),
     ...history === undefined ? {} : { history },
     ...space === undefined ? {} : { space: Effect.map(space, sizeOf), alarms: AlarmCalls.make(raft, space, setAlarm) },
-    hash: StoreHash.make(raft, reader, (range) => Effect.map(readState([range], undefined), ([result]) => result!)),
+    hash: StoreHash.make(
+      raft,
+      reader,
+      (range) => Effect.mapBoth(reader.read([range]), { onFailure: Reads.stopped, onSuccess: ([result]) => result! })
+    ),
     ...keeper === undefined ? {} : { leases: keeper },
     ...watches === undefined ? {} : { watches },
     ...reader.access === undefined ? {} : { accounts: AccountCalls.make(raft, reader.access, change) },
@@ -163,10 +120,11 @@ const make = Effect.gen(function*() {
       backup: (about, { stale, timeoutMillis }) =>
         Stream.unwrap(Effect.as(
           stale === true ? Effect.void : raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }),
-          Stream.mapError(backup(about), stopped)
+          Stream.mapError(backup(about), Reads.stopped)
         ))
     },
-    read
+    read: (ops, options) =>
+      options.consistency === "stale" ? read(ops, options) : loading(reader, ops, singleKey, read(ops, options))
   })
 })
 
@@ -190,29 +148,6 @@ const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>
 const sizeOf = (space: Space.Space) => ({
   bytes: space.isCounted ? Space.used(space) : undefined,
   bytesMax: space.bytesMax
-})
-
-/** Single keys are looked up. A range is scanned, with all tombstones in it. */
-const isScan = (op: RangeOp): boolean => op.end.length > 0
-
-/** Runs `local` with the time that `barrier` leaves. */
-const inTime = Effect.fnUntraced(function*<A, B>(
-  barrier: Effect.Effect<B, RaftError>,
-  local: Effect.Effect<A, RaftError>,
-  timeoutMillis: number
-) {
-  const now = yield* Monotonic.reader
-  const deadline = now() + timeoutMillis
-  yield* barrier
-  return yield* Effect.timeoutOrElse(local, {
-    duration: Math.max(1, Math.ceil(deadline - now())),
-    orElse: () => Effect.fail(tooLate)
-  })
-})
-
-const tooLate = new RaftError({
-  reason: "Busy",
-  message: "the range could not be read before the timeout: use a longer timeout or a smaller range"
 })
 
 const withoutData = (what: string) => Effect.fail(new RaftError({ reason: "Witness", message: what }))

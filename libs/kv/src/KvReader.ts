@@ -6,7 +6,7 @@ import type { StateMachine } from "@dkv/raft"
 import { Context } from "effect"
 import type { Effect, Stream } from "effect"
 import type { Access, Caller } from "./users/Access.ts"
-import type { KeptHistory, RangeOp, RangeResult } from "./Types.ts"
+import type { KeptHistory, RangeOp, RangeResult, Transaction, TransactionResult } from "./Types.ts"
 import type { LeaseTable } from "./lease/LeaseTable.ts"
 import type { Space } from "./format/Space.ts"
 import type { StateWatchStream } from "./watch/Watches.ts"
@@ -20,6 +20,11 @@ export class KvReader extends Context.Service<KvReader, {
     ops: ReadonlyArray<RangeOp>,
     answerBytesMax?: number
   ) => Effect.Effect<ReadonlyArray<RangeResult>, StateMachine.StateMachineError>
+
+  /** Optional: the same for transactions that only read. Without it, they go through the log. */
+  readonly transact?: (
+    transactions: ReadonlyArray<Transaction>
+  ) => Effect.Effect<ReadonlyArray<TransactionResult>, StateMachine.StateMachineError>
 
   /**
    * Optional: begins to load what is stored under these keys, which a command or a read needs soon. A key has one

@@ -63,11 +63,15 @@ export class Kv extends Context.Service<Kv, {
 
   /**
    * As `write`, for transactions, each in one revision. Each is refused as `Unsupported` until the cluster has the
-   * level that it needs. Without this method a member has no transactions.
+   * level that it needs. Those that only read go around the log, with `consistency`; default `linearizable`.
+   * Without this method a member has no transactions.
    */
   readonly transact?: (
     transactions: ReadonlyArray<Transaction>,
-    options: { readonly timeoutMillis: number; readonly session?: Session.Stamp } & CallerOption & TimelineOption
+    options:
+      & { readonly timeoutMillis: number; readonly session?: Session.Stamp; readonly consistency?: Consistency }
+      & CallerOption
+      & TimelineOption
   ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
 
   /**

@@ -68,6 +68,10 @@ const make = Effect.fnUntraced(function*(options: Options) {
       counts.read(ops.length)
       return LocalRead.read(store, ops, answerBytesMax)
     },
+    transact: (transactions) => {
+      counts.read(transactions.length)
+      return LocalRead.transact(store, transactions)
+    },
     prefetch: Prefetch.make(store, scope),
     revision: Effect.sync(() => store.meta.revision),
     history: Effect.sync(() => ({ ...store.meta.history, compactedRevision: store.meta.compactedRevision })),

@@ -45,6 +45,9 @@ export const transactionPartsMax = 4096
  */
 export const transactionAnswerBytesMax = 4 * 1024 * 1024
 
+/** *Replicated.* The values that the puts of a transaction keep. With more, it is refused as `TransactionInvalid`. */
+export const keptBytesMax: number = 4 * 1024 * 1024
+
 /**
  * Rows that a delete of a range changes without a pause. Then the member does other waiting work, and the delete
  * continues. About 5 ms.

@@ -36,7 +36,8 @@ export const since = {
   accessParts: 3,
   outdatedLogins: 3,
   traces: 3,
-  wideLeases: 3
+  wideLeases: 3,
+  extendedTransactions: 3
 } as const
 
 export const magicBytes = 4

@@ -145,6 +145,18 @@ export type Step =
     readonly lease?: LeaseId | undefined
     /** Seconds, from 1. Not together with `lease`. */
     readonly ttl?: number | undefined
+    /** The key keeps its value, and `value` is empty. Refused as `KeyNotFound` if there is no such key. */
+    readonly keepValue?: boolean | undefined
+    /**
+     * The key keeps its lease, or the end of its time to live. Not together with `lease` or `ttl`. Without `increment`, it is
+     * refused as `KeyNotFound` if there is no such key.
+     */
+    readonly keepLease?: boolean | undefined
+    /**
+     * Adds this safe integer to the value, which is a decimal integer as text; `value` is empty. A missing key counts as 0.
+     * Refused as `NotANumber` if the value or the sum is no safe integer.
+     */
+    readonly increment?: number | undefined
   })
   | (Extract<Write, { readonly _tag: "Delete" }> & { readonly previous?: boolean | undefined })
   | Range
@@ -203,16 +215,31 @@ export const returnsKeys = (operation: Operation | Step): boolean =>
     ? operation.details?.countOnly !== true
     : "previous" in operation && operation.previous === true
 
-/** Whether a transaction has a wide id of a lease. It then needs version 3 of the client protocol, and cluster level 3. */
-export const hasWideLease = ({ conditions, failure, success }: Transaction): boolean =>
-  conditions.some(({ expected }) => isWide(expected)) || success.some(isOfWideLease) || failure.some(isOfWideLease)
+/**
+ * Whether a transaction needs version 3 of the client protocol, and cluster level 3: for a wide id of a lease, a put that
+ * depends on its key, or a read of an old revision.
+ */
+export const isExtended = ({ conditions, failure, success }: Transaction): boolean =>
+  conditions.some(({ expected }) => isWide(expected)) || success.some(isExtendedStep) || failure.some(isExtendedStep)
 
-const isOfWideLease = (step: Step): boolean =>
-  step._tag === "Transaction"
-    ? hasWideLease(step)
-    : step._tag === "Put"
-    ? isWide(step.lease)
-    : (step._tag === "Grant" || step._tag === "Revoke") && isWide(step.id)
+const isExtendedStep = (step: Step): boolean => {
+  switch (step._tag) {
+    case "Transaction":
+      return isExtended(step)
+    case "Put":
+      return isWide(step.lease) || step.keepValue === true || step.keepLease === true || step.increment !== undefined
+    case "Range":
+      return (step.details?.revision ?? 0) > 0
+    case "Delete":
+      return false
+    default:
+      return isWide(step.id)
+  }
+}
+
+/** Whether a transaction changes nothing, whatever its conditions find. Then it needs no entry in the log. */
+export const onlyReads = (step: Step): boolean =>
+  step._tag === "Transaction" ? step.success.every(onlyReads) && step.failure.every(onlyReads) : step._tag === "Range"
 
 /** Kinds of `Invalid`. The position in this list is sent over the network, so only append. */
 export const invalidReasons = [
@@ -232,7 +259,9 @@ export const invalidReasons = [
   "LeaseExists",
   "LeaseInvalid",
   "LeaseFull",
-  "PermissionDenied"
+  "PermissionDenied",
+  "KeyNotFound",
+  "NotANumber"
 ] as const
 export type InvalidReason = (typeof invalidReasons)[number]
 
@@ -298,10 +327,14 @@ export interface GrantResult {
   readonly ttlMillis: number
 }
 
-/** A revoked lease has the result of a delete. */
+/** A revoked lease has the result of a delete. `revision` is that of the store after the step. */
 export type StepResult =
   | GrantResult
-  | (PutResult & { readonly previous?: Option.Option<KeyValue> | undefined })
+  | (PutResult & {
+    readonly previous?: Option.Option<KeyValue> | undefined
+    /** The value after an increment. */
+    readonly sum?: number | undefined
+  })
   | (DeleteResult & { readonly previous?: ReadonlyArray<KeyValue> | undefined })
   | RangeResult
   | TransactionResult

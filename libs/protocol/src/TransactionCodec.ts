@@ -18,6 +18,8 @@
  * - 12 `Grant`: id u64, milliseconds u64
  * - 13 `Revoke`: id u64
  * - 14, 15, 16: as 10, 12 and 13, with a wide id (`LeaseId`) as i64
+ * - 17 a `Put` that depends on its key: flags u8 (1 keeps the value, 2 keeps the lease, 4 increment), the increment as i64 if
+ *   flagged, then the put with its own tag
  *
  * This is also a stored format: later versions add tags, and never change one.
  */
@@ -42,8 +44,13 @@ const tag = {
   revoke: 13,
   putWideLease: 14,
   grantWide: 15,
-  revokeWide: 16
+  revokeWide: 16,
+  dependentPut: 17
 }
+
+const putFlag = { keepValue: 1, keepLease: 2, increment: 4, all: 7 }
+
+type Put = Extract<Step, { readonly _tag: "Put" }>
 
 const targetWideLease = 128
 
@@ -64,7 +71,8 @@ const conditionBytes = ({ end, expected, key }: Condition): number =>
 const stepBytes = (step: Step): number => {
   switch (step._tag) {
     case "Put":
-      return 9 + step.key.length + step.value.length + (lastsOf(step) === undefined ? 0 : 9)
+      return 9 + step.key.length + step.value.length + (lastsOf(step) === undefined ? 0 : 9) +
+        (flagsOf(step) === 0 ? 0 : step.increment === undefined ? 2 : 10)
     case "Grant":
       return 17
     case "Revoke":
@@ -78,7 +86,11 @@ const stepBytes = (step: Step): number => {
   }
 }
 
-const lastsOf = ({ lease, ttl }: Extract<Step, { readonly _tag: "Put" }>): LeaseId | undefined => lease ?? ttl
+const lastsOf = ({ lease, ttl }: Put): LeaseId | undefined => lease ?? ttl
+
+const flagsOf = ({ increment, keepLease, keepValue }: Put): number =>
+  (keepValue === true ? putFlag.keepValue : 0) | (keepLease === true ? putFlag.keepLease : 0) |
+  (increment === undefined ? 0 : putFlag.increment)
 
 /** In place of the number of conditions. No valid transaction has so many. */
 const withAnswerLimit = 0xffff
@@ -112,6 +124,12 @@ const writeCondition = (writer: Bytes.Writer, { end, expected, key, relation, ta
 const writeStep = (writer: Bytes.Writer, step: Step): void => {
   switch (step._tag) {
     case "Put": {
+      const flags = flagsOf(step)
+      if (flags !== 0) {
+        writer.uint8(tag.dependentPut)
+        writer.uint8(flags)
+        if (step.increment !== undefined) writer.int64(BigInt(step.increment))
+      }
       const lasts = lastsOf(step)
       if (lasts === undefined) writer.uint8(step.previous === true ? tag.putPrevious : tag.put)
       else {
@@ -225,6 +243,8 @@ const readStep = (reader: Bytes.Reader, level: number): Step | undefined => {
         ...first === tag.putTtl ? { ttl: Number(lasts) } : { lease: lasts }
       }
     }
+    case tag.dependentPut:
+      return readDependentPut(reader, level)
     case tag.grant:
     case tag.grantWide:
       return { _tag: "Grant", id: readNumber(reader, first === tag.grantWide), ttlMillis: reader.uint64() }
@@ -233,6 +253,19 @@ const readStep = (reader: Bytes.Reader, level: number): Step | undefined => {
       return { _tag: "Revoke", id: readNumber(reader, first === tag.revokeWide) }
     default:
       return undefined
+  }
+}
+
+const readDependentPut = (reader: Bytes.Reader, level: number): Put | undefined => {
+  const flags = reader.uint8()
+  const increment = (flags & putFlag.increment) === 0 ? undefined : Number(reader.int64())
+  const isValid = flags > 0 && flags <= putFlag.all && Number.isSafeInteger(increment ?? 0)
+  const put = isValid && reader.bytes[reader.offset] !== tag.dependentPut ? readStep(reader, level) : undefined
+  return put?._tag !== "Put" ? undefined : {
+    ...put,
+    ...(flags & putFlag.keepValue) === 0 ? {} : { keepValue: true },
+    ...(flags & putFlag.keepLease) === 0 ? {} : { keepLease: true },
+    ...increment === undefined ? {} : { increment }
   }
 }
 

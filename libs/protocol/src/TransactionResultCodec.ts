@@ -9,8 +9,10 @@
  * - 6 `Put` without a previous key, 7 `Put` with the previous key: key-value
  * - 8 `Delete` with the previous keys: number of keys u32, key-values
  * - 9 `Grant`: milliseconds u64
+ * - 10 `Put` with an increment: the sum as i64, then the put with its own tag
  *
- * `KeyValueCodec` has the layout of a key-value. The revisions are those of the whole transaction.
+ * `KeyValueCodec` has the layout of a key-value. The revisions of the steps follow from the results: those
+ * before the first change have the revision before that of the transaction.
  */
 import { Option } from "effect"
 import type * as Bytes from "./Bytes.ts"
@@ -29,7 +31,7 @@ const innerBytes = ({ results }: TransactionResult): number => {
 const resultBytes = (result: StepResult): number => {
   switch (result._tag) {
     case "Put":
-      return 1 + (result.previous === undefined || Option.isNone(result.previous)
+      return (result.sum === undefined ? 1 : 10) + (result.previous === undefined || Option.isNone(result.previous)
         ? 0
         : KeyValueCodec.bytesOf(result.previous.value))
     case "Delete":
@@ -63,6 +65,10 @@ const writeInner = (writer: Bytes.Writer, { results, succeeded }: TransactionRes
 const writeResult = (writer: Bytes.Writer, result: StepResult): void => {
   switch (result._tag) {
     case "Put": {
+      if (result.sum !== undefined) {
+        writer.uint8(10)
+        writer.int64(BigInt(result.sum))
+      }
       if (result.previous === undefined) return writer.uint8(1)
       if (Option.isNone(result.previous)) return writer.uint8(6)
       writer.uint8(7)
@@ -94,7 +100,25 @@ const writeResult = (writer: Bytes.Writer, result: StepResult): void => {
 }
 
 /** Keys and values are views of the reader's bytes. Undefined if it is not valid. */
-export const read = (reader: Bytes.Reader): TransactionResult | undefined => readInner(reader, reader.uint64(), 1)
+export const read = (reader: Bytes.Reader): TransactionResult | undefined => {
+  const result = readInner(reader, reader.uint64(), 1)
+  if (result !== undefined && changes(result)) setBeforeChange(result.results, result.revision - 1)
+  return result
+}
+
+const changes = (result: StepResult): boolean =>
+  result._tag === "Transaction"
+    ? result.results.some(changes)
+    : result._tag === "Put" || (result._tag === "Delete" && result.deleted > 0)
+
+/** Gives the results before the first change their revision. */
+const setBeforeChange = (results: ReadonlyArray<StepResult>, revision: number): void => {
+  for (const result of results) {
+    if (result._tag === "Transaction") setBeforeChange(result.results, revision)
+    if (changes(result)) return
+    Object.assign(result, { revision })
+  }
+}
 
 const readInner = (reader: Bytes.Reader, revision: number, level: number): TransactionResult | undefined => {
   if (level > Limits.transactionLevelsMax) return undefined
@@ -132,6 +156,11 @@ const readResult = (reader: Bytes.Reader, revision: number, level: number): Step
       const deleted = reader.uint32()
       const previous = readKeyValues(reader, deleted)
       return previous && { _tag: "Delete", revision, deleted, previous }
+    }
+    case 10: {
+      const sum = Number(reader.int64())
+      const put = reader.bytes[reader.offset] === 10 ? undefined : readResult(reader, revision, level)
+      return put?._tag === "Put" ? { ...put, sum } : undefined
     }
     case 9:
       return { _tag: "Grant", revision, ttlMillis: reader.uint64() }

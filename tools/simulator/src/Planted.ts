@@ -474,7 +474,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "transactions: carry out the first path always",
     breaks: [answers],
-    file: "libs/kv/src/apply/TransactionRun.ts",
+    file: "libs/kv/src/apply/TransactionPlan.ts",
     find: "for (const step of succeeded ? transaction.success : transaction.failure) {",
     replace: "for (const step of (succeeded = true) ? transaction.success : transaction.failure) {"
   },
@@ -621,9 +621,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "compaction: let compacted revisions be read",
     breaks: [shown],
-    file: "libs/kv/src/read/RangeRead.ts",
-    find: "revision >= store.compactedRevision",
-    replace: "revision >= 0"
+    file: "libs/kv/src/command/Checks.ts",
+    find: "wanted >= compactedRevision",
+    replace: "wanted >= 0"
   },
   {
     name: "compaction: remove changes that can still be read",

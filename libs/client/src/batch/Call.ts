@@ -76,7 +76,9 @@ export class Call {
     this.answerBytes = operation._tag === "Transaction" ? BatchReply.answerBound(operation) : 0
     this.effort = operation._tag === "Range" ? BatchRequest.effortOf(operation) : undefined
     this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
-    if (operation._tag === "Transaction" && Operation.hasWideLease(operation)) this.version = Hello.since.wideLeases
+    if (operation._tag === "Transaction" && Operation.isExtended(operation)) {
+      this.version = Hello.since.extendedTransactions
+    }
     this.timeoutMillis = timeoutMillis
     this.deadline = deadline
     this.trace = CallSpan.begin(operation)

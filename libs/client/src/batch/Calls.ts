@@ -458,6 +458,8 @@ const holdsForAllAttempts: Readonly<Record<Operation.InvalidReason, boolean>> = 
   LeaseNotFound: true,
   LeaseExists: true,
   LeaseFull: true,
+  KeyNotFound: true,
+  NotANumber: true,
   Unsupported: false,
   PermissionDenied: false
 }

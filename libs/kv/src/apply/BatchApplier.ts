@@ -19,6 +19,7 @@ import * as Access from "../users/Access.ts"
 import * as AccessChange from "../users/AccessChange.ts"
 import type { Draft, DraftKey } from "./Draft.ts"
 import * as Removal from "./Removal.ts"
+import * as TransactionPlan from "./TransactionPlan.ts"
 import * as TransactionRun from "./TransactionRun.ts"
 
 /** Returns the transaction in the command at a log index. Undefined if it is malformed. */
@@ -74,7 +75,7 @@ export class BatchApplier {
       if (transaction === undefined) results[position] = Outcome.malformed
       else {
         this.setTransaction(position, transaction)
-        TransactionRun.prepare(draft, transaction)
+        TransactionPlan.prepare(draft, transaction)
       }
     } else if (LeaseCommand.is(data)) {
       if (!LeaseCommand.isValid(data)) results[position] = Outcome.malformed

@@ -83,8 +83,12 @@ export class BatchPlanner {
     if (step._tag === "Revoke") return (this.leases.get(step.id)?.keys.size ?? 0) / this.removalKeysMax
     if (step._tag === "Grant") return 0
     const returnsKeys = Operation.returnsKeys(step)
+    // The index does not have the sizes of old values.
+    if (returnsKeys && step._tag === "Range" && (step.details?.revision ?? 0) > 0) {
+      return Limits.transactionAnswerBytesMax / Limits.batchAnswerBytesMax
+    }
     if (!("end" in step) || step.end.length === 0) {
-      if (!returnsKeys) return 0
+      if (!returnsKeys && !("keepValue" in step)) return 0
       const page = this.index.pageOf(toText(step.key, 0, step.key.length))
       return Math.max(page.isLoaded ? page.largest : largestOfAll, this.largest) / Limits.batchAnswerBytesMax
     }

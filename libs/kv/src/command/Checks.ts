@@ -66,3 +66,19 @@ const details = ({
   revisionFault(revision) ?? revisionFault(minModRevision) ?? revisionFault(maxModRevision) ??
     revisionFault(minCreateRevision) ??
     revisionFault(maxCreateRevision)
+
+/** The newest revision of a store, and the oldest. */
+export interface Revisions {
+  readonly revision: number
+  readonly compactedRevision: number
+}
+
+/** Undefined if the store has this revision. */
+export const storedRevision = (wanted: number, { compactedRevision, revision }: Revisions): Invalid | undefined => {
+  if (wanted > revision) {
+    return refuse("FutureRevision", `there is no revision ${wanted} yet: the newest one is ${revision}`)
+  }
+  return wanted >= compactedRevision
+    ? undefined
+    : refuse("Compacted", `revision ${wanted} was compacted: the oldest that can be read is ${compactedRevision}`)
+}

@@ -11,7 +11,7 @@ export const levels = {
   users: 2,
   comparison: 2,
   largeRemovals: 3,
-  wideLeases: 3,
+  extendedTransactions: 3,
   answerLimits: 3,
   alarms: 3
 } as const

@@ -19,6 +19,9 @@
  *   large, 20 the store has reached its limit of space, 21 there is no such lease, 22 there is one with this id
  *   already, 23 a lease has too many keys, or there are too many leases, 24 the writer may not do this
  * - 25 a change of users or roles has no effect: position of the reason in `AccessDraft.refusals` u8
+ * - 26 a put needs a key that does not exist, 27 an increment has no number, 28 the values that the puts keep are too large,
+ *   29 a transaction reads a revision that the store does not have: that one, the newest and the compacted one u64 each
+ * - 30 a transaction has taken effect, but has no result
  * - 32 refused because of an alarm `NoSpace`, 33 because of an alarm `Corrupt`, 34 there are too many alarms
  *
  * A command about an alarm has the result 3 if it has changed something, and otherwise 4.
@@ -31,8 +34,9 @@ import { type CurrentRow, putValue } from "../format/CurrentRow.ts"
 import * as LeaseId from "../format/LeaseId.ts"
 import * as Space from "../format/Space.ts"
 import { type Refusal, refusals } from "../users/AccessDraft.ts"
-import type { CompactResult, FoundKey, Invalid, WriteResult } from "../Types.ts"
+import type { CompactResult, Failed, FoundKey, Invalid, WriteResult } from "../Types.ts"
 import * as Limits from "../Limits.ts"
+import * as Checks from "./Checks.ts"
 
 const tag = {
   put: 1,
@@ -54,6 +58,11 @@ const tag = {
   leaseFull: 23,
   denied: 24,
   accessRefused: 25,
+  keyNotFound: 26,
+  notANumber: 27,
+  keptTooLarge: 28,
+  noRevision: 29,
+  withoutResult: 30,
   spaceAlarm: 32,
   corruptAlarm: 33,
   alarmsFull: 34
@@ -125,6 +134,18 @@ export const leaseNotFound = Uint8Array.of(tag.leaseNotFound)
 export const leaseExists = Uint8Array.of(tag.leaseExists)
 export const leaseFull = Uint8Array.of(tag.leaseFull)
 
+export const keyNotFound: Uint8Array = Uint8Array.of(tag.keyNotFound)
+export const notANumber: Uint8Array = Uint8Array.of(tag.notANumber)
+export const keptTooLarge: Uint8Array = Uint8Array.of(tag.keptTooLarge)
+export const withoutResult: Uint8Array = Uint8Array.of(tag.withoutResult)
+
+export const noRevision = (wanted: number, { compactedRevision, revision }: Checks.Revisions): Uint8Array => {
+  const bytes = withRevision(tag.noRevision, wanted, 25)
+  putUint64(bytes, 9, revision)
+  putUint64(bytes, 17, compactedRevision)
+  return bytes
+}
+
 export const corruptAlarm = Uint8Array.of(tag.corruptAlarm)
 export const alarmsFull = Uint8Array.of(tag.alarmsFull)
 const spaceAlarm = Uint8Array.of(tag.spaceAlarm)
@@ -149,7 +170,7 @@ const invalid = (reason: Invalid["reason"], message: string): Invalid => ({ _tag
 
 const resultRangeTooLarge = invalid(
   "RangeTooLarge",
-  `the range has more than ${Limits.deleteKeysMax} keys: delete smaller ranges`
+  `the range has more than ${Limits.deleteKeysMax} keys: delete smaller ranges, or complete the upgrade of the cluster`
 )
 
 const resultUnsupported = invalid(
@@ -191,17 +212,42 @@ const resultAnswerTooLarge = invalid(
 
 const resultRangesTooLarge = invalid(
   "RangeTooLarge",
-  `the ranges of the transaction have more than ${Limits.deleteKeysMax} keys: use smaller ranges`
+  `the ranges of the transaction have more than ${Limits.deleteKeysMax} keys: use smaller ranges. A delete that is the last operation has no limit, once the upgrade of the cluster is complete`
 )
 
-const leaseRefusals: ReadonlyMap<number | undefined, Invalid> = new Map([
+const resultUnknown: Failed = {
+  _tag: "Failed",
+  reason: "Unknown",
+  message: "the transaction has taken effect, but the old revisions that it reads are too large for its result, " +
+    "or were lost to disk damage: read them in a call of their own"
+}
+
+const stepRefusals: ReadonlyMap<number | undefined, Invalid> = new Map([
+  [
+    tag.keyNotFound,
+    invalid("KeyNotFound", "nothing was written: a put can keep a value or a lease only if its key exists")
+  ],
+  [
+    tag.notANumber,
+    invalid(
+      "NotANumber",
+      "nothing was written: an increment needs a value and a sum that are integers between -(2^53 - 1) and 2^53 - 1"
+    )
+  ],
+  [
+    tag.keptTooLarge,
+    invalid(
+      "TransactionInvalid",
+      `the values that the transaction keeps have more than ${Limits.keptBytesMax} bytes: divide it`
+    )
+  ],
   [tag.leaseNotFound, invalid("LeaseNotFound", "there is no such lease: it has ended, or never began")],
   [tag.leaseExists, invalid("LeaseExists", "there is a lease with this id already: choose another one")],
   [
     tag.leaseFull,
     invalid(
       "LeaseFull",
-      `nothing was written: a lease has at most ${Limits.leaseKeysMax} keys, and a cluster ${Limits.leasesMax} leases`
+      `nothing was written: a cluster has at most ${Limits.leasesMax} leases, and a lease ${Limits.largeLeaseKeysMax} keys, or ${Limits.leaseKeysMax} until the upgrade of the cluster is complete`
     )
   ]
 ])
@@ -216,14 +262,23 @@ export const decodeAccess = (bytes: Uint8Array): Refusal | Invalid | undefined =
   bytes[0] === tag.done ? undefined : bytes[0] === tag.accessRefused ? refusals[bytes[1]!] : resultUnsupported
 
 /** The result of a transaction for the caller. */
-export const decodeTransaction = (bytes: Uint8Array): Operation.TransactionResult | Invalid => {
+export const decodeTransaction = (bytes: Uint8Array): Operation.TransactionResult | Invalid | Failed => {
+  if (bytes[0] === tag.transaction) {
+    const reader = new Bytes.Reader(bytes)
+    reader.uint8()
+    return TransactionResultCodec.read(reader) ?? resultUnsupported
+  }
+  if (bytes[0] === tag.withoutResult) return resultUnknown
+  if (bytes[0] === tag.noRevision) {
+    return Checks.storedRevision(getUint64(bytes, 1), {
+      revision: getUint64(bytes, 9),
+      compactedRevision: getUint64(bytes, 17)
+    })!
+  }
   if (bytes[0] === tag.denied) return resultDenied
   if (bytes[0] === tag.answerTooLarge) return resultAnswerTooLarge
   if (bytes[0] === tag.rangeTooLarge) return resultRangesTooLarge
-  const refusal = leaseRefusals.get(bytes[0]) ?? storeRefusals.get(bytes[0])
-  if (refusal !== undefined) return refusal
-  const reader = new Bytes.Reader(bytes)
-  return (reader.uint8() === tag.transaction ? TransactionResultCodec.read(reader) : undefined) ?? resultUnsupported
+  return stepRefusals.get(bytes[0]) ?? storeRefusals.get(bytes[0]) ?? resultUnsupported
 }
 
 /** The result for the caller. Unknown bytes are `Unsupported`: a newer member wrote them. */

@@ -67,13 +67,24 @@ const stepFault = (step: Exclude<Operation.Step, Operation.Transaction>): Invali
   if (step._tag === "Revoke") return Checks.lease(step.id)
   if (step._tag === "Put") {
     const { lease, ttl } = step
-    return Checks.write(step) ?? (lease === undefined ? undefined : Checks.lease(lease)) ??
+    return Checks.write(step) ?? optionsFault(step) ?? (lease === undefined ? undefined : Checks.lease(lease)) ??
       (ttl === undefined ? undefined : Checks.leaseTime(ttl * 1000))
   }
-  if (step._tag !== "Range") return Checks.write(step)
-  return Checks.range(step) ?? ((step.details?.revision ?? 0) > 0
-    ? refuse("a range in a transaction reads the present state: read an old revision in a call of its own")
-    : undefined)
+  return step._tag === "Range" ? Checks.range(step) : Checks.write(step)
+}
+
+const optionsFault = (
+  { increment, keepLease, keepValue, lease, ttl, value }: Extract<Operation.Step, { readonly _tag: "Put" }>
+): Invalid | undefined => {
+  if (increment !== undefined && !Number.isSafeInteger(increment)) {
+    return refuse(`${increment} is not a valid increment: it must be an integer between -(2^53 - 1) and 2^53 - 1`)
+  }
+  if ((keepValue === true ? 1 : 0) + (increment === undefined ? 0 : 1) + (value.length > 0 ? 1 : 0) > 1) {
+    return refuse("a put has a value, or keeps the value, or increments it: give only one of these")
+  }
+  return keepLease === true && (lease ?? ttl) !== undefined
+    ? refuse("a put that keeps the lease cannot also have a lease or a time to live: give only one of these")
+    : undefined
 }
 
 interface Changes {

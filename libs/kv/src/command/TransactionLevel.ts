@@ -5,5 +5,5 @@ import { levels } from "./Features.ts"
 export const of = (transaction: Operation.Transaction): number =>
   Math.max(
     transaction.answerBytesMax === undefined ? levels.transactions : levels.answerLimits,
-    Operation.hasWideLease(transaction) ? levels.wideLeases : levels.transactions
+    Operation.isExtended(transaction) ? levels.extendedTransactions : levels.transactions
   )

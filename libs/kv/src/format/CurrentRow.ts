@@ -188,37 +188,11 @@ const putHead = (bytes: Uint8Array, start: number, row: CurrentRow, elsewhere: b
 export const decode = (bytes: Uint8Array): CurrentRow | undefined => {
   const flags = bytes[0]
   if (flags === undefined || (flags & ~flagsKnown) !== 0) return undefined
-  return (flags & flagShort) === 0 ? decodeFirst(bytes, flags) : decodeShort(bytes, flags, 0, false)
+  return (flags & flagShort) === 0 ? decodeFirst(bytes, flags) : decodeShort(bytes, flags)
 }
 
-/** The most that `pack` writes. */
-export const packedRowBytesMax: number = headBytesMax + Limits.chainRootsMax * rootBytesMax + 4
-
-/**
- * Writes a row without its value, for `unpack`, and returns the number of bytes. 0 for a row of layout 1: there are
- * fewer and fewer of them.
- */
-export const pack = (target: Uint8Array, row: CurrentRow): number => {
-  if (row.chain === undefined) {
-    target[0] = packedAbsent
-    return 1
-  }
-  return Layout.isShort(row.chain) ? putHead(target, 0, row, true) : 0
-}
-
-const packedAbsent = 0xff
-
-/** The row that `pack` wrote. */
-export const unpack = (bytes: Uint8Array, offset: number): CurrentRow =>
-  bytes[offset] === packedAbsent ? absent : decodeShort(bytes, bytes[offset]!, offset, true)!
-
-const decodeShort = (
-  bytes: Uint8Array,
-  flags: number,
-  offset: number,
-  isPacked: boolean
-): CurrentRow | undefined => {
-  const numbers = new Numbers(bytes, offset + 1)
+const decodeShort = (bytes: Uint8Array, flags: number): CurrentRow | undefined => {
+  const numbers = new Numbers(bytes, 1)
   const { main, position, sub } = Layout.nextPlace(numbers)
   const create = numbers.next()
   const version = numbers.next()
@@ -241,8 +215,7 @@ const decodeShort = (
     last = root
   }
   if (!numbers.isValid) return undefined
-  const end = isPacked ? numbers.offset + 4 : bytes.length
-  return complete(bytes, flags, numbers.offset, end, create, version, lease, chain)
+  return complete(bytes, flags, numbers.offset, create, version, lease, chain)
 }
 
 type Writable<A> = { -readonly [Key in keyof A]: A[Key] }
@@ -264,21 +237,21 @@ const decodeFirst = (bytes: Uint8Array, flags: number): CurrentRow | undefined =
     next = { rank: bytes[at]!, main: root.main, sub: root.sub, position: root.position, next }
   }
   const chain = { rank, main, sub, position, next }
-  return complete(bytes, flags, end, bytes.length, getUint64(bytes, 14), getUint64(bytes, 22), lease, chain)
+  return complete(bytes, flags, end, getUint64(bytes, 14), getUint64(bytes, 22), lease, chain)
 }
 
-/** The row whose value is at `[start, end)`. */
+/** The row whose value begins at `start`. */
 const complete = (
   bytes: Uint8Array,
   flags: number,
   start: number,
-  end: number,
   create: number,
   version: number,
   lease: LeaseId.LeaseId,
   chain: Chain.Root
 ): CurrentRow | undefined => {
   const { main, sub } = chain
+  const end = bytes.length
   const elsewhere = (flags & flagElsewhere) !== 0
   if (start > end || (elsewhere && end !== start + 4)) return undefined
   const valueBytes = elsewhere ? getUint32(bytes, start) : end - start

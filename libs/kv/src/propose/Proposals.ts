@@ -22,7 +22,7 @@ import * as Limits from "../Limits.ts"
 import * as Outcome from "../command/Outcome.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Rights } from "../users/Rights.ts"
-import { merge, sift } from "./Sift.ts"
+import { merge, sift, stampOf } from "./Sift.ts"
 import * as TransactionChecks from "../command/TransactionChecks.ts"
 import * as TransactionLevel from "../command/TransactionLevel.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
@@ -282,23 +282,3 @@ const untilLed = Effect.fnUntraced(function*(raft: Raft, timeoutMillis: number) 
   yield* Effect.catchIf(led, ({ reason }) => reason === "Busy", () => Effect.void)
   return Math.max(1, Math.ceil(timeoutMillis - (now() - begun)))
 })
-
-/** The sequence numbers of the operations whose positions are free. */
-const stampOf = (
-  stamp: Session.Stamp | undefined,
-  results: ReadonlyArray<unknown>
-): Session.Stamp | undefined => {
-  if (stamp === undefined) return undefined
-  const runs: Array<{ readonly sequence: number; count: number }> = []
-  let position = 0
-  for (const run of stamp.runs) {
-    for (let offset = 0; offset < run.count; offset++) {
-      if (results[position++] !== undefined) continue
-      const sequence = run.sequence + offset
-      const last = runs.at(-1)
-      if (last !== undefined && last.sequence + last.count === sequence) last.count++
-      else runs.push({ sequence, count: 1 })
-    }
-  }
-  return { ...stamp, runs }
-}

@@ -1,4 +1,5 @@
 /** Operations that are refused at once, and the results of the others in their places. */
+import type { Session } from "@dkv/raft"
 import type { Failed, Invalid } from "../Types.ts"
 
 /**
@@ -28,4 +29,24 @@ export const merge = <Result, Answer>(
   let next = 0
   for (let i = 0; i < results.length; i++) if (results[i] === undefined) results[i] = toResult(answers[next]!, next++)
   return results
+}
+
+/** The sequence numbers of the operations whose positions are free. */
+export const stampOf = (
+  stamp: Session.Stamp | undefined,
+  results: ReadonlyArray<unknown>
+): Session.Stamp | undefined => {
+  if (stamp === undefined) return undefined
+  const runs: Array<{ readonly sequence: number; count: number }> = []
+  let position = 0
+  for (const run of stamp.runs) {
+    for (let offset = 0; offset < run.count; offset++) {
+      if (results[position++] !== undefined) continue
+      const sequence = run.sequence + offset
+      const last = runs.at(-1)
+      if (last !== undefined && last.sequence + last.count === sequence) last.count++
+      else runs.push({ sequence, count: 1 })
+    }
+  }
+  return { ...stamp, runs }
 }

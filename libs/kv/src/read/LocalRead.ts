@@ -2,6 +2,7 @@
  * Reads keys and ranges from one member's state. All results of a call show the same revision: the one at which the rows of
  * its single keys are known.
  */
+import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Store } from "../apply/Store.ts"
 import { toText } from "../format/Bytes.ts"
@@ -13,8 +14,9 @@ import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
 import type { Rows, Work } from "../mvcc/Rows.ts"
 import { sizeOf } from "../mvcc/Selection.ts"
 import * as Values from "../mvcc/Values.ts"
-import type { Invalid, KeyValue, RangeOp, RangeResult } from "../Types.ts"
+import type { Invalid, KeyValue, RangeOp, RangeResult, Transaction } from "../Types.ts"
 import * as RangeRead from "./RangeRead.ts"
+import * as TransactionRead from "./TransactionRead.ts"
 
 type Row = CurrentRow.CurrentRow
 
@@ -31,7 +33,21 @@ export const read = (
     if (store.failure !== undefined) return Effect.fail(store.failure)
     const bytesMax = Math.min(answerBytesMax, Limits.readBytesMax)
     const results = store.replacing ? undefined : fromMemory(store, ops, bytesMax)
-    return results === undefined ? fromStore(store, ops, bytesMax) : Effect.succeed(results)
+    return results === undefined
+      ? fromStore(store, () => readAll(store, ops, { bytes: bytesMax }))
+      : Effect.succeed(results)
+  })
+
+/** Carries out valid transactions that only read. The caller limits their results together. */
+export const transact = (
+  store: Store,
+  transactions: ReadonlyArray<Transaction>
+): Effect.Effect<ReadonlyArray<Operation.TransactionResult | Invalid>, Failure> =>
+  fromStore(store, function*() {
+    const { meta, rows } = store
+    const results: Array<Operation.TransactionResult | Invalid> = []
+    for (const transaction of transactions) results.push(yield* TransactionRead.read(rows, transaction, meta))
+    return results
   })
 
 const answerTooLarge: Invalid = {
@@ -87,12 +103,12 @@ const fromMemory = (
   return results
 }
 
-const fromStore = Effect.fnUntraced(function*(store: Store, ops: ReadonlyArray<RangeOp>, bytesMax: number) {
+const fromStore = Effect.fnUntraced(function*<A>(store: Store, read: () => Work<A>) {
   while (true) {
     yield* store.readable.await
     yield* store.check
     const before = store.replacements
-    const exit = yield* Effect.result(store.reading(Effect.gen(() => readAll(store, ops, { bytes: bytesMax }))))
+    const exit = yield* Effect.result(store.reading(Effect.gen(read)))
     // If the whole state was replaced during the read, the result mixes two states.
     if (!store.replacing && store.replacements === before) return yield* Effect.fromResult(exit)
   }

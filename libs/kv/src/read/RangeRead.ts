@@ -1,4 +1,5 @@
 /** Reads one range, at the revision of its call or at an older one. */
+import * as Checks from "../command/Checks.ts"
 import type { StoreMeta } from "../format/StoreMeta.ts"
 import type { Rows, Work } from "../mvcc/Rows.ts"
 import * as Selection from "../mvcc/Selection.ts"
@@ -13,30 +14,14 @@ export interface Read {
 /** `meta` is the store at the revision of the call. */
 export function* read(rows: Rows, op: RangeOp, meta: StoreMeta, bytesMax: number): Work<Read> {
   const revision = op.details?.revision || meta.revision
-  const refused = refusal(revision, meta)
+  const refused = Checks.storedRevision(revision, meta)
   const selected = refused === undefined ? yield* Selection.read(rows, op, revision, bytesMax) : undefined
   return selected === undefined
     ? { result: refused ?? lost(revision), bytes: 0 }
     : { result: { ...selected.result, revision: meta.revision }, bytes: selected.bytes }
 }
 
-/** Why the revision cannot be read; undefined if it can. */
-const refusal = (revision: number, store: StoreMeta): Invalid | undefined => {
-  if (revision > store.revision) {
-    return {
-      _tag: "Invalid",
-      reason: "FutureRevision",
-      message: `there is no revision ${revision} yet: the newest one is ${store.revision}`
-    }
-  }
-  return revision >= store.compactedRevision ? undefined : {
-    _tag: "Invalid",
-    reason: "Compacted",
-    message: `revision ${revision} was compacted: the oldest that can be read is ${store.compactedRevision}`
-  }
-}
-
-const lost = (revision: number): Invalid => ({
+export const lost = (revision: number): Invalid => ({
   _tag: "Invalid",
   reason: "Compacted",
   message:

@@ -61,7 +61,8 @@ const allows = (
         // The key would end with those of others, or keep them.
         if (op._tag === "Put" && op.lease !== undefined && !mayUse(op.lease)) return false
         const bounds = boundsOf({ key: op.key, end: op._tag === "Delete" ? op.end : noEnd })
-        return op.previous !== true || rights.mayRead(bounds)
+        const reads = op.previous === true || (op._tag === "Put" && op.increment !== undefined)
+        return !reads || rights.mayRead(bounds)
       }
     }
   }

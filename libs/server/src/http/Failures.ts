@@ -21,6 +21,8 @@ const codes: { readonly [Known in Reason]?: Status.Code } = {
   RoleExists: "AlreadyExists",
   NoSpace: "ResourceExhausted",
   LeaseFull: "ResourceExhausted",
+  KeyNotFound: "NotFound",
+  NotANumber: "FailedPrecondition",
   TooManyLogins: "ResourceExhausted",
   Unauthenticated: "Unauthenticated",
   PermissionDenied: "PermissionDenied",
