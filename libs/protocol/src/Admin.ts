@@ -41,6 +41,37 @@ export class PeerView extends Schema.Class<PeerView>("dkv/PeerView")({
   active: Schema.Boolean
 }) {}
 
+/** While an alarm is raised, the whole cluster refuses puts. `Corrupt` also stops compaction. */
+export const Alarm = Schema.Struct({
+  kind: Schema.Literals(["NoSpace", "Corrupt"]),
+  /** The id of the member that it is about, or `noMember`. */
+  member: Schema.String.check(
+    Schema.isPattern(/^[0-9a-f]{16}$/, { message: "the id of a member: 16 hexadecimal digits in lower case" })
+  )
+})
+export type Alarm = typeof Alarm.Type
+
+/** The `member` of an alarm that is about the whole cluster. */
+export const noMember = "0000000000000000"
+
+export class AlarmView extends Schema.Class<AlarmView>("dkv/AlarmView")({
+  ...Alarm.fields,
+  /** The store is at its limit. This alarm cannot be disarmed: it ends when there is room again. */
+  isAutomatic: Schema.Boolean
+}) {}
+
+/** The hash of one member's keys at a revision. All members have the same hash there, unless their data differs. */
+export class HashView extends Schema.Class<HashView>("dkv/HashView")({
+  /** The name of the member that has answered. */
+  name: Schema.String,
+  /** 32 hexadecimal digits. */
+  hash: Schema.String,
+  hashedRevision: Schema.Number,
+  /** The newest revision of the member. */
+  revision: Schema.Number,
+  compactedRevision: Schema.Number
+}) {}
+
 /** The status of the member that answers. */
 export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   id: Schema.String,
@@ -87,6 +118,8 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   ),
   /** It is fenced because it was removed from its cluster, and not because of damage. */
   isRemoved: Schema.optionalKey(Schema.Boolean),
+  /** The raised alarms, as this member has them. Absent if there are none. */
+  alarms: Schema.optionalKey(Schema.Array(Alarm)),
   /** The slowest sync of the log in the last one to two minutes. */
   slowestSyncMillis: Schema.optionalKey(Schema.Int),
   /** The free space on the disk of the data directory. */
@@ -300,6 +333,18 @@ export const group = RpcGroup.make(
   Rpc.make("Compact", {
     payload: { revision: Schema.Option(Schema.Number), timeoutMillis },
     success: CompactView,
+    error: AdminError
+  }),
+  /** Members before protocol version 3 do not know this call and the next three. */
+  Rpc.make("AlarmList", { payload: { timeoutMillis }, success: Schema.Array(AlarmView), error: AdminError }),
+  /** Returns false if the alarm was raised already. */
+  Rpc.make("AlarmRaise", { payload: { alarm: Alarm, timeoutMillis }, success: Schema.Boolean, error: AdminError }),
+  /** Returns false if the alarm was not raised. */
+  Rpc.make("AlarmDisarm", { payload: { alarm: Alarm, timeoutMillis }, success: Schema.Boolean, error: AdminError }),
+  /** The hash of the member that answers, at `revision` or at the newest one. */
+  Rpc.make("Hash", {
+    payload: { revision: Schema.Option(Schema.Number), timeoutMillis },
+    success: HashView,
     error: AdminError
   }),
   /**

@@ -17,6 +17,7 @@ const severities = {
   NoLeader: "critical",
   DataDiffers: "critical",
   Damaged: "critical",
+  AlarmRaised: "critical",
   StoreFull: "critical",
   CertificateEnded: "critical",
   MajorityAtRisk: "warning",
@@ -70,6 +71,7 @@ export const of = (list: MemberListView | { readonly error: string }, answers: A
     ...ofMajority(members, statuses),
     ...members.flatMap((state) => ofMember(state, members, statuses)),
     ...[ofState, ofDisk, ofCertificates, ofBackups].flatMap((find) => statuses.flatMap(find)),
+    ...ofAlarms(members, statuses),
     ...[ofSpace, ofLevel, ofVersions].flatMap((find) => find(statuses))
   ]
   return { members, findings: findings.sort((left, right) => order.indexOf(left.kind) - order.indexOf(right.kind)) }
@@ -231,7 +233,7 @@ const ofState = ({ differing = [], fenced, isRemoved = false, name, waiting }: S
     "DataDiffers",
     differing,
     `The data of ${Phrases.list(differing)} differs, and no majority agrees on one of them.`,
-    "Start any member that is down, or compare them with dkvctl range --stale."
+    "Start any member that is down, or compare them with dkvctl hash and dkvctl range --stale."
   )
 ]
 
@@ -291,6 +293,24 @@ const ofBackups = ({ backups, name }: StatusView): Findings => {
     `The backup of ${name} is overdue. ${last}`,
     "Unless the member has just started, check that its backup directory answers."
   )
+}
+
+/** A member that is behind may have an alarm that was disarmed, so the newest state counts. */
+const ofAlarms = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray<StatusView>): Findings => {
+  const [newest] = statuses
+    .filter(({ role }) => role !== "Witness")
+    .sort((left, right) => right.appliedIndex - left.appliedIndex)
+  return (newest?.alarms ?? []).flatMap(({ kind, member: id }) => {
+    const names = namesOf(members.filter(({ member }) => member.id === id))
+    return found(
+      "AlarmRaised",
+      names,
+      `The alarm ${kind} is raised${names.length === 0 ? "" : ` for ${names[0]}`}, so the cluster refuses puts.`,
+      `${
+        kind === "Corrupt" ? "Compare the members with dkvctl hash, and repair any that differs" : "Make room"
+      }. Then run dkvctl alarm disarm ${kind}.`
+    )
+  })
 }
 
 /** All members have the same store, so the fullest one counts. */

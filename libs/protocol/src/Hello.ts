@@ -23,7 +23,7 @@ export type Kind = "batch" | "rpc" | "watch"
  *
  * - 2: ranges with details (`Operation.RangeDetails`), transactions, and logins.
  * - 3: a refusal that asks the client to try again, logins with a ticket, `rpc` connections that outlast a login,
- *   traces in batches, and wide ids of leases (`LeaseId`).
+ *   traces in batches, wide ids of leases (`LeaseId`), extended transactions (`Operation.isExtended`), alarms and hashes.
  */
 export const versionMin = 1
 export const versionMax = 3

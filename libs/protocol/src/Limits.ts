@@ -20,6 +20,9 @@ export const operationsPerFrameMax = 8192
 /** Transactions within transactions. A batch with more levels is malformed. */
 export const transactionLevelsMax = 16
 
+/** The keys that `getMany` reads in one transaction, or at the same time. */
+export const manyKeysMax = 1024
+
 /** The highest id of a lease that is a number. See `LeaseId` for the others. */
 export const leaseIdMax: number = 2 ** 52 - 1
 

@@ -261,7 +261,8 @@ export const invalidReasons = [
   "LeaseFull",
   "PermissionDenied",
   "KeyNotFound",
-  "NotANumber"
+  "NotANumber",
+  "Corrupt"
 ] as const
 export type InvalidReason = (typeof invalidReasons)[number]
 

@@ -1,2 +1,3 @@
 /** For the other projects of this workspace. It is no entry point of the package `dkv`. */
+export * as Increment from "./Increment.ts"
 export * as Phrases from "./Phrases.ts"

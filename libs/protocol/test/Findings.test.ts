@@ -204,6 +204,7 @@ describe("what members report of themselves", () => {
     ["MemberRemoved a", {}, { fenced: Option.some("removed"), isRemoved: true }, /was removed/],
     ["LevelHeldBack b c", { level: 1, levelHeldBackBy: [] }, { level: 1, levelHeldBackBy: ["b", "c"] }, /b and c/],
     ["DataDiffers a b", { differing: [] }, { differing: ["a", "b"] }, /a and b differs/],
+    ["AlarmRaised", {}, { alarms: [{ kind: "Corrupt", member: "0000000000000000" }] }, /Corrupt is raised/],
     ["Damaged a", {}, { fenced: Option.some("a bad row") }, /a bad row/],
     [
       "BackupFailing a",

@@ -187,15 +187,24 @@ const storeRefusals: ReadonlyMap<number | undefined, Invalid> = new Map([
   [tag.noSpace, resultNoSpace],
   [
     tag.spaceAlarm,
-    invalid("NoSpace", "the alarm NoSpace is raised, and nothing was written: make room, then disarm it")
+    invalid(
+      "NoSpace",
+      "the alarm NoSpace is raised, and nothing was written: make room, then run dkvctl alarm disarm NoSpace"
+    )
   ],
   [
     tag.corruptAlarm,
-    invalid("NoSpace", "the alarm Corrupt is raised, and nothing was changed: repair the member, then disarm it")
+    invalid(
+      "Corrupt",
+      "the alarm Corrupt is raised, and nothing was changed: repair the member, then run dkvctl alarm disarm Corrupt"
+    )
   ]
 ])
 
-const resultAlarmsFull = invalid("LimitInvalid", `${Limits.alarmsMax} alarms are raised already: disarm some of them`)
+const resultAlarmsFull = invalid(
+  "LimitInvalid",
+  `${Limits.alarmsMax} alarms are raised already: disarm some with dkvctl alarm disarm`
+)
 
 /** The result of a command about an alarm: whether it has changed something. */
 export const decodeAlarm = (bytes: Uint8Array): boolean | Invalid =>

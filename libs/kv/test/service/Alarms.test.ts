@@ -47,7 +47,7 @@ describe("an alarm", () => {
       const { kv } = yield* openMember()
       yield* written(kv, put("a", "1"), put("a", "2"))
       yield* kv.alarms.raise(corrupt, options)
-      assert.deepStrictEqual(yield* written(kv, put("a", "3")), ["NoSpace"])
+      assert.deepStrictEqual(yield* written(kv, put("a", "3")), ["Corrupt"])
       assert.match(JSON.stringify(yield* kv.compact(3, options)), /the alarm Corrupt is raised/)
       yield* kv.alarms.disarm(corrupt, options)
       assert.deepInclude(yield* kv.compact(3, options), { _tag: "Compacted" })
@@ -78,7 +78,7 @@ describe("an alarm", () => {
       for (const { kv } of [restarted, other]) {
         const listed = [noSpace, corrupt].map((alarm) => ({ ...alarm, isAutomatic: false }))
         assert.deepStrictEqual(yield* kv.alarms.list(options), listed)
-        assert.deepStrictEqual(yield* written(kv, put("a", "1")), ["NoSpace"])
+        assert.deepStrictEqual(yield* written(kv, put("a", "1")), ["Corrupt"])
       }
     }))
 

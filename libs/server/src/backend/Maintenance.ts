@@ -26,7 +26,7 @@ export interface Maintenance {
   /** Returns false if the alarm was not raised. */
   readonly disarm: (alarm: Kv.Alarm) => Effect.Effect<boolean, BackendError>
   /** The hash of this member's keys at a revision, or at the newest. It reads all keys within the time of the call. */
-  readonly hash: (revision: Option.Option<number>) => Effect.Effect<Kv.HashResult, BackendError>
+  readonly hash: (revision: Option.Option<number>) => Effect.Effect<Admin.HashView, BackendError>
   /** The bytes of a backup, with all writes that were acknowledged before the call. A stale one may miss some. */
   readonly backup: (isStale?: boolean) => Stream.Stream<Uint8Array, BackendError>
 }
@@ -63,7 +63,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
     disarm: (alarm) => changed(() => store.alarms.disarm(alarm, { timeoutMillis })),
     hash: Effect.fnUntraced(function*(revision) {
       const result = yield* store.hash(Option.getOrElse(revision, () => 0), { timeoutMillis })
-      return result._tag === "Hash" ? result : yield* Effect.fail(result)
+      return result._tag === "Hash" ? new Admin.HashView({ ...result, name: info.name }) : yield* Effect.fail(result)
     }),
     backup: (stale) =>
       sendBackup(

@@ -23,6 +23,7 @@ const codes: { readonly [Known in Reason]?: Status.Code } = {
   LeaseFull: "ResourceExhausted",
   KeyNotFound: "NotFound",
   NotANumber: "FailedPrecondition",
+  Corrupt: "FailedPrecondition",
   TooManyLogins: "ResourceExhausted",
   Unauthenticated: "Unauthenticated",
   PermissionDenied: "PermissionDenied",

@@ -46,6 +46,12 @@ export const layer: Layer.Layer<
     ClusterSettings: call(({ maintenance }, { changes }) => maintenance.settings(changes)),
     Status: call(({ maintenance }) => maintenance.status()),
     Compact: call(({ maintenance }, { revision }) => maintenance.compact(revision)),
+    AlarmList: call(({ maintenance }) =>
+      Effect.map(maintenance.alarms(), (alarms) => alarms.map((alarm) => new Admin.AlarmView(alarm)))
+    ),
+    AlarmRaise: call(({ maintenance }, { alarm }) => maintenance.raiseAlarm(alarm)),
+    AlarmDisarm: call(({ maintenance }, { alarm }) => maintenance.disarm(alarm)),
+    Hash: call(({ maintenance }, { revision }) => maintenance.hash(revision)),
     Backup: stream(({ maintenance }, { stale }) => maintenance.backup(stale)),
     SessionOpen: call(({ sessions }) => Effect.map(sessions.open(), (session) => new Admin.SessionView(session))),
     LeaseRenew: call(({ leases }, { ids }) => leases.renew(ids)),

@@ -1,4 +1,7 @@
-/** Answers for clients before protocol version 3. They cannot decode `wideLease`, so their keys have only `lease`. */
+/**
+ * Answers for clients before protocol version 3. They cannot decode `wideLease`, so their keys have only `lease`. They also
+ * lack the reason `Corrupt`, and get `NoSpace` with the same message.
+ */
 import type { Operation, Watch } from "@dkv/protocol"
 import { Option } from "effect"
 
@@ -7,6 +10,8 @@ export const result = (given: Operation.Result): Operation.Result =>
     ? { ...given, current: Option.map(given.current, key) }
     : given._tag === "Range" || given._tag === "Transaction"
     ? step(given)
+    : given._tag === "Invalid" && given.reason === "Corrupt"
+    ? { ...given, reason: "NoSpace" }
     : given
 
 export const delivery = (given: Watch.Delivery): Watch.Delivery =>

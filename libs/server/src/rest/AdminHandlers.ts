@@ -1,10 +1,10 @@
-/** Serves members, settings, backups, users and roles. */
+/** Serves members, settings, alarms, backups, users and roles. */
 import { Status } from "@dkv/http2"
-import type { Admin } from "@dkv/protocol"
+import { Admin } from "@dkv/protocol"
 import { Effect, Option, Pull, Stream } from "effect"
 import type * as Backend from "../backend/Backend.ts"
 import { adminStatusOf, invalid } from "../http/Failures.ts"
-import { orAdminStatus } from "../http/HttpCalls.ts"
+import { orAdminStatus, orStatus } from "../http/HttpCalls.ts"
 import { loginOf } from "../http/HttpPeer.ts"
 import * as Joining from "../http/Joining.ts"
 import { failure } from "../http/RestCall.ts"
@@ -36,6 +36,12 @@ export const cluster: Handlers<typeof Api.groups.cluster> = {
   settings: ({ calls }) => orAdminStatus(calls.maintenance.settings({})),
   configure: ({ calls, payload }) => orAdminStatus(calls.maintenance.settings(payload)),
   compact: ({ calls, payload }) => orAdminStatus(calls.maintenance.compact(Option.fromUndefinedOr(payload.revision))),
+  alarms: ({ calls }) => Effect.map(orAdminStatus(calls.maintenance.alarms()), (alarms) => ({ alarms })),
+  raiseAlarm: ({ calls, payload: { kind, member = Admin.noMember } }) =>
+    Effect.map(orAdminStatus(calls.maintenance.raiseAlarm({ kind, member })), (changed) => ({ changed })),
+  disarmAlarm: ({ calls, params: { kind }, query: { member = Admin.noMember } }) =>
+    Effect.map(orAdminStatus(calls.maintenance.disarm({ kind, member })), (changed) => ({ changed })),
+  hash: ({ calls, query }) => orStatus(calls.maintenance.hash(Option.fromUndefinedOr(query.revision))),
   backup: Effect.fnUntraced(function*({ call, calls, query }) {
     if (call.exchange.isHttp10 === true) return new Ready(needsChunks)
     const pull = yield* Stream.toPull(Stream.mapError(calls.maintenance.backup(query.stale), adminStatusOf))

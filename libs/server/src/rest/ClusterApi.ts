@@ -1,4 +1,4 @@
-/** The endpoints for members, settings, compaction and backups. */
+/** The endpoints for members, settings, compaction, alarms, hashes and backups. */
 import { Admin } from "@dkv/protocol"
 import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
@@ -39,6 +39,13 @@ const Settings = Schema.Struct({
   historyRevisions: Count,
   spaceBytesMax: Count
 }).mapFields(Struct.map(optionalKey)).annotate({ identifier: "Settings", examples: [{ historyMillis: 3_600_000 }] })
+
+const Alarm = Schema.Struct({
+  kind: Admin.Alarm.fields.kind,
+  member: optional(Admin.Alarm.fields.member, "The id of the member that it is about. Default: the whole cluster")
+})
+
+const Changed = Schema.Struct({ changed: Boolean })
 
 const params = { member: String.annotate({ description: "Its name or id" }) }
 const query = { force: optional(Boolean, "Make the change even if the new majority does not answer") }
@@ -93,6 +100,26 @@ export const group = HttpApiGroup.make("cluster").add(
     success: Schema.Struct({ revision: Int, compactedRevision: Int }),
     error
   }).annotateMerge(about("Remove the history before a revision")),
+  HttpApiEndpoint.get("alarms", "/alarms", {
+    success: Schema.Struct({ alarms: Schema.Array(Schema.Struct(Admin.AlarmView.fields)) }),
+    error
+  }).annotateMerge(about("List the alarms")),
+  HttpApiEndpoint.post("raiseAlarm", "/alarms", {
+    payload: Alarm.annotate({ examples: [{ kind: "NoSpace" }] }),
+    success: Changed,
+    error
+  }).annotateMerge(about("Raise an alarm", "The cluster refuses puts until the alarm is disarmed.")),
+  HttpApiEndpoint.delete("disarmAlarm", "/alarms/:kind", {
+    params: { kind: Alarm.fields.kind },
+    query: { member: Alarm.fields.member },
+    success: Changed,
+    error
+  }).annotateMerge(about("Disarm an alarm")),
+  HttpApiEndpoint.get("hash", "/hash", {
+    query: { revision: optional(Count, "Default: the newest one") },
+    success: Schema.Struct({ ...Admin.HashView.fields, hashedRevision: Int, revision: Int, compactedRevision: Int }),
+    error
+  }).annotateMerge(about("Hash the keys of the member that answers", "All members have the same hash at a revision.")),
   HttpApiEndpoint.get("backup", "/backup", {
     query: { stale: optional(Boolean, "Do not ask the leader. The backup may miss recent writes") },
     success: HttpApiSchema.StreamUint8Array(),

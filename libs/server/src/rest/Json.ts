@@ -1,6 +1,7 @@
 /** Converts between the JSON of `/v1` and the operations of the store. */
 import type { Status } from "@dkv/http2"
 import { Bytes, KeyBounds, LeaseId, Limits as WireLimits, Operation } from "@dkv/protocol"
+import { Increment } from "@dkv/protocol/internal"
 import { Effect, Option } from "effect"
 import { isUtf8 } from "node:buffer"
 import { invalid } from "../http/Failures.ts"
@@ -108,9 +109,29 @@ export const putOf: (key: Uint8Array, value: Uint8Array, json: typeof KeyApi.Con
       yield* checkSize("key", key, WireLimits.keyBytesMax)
       yield* checkSize("value", value, WireLimits.valueBytesMax)
       yield* checkNoCondition(json)
-      return { _tag: "Put", key, value, ...yield* lifetimeOf(json) }
+      const { keepLease, keepValue } = json
+      const { lease, ttl } = yield* lifetimeOf(json)
+      if (keepLease === true && (lease ?? ttl) !== undefined) {
+        return yield* refuse("give only one of lease, ttl and keepLease")
+      }
+      return { _tag: "Put", key, value, lease, ttl, ...keepLease && { keepLease }, ...keepValue && { keepValue } }
     }
   )
+
+/** The value of a put, which is empty if the key keeps its own. */
+export const valueOf = (json: typeof KeyApi.Content.Type): Read<Uint8Array> =>
+  json.keepValue !== true
+    ? required(json, "value")
+    : (json.value ?? json.valueBase64) === undefined
+    ? Effect.succeed(Bytes.empty)
+    : refuse("give value or keepValue, not both")
+
+export const incrementOf = Effect.fnUntraced(function*(
+  { by = 1, keepLease, ...json }: typeof KeyApi.Increment.Type
+): Effect.fn.Return<Operation.Step, Status.Status> {
+  const { key, lease, ttl } = yield* putOf(yield* required(json, "key"), Bytes.empty, json)
+  return Increment.stepOf(key, by, { keepLease, lease, ttl })
+})
 
 const checkSize = (name: string, { length }: Uint8Array, max: number): Read<void> =>
   length > max ? refuse(`the ${name} has ${length} bytes, at most ${max} are allowed`) : Effect.void
@@ -172,13 +193,14 @@ const conditionOf = Effect.fnUntraced(
 
 const simpleStepOf = Effect.fnUntraced(function*(json: KeyApi.Step): Effect.fn.Return<Operation.Step, Status.Status> {
   if (Object.keys(json).length !== 1) {
-    return yield* refuse("a step has exactly one of these: put, delete, get, grant, revoke, txn")
+    return yield* refuse("a step has exactly one of these: put, increment, delete, get, grant, revoke, txn")
   }
-  const { delete: remove, get, grant, put, revoke } = json
+  const { delete: remove, get, grant, increment, put, revoke } = json
   if (put !== undefined) {
-    const [key, value] = [yield* required(put, "key"), yield* required(put, "value")]
+    const [key, value] = [yield* required(put, "key"), yield* valueOf(put)]
     return { ...yield* putOf(key, value, put), previous: put.withPrevious }
   }
+  if (increment !== undefined) return yield* incrementOf(increment)
   if (remove !== undefined) return { _tag: "Delete", ...yield* boundsOf(remove), previous: remove.withPrevious }
   if (get !== undefined) return rangeOf(yield* boundsOf(get), get)
   if (grant !== undefined) return { _tag: "Grant", id: leaseOf(grant.id), ttlMillis: yield* leaseMillisOf(grant) }
@@ -215,10 +237,16 @@ export const transactionOf = Effect.fnUntraced(
   }
 )
 
-export const fromOutcome = ({ results, revision, succeeded }: Operation.TransactionResult): KeyApi.Outcome => ({
+/** `json` is the transaction that has this result. */
+export const fromOutcome = (
+  json: KeyApi.Transaction,
+  { results, revision, succeeded }: Operation.TransactionResult
+): KeyApi.Outcome => ({
   revision,
   succeeded,
-  results: results.map((result) => {
+  results: results.map((result, at) => {
+    const step = (succeeded ? json.then : json.else)![at]!
+    if (step.increment !== undefined) return { increment: { sum: Increment.sumOf(result)! } }
     switch (result._tag) {
       case "Put":
         return { put: { ...result.previous && { previous: Option.toArray(result.previous).map(fromKeyValue) } } }
@@ -231,7 +259,7 @@ export const fromOutcome = ({ results, revision, succeeded }: Operation.Transact
       case "Grant":
         return { grant: result }
       case "Transaction":
-        return { txn: fromOutcome(result) }
+        return { txn: fromOutcome(step.txn!, result) }
     }
   })
 })

@@ -70,12 +70,24 @@ const page = { kvs: Schema.Array(KeyValue), more: Schema.Boolean, count: Schema.
 
 const ignored = optional(Count, "Ignored, so that a key can be written back as it was read. It is no condition")
 
+const keepLease = optional(Schema.Boolean, "In place of lease or ttl: the key keeps its own. It must exist")
+
+export const Increment = Schema.Struct({
+  ...bytes("key"),
+  by: optional(Schema.Int, "Default 1"),
+  lease: optional(LeaseIdOrZero, "The lease of a new key"),
+  ttl: optional(Time, "The time to live of a new key"),
+  keepLease: optional(Schema.Boolean, "Default true. If false, lease and ttl are also for a key that exists")
+})
+
 export const Content = Schema.Struct({
   ...bytes("key"),
   ...bytes("value"),
   lease: optional(LeaseOfKey, "The key is deleted when this lease ends. 0: no lease"),
   wideLease,
   ttl: optional(Time, "The key is deleted after this time"),
+  keepValue: optional(Schema.Boolean, "In place of a value: the key keeps its value. It must exist"),
+  keepLease,
   createRevision: ignored,
   modRevision: ignored,
   version: ignored,
@@ -89,6 +101,7 @@ export const examples = {
   grant: { ttl: "30s" },
   steps: {
     put: { put: { key: "a", value: "1" } },
+    increment: { increment: { key: "a", by: 1 } },
     delete: { delete: { key: "a" } },
     get: { get: { prefix: "a/", limit: 10 } },
     grant: { grant: { id: 42, ttl: "30s" } },
@@ -123,8 +136,9 @@ export const Grant = Schema.Struct({
 
 const SimpleStep = Schema.Struct({
   put: Schema.optionalKey(Schema.Struct({ ...Content.fields, withPrevious })),
+  increment: Schema.optionalKey(Increment),
   delete: Schema.optionalKey(Schema.Struct({ ...keys, withPrevious })),
-  get: Schema.optionalKey(Schema.Struct({ ...keys, ...Listing.fields })),
+  get: Schema.optionalKey(Schema.Struct({ ...keys, ...Listing.fields, revision: reading.revision })),
   grant: Schema.optionalKey(Schema.Struct({ ...leaseTime, id: LeaseId })),
   revoke: Schema.optionalKey(Schema.Struct({ id: LeaseId }))
 })
@@ -163,6 +177,7 @@ const previous = Schema.optionalKey(Schema.Array(KeyValue))
 
 const SimpleResult = Schema.Struct({
   put: Schema.optionalKey(Schema.Struct({ previous })),
+  increment: Schema.optionalKey(Schema.Struct({ sum: Schema.Int })),
   delete: optional(Schema.Struct({ deleted: Schema.Int, previous }), "Of a delete or a revoke"),
   get: Schema.optionalKey(Schema.Struct(page)),
   grant: Schema.optionalKey(Schema.Struct({ ttlMillis: Schema.Int }))
@@ -214,7 +229,8 @@ export const group = HttpApiGroup.make("keys").add(
     query: {
       ifRevision,
       lease: optional(LeaseIdOrZero, "Only with raw: the key is deleted when this lease ends"),
-      ttl: optional(Time, "Only with raw: the key is deleted after this time")
+      ttl: optional(Time, "Only with raw: the key is deleted after this time"),
+      keepLease: optional(Schema.Boolean, "Only with raw: the key keeps its lease or its time to live")
     },
     payload: Content.annotate({
       examples: [examples.content, { valueBase64: "aGk=" }, { value: "up", ttl: "30s" }, { value: "up", lease: 42 }]
@@ -241,6 +257,26 @@ export const group = HttpApiGroup.make("keys").add(
     success: Deleted,
     error
   }).annotateMerge(about("Delete a range of keys")),
+  HttpApiEndpoint.post("increment", "/increment", {
+    payload: Increment.annotate({ examples: [{ key: "visits" }, { key: "calls/ann", by: 5, ttl: "1m" }] }),
+    success: Schema.Struct({ revision, sum: Schema.Int }),
+    error
+  }).annotateMerge(about("Add to a counter", "The value is a decimal integer. A missing key counts as 0.")),
+  HttpApiEndpoint.post("getMany", "/get-many", {
+    payload: Schema.Struct({ keys: Schema.Array(Schema.Struct(bytes("key"))), revision: reading.revision })
+      .annotate({ examples: [{ keys: [{ key: "a" }, { key: "b" }] }] }),
+    success: Schema.Struct({
+      revision,
+      kvs: Schema.Array(Schema.NullOr(KeyValue)).annotate({ description: "In the order of keys. null: no such key" }),
+      more: Schema.Boolean
+    }),
+    error
+  }).annotateMerge(
+    about(
+      "Read several keys at one revision",
+      "If `more` is true, `kvs` has only the first keys. Ask again with the others, and with the `revision` of the answer."
+    )
+  ),
   HttpApiEndpoint.post("transact", "/txn", { payload: Transaction, success: Outcome, error })
     .annotateMerge(about("Read and write several keys in one revision")),
   HttpApiEndpoint.get("watch", "/watch", {

@@ -2,8 +2,10 @@
 import { Status } from "@dkv/http2"
 import { Bytes, KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
+import { Increment } from "@dkv/protocol/internal"
 import { Effect, identity, Result } from "effect"
 import type { Changed } from "../backend/ConditionalChange.ts"
+import { transactionOf } from "../backend/Keys.ts"
 import { invalid, noKey } from "../http/Failures.ts"
 import { orStatus } from "../http/HttpCalls.ts"
 import { type Answer, json } from "../http/HttpRoutes.ts"
@@ -14,6 +16,7 @@ import { type Handled, type Handlers, Ready, type Request } from "./Handler.ts"
 import * as Input from "./Input.ts"
 import * as Json from "./Json.ts"
 import { type Content, examples } from "./KeyApi.ts"
+import * as ManyKeys from "./ManyKeys.ts"
 import * as Mistakes from "./Mistakes.ts"
 import * as WatchEvents from "./WatchEvents.ts"
 
@@ -73,10 +76,12 @@ const putOfJson = Effect.fnUntraced(function*(key: Uint8Array, json: typeof Cont
   if (named !== undefined && Buffer.compare(named, key) !== 0) {
     return yield* Effect.fail(invalid("the body names another key than the path: leave the field key out"))
   }
-  return yield* Json.putOf(key, yield* Json.required(json, "value"), json)
+  return yield* Json.putOf(key, yield* Json.valueOf(json), json)
 }, Mistakes.at([], examples.content))
 
-const onlyRaw = invalid(`lease and ttl are in the query only with raw. Example of a body: {"value":"up","ttl":"30s"}`)
+const onlyRaw = invalid(
+  `lease, ttl and keepLease are in the query only with raw. Example of a body: {"value":"up","ttl":"30s"}`
+)
 
 export const handlers: Handlers<typeof Api.groups.keys> = {
   get: (request) =>
@@ -113,10 +118,27 @@ export const handlers: Handlers<typeof Api.groups.keys> = {
       ? yield* Effect.fail(invalid("this would delete every key: give a prefix, from and to, or all=true"))
       : yield* orStatus(request.calls.keys.run({ _tag: "Delete", ...range }))
   }),
+  increment: Effect.fnUntraced(function*({ calls, payload }) {
+    const step = yield* Json.incrementOf(payload).pipe(Mistakes.at([], examples.steps.increment.increment))
+    const { results, revision } = yield* orStatus(calls.keys.run(transactionOf({ success: [step] })))
+    return { revision, sum: Increment.sumOf(results[0])! }
+  }),
+  getMany: Effect.fnUntraced(function*({ calls, payload }) {
+    const keys = yield* Effect.forEach(
+      payload.keys,
+      (json, at) => Json.required(json, "key").pipe(Mistakes.at(["keys", at], { key: "a" }))
+    )
+    const { kvs, revision } = yield* orStatus(ManyKeys.readFirst(calls.keys, keys, payload.revision))
+    return {
+      revision,
+      kvs: kvs.map((kv) => kv === undefined ? null : Json.fromKeyValue(kv)),
+      more: kvs.length < keys.length
+    }
+  }),
   transact: ({ calls, payload }) =>
     Json.transactionOf(payload).pipe(
       Effect.flatMap((transaction) => orStatus(calls.keys.run(transaction))),
-      Effect.map(Json.fromOutcome)
+      Effect.map((result) => Json.fromOutcome(payload, result))
     ),
   watch: (request) => Effect.flatMap(boundsOf(request), (range) => WatchEvents.open(request, range, request.query))
 }
