@@ -28,7 +28,7 @@ import * as AccessCalls from "./calls/AccessCalls.ts"
 import * as AdminCalls from "./admin/AdminCalls.ts"
 import type { Read } from "./batch/Call.ts"
 import type { CallOptions, Consistency, ReadOptions } from "./arguments/CallOptions.ts"
-import type { PutOptions } from "./keys/Put.ts"
+import type { IncrementOptions, PutOptions } from "./keys/Put.ts"
 import { millisOf, timeoutOf } from "./arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "./arguments/CallOptions.ts"
 import * as ClientArguments from "./calls/ClientArguments.ts"
@@ -44,8 +44,11 @@ import * as LeaseCalls from "./calls/LeaseCalls.ts"
 import * as Put from "./keys/Put.ts"
 import * as Limits from "./Limits.ts"
 import * as LoginOptions from "./connection/LoginOptions.ts"
+import * as MaintenanceCalls from "./calls/MaintenanceCalls.ts"
+import * as ManyKeys from "./keys/ManyKeys.ts"
 import * as MemberCalls from "./calls/MemberCalls.ts"
 import * as Range from "./keys/Range.ts"
+import * as SingleKey from "./keys/SingleKey.ts"
 import * as Transaction from "./keys/Transaction.ts"
 import * as WatchCalls from "./calls/WatchCalls.ts"
 import type {
@@ -59,6 +62,7 @@ import type {
 } from "./keys/Range.ts"
 
 export {
+  type Alarm,
   type ChangeOptions,
   Client,
   type Compared,
@@ -67,6 +71,7 @@ export {
   type GrantOptions,
   type JoinOptions,
   type KeyValue,
+  type ManyKeys,
   type MemberChanges,
   type Options,
   type Page,
@@ -79,6 +84,7 @@ export type {
   Consistency,
   CountOptions,
   DeleteRangeOptions,
+  IncrementOptions,
   KeyRange,
   PageOptions,
   PutOptions,
@@ -172,10 +178,12 @@ const make = Effect.fnUntraced(function*(options: Options) {
           result._tag !== "Transaction"
             ? unexpected(result)
             : Option.match(Transaction.decode(transaction, result), {
-              onNone: () => unexpected(result),
+              onNone: () => SingleKey.isCut(result) ? cutInTransaction(operation) : unexpected(result),
               onSome: Exit.succeed
             }))
     )
+  const readKey: ManyKeys.Needs["readKey"] = (key, options) =>
+    ask(SingleKey.read(key, options.revision), options, readWhole)
   const swapInTransaction: Client["Service"]["compareAndSwap"] = (key, expected, value, options) =>
     transact({
       if: [Transaction.modRevision(key, "=", expected)],
@@ -216,8 +224,15 @@ const make = Effect.fnUntraced(function*(options: Options) {
             ({ revision }) => ({ _tag: "Put", revision })
           )
       ),
-    get: (key, options) => ask(single(key, options), options, readFirst),
-    getString: (key, options) => ask(single(key, options), options, readFirstString),
+    increment: (key, by, options) =>
+      Effect.map(
+        transact({ then: { sum: Transaction.increment(key, by, options) } }, options),
+        // Without conditions, a transaction always succeeds.
+        ({ results }) => (results as { readonly sum: number }).sum
+      ),
+    getMany: (keys, options) => ManyKeys.get({ transact, readKey }, keys, options),
+    get: (key, options) => ask(SingleKey.read(key, options?.revision), options, readFirst),
+    getString: (key, options) => ask(SingleKey.read(key, options?.revision), options, readFirstString),
     delete: (key, options) =>
       write({ _tag: "Delete", key: KeyText.bytesOf(key), end: WireBytes.empty }, options, readDelete),
     deleteRange: (range) =>
@@ -250,12 +265,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     watch,
     requestProgress,
     follow,
-    compact: (revision, options) =>
-      admin(
-        true,
-        options,
-        (client, timeoutMillis) => client.Compact({ revision: Option.fromNullishOr(revision), timeoutMillis })
-      ),
+    ...MaintenanceCalls.make(admin),
     backup: Stream.suspend(() => adminCalls.stream(order(), (client) => client.Backup({ timeoutMillis }))),
     staleBackup: Stream.suspend(() =>
       adminCalls.stream(order(), (client) => client.Backup({ stale: true, timeoutMillis }))
@@ -352,24 +362,18 @@ const isStaleness = (millis: number): boolean => isCount(millis, WireLimits.time
 
 const { isCount } = Range
 
-const single = (key: Bytes, options: ReadOptions | undefined): Operation.Range => {
-  const revision = options?.revision
-  const range = { _tag: "Range", key: KeyText.bytesOf(key), end: WireBytes.empty, limit: 1, reverse: false } as const
-  return revision === undefined ? range : { ...range, details: { revision } }
-}
-
 const readPut: Read<Operation.PutResult> = (result) => result._tag === "Put" ? Exit.succeed(result) : unexpected(result)
 
 const readFirst: Read<Option.Option<Operation.KeyValue>> = (result) => {
   if (result._tag !== "Range") return unexpected(result)
   const first = result.kvs[0]
-  return first === undefined ? notFound : Exit.succeed(Option.some(first))
+  return first === undefined ? result.more ? cut : notFound : Exit.succeed(Option.some(first))
 }
 
 const readFirstString: Read<Option.Option<string>> = (result) => {
   if (result._tag !== "Range") return unexpected(result)
   const first = result.kvs[0]
-  return first === undefined ? notFound : Exit.succeed(Option.some(Range.textOf(first.value)))
+  return first === undefined ? result.more ? cut : notFound : Exit.succeed(Option.some(Range.textOf(first.value)))
 }
 
 const readDelete: Read<Operation.DeleteResult> = (result) =>
@@ -378,6 +382,9 @@ const readDelete: Read<Operation.DeleteResult> = (result) =>
 const readRange: Read<Operation.RangeResult> = (result) =>
   result._tag === "Range" ? Exit.succeed(result) : unexpected(result)
 
+const readWhole: Read<Operation.RangeResult> = (result) =>
+  result._tag === "Range" && SingleKey.isCut(result) ? cut : readRange(result)
+
 const readCount: Read<number> = (result) =>
   result._tag === "Range" && result.count !== undefined ? Exit.succeed(result.count) : unexpected(result)
 
@@ -385,6 +392,22 @@ const readCompared: Read<Operation.ComparedResult> = (result) =>
   result._tag === "Compared" ? Exit.succeed(result) : unexpected(result)
 
 const notFound = Exit.succeed(Option.none())
+
+const cut: Exit.Exit<never, ClientError> = Exit.fail(
+  new ClientError({
+    reason: "Invalid",
+    detail: "AnswerTooLarge",
+    message: "the key exists, but the answer had no room for it: read fewer keys at once"
+  })
+)
+
+const cutInTransaction = (transaction: Operation.Transaction): Exit.Exit<never, ClientError> =>
+  Operation.onlyReads(transaction) ? cut : Exit.fail(
+    new ClientError({
+      reason: "Unknown",
+      message: "the transaction has taken effect, but its result had no room for a key: read it in a call of its own"
+    })
+  )
 
 const unexpected = (result: Operation.Result): Exit.Exit<never, ClientError> =>
   Exit.fail(

@@ -3,7 +3,7 @@ import type { Admin, Operation } from "@dkv/protocol"
 import { Context } from "effect"
 import type { Duration, Effect, Option, Redacted, Stream } from "effect"
 import type { CallOptions, ReadOptions } from "./arguments/CallOptions.ts"
-import type { PutOptions } from "./keys/Put.ts"
+import type { IncrementOptions, PutOptions } from "./keys/Put.ts"
 import type { ClientError } from "./ClientError.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import type * as LoginOptions from "./connection/LoginOptions.ts"
@@ -19,6 +19,19 @@ export type KeyValue = Operation.KeyValue
 
 /** The first keys of a range. If `more` is true, the range has further ones. */
 export type Page = Operation.RangeResult
+
+/** Keys at one revision. */
+export interface ManyKeys {
+  readonly revision: number
+  /** In the order in which they were asked for; none for a key that does not exist. */
+  readonly kvs: ReadonlyArray<Option.Option<KeyValue>>
+}
+
+export interface Alarm {
+  readonly kind: Admin.Alarm["kind"]
+  /** The id of the member that it is about. Default: the whole cluster. */
+  readonly member?: string | undefined
+}
 
 export interface Compared {
   readonly succeeded: boolean
@@ -85,6 +98,16 @@ export class Client extends Context.Service<Client, AccessCalls & {
   readonly get: (key: Bytes, options?: ReadOptions) => Effect.Effect<Option.Option<KeyValue>, ClientError>
   /** The value of a key as text; none if there is no such key. */
   readonly getString: (key: Bytes, options?: ReadOptions) => Effect.Effect<Option.Option<string>, ClientError>
+  /**
+   * Any number of keys at one revision. With more than 1024 keys or 4 MiB, it reads them in parts, and `timeout` is the
+   * deadline of each part. Then it fails with the detail `Compacted` if the revision is compacted meanwhile.
+   */
+  readonly getMany: (keys: ReadonlyArray<Bytes>, options?: ReadOptions) => Effect.Effect<ManyKeys, ClientError>
+  /**
+   * Adds `by`, or 1, to a counter in one atomic step, and returns the sum. The value is a decimal integer as text, and a
+   * missing key counts as 0. Fails with the detail `NotANumber` if the value or the sum is no safe integer.
+   */
+  readonly increment: (key: Bytes, by?: number, options?: IncrementOptions) => Effect.Effect<number, ClientError>
   /** Deletes a key. `deleted` is the number of keys deleted, 0 or 1. */
   readonly delete: (key: Bytes, options?: CallOptions) => Effect.Effect<Operation.DeleteResult, ClientError>
   readonly deleteRange: (range: DeleteRangeOptions) => Effect.Effect<Operation.DeleteResult, ClientError>
@@ -177,6 +200,20 @@ export class Client extends Context.Service<Client, AccessCalls & {
    * disk space. They can no longer be read.
    */
   readonly compact: (revision?: number, options?: CallOptions) => Effect.Effect<Admin.CompactView, ClientError>
+  /** The raised alarms, and an automatic one while the store is at its limit. */
+  readonly alarms: (options?: CallOptions) => Effect.Effect<ReadonlyArray<Admin.AlarmView>, ClientError>
+  /**
+   * Makes the cluster refuse puts until the alarm is disarmed. They fail with its kind as their detail. Returns false if it
+   * was raised already.
+   */
+  readonly raiseAlarm: (alarm: Alarm, options?: CallOptions) => Effect.Effect<boolean, ClientError>
+  /** Ends an alarm. Returns false if it was not raised. */
+  readonly disarmAlarm: (alarm: Alarm, options?: CallOptions) => Effect.Effect<boolean, ClientError>
+  /**
+   * The hash of all keys at `revision`, or at the newest one, from the first member that answers. The member reads all keys,
+   * so a large store needs a long `timeout`.
+   */
+  readonly hash: (revision?: number, options?: CallOptions) => Effect.Effect<Admin.HashView, ClientError>
   /**
    * A backup of the whole store at one revision, as the bytes of its file. Only a stream that ends without an error is
    * a whole backup. `dkv restore` makes a new cluster from the file.

@@ -161,6 +161,12 @@ export const streamIdleMillis = 30_000
 /** How often the client checks deadlines, retries and silent members while there are calls. */
 export const sweepMillis = 25
 
+/** The characters or bytes of all keys that `getMany` reads in one transaction. So its request stays below 4 MiB. */
+export const manyKeysLengthMax = 1024 * 1024
+
+/** The default deadline of `deleteAll`. A member needs about 6 s of CPU time to delete a million keys. */
+export const deleteAllMillis = 300_000
+
 /** Keys of one step of a large delete (`DeleteAll`). It reads them before, and their members may have more by then. */
 export const deletedKeysMax = 50_000
 

@@ -8,12 +8,15 @@ import * as TransactionArguments from "../keys/TransactionArguments.ts"
 type Service = Client["Service"]
 
 const { key, options, readOptions, value } = Is
+const alarm = Is.object({}, "{ kind: \"NoSpace\" }")
 const settings = Is.object({}, "{ priority: 1 }")
 
 const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBackup" | "status">]: Is.Checks } = {
   put: { key, value, options: Put.checkOptions },
   get: { key, options: readOptions },
   getString: { key, options: readOptions },
+  getMany: { keys: Is.each(key, Is.must("an array of keys", Array.isArray)), options: readOptions },
+  increment: { key, by: Is.optional(Is.number), options: Put.checkOptions },
   delete: { key, options },
   deleteRange: { range: Is.rangeToDelete },
   stream: { range: Is.optional(Is.range) },
@@ -33,6 +36,10 @@ const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBa
   requestProgress: { options },
   follow: { range: Is.watched },
   compact: { revision: Is.nullable(Is.number), options },
+  alarms: { options },
+  raiseAlarm: { alarm, options },
+  disarmAlarm: { alarm, options },
+  hash: { revision: Is.nullable(Is.number), options },
   members: { options },
   joinMember: { options: Is.object({}, "{ name: \"db4\", peerAddress: \"db4:2380\" }") },
   leaveMember: { member: Is.text, options },

@@ -20,6 +20,7 @@
  * ```
  */
 import { Bytes as WireBytes, LeaseId, Operation } from "@dkv/protocol"
+import { Increment } from "@dkv/protocol/internal"
 import { Effect, Option } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
@@ -31,6 +32,7 @@ import * as Known from "../arguments/Known.ts"
 import * as Put from "./Put.ts"
 import type { Bytes, KeyRange, PageOptions } from "./Range.ts"
 import { boundsOf, bytesOf, checkDetails, checkLimit, isCount, operationOf } from "./Range.ts"
+import * as SingleKey from "./SingleKey.ts"
 import * as TransactionArguments from "./TransactionArguments.ts"
 
 /** A condition on a key, or on every key of a range. */
@@ -171,19 +173,30 @@ export type Lasting = Put.Lasting
 export const put = asStep(
   "put",
   ofPut,
-  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<void> => step("Put", Put.make(key, value, lasting), () => {})
+  (key: Bytes, value: Bytes, options: Put.Options = {}): Step<void> =>
+    step("Put", Put.make(key, value, options), () => {})
 )
 
 /** Creates or overwrites a key, and returns what was there before. */
 export const replace = asStep(
   "replace",
   ofPut,
-  (key: Bytes, value: Bytes, lasting: Lasting = {}): Step<Option.Option<Operation.KeyValue>> =>
+  (key: Bytes, value: Bytes, options: Put.Options = {}): Step<Option.Option<Operation.KeyValue>> =>
     step(
       "Put",
-      Effect.map(Put.make(key, value, lasting), (put) => ({ ...put, previous: true })),
+      Effect.map(Put.make(key, value, options), (put) => ({ ...put, previous: true })),
       ({ previous = Option.none() }) => previous
     )
+)
+
+/** Adds to a counter, as `increment` of the client does, and returns the sum. */
+export const increment = asStep(
+  "increment",
+  { key: Is.key, by: Is.optional(Is.number), options: Put.checkOptions },
+  (key: Bytes, by: number = 1, options: Put.Counting = {}): Step<number> => ({
+    operation: Put.increment(key, by, options),
+    read: (result) => Option.fromUndefinedOr(Increment.sumOf(result))
+  })
 )
 
 /** Begins a lease. Returns its time in milliseconds, which is at least 2 seconds. */
@@ -245,18 +258,33 @@ export const take = asStep(
 )
 
 /** Reads a key, with the writes before it in the transaction. */
-export const get = asStep("get", ofKey, (key: Bytes): Step<Option.Option<Operation.KeyValue>> =>
-  step(
-    "Range",
-    Effect.succeed({ _tag: "Range", key: KeyText.bytesOf(key), end: WireBytes.empty, limit: 1, reverse: false }),
-    ({ kvs }) => Option.fromNullishOr(kvs[0])
-  ))
+export const get = asStep(
+  "get",
+  ofKey,
+  (key: Bytes): Step<Option.Option<Operation.KeyValue>> => ({
+    operation: Effect.succeed(SingleKey.read(key)),
+    read: readKey
+  })
+)
+
+/** Reads a key as it was at a revision. If that is gone, the transaction fails with the detail `Compacted`. */
+export const getAt = asStep(
+  "getAt",
+  { key: Is.key, revision: Is.number },
+  (key: Bytes, revision: number): Step<Option.Option<Operation.KeyValue>> => ({
+    operation: Effect.as(checkDetails({ revision }), SingleKey.read(key, revision)),
+    read: readKey
+  })
+)
+
+const readKey: Step<Option.Option<Operation.KeyValue>>["read"] = (result) =>
+  result._tag === "Range" && !SingleKey.isCut(result) ? Option.some(Option.fromNullishOr(result.kvs[0])) : Option.none()
 
 /** Reads the first keys of a range, as `page` of the client does. */
 export const page = asStep(
   "page",
   { range: Is.range },
-  (range: Omit<PageOptions, "revision" | keyof CallOptions>): Step<Operation.RangeResult> =>
+  (range: Omit<PageOptions, keyof CallOptions>): Step<Operation.RangeResult> =>
     step(
       "Range",
       Effect.andThen(
@@ -267,12 +295,20 @@ export const page = asStep(
     )
 )
 
-export const count = asStep("count", { range: Is.optional(Is.range) }, (range: KeyRange = {}): Step<number> =>
-  step(
-    "Range",
-    Known.map(boundsOf(range), (bounds) => operationOf({ countOnly: true }, bounds, 0)),
-    ({ count = 0 }) => count
-  ))
+export const count = asStep(
+  "count",
+  { range: Is.optional(Is.range) },
+  (range: KeyRange & Pick<PageOptions, "revision"> = {}): Step<number> =>
+    step(
+      "Range",
+      Known.flatMap(
+        checkDetails({ revision: range.revision }),
+        () =>
+          Known.map(boundsOf(range), (bounds) => operationOf({ countOnly: true, revision: range.revision }, bounds, 0))
+      ),
+      ({ count = 0 }) => count
+    )
+)
 
 /** A transaction within the transaction. Its conditions are checked together with those of the outer one. */
 export const nested = asStep(

@@ -54,7 +54,7 @@ export interface Client extends UsualCalls, Held.HeldCalls, AsyncDisposable {
       options: Effects.GrantOptions<bigint> & { readonly id: bigint } & Abortable
     ) => Promise<Effects.Granted<bigint>>)
     & Shelled<Service["grantLease"]>
-  /** As `deleteRange`, in several steps if the range has more than 100 000 keys. */
+  /** As `deleteRange`, with time for millions of keys, and in several steps if a cluster below level 3 refuses so many keys. */
   readonly deleteAll: Shelled<Service["deleteRange"]>
   /**
    * Replaces the text of a key by the result of `change`, as one atomic step, and returns it. `change` runs again if others write
@@ -103,6 +103,8 @@ export const make = (
     put: (key, value, options) => call(client.put(key, value, options), options),
     get: (key, options) => call(client.get(key, options), options),
     getString: (key, options) => call(client.getString(key, options), options),
+    getMany: (keys, options) => call(client.getMany(keys, options), options),
+    increment: (key, by, options) => call(client.increment(key, by, options), options),
     delete: (key, options) => call(client.delete(key, options), options),
     deleteRange: (range) => call(client.deleteRange(range), range),
     deleteAll: (range) => call(deleteAll(client, range), range),
@@ -141,6 +143,10 @@ export const make = (
     leader: (name, options) => call(withClient(Election.leader(name)), options),
     observe: (name, options) => endless(Stream.provideService(Election.observe(name), Effects.Client, client), options),
     compact: (revision, options) => call(client.compact(revision, options), options),
+    alarms: (options) => call(client.alarms(options), options),
+    raiseAlarm: (alarm, options) => call(client.raiseAlarm(alarm, options), options),
+    disarmAlarm: (alarm, options) => call(client.disarmAlarm(alarm, options), options),
+    hash: (revision, options) => call(client.hash(revision, options), options),
     backup: (options) => iterable(options?.stale === true ? client.staleBackup : client.backup, options),
     status: (options) => call(client.status, options),
     members: (options) => call(client.members(options), options),

@@ -31,7 +31,7 @@ const filters = {
   minCreateRevision: true,
   maxCreateRevision: true
 } as const
-export const paged = { ...filters, sortBy: true, count: true } as const
+export const paged = { ...filters, sortBy: true, count: true, revision: true } as const
 const watched = { ...bounds, ...signal, key: true, timeout: true, maxSilence: true } as const
 const lease = { ...signal, ttl: true, grace: true, renewUntil: true } as const
 const lock = { ...lease, lease: true } as const
@@ -41,6 +41,8 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   put: { ...call, ...Put.optionNames },
   get: read,
   getString: read,
+  getMany: read,
+  increment: { ...call, ...Put.countingNames },
   delete: call,
   deleteRange: { ...call, ...bounds },
   deleteAll: { ...call, ...bounds },
@@ -69,6 +71,10 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   leader: signal,
   observe: signal,
   compact: call,
+  alarms: call,
+  raiseAlarm: call,
+  disarmAlarm: call,
+  hash: call,
   backup: { ...signal, stale: true },
   status: signal,
   members: { ...call, stale: true },

@@ -33,6 +33,13 @@ export const put: typeof Effects.put = strict("put", toPut, Effects.put)
 /** Creates or overwrites a key, and returns what was there before. */
 export const replace: typeof Effects.replace = strict("replace", toPut, Effects.replace)
 
+/** Adds to a counter, as `increment` of the client does, and returns the sum. */
+export const increment: typeof Effects.increment = strict(
+  "increment",
+  { key: Is.any, by: Is.any, options: only(Put.countingNames) },
+  Effects.increment
+)
+
 /** Deletes a key. */
 export const remove: typeof Effects.remove = strict("remove", { key: Is.any }, Effects.remove)
 
@@ -45,9 +52,16 @@ export const take: typeof Effects.take = strict("take", toDelete, Effects.take)
 /** Reads a key, with the writes before it in the transaction. */
 export const get: typeof Effects.get = strict("get", { key: Is.any }, Effects.get)
 
+/** Reads a key as it was at a revision. */
+export const getAt: typeof Effects.getAt = strict("getAt", { key: Is.any, revision: Is.any }, Effects.getAt)
+
 /** Reads the first keys of a range, as `page` of the client does. */
 export const page: (range: Pick<PageOptions, keyof typeof paged>) => ReturnType<typeof Effects.page> = strict("page", {
   range: only(paged)
 }, Effects.page)
 
-export const count: typeof Effects.count = strict("count", { range }, Effects.count)
+export const count: typeof Effects.count = strict(
+  "count",
+  { range: only({ ...bounds, revision: true }) },
+  Effects.count
+)

@@ -1,20 +1,33 @@
-/** Deletes any number of keys. One call of a member deletes at most 100 000. */
+/** Deletes any number of keys. Below level 3, one call of a cluster deletes at most 100 000. */
 import type { Operation } from "@dkv/protocol"
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
 import type { Client } from "../Client.ts"
 import { ClientError } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 import type { DeleteRangeOptions } from "../keys/Range.ts"
 
+type Calls = Pick<Client["Service"], "deleteRange" | "page">
+type Deleted = Effect.Effect<Operation.DeleteResult, ClientError>
+
 /**
- * Deletes a range in one step if it has at most 100 000 keys, and else in several. Then others can see a part of it
+ * Deletes a range in one step, or in several if the cluster refuses so many keys. Then others can see a part of it
  * deleted, and keys that are put meanwhile may stay. `deleted` counts all of them. If a later step fails, the call fails
  * with `Unknown`: repeat it.
+ *
+ * A million keys take longer than the usual deadline. So without a `timeout` of its own, the call checks that the cluster
+ * answers, and then waits for up to `Limits.deleteAllMillis`.
  */
-export const deleteAll = (
-  client: Pick<Client["Service"], "deleteRange" | "page">,
-  range: DeleteRangeOptions
-): Effect.Effect<Operation.DeleteResult, ClientError> =>
+export const deleteAll = (client: Calls, range: DeleteRangeOptions): Deleted =>
+  // A range that is no object fails in the checks of the calls.
+  !Predicate.isObject(range as unknown) || (range.timeout ?? range.timeoutMillis) !== undefined
+    ? remove(client, range)
+    : Effect.andThen(answering(client, range), remove(client, { ...range, timeout: Limits.deleteAllMillis }))
+
+/** The delete reports all other faults. It needs no right to read. */
+const answering = (client: Calls, range: DeleteRangeOptions): Effect.Effect<unknown, ClientError> =>
+  Effect.catchIf(client.page({ ...range, limit: 1 }), ({ reason }) => reason === "Invalid", () => Effect.void)
+
+const remove = (client: Calls, range: DeleteRangeOptions): Deleted =>
   Effect.catchIf(
     client.deleteRange(range),
     ({ detail }) => detail === "RangeTooLarge",

@@ -1,0 +1,27 @@
+/** The calls of the client about compaction, alarms and hashes. */
+import { Admin } from "@dkv/protocol"
+import { Option } from "effect"
+import type * as AdminCalls from "../admin/AdminCalls.ts"
+import type { Client } from "../ClientService.ts"
+
+export type MaintenanceCalls = Pick<Client["Service"], "compact" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
+
+export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
+  compact: (revision, options) =>
+    admin(
+      true,
+      options,
+      (client, timeoutMillis) => client.Compact({ revision: Option.fromNullishOr(revision), timeoutMillis })
+    ),
+  alarms: (options) => admin(false, options, (client, timeoutMillis) => client.AlarmList({ timeoutMillis })),
+  raiseAlarm: ({ kind, member = Admin.noMember }, options) =>
+    admin(true, options, (client, timeoutMillis) => client.AlarmRaise({ alarm: { kind, member }, timeoutMillis })),
+  disarmAlarm: ({ kind, member = Admin.noMember }, options) =>
+    admin(true, options, (client, timeoutMillis) => client.AlarmDisarm({ alarm: { kind, member }, timeoutMillis })),
+  hash: (revision, options) =>
+    admin(
+      false,
+      options,
+      (client, timeoutMillis) => client.Hash({ revision: Option.fromNullishOr(revision), timeoutMillis })
+    )
+})

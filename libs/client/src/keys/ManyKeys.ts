@@ -1,0 +1,59 @@
+/** Reads any number of single keys at one revision. */
+import { Limits as WireLimits, type Operation } from "@dkv/protocol"
+import { Effect, Option } from "effect"
+import type { ReadOptions } from "../arguments/CallOptions.ts"
+import { ClientError } from "../ClientError.ts"
+import type { Client, ManyKeys } from "../ClientService.ts"
+import * as Limits from "../Limits.ts"
+import type { Bytes } from "./Range.ts"
+import * as Transaction from "./Transaction.ts"
+
+type Read = Effect.Effect<ManyKeys, ClientError>
+
+export interface Needs {
+  readonly transact: Client["Service"]["transact"]
+  /** The result of reading one key. */
+  readonly readKey: (key: Bytes, options: ReadOptions) => Effect.Effect<Operation.RangeResult, ClientError>
+}
+
+/** A transaction takes one round trip, but has limits and is always linearizable. All other cases take single reads. */
+export const get = (needs: Needs, keys: ReadonlyArray<Bytes>, options: ReadOptions = {}): Read => {
+  const isPlain = options.revision === undefined && (options.consistency ?? "linearizable") === "linearizable"
+  const isShort = keys.length <= WireLimits.manyKeysMax &&
+    keys.reduce((sum, key) => sum + key.length, 0) <= Limits.manyKeysLengthMax
+  return isPlain && isShort || keys.length === 0
+    ? Effect.catchIf(
+      inTransaction(needs, keys, options),
+      ({ detail }) => detail === "AnswerTooLarge",
+      () => oneByOne(needs, keys, options)
+    )
+    : oneByOne(needs, keys, options)
+}
+
+const inTransaction = ({ transact }: Needs, keys: ReadonlyArray<Bytes>, options: ReadOptions): Read =>
+  Effect.mapBoth(transact({ then: Object.fromEntries(keys.map((key, at) => [at, Transaction.get(key)])) }, options), {
+    onSuccess: ({ results, revision }) => ({ revision: options.revision || revision, kvs: Object.values(results) }),
+    // A read has no effect, so its outcome is never unknown.
+    onFailure: (error) =>
+      error.reason === "Unknown"
+        ? new ClientError({
+          reason: "Unavailable",
+          message: "the keys were not read in time: try again",
+          detail: error.detail
+        })
+        : error
+  })
+
+/** The client sends these reads in batches, and divides a batch whose answer is too large. */
+const oneByOne = Effect.fnUntraced(function*(
+  { readKey }: Needs,
+  keys: ReadonlyArray<Bytes>,
+  options: ReadOptions
+): Effect.fn.Return<ManyKeys, ClientError> {
+  const first = yield* readKey(keys[0]!, options)
+  const revision = options.revision || first.revision
+  const others = yield* Effect.forEach(keys.slice(1), (key) => readKey(key, { ...options, revision }), {
+    concurrency: WireLimits.manyKeysMax
+  })
+  return { revision, kvs: [first, ...others].map(({ kvs }) => Option.fromNullishOr(kvs[0])) }
+})
