@@ -1,5 +1,7 @@
 /** The command `dkvctl` with its subcommands. */
 import { Command } from "effect/cli"
+import * as AlarmCommands from "./admin/AlarmCommands.ts"
+import { hash } from "./admin/HashCommand.ts"
 import { backupSave, backupVerify } from "./admin/BackupCommands.ts"
 import * as CertCommands from "./cert/CertCommands.ts"
 import { compact } from "./keys/CompactCommand.ts"
@@ -43,6 +45,8 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       KeyCommands.set,
       KeyCommands.delete,
       range,
+      KeyCommands.getMany,
+      KeyCommands.increment,
       transaction,
       watch,
       LockCommands.lock,
@@ -65,6 +69,8 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       MemberCommands.transfer,
       SettingsCommand.settings,
       StatusCommand.status,
+      hash,
+      ...AlarmCommands.commands,
       CertCommands.create,
       CertCommands.user,
       CertCommands.revoke,

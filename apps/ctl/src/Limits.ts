@@ -32,6 +32,9 @@ export const lastLookMillis = 300
 /** Endpoints and members whose status is requested at the same time. */
 export const statusConcurrency = 16
 
+/** Without `--timeout`, a member has this long for its hash, because it reads all keys. */
+export const hashMillis = 300_000
+
 /** Without `--timeout`, `status` waits so long for a member that the cluster lists and the user has not given. */
 export const listedMemberMillis = 2000
 

@@ -54,7 +54,11 @@ export const statusView = new Admin.StatusView({
   fenced: Option.none()
 })
 
+const notFaked = (): Effect.Effect<never> => Effect.die("test this call with a real member")
+
 export class FakeCluster {
+  /** By the endpoint. */
+  readonly hashes = new Map<string, Pick<Admin.HashView, "name" | "hash">>()
   readonly rows = new Map<string, Operation.KeyValue>()
   /** The times of the leases in milliseconds. */
   readonly leases = new Map<Operation.LeaseId, number>()
@@ -202,6 +206,21 @@ export class FakeCluster {
       this.answer(() => {
         this.calls.push(["compact", revision])
         return new Admin.CompactView({ revision: this.revision, compactedRevision: revision ?? this.revision })
+      }),
+    increment: notFaked,
+    getMany: notFaked,
+    alarms: notFaked(),
+    raiseAlarm: notFaked,
+    disarmAlarm: notFaked,
+    revision: this.answer(() => this.revision),
+    hash: (endpoint, hashedRevision) =>
+      Effect.suspend(() => {
+        const found = this.hashes.get(endpoint)
+        return found === undefined
+          ? Effect.fail(new ClusterError({ reason: "Failed", message: "no answer" }))
+          : Effect.succeed(
+            new Admin.HashView({ ...found, hashedRevision, revision: this.revision, compactedRevision: 0 })
+          )
       }),
     backup: Stream.unwrap(this.answer(() =>
       this.lostBackups-- > 0

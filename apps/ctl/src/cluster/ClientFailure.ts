@@ -16,16 +16,24 @@ export const withGrant = (name: string, kind: "read" | "readwrite") => (error: C
     })
     : error
 
+/** These requests are well formed, and may work at another time. */
+const ofInvalid: Readonly<Record<string, ClusterError["reason"]>> = {
+  LeaseNotFound: "NotFound",
+  KeyNotFound: "NotFound",
+  LeaseExists: "Failed",
+  NoSpace: "Failed",
+  Corrupt: "Failed",
+  NotANumber: "Failed",
+  Unsupported: "Failed",
+  PermissionDenied: "Failed"
+}
+
 const reasonOf = ({ detail, reason }: ClientError): ClusterError["reason"] => {
   switch (reason) {
     case "Unknown":
       return "Unknown"
     case "Invalid":
-      return detail === "LeaseNotFound"
-        ? "NotFound"
-        : detail === "LeaseExists" || detail === "NoSpace" || detail === "Unsupported" || detail === "PermissionDenied"
-        ? "Failed"
-        : "WrongUse"
+      return ofInvalid[detail ?? ""] ?? "WrongUse"
     case "Refused":
       return detail === "NotFound" ? "NotFound" : "Failed"
     default:

@@ -1,5 +1,5 @@
 /** The calls of the commands to a cluster. `ClusterClient` is the layer over `@dkv/client`; tests have their own. */
-import type { Watch } from "@dkv/client"
+import type { Client, Watch } from "@dkv/client"
 import type { Transaction } from "@dkv/client"
 import type { Admin, Operation } from "@dkv/protocol"
 import { Context, Schema } from "effect"
@@ -78,8 +78,14 @@ export class Cluster extends Context.Service<Cluster, {
   readonly put: (
     key: Uint8Array,
     value: Uint8Array,
-    options?: PutOptions & Lasting
+    options?: PutOptions & Lasting & Pick<Client.PutOptions, "keepValue" | "keepLease">
   ) => Effect.Effect<Operation.PutResult, ClusterError>
+  /** Adds to a counter, and returns the sum. The lifetime is that of a new key. */
+  readonly increment: (key: Uint8Array, by: number, lasting: Lasting) => Effect.Effect<number, ClusterError>
+  readonly getMany: (
+    keys: ReadonlyArray<Uint8Array>,
+    options: Pick<Client.ReadOptions, "consistency" | "revision">
+  ) => Effect.Effect<Client.ManyKeys, ClusterError>
   /** Writes all pairs at once, each in a revision of its own. Fails with `Unknown` if only a part may be written. */
   readonly putAll: (
     pairs: ReadonlyArray<{ readonly key: Uint8Array; readonly value: Uint8Array; readonly ttlMillis?: number }>
@@ -124,6 +130,13 @@ export class Cluster extends Context.Service<Cluster, {
   readonly leaders: (name: string) => Stream.Stream<Option.Option<Operation.KeyValue>, ClusterError>
   /** Compacts the history: removes all revisions before the given one, or before the newest one. */
   readonly compact: (revision: number | undefined) => Effect.Effect<Admin.CompactView, ClusterError>
+  readonly alarms: Effect.Effect<ReadonlyArray<Admin.AlarmView>, ClusterError>
+  readonly raiseAlarm: (alarm: Admin.Alarm) => Effect.Effect<boolean, ClusterError>
+  readonly disarmAlarm: (alarm: Admin.Alarm) => Effect.Effect<boolean, ClusterError>
+  /** The newest revision. */
+  readonly revision: Effect.Effect<number, ClusterError>
+  /** The hash of the member at one endpoint. */
+  readonly hash: (endpoint: string, revision: number) => Effect.Effect<Admin.HashView, ClusterError>
   /** The bytes of a backup of the whole store. */
   readonly backup: Stream.Stream<Uint8Array, ClusterError>
   /** The same from one member alone, also without a majority. */

@@ -4,6 +4,7 @@ import { Client, ClientError, deleteAll } from "@dkv/client"
 import type { Operation } from "@dkv/protocol"
 import { Context, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
 import { Cluster, ClusterError } from "./Cluster.ts"
+import * as Limits from "../Limits.ts"
 import type { Settings } from "../Settings.ts"
 import { coordination } from "./Coordination.ts"
 import { fromClient, withGrant } from "./ClientFailure.ts"
@@ -33,6 +34,7 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
           CallDeadline.streamUntilReachable(settings, bytes),
           (error) => Stream.fromEffect(Effect.flip(CallDeadline.explain(settings, fromClient(error))))
         )
+      const givenMillis = settings.isPatient === true ? settings.timeoutMillis : undefined
       const turns = coordination(settings, client, ask(answering(client)))
       return Cluster.of({
         put: (key, value, { ifRevision, ttlMillis: ttl, ...options } = {}) =>
@@ -43,11 +45,13 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
               (compared) =>
                 Effect.as(ifMet(compared, ifRevision), { _tag: "Put", revision: compared.revision } as const)
             ),
+        increment: (key, by, { lease, ttlMillis: ttl }) => change(client.increment(key, by, { lease, ttl })),
+        getMany: (keys, options) => ask(client.getMany(keys, options)),
         // One call for all, so that the endpoints are checked once.
         putAll: (pairs) => change(putAll(client, pairs)),
         delete: (key, { end, ifRevision } = {}) =>
           end !== undefined
-            ? change(deleteAll(client, { from: key, to: end }))
+            ? change(deleteAll(client, { from: key, to: end, timeout: givenMillis }))
             : ifRevision === undefined
             ? change(client.delete(key))
             : Effect.flatMap(change(client.compareAndDelete(key, ifRevision)), (compared) =>
@@ -104,6 +108,16 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
         tryTake: (name, options) => Effect.mapError(turns.tryTake(name, options), withGrant(name, "readwrite")),
         leaders: (name) => Stream.mapError(turns.leaders(name), withGrant(name, "read")),
         compact: (revision) => change(waiting((options) => client.compact(revision, options))),
+        alarms: ask(waiting(client.alarms)),
+        raiseAlarm: (alarm) => change(waiting((options) => client.raiseAlarm(alarm, options))),
+        disarmAlarm: (alarm) => change(waiting((options) => client.disarmAlarm(alarm, options))),
+        revision: ask(Effect.map(client.getMany([]), ({ revision }) => revision)),
+        hash: (endpoint, revision) =>
+          askAt(
+            { ...settings, timeoutMillis: givenMillis ?? Limits.hashMillis },
+            endpoint,
+            (client) => client.hash(revision)
+          ),
         backup: download(client.backup),
         staleBackup: download(client.staleBackup),
         members: ask(waiting(client.members)),

@@ -85,6 +85,14 @@ export const count = (keys: number): Answer => ({
   rows: [[String(keys)]]
 })
 
+/** A counter after an increment. */
+export const sum = (value: number): Answer => ({
+  simple: `${value}\n`,
+  json: { sum: value },
+  head: ["sum"],
+  rows: [[String(value)]]
+})
+
 /** The oldest revision that can still be read. */
 export const compacted = ({ compactedRevision, revision }: Admin.CompactView): Answer => ({
   simple: `the oldest revision is ${compactedRevision} now\n`,
@@ -98,6 +106,7 @@ export const transaction = ({ results, revision, succeeded }: Operation.Transact
   const lines = results.flatMap((result) => {
     switch (result._tag) {
       case "Put":
+        return [String(result.sum ?? "OK")]
       case "Grant":
         return ["OK"]
       case "Delete":
@@ -119,7 +128,7 @@ export const transaction = ({ results, revision, succeeded }: Operation.Transact
 const stepJson = (result: Operation.StepResult): unknown => {
   switch (result._tag) {
     case "Put":
-      return {}
+      return result.sum === undefined ? {} : { sum: result.sum }
     case "Grant":
       return { ttlMillis: result.ttlMillis }
     case "Delete":

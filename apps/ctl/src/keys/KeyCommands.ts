@@ -109,7 +109,8 @@ export const set = Command.make(
     value: Argument.String("value").pipe(
       Argument.withDescription(
         "The value, which may be empty (\"\"); - reads its exact bytes from the input. Put -- before a value that begins with -"
-      )
+      ),
+      Argument.optional
     ),
     ifRevision,
     ttl: Flag.String("ttl").pipe(
@@ -122,6 +123,16 @@ export const set = Command.make(
     lease: idFlag("lease").pipe(
       Flag.withDescription("Delete the key when this lease ends"),
       Flag.optional
+    ),
+    keepValue: Flag.Boolean("keep-value").pipe(
+      Flag.withDescription(
+        "In place of a value: change only the lease or the time to live. Exit code 3 if there is no such key"
+      ),
+      Flag.withDefault(false)
+    ),
+    keepLease: Flag.Boolean("keep-lease").pipe(
+      Flag.withDescription("The key keeps its lease or its time to live. Exit code 3 if there is no such key"),
+      Flag.withDefault(false)
     ),
     text: Flag.Boolean("text").pipe(
       Flag.withDescription(
@@ -136,15 +147,29 @@ export const set = Command.make(
       const notation = yield* Notation.notationOf(given)
       const bytes = yield* keyBytes(given.key, notation)
       const expected = yield* expectedOf(given.ifRevision)
+      const { keepLease, keepValue } = given
+      if (Option.isSome(given.value) === keepValue) {
+        return yield* wrong(
+          keepValue
+            ? "a value and --keep-value exclude each other: give one"
+            : "the value is missing: write dkvctl set KEY VALUE"
+        )
+      }
+      if (keepLease && (Option.isSome(given.lease) || Option.isSome(given.ttl))) {
+        return yield* wrong("--keep-lease, --lease and --ttl exclude each other: give one")
+      }
+      const typed = Option.getOrElse(given.value, () => "")
       // A value after -- is taken literally.
-      const isInput = given.value === "-" && (yield* Arguments.Literals) === 0
+      const isInput = typed === "-" && (yield* Arguments.Literals) === 0
       if (given.text && !isInput) return yield* wrong("--text is for a value from the input: write - as the value")
       const value = isInput
         ? yield* valueFromInput(given.text)
-        : yield* Notation.bytesOf("the value", given.value, notation, ", or write - and send the bytes to the input")
+        : yield* Notation.bytesOf("the value", typed, notation, ", or write - and send the bytes to the input")
       const lasting = yield* lastingOf(given)
       const { revision } = yield* cluster.put(bytes, value, {
         ...lasting,
+        keepValue,
+        keepLease,
         ...expected !== undefined && { ifRevision: expected }
       })
       yield* Answer.printChange(format, Answer.changed(revision, Option.none()))
@@ -162,8 +187,74 @@ export const set = Command.make(
     { command: "dkvctl set logo - < logo.png", description: "Any bytes, from a file" },
     { command: "dkvctl set greeting \"\"", description: "The empty value" },
     { command: "dkvctl set token abc --ttl 15m", description: "A key that is deleted after 15 minutes" },
+    { command: "dkvctl set token --keep-value --ttl 15m", description: "The same value for another 15 minutes" },
     { command: "dkvctl set leader me --if-revision 0", description: "Only if there is no such key yet" },
     { command: "dkvctl set greeting hi --if-revision 7", description: "Only if its mod revision is still 7" }
+  ])
+)
+
+export const getMany = Command.make(
+  "get-many",
+  { keys: key("The keys").pipe(Argument.atLeast(1)), ...ReadFlags.flags, ...Notation.flags },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const notation = yield* Notation.notationOf(given)
+      const { kvs, revision } = yield* cluster.getMany(
+        yield* Effect.forEach(given.keys, (key) => keyBytes(key, notation)),
+        {
+          revision: yield* ReadFlags.revisionOf(given),
+          consistency: yield* ReadFlags.consistencyOf(given)
+        }
+      )
+      yield* Answer.print(format, KeyAnswers.keyValues(kvs.flatMap(Option.toArray), revision, notation))
+      const missing = given.keys.filter((_, at) => Option.isNone(kvs[at]!))
+      if (missing.length > 0) return yield* Failure.of(ExitCode.notFound, `there is no key ${missing.join(", ")}`)
+    }))
+  })
+).pipe(
+  Command.withDescription(
+    "Reads several keys at one revision, and prints them as range does. Exit code 3 if one of them does not exist; the others are still printed."
+  ),
+  Command.withShortDescription("Get several keys at one revision"),
+  Command.withExamples([{ command: "dkvctl get-many host port", description: "Two keys that belong together" }])
+)
+
+export const increment = Command.make(
+  "increment",
+  {
+    key: key("The key"),
+    by: Argument.Int("by").pipe(
+      Argument.withDescription("The integer to add (default: 1). Put -- before a negative one"),
+      Argument.withDefault(1)
+    ),
+    ttl: Flag.String("ttl").pipe(
+      Flag.withMetavar("TIME"),
+      Flag.withDescription("If the key is new, delete it after this time (30s, 5m)"),
+      Flag.optional
+    ),
+    lease: idFlag("lease").pipe(
+      Flag.withDescription("If the key is new, delete it when this lease ends"),
+      Flag.optional
+    ),
+    ...Notation.flags
+  },
+  Effect.fnUntraced(function*(given) {
+    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+      const bytes = yield* keyBytes(given.key, yield* Notation.notationOf(given))
+      const sum = yield* cluster.increment(bytes, given.by, yield* lastingOf(given))
+      yield* Answer.printChange(format, KeyAnswers.sum(sum))
+    }))
+  })
+).pipe(
+  Command.withAlias("incr"),
+  Command.withDescription(
+    "Adds to a counter in one atomic step, and prints the sum. The value is a decimal integer, and a missing key counts as 0. A key that exists keeps its lease or its time to live."
+  ),
+  Command.withShortDescription("Add to a counter"),
+  Command.withExamples([
+    { command: "dkvctl increment visits", description: "Add 1" },
+    { command: "dkvctl increment stock -- -3", description: "Subtract 3" },
+    { command: "dkvctl increment calls/ann --ttl 1m", description: "Count the calls of one minute" }
   ])
 )
 
@@ -212,7 +303,7 @@ const deleteKey = Command.make(
 ).pipe(
   Command.withAlias("del"),
   Command.withDescription(
-    "Deletes a key, or all keys with a prefix, and prints the number of deleted keys. Up to 100 000 keys are deleted in one step, more in several. It succeeds even if there is no such key. Exit code 4 if the outcome is not known."
+    "Deletes a key, or all keys with a prefix, and prints the number of deleted keys. They are deleted in one step; below level 3 of the cluster, more than 100 000 keys take several. It succeeds even if there is no such key. Exit code 4 if the outcome is not known."
   ),
   Command.withShortDescription("Delete a key, or all keys with a prefix"),
   Command.withExamples([

@@ -3,6 +3,7 @@ import { TextFile } from "@dkv/cli"
 import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import { warn } from "../Log.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
@@ -21,12 +22,15 @@ export const transaction = Command.make(
       if (Result.isFailure(parsed)) return yield* new UsageError({ message: parsed.failure })
       const result = yield* cluster.transact(parsed.success)
       yield* Answer.printChange(format, KeyAnswers.transaction(result))
+      if (result.results.some((each) => each._tag === "Range" && each.more)) {
+        yield* warn("some keys are left out, because the result is too large: read them with dkvctl range")
+      }
     }))
   })
 ).pipe(
   Command.withDescription(
     "Reads and writes several keys in one revision, depending on conditions. The input has the conditions, an empty line, the operations if all are met, an empty line, and the operations if not. " +
-      "Conditions: value(\"key\") = \"text\", and mod, create, version and lease with =, !=, < or > and a number. Operations: put KEY VALUE, get KEY, del KEY, and get and del with --prefix. " +
+      "Conditions: value(\"key\") = \"text\", and mod, create, version and lease with =, !=, < or > and a number. Operations: put KEY VALUE, increment KEY [BY], get KEY and del KEY. Before the key, put takes --keep-value and --keep-lease, get takes --revision=N, and get and del take --prefix. " +
       "The output begins with SUCCESS or FAILURE; the exit code is 0 for both."
   ),
   Command.withShortDescription("Read and write several keys at once, on conditions"),

@@ -10,6 +10,7 @@
  *     get leader
  */
 import { LeaseId, type Operation } from "@dkv/protocol"
+import { Increment } from "@dkv/protocol/internal"
 import { Result } from "effect"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import * as Text from "../terminal/Text.ts"
@@ -76,7 +77,7 @@ const conditionOf = (line: string): Parsed<Operation.Condition> => {
       if (others.length > 0) return Result.fail(`${found[4]} is more than one word: put it in quotes`)
       const number = target === "value"
         ? expected
-        : numberOf(found[1]!.toLowerCase(), new TextDecoder().decode(expected))
+        : numberOf(found[1]!.toLowerCase(), textOf(expected))
       if (number === undefined) {
         return Result.fail(`${found[4]} is no ${target === "lease" ? "integer of 64 bits" : "number from 0 up"}`)
       }
@@ -93,26 +94,58 @@ const numberOf = (name: string, text: string): number | bigint | undefined => {
   return targets[name] === "lease" ? LeaseId.parse(text) : undefined
 }
 
+const textOf = (word: Uint8Array): string => new TextDecoder().decode(word)
+
+const flagForm = /^--(prefix|keep-value|keep-lease|revision=\d+)$/
+
 const stepOf = (line: string): Parsed<Operation.Step> =>
   Result.flatMap(wordsOf(line), ([command = none, ...given]): Parsed<Operation.Step> => {
-    const name = new TextDecoder().decode(command).toLowerCase()
-    const isPrefix = given[0] !== undefined && new TextDecoder().decode(given[0]) === "--prefix"
-    const [key = none, value, ...more] = isPrefix ? given.slice(1) : given
+    const keyAt = given.findIndex((word) => !flagForm.test(textOf(word)))
+    const [key = none, ...rest] = keyAt < 0 ? [] : given.slice(keyAt)
     if (key.length === 0) return Result.fail(`${line}: the key is missing`)
-    const range = isPrefix ? prefixBounds(key) : { key, end: none }
-    if (name === "put" && !isPrefix && value !== undefined && more.length === 0) {
-      return Result.succeed({ _tag: "Put", key, value })
-    }
-    if (value === undefined && name === "get") {
-      return Result.succeed({ _tag: "Range", ...range, limit: 0, reverse: false })
-    }
-    if (value === undefined && (name === "del" || name === "delete")) {
-      return Result.succeed({ _tag: "Delete", ...range })
-    }
-    return Result.fail(
-      `${line} is no operation: write put KEY VALUE, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
+    const step = operationOf(textOf(command).toLowerCase(), given.slice(0, keyAt).map(textOf), key, rest)
+    return step !== undefined ? Result.succeed(step) : Result.fail(
+      `${line} is no operation: write put KEY VALUE, increment KEY, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
     )
   })
+
+/** Undefined if the command does not take these flags, or these words after its key. */
+const operationOf = (
+  command: string,
+  flags: ReadonlyArray<string>,
+  key: Uint8Array,
+  rest: ReadonlyArray<Uint8Array>
+): Operation.Step | undefined => {
+  const fits = (known: RegExp, words: number): boolean =>
+    flags.every((flag) => known.test(flag)) && rest.length === words
+  const range = flags.includes("--prefix") ? prefixBounds(key) : { key, end: none }
+  switch (command) {
+    case "put": {
+      const [keepValue, keepLease] = [flags.includes("--keep-value"), flags.includes("--keep-lease")]
+      return fits(/keep/, keepValue ? 0 : 1)
+        ? { _tag: "Put", key, value: rest[0] ?? none, ...keepValue && { keepValue }, ...keepLease && { keepLease } }
+        : undefined
+    }
+    case "increment":
+    case "incr": {
+      const by = rest.map(textOf).join(" ") || "1"
+      return flags.length === 0 && /^[+-]?\d+$/.test(by) && Number.isSafeInteger(Number(by))
+        ? Increment.stepOf(key, Number(by), {})
+        : undefined
+    }
+    case "get": {
+      const revision = Number(flags.find((flag) => flag.includes("="))?.split("=")[1] ?? 0)
+      return fits(/prefix|revision/, 0) && Number.isSafeInteger(revision)
+        ? { _tag: "Range", ...range, limit: 0, reverse: false, ...revision > 0 && { details: { revision } } }
+        : undefined
+    }
+    case "del":
+    case "delete":
+      return fits(/prefix/, 0) ? { _tag: "Delete", ...range } : undefined
+    default:
+      return undefined
+  }
+}
 
 /** Words at blanks. Quotes keep blanks together, and double quotes have the escapes of `range`, and `\\"`. */
 const wordsOf = (line: string): Parsed<ReadonlyArray<Uint8Array>> => {
