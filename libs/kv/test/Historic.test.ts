@@ -3,8 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"
 import * as Command from "../src/command/Command.ts"
+import * as Outcome from "../src/command/Outcome.ts"
 import { type Kv, Layout, Limits } from "../src/index.ts"
-import * as TransactionChecks from "../src/command/TransactionChecks.ts"
 import { bytes, open, range, text } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 import { Dice, Model, randomWrite } from "./Model.ts"
@@ -101,14 +101,13 @@ describe("historic bugs", () => {
         ],
         failure: []
       }
-      assert.strictEqual(TransactionChecks.check(transaction)?.reason, "TransactionInvalid")
-      // A member of another version may let it into the log.
       const results: Array<unknown> = []
       for (const isCleaned of [true, false]) {
         const kv = yield* open(new MapStorage())
         yield* kv.applyBytes([...commandsOf(16, 60, false), Command.encodeCompaction(20)])
         if (isCleaned) yield* settled
         const outcomes = yield* kv.applyBytes([Command.encodeTransaction(transaction)])
+        assert.deepInclude(Outcome.decodeTransaction(outcomes[0]!), { reason: "Compacted" })
         results.push([outcomes, yield* kv.reader.read([everything])])
       }
       assert.deepStrictEqual(results[0], results[1])

@@ -13,6 +13,8 @@ interface Entry {
 
 export class Model {
   revision = 1
+  /** Random reads leave out the revisions before this one. */
+  oldest = 1
   keys = new Map<string, Entry>()
   /** The keys as they were at each revision. */
   readonly history: Array<Map<string, Entry>> = [new Map(), new Map()]
@@ -75,42 +77,42 @@ export class Model {
       const steps = succeeded ? success : failure
       return { succeeded, steps: steps.map((step) => step._tag === "Transaction" ? choose(step) : step) }
     }
-    const carryOut = ({ steps, succeeded }: Chosen): Operation.TransactionResult => ({
-      _tag: "Transaction",
-      revision: 0,
-      succeeded,
-      results: steps.map((step): Operation.StepResult => {
-        if ("steps" in step) return carryOut(step)
-        if (step._tag === "Grant" || step._tag === "Revoke") throw new Error("the model has no leases")
-        const key = text(step.key)
-        if (step._tag === "Range") return this.read(step) as Operation.RangeResult
-        if (step._tag === "Put") {
-          const before = this.keys.get(key)
-          const previous = step.previous === true
-            ? { previous: before === undefined ? Option.none() : Option.some(keyValue(key, before)) }
-            : {}
-          changed = true
-          this.keys.set(key, {
-            value: text(step.value),
-            create: before?.create ?? main,
-            mod: main,
-            version: (before?.version ?? 0) + 1
-          })
-          return { _tag: "Put", revision: 0, ...previous }
-        }
-        const gone = this.inRange(key, text(step.end), this.keys)
-        const previous = step.previous === true ? { previous: gone.map((name) => this.now(name)) } : {}
-        for (const name of gone) this.keys.delete(name)
-        changed ||= gone.length > 0
-        return { _tag: "Delete", revision: 0, deleted: gone.length, ...previous }
-      })
-    })
+    const revision = () => changed ? main : main - 1
+    const run = (step: Chosen["steps"][number]): Operation.StepResult => {
+      if ("steps" in step) return carryOut(step)
+      if (step._tag === "Grant" || step._tag === "Revoke") throw new Error("the model has no leases")
+      const key = text(step.key)
+      if (step._tag === "Range") return { ...this.read(step) as Operation.RangeResult, revision: revision() }
+      if (step._tag === "Put") {
+        const before = this.keys.get(key)
+        const previous = step.previous === true
+          ? { previous: before === undefined ? Option.none() : Option.some(keyValue(key, before)) }
+          : {}
+        changed = true
+        this.keys.set(key, {
+          value: text(step.value),
+          create: before?.create ?? main,
+          mod: main,
+          version: (before?.version ?? 0) + 1
+        })
+        return { _tag: "Put", revision: main, ...previous }
+      }
+      const gone = this.inRange(key, text(step.end), this.keys)
+      const previous = step.previous === true ? { previous: gone.map((name) => this.now(name)) } : {}
+      for (const name of gone) this.keys.delete(name)
+      changed ||= gone.length > 0
+      return { _tag: "Delete", revision: revision(), deleted: gone.length, ...previous }
+    }
+    const carryOut = ({ steps, succeeded }: Chosen): Operation.TransactionResult => {
+      const results = steps.map(run)
+      return { _tag: "Transaction", revision: revision(), succeeded, results }
+    }
     const result = carryOut(choose(transaction))
     if (changed) {
       this.revision = main
       this.history.push(new Map(this.keys))
     }
-    return at(result, this.revision)
+    return result
   }
 
   private now(key: string): Kv.KeyValue {
@@ -168,13 +170,6 @@ interface Chosen {
   readonly succeeded: boolean
   readonly steps: ReadonlyArray<Exclude<Operation.Step, Operation.Transaction> | Chosen>
 }
-
-/** The result with this revision, and all results in it. */
-const at = (result: Operation.TransactionResult, revision: number): Operation.TransactionResult => ({
-  ...result,
-  revision,
-  results: result.results.map((inner) => inner._tag === "Transaction" ? at(inner, revision) : { ...inner, revision })
-})
 
 const isBetween = ({ createRevision, modRevision }: Kv.KeyValue, details: Kv.RangeDetails): boolean =>
   modRevision >= (details.minModRevision ?? 0) && modRevision <= (details.maxModRevision || Infinity) &&
@@ -251,10 +246,10 @@ export const randomRange = (dice: Dice): Kv.RangeOp =>
     reverse: dice.roll(2) === 0
   })
 
-export const randomDetails = (dice: Dice, { revision }: Model): Kv.RangeDetails => {
+export const randomDetails = (dice: Dice, { oldest, revision }: Model): Kv.RangeDetails => {
   const some = () => dice.roll(4) === 0 ? dice.roll(revision + 2) : 0
   return {
-    revision: dice.roll(3) === 0 ? 0 : 1 + dice.roll(revision),
+    revision: dice.roll(3) === 0 ? 0 : oldest + dice.roll(revision + 1 - oldest),
     sortBy: dice.pick(["key", "key", "version", "createRevision", "modRevision", "value", undefined]),
     keysOnly: dice.roll(3) === 0,
     count: dice.roll(3) === 0,
@@ -294,7 +289,7 @@ export const randomTransaction = (dice: Dice, model: Model, level = 1): Kv.Trans
       case 2:
         return { _tag: "Range", ...randomRange(dice) }
       case 3:
-        return { _tag: "Range", ...randomRange(dice), details: { ...randomDetails(dice, model), revision: 0 } }
+        return { _tag: "Range", ...randomRange(dice), details: randomDetails(dice, model) }
       case 7:
         return randomTransaction(dice, model, level + 1)
       default:

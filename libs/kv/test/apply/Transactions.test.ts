@@ -270,8 +270,6 @@ describe("transactions", () => {
     assert.isUndefined(reason({ success: many(1000) }))
     assert.strictEqual(reason({ success: many(1000), failure: many(1000) }), "TransactionInvalid")
     assert.strictEqual(reason({ success: [putStep("")] }), "KeyEmpty")
-    const old = { _tag: "Range", ...range("a"), details: { revision: 3 } } as const
-    assert.strictEqual(reason({ success: [old] }), "TransactionInvalid")
   })
 
   it("with bytes that cannot be read are malformed", () => {

@@ -39,7 +39,7 @@ const keys = (kv: Machine) =>
 /** The reason of a refusal, or the number of deleted keys of each step. */
 const outcomeOf = (outcome: Uint8Array): unknown => {
   const result = Outcome.decodeTransaction(outcome)
-  return result._tag === "Invalid"
+  return result._tag !== "Transaction"
     ? result.reason
     : result.results.map((step) => step._tag === "Delete" ? step.deleted : step._tag)
 }

@@ -135,6 +135,7 @@ describe("watches", () => {
             yield* kv.applyBytes([Command.encodeTransaction(transaction)])
           } else {
             compacted = Math.max(compacted, model.revision - dice.roll(200))
+            model.oldest = Math.max(1, compacted)
             yield* kv.applyBytes([Command.encodeCompaction(compacted)])
           }
           if (dice.roll(60) === 0 && lines.length < 8) lines.push({ line: kv.reader.watch!()!, watches: new Map() })
