@@ -147,7 +147,8 @@ const behind = Effect.gen(function*() {
   yield* TestClock.adjust(1000)
   cluster.network.isolate(late.id)
   const commands = Array.from({ length: 20 }, (_, n) => `${n} `.padEnd(60_000, "x"))
-  yield* propose(leader, commands)
+  // As one group: otherwise the transfer of a snapshot may begin with only some of them.
+  yield* passing(leader.node.propose(commands.map(bytes)))
   yield* TestClock.adjust(1000)
   assert.isAbove(leader.log.previousIndex, late.log.lastIndex)
   return { cluster, leader, late, commands: [...numbered(1, 3), ...commands] }
