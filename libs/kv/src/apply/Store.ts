@@ -256,12 +256,16 @@ export class Store {
 
   /** Deletes what the last command has left, in slices. After a failure the store is not used any more. */
   readonly finishRemoval: Effect.Effect<void, Failure> = Effect.gen({ self: this }, function*() {
+    if (this.removal === undefined) return
     while (this.removal !== undefined) {
       yield* this.behind.pendingBytes > Limits.pendingBytesMax ? this.settled : Effect.yieldNow
       const draft = this.rows.unpublished = new Draft(this, levels.largeRemovals)
       yield* Removal.run(draft, this.removal, true, draft.sliceKeys)
       yield* this.complete(draft, undefined, [])
     }
+    // Watches read the storage, and must not find only the first slices there.
+    yield* this.settled
+    this.reopen()
   }).pipe(
     Effect.onError(() => this.discard),
     Effect.tapError((failure) =>
@@ -317,7 +321,7 @@ export class Store {
     const appended = this.behind.append(
       AppliedBatches.make(keys, changed.map((one) => one.draft), writes, metadata, bytes)
     )
-    if (this.replacing) this.reopen()
+    if (this.replacing && raft !== undefined) this.reopen()
     if (isCompacted) this.compacted.raise()
     return appended
   }

@@ -107,6 +107,8 @@ const fromStore = Effect.fnUntraced(function*<A>(store: Store, read: () => Work<
   while (true) {
     yield* store.readable.await
     yield* store.check
+    // The store may have closed again before this fiber woke up.
+    if (store.replacing) continue
     const before = store.replacements
     const exit = yield* Effect.result(store.reading(Effect.gen(read)))
     // If the whole state was replaced during the read, the result mixes two states.
