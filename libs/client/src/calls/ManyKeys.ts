@@ -5,8 +5,8 @@ import type { ReadOptions } from "../arguments/CallOptions.ts"
 import { ClientError } from "../ClientError.ts"
 import type { Client, ManyKeys } from "../ClientService.ts"
 import * as Limits from "../Limits.ts"
-import type { Bytes } from "./Range.ts"
-import * as Transaction from "./Transaction.ts"
+import type { Bytes } from "../keys/Range.ts"
+import * as Transaction from "../keys/Transaction.ts"
 
 type Read = Effect.Effect<ManyKeys, ClientError>
 
