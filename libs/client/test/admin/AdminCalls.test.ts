@@ -131,10 +131,11 @@ describe("an admin call", () => {
 
 const accounts = ["AccessList", "AccessParts", "AccessChange", "Login", "LoginTicket", "Logout"] as const
 const leases = ["LeaseList", "LeaseLook", "LeaseRenew", "LeaseListWide", "LeaseLookWide", "LeaseRenewWide"] as const
+const maintenance = ["Compact", "AlarmList", "AlarmRaise", "AlarmDisarm", "Hash"] as const
 const common = [
   ...accounts,
   "Backup",
-  "Compact",
+  ...maintenance,
   ...leases,
   "MemberList",
   "MemberJoin",
@@ -149,7 +150,7 @@ const oldGroup = Admin.group.omit("MemberUpdate", "SessionOpen", ...common)
 const listGroup = Admin.group.omit(
   ...accounts,
   "Backup",
-  "Compact",
+  ...maintenance,
   ...leases,
   "ClusterSettings",
   "LeaderTransfer",
