@@ -75,6 +75,9 @@ it.live.skipIf(!Etcd.isInstalled)("dkv answers as etcd does", () =>
         recent.push(op)
         if (recent.length > 5) recent.shift()
         if ("error" in ours && ours.error === "skip") continue
+        const isPossible = (answer: Etcd.Answer) =>
+          "error" in answer && Etcd.faultsOf(op, revision).includes(answer.error)
+        if (isPossible(ours) && isPossible(theirs)) continue
         const expectSame = (one: unknown, other: unknown) => {
           if (isDeepStrictEqual(one, other)) return
           const last = recent.map(show).join("\n")

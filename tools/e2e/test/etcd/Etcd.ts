@@ -30,20 +30,68 @@ const names = ["a", "a/1", "a/2", "a/20", "b", "b\xff", "c", "d/\0", "é"].map((
 const none = new Uint8Array(0)
 
 /** Draws an operation. `revision` is the store's present one. */
-export const draw = (prng: Prng.Prng, revision: number, level = 0): Op => {
+export const draw = (prng: Prng.Prng, revision: number): Op => {
+  const op = prng.chance(0.05) ? drawReadOnly(prng, revision, 0) : drawAt(prng, revision, 0)
+  // etcd 3.4 stops if a put keeps the value or the lease of a key that its transaction has deleted.
+  const isFatal = op._tag === "Transaction" && has(op, keeps) && has(op, deletesWithoutEnd)
+  return isFatal ? draw(prng, revision) : op
+}
+
+const has = (step: Operation.Step, test: (step: Operation.Step) => boolean): boolean =>
+  step._tag === "Transaction" ? [...step.success, ...step.failure].some((each) => has(each, test)) : test(step)
+
+const keeps = (step: Operation.Step): boolean =>
+  step._tag === "Put" && (step.keepValue === true || step.keepLease === true)
+
+const deletesWithoutEnd = (step: Operation.Step): boolean => step._tag === "Delete" && step.end[0] === 0
+
+/** The errors that parts of an operation can cause. If there are several faults, etcd and dkv may name different ones. */
+export const faultsOf = (op: Op, revision: number): ReadonlyArray<string> => {
+  if (op._tag === "Transaction") return [...op.success, ...op.failure].flatMap((step) => faultsOf(step, revision))
+  if (op._tag === "Put") {
+    return [...keeps(op) ? ["KeyNotFound"] : [], ...op.lease === undefined ? [] : ["LeaseNotFound"]]
+  }
+  const wanted = op._tag === "Range" ? op.details?.revision ?? 0 : 0
+  return wanted === 0 ? [] : [wanted > revision ? "FutureRevision" : "Compacted"]
+}
+
+const ends = [none, none, Uint8Array.of(0), Buffer.from("b"), Buffer.from("a0"), Buffer.from("d")]
+
+const drawReadOnly = (prng: Prng.Prng, revision: number, level: number): Operation.Transaction => {
+  const steps = () =>
+    Array.from({ length: prng.below(5) }, () =>
+      level < 2 && prng.chance(0.2)
+        ? drawReadOnly(prng, revision, level + 1)
+        : drawRange(prng, revision, level + 1, { key: prng.pick(names), end: prng.pick(ends) }))
+  return {
+    _tag: "Transaction",
+    conditions: Array.from({ length: prng.below(3) }, () => drawCondition(prng, revision, prng.pick(ends))),
+    success: steps(),
+    failure: steps()
+  }
+}
+
+const drawPut = (prng: Prng.Prng, key: Uint8Array): Extract<Operation.Step, { readonly _tag: "Put" }> => ({
+  _tag: "Put",
+  key,
+  ...prng.chance(0.1) ? { value: none, keepValue: true } : { value: Buffer.from(`v${prng.below(9)}`) },
+  ...prng.chance(0.15) && { keepLease: true }
+})
+
+const drawAt = (prng: Prng.Prng, revision: number, level: number): Op => {
   const key = prng.pick(names)
-  const end = () => prng.pick([none, none, Uint8Array.of(0), Buffer.from("b"), Buffer.from("a0"), Buffer.from("d")])
+  const end = () => prng.pick(ends)
   const previous = prng.chance(0.4) ? { previous: true } : {}
   const roll = prng.next()
   // etcd 3.4 stops if a transaction puts a key with a lease that does not exist.
   if (level === 0 && prng.chance(0.1)) return drawLease(prng, key)
-  if (roll < 0.35) return { _tag: "Put", key, value: Buffer.from(`v${prng.below(9)}`), ...previous }
+  if (roll < 0.35) return { ...drawPut(prng, key), ...previous }
   if (roll < 0.45) return { _tag: "Delete", key, end: end(), ...previous }
   if (roll < 0.75) return drawRange(prng, revision, level, { key, end: end() })
   if (level === 0 && roll < 0.76) return { _tag: "Compact", revision: prng.below(revision + 2) }
   if (level > 2) return { _tag: "Put", key, value: none }
   const steps = (most: number) =>
-    Array.from({ length: prng.below(most) }, () => draw(prng, revision, level + 1) as Operation.Step)
+    Array.from({ length: prng.below(most) }, () => drawAt(prng, revision, level + 1) as Operation.Step)
   return {
     _tag: "Transaction",
     conditions: Array.from({ length: prng.below(3) }, () => drawCondition(prng, revision, end())),
@@ -60,6 +108,7 @@ const leaseIds = [1, 2, -5n, 2n ** 52n + 1n, 2n ** 63n - 1n] as const
 const drawLease = (prng: Prng.Prng, key: Uint8Array): Op => {
   const id = prng.pick(leaseIds)
   const roll = prng.next()
+  if (roll < 0.1) return { _tag: "Put", key, value: none, keepValue: true, lease: id }
   if (roll < 0.6) return { _tag: "Put", key, value: Buffer.from(`of ${id}`), lease: id, previous: true }
   if (roll < 0.75) return { _tag: "Grant", id, ttlMillis: leaseMillis }
   return { _tag: roll < 0.85 ? "Revoke" : "Look", id }
@@ -84,7 +133,7 @@ const drawRange = (
       count: true,
       keysOnly: prng.chance(0.2),
       countOnly: prng.chance(0.1),
-      revision: level === 0 && prng.chance(0.3) ? prng.below(revision + 2) : 0,
+      revision: prng.chance(level === 0 ? 0.3 : 0.15) ? drawRevision(prng, revision) : 0,
       minModRevision: bound(),
       maxModRevision: bound(),
       minCreateRevision: bound(),
@@ -92,6 +141,10 @@ const drawRange = (
     }
   }
 }
+
+/** Half are recent or just ahead, because most others are compacted. */
+const drawRevision = (prng: Prng.Prng, revision: number): number =>
+  prng.chance(0.5) ? prng.below(revision + 2) : Math.max(0, revision + 1 - prng.below(8))
 
 const drawCondition = (prng: Prng.Prng, revision: number, end: Uint8Array): Operation.Condition => {
   const target = prng.pick(["version", "createRevision", "modRevision", "lease", "value"] as const)
@@ -135,6 +188,10 @@ const settled = (rows: ReadonlyArray<Row>, { details }: Operation.Range): Readon
   return groups.flatMap((group) => group.sort((a, b) => a.key < b.key ? -1 : 1))
 }
 
+/** etcd has no revision for a transaction within another. */
+const withRevision = (step: Operation.Step, revision: number, result: unknown): unknown =>
+  step._tag === "Transaction" ? result : { revision, result }
+
 // dkv
 
 const rowOf = (kv: Operation.KeyValue): Row => ({
@@ -165,7 +222,8 @@ const shown = (result: Operation.StepResult, step: Operation.Step): unknown => {
     case "Transaction": {
       const { failure, success } = step as Operation.Transaction
       const steps = result.succeeded ? success : failure
-      return { succeeded: result.succeeded, results: result.results.map((each, at) => shown(each, steps[at]!)) }
+      const results = result.results.map((each, at) => withRevision(steps[at]!, each.revision, shown(each, steps[at]!)))
+      return { succeeded: result.succeeded, results }
     }
   }
 }
@@ -264,7 +322,9 @@ const requestOf = (
         key: text(step.key),
         value: text(step.value),
         prev_kv: step.previous ?? false,
-        lease: String(step.lease ?? 0)
+        lease: String(step.lease ?? 0),
+        ignore_value: step.keepValue ?? false,
+        ignore_lease: step.keepLease ?? false
       }]
     case "Delete":
       return ["deleterange", "request_delete_range", {
@@ -342,9 +402,10 @@ const told = (response: Json, step: Operation.Step): unknown => {
     case "Transaction": {
       const succeeded = response.succeeded ?? false
       const steps = succeeded ? step.success : step.failure
-      const results = (response.responses ?? []).map((each: Json, at: number) =>
-        told(Object.values(each)[0], steps[at]!)
-      )
+      const results = (response.responses ?? []).map((each: Json, at: number) => {
+        const inner: Json = Object.values(each)[0]
+        return withRevision(steps[at]!, Number(inner.header?.revision), told(inner, steps[at]!))
+      })
       return { succeeded, results }
     }
   }
@@ -354,6 +415,7 @@ const errors: ReadonlyArray<readonly [RegExp, string]> = [
   [/has been compacted/, "Compacted"],
   [/future revision/, "FutureRevision"],
   [/requested lease not found/, "LeaseNotFound"],
+  [/key not found/, "KeyNotFound"],
   [/lease already exists/, "LeaseExists"],
   [/duplicate key|too many operations/, "TransactionInvalid"]
 ]
