@@ -24,6 +24,8 @@ it.live("status asks all members with its TLS and password, also without a major
     yield* start(witness, "--witness")
     const at = `--endpoint=${first.clientAddress}`
     const asRoot = [at, "--certs-dir=certs/root", "--timeout=2m"]
+    // A change that meets the end of the founding has an unknown outcome. A put is repeated then.
+    yield* run(...asRoot, "put", "founded", "yes")
     yield* run(...asRoot, "user", "add", "root", "--no-password")
     yield* run(...asRoot, "user", "grant-role", "root", "root")
     const added = yield* dkvctl(directory, [...asRoot, "user", "add", "monitor"], Buffer.from("a-long-secret\n"))

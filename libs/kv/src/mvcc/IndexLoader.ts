@@ -30,7 +30,8 @@ export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number
     AppliedBatches.overlay(confirmed, { from, to }, found)
     for (const { draft, key } of rows.unpublished?.unindexed ?? []) if (key >= from && key < to) found.set(key, draft)
     const packed = Array.from(found, ([key, row]) => pack(key, row, CurrentRow.absent))
-    index.trim(rows.revision)
+    // The unpublished changes of a slice have the revision that is published already.
+    index.trim(rows.unpublished === undefined ? rows.revision : rows.revision - 1)
     index.fill({ from, to }, packed.sort(([a], [b]) => a < b ? -1 : 1))
   })))
 

@@ -3,9 +3,12 @@ import type { Operation } from "@dkv/protocol"
 import { Storage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import * as Store from "../../src/apply/Store.ts"
 import * as Command from "../../src/command/Command.ts"
 import * as Outcome from "../../src/command/Outcome.ts"
+import * as CurrentRow from "../../src/format/CurrentRow.ts"
 import { Limits } from "../../src/index.ts"
+import * as IndexLoader from "../../src/mvcc/IndexLoader.ts"
 import { bytes, chunksOf, del, install, type Machine, open, put, range, text, turns } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 
@@ -110,6 +113,21 @@ describe("a delete in slices", () => {
       yield* turns(20)
       yield* kv.apply([del("k", "l")])
       assert.deepStrictEqual((yield* Fiber.join(watching)).events, names.map((name) => `${name}@3`))
+    }))
+
+  it.effect("keeps its changes in a full index while a gap is filled, although their revision is published", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      const store = yield* Store.make({ indexBytesMax: 0, linger: 0 }).pipe(
+        Effect.provideService(Storage.Storage, storage.service)
+      )
+      const { rows } = store
+      const one = { key: "a", row: CurrentRow.put(CurrentRow.absent, { main: 1, sub: 0, position: 0 }, "") }
+      yield* IndexLoader.fill(rows, { from: "a", to: "b" }, false, 10)
+      rows.unpublished = { used: new Map(), unindexed: [], historyRow: () => undefined }
+      rows.index.set(one.key, one.row, CurrentRow.absent)
+      yield* IndexLoader.fill(rows, { from: "c", to: "d" }, false, 10)
+      assert.deepStrictEqual(rows.index.pageOf("a").get("a"), one.row)
     }))
 
   it.effect("ends its batch", () =>
