@@ -30,6 +30,10 @@ const ranges = [
 const withoutCompacted = (seen: ReadonlyArray<Seen>, other: ReadonlyArray<Seen>): ReadonlyArray<Seen> =>
   seen.map((each, at) => other[at]?.previous === undefined ? { ...each, previous: undefined } : each)
 
+/** A compaction of etcd 3.4 drops the deletes of the revision that it keeps. dkv still delivers them. */
+const withoutDeletesAt = (seen: ReadonlyArray<Seen>, compacted: number): ReadonlyArray<Seen> =>
+  seen.filter(({ change, revision }) => revision !== compacted || !change.includes(" deleted "))
+
 const show = (op: Etcd.Op): string =>
   JSON.stringify(
     op,
@@ -101,7 +105,9 @@ it.live.skipIf(!Etcd.isInstalled)("dkv answers as etcd does", () =>
         yield* Effect.sleep("500 millis")
         for (const [at, { ours, theirs }] of both.entries()) {
           const what = `watch ${at} of ${both === live ? "now" : `revision ${compacted}`}, seed ${seed}`
-          const [one, other] = [withoutCompacted(ours, theirs), withoutCompacted(theirs, ours)]
+          const kept = both === live ? ours : withoutDeletesAt(ours, compacted)
+          const theirsKept = both === live ? theirs : withoutDeletesAt(theirs, compacted)
+          const [one, other] = [withoutCompacted(kept, theirsKept), withoutCompacted(theirsKept, kept)]
           const first = one.findIndex((each, at) => JSON.stringify(each) !== JSON.stringify(other[at]))
           if (first >= 0) assert.deepStrictEqual(one.slice(first, first + 5), other.slice(first, first + 5), what)
           assert.strictEqual(one.length, other.length, what)
