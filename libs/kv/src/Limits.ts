@@ -156,6 +156,20 @@ export const publishedBytesMax: number = 16 * 1024 * 1024
 /** Watches that are farther behind read the storage in pages of this size. */
 export const watchPageBytes = 256 * 1024
 
+/** Streams that read such a page at the same time. Further ones wait. */
+export const watchReadersMax = 4
+
+/** A larger revision is read from the storage in sections of so many rows, or of `watchPageBytes`. */
+export const wholeRevisionBytesMax: number = 2 * 1024 * 1024
+export const sectionRowsMax = 16
+
+/**
+ * Large revisions whose outline is kept. That of the oldest one is read again when it is needed. An outline has so many bytes of
+ * the lowest and of the highest key of each section.
+ */
+export const outlinesMax = 16
+export const outlineKeyBytesMax = 256
+
 /**
  * Changes that wait for one client. Above this limit its watches continue later, from memory or the storage. If those of
  * all clients together reach the second limit, this holds from the third one on.

@@ -4,7 +4,7 @@ import { KeyBounds, LeaseId } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
-import { historyFrom, prefixes, rowWith } from "../mvcc/HistoryPages.ts"
+import { historyFrom, keyFrom, prefixes, rowWith } from "../mvcc/HistoryPages.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import * as HistoryRow from "../format/HistoryRow.ts"
 import * as Layout from "../format/Layout.ts"
@@ -99,30 +99,34 @@ export interface Stored {
   readonly changes: ReadonlyArray<Change>
   /** All changes before this revision were read. */
   readonly next: number
+  /** The revision `next` has to be read in sections. */
+  readonly isNextLarge?: boolean
 }
 
 /**
- * Reads changes from the revision `from` on, in order, about `Limits.watchPageBytes` of them, and never a part of a
- * revision.
+ * Reads changes from the revision `from` on and before the revision `before`, which must be stored. They are in order, about
+ * `Limits.watchPageBytes` of them, and never a part of a revision. If the first revision is too large for that, it has no changes.
  */
 export const read: (
   reader: Storage.Reader,
-  from: number
-) => Effect.Effect<Stored, StateMachine.StateMachineError> = Effect.fnUntraced(function*(reader, from) {
+  from: number,
+  before: number | undefined
+) => Effect.Effect<Stored, StateMachine.StateMachineError> = Effect.fnUntraced(function*(reader, from, before) {
   const changes: Array<Change> = []
+  let bytes = 0
   let key = yield* rowWith(reader, from)
   while (true) {
     const prefix = key[0]!
-    const end = Layout.endOf(prefix)
+    const end = before === undefined ? Layout.endOf(prefix) : keyFrom(before, 0, prefix)
     const page = yield* Pages.read(reader, key, end, false, Limits.scanRowsMax, Limits.watchPageBytes)
-    for (const row of page.rows) {
-      const found = ofRow(row.key, row.value)
-      if (found === undefined) return yield* corrupt("a row of the history cannot be read")
-      for (const change of found) if (change.revision >= from) changes.push(change)
+    for (const change of yield* ofRows(page.rows)) {
+      if (change.revision < from || change.revision >= (before ?? Infinity)) continue
+      changes.push(change)
+      bytes += change.bytes
     }
     const last = changes.at(-1)?.revision ?? from - 1
     if (page.complete) {
-      if (prefix === prefixes[1]) return { changes, next: last + 1 }
+      if (prefix === prefixes[1]) return { changes, next: before ?? last + 1 }
       key = historyFrom(from, prefixes[1])
       continue
     }
@@ -130,5 +134,41 @@ export const read: (
     // The last revision may go on in the next row.
     const whole = changes.findIndex(({ revision }) => revision === last)
     if (whole > 0) return { changes: changes.slice(0, whole), next: last }
+    if (bytes > Limits.wholeRevisionBytesMax) return { changes: [], next: last, isNextLarge: true }
   }
 })
+
+/** Reads some changes of one revision, from the sub revision `sub` on. None if there are no further ones. */
+export const readSection: (
+  reader: Storage.Reader,
+  revision: number,
+  sub: number
+) => Effect.Effect<ReadonlyArray<Change>, StateMachine.StateMachineError> = Effect.fnUntraced(
+  function*(reader, revision, sub) {
+    for (const prefix of prefixes.toReversed()) {
+      const [start, end] = [historyFrom(revision, prefix), keyFrom(revision + 1, 0, prefix)]
+      const { rows: [first] } = yield* Pages.read(reader, start, keyFrom(revision, sub + 1, prefix), true, 1)
+      let key = first?.key ?? keyFrom(revision, sub, prefix)
+      while (true) {
+        const page = yield* Pages.read(reader, key, end, false, Limits.sectionRowsMax, Limits.watchPageBytes)
+        const changes = (yield* ofRows(page.rows)).filter((one) => one.revision === revision && one.sub >= sub)
+        if (changes.length > 0) return changes
+        if (page.complete) break
+        key = KeyBounds.successor(page.rows.at(-1)!.key)
+      }
+    }
+    return []
+  }
+)
+
+const ofRows = (
+  rows: ReadonlyArray<Storage.Row>
+): Effect.Effect<ReadonlyArray<Change>, StateMachine.StateMachineError> => {
+  const changes: Array<Change> = []
+  for (const { key, value } of rows) {
+    const found = ofRow(key, value)
+    if (found === undefined) return Effect.fail(corrupt("a row of the history cannot be read"))
+    changes.push(...found)
+  }
+  return Effect.succeed(changes)
+}

@@ -30,7 +30,11 @@ export class OpenWatch {
 
   /** Whether the watch has to get a change of one of its keys. */
   wants(change: Change): boolean {
+    return change.revision >= this.next && this.wantsKindOf(change)
+  }
+
+  wantsKindOf(change: Change): boolean {
     const { deletes, puts } = this.request
-    return change.revision >= this.next && ((puts && deletes) || (change.kv.version === 0 ? deletes : puts))
+    return (puts && deletes) || (change.kv.version === 0 ? deletes : puts)
   }
 }

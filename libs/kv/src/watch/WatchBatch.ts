@@ -3,6 +3,7 @@ import type { Change } from "./Changes.ts"
 import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
+import type { RevisionPages } from "./RevisionPages.ts"
 
 /** A change, and the watches that get it. */
 export interface Given {
@@ -13,17 +14,28 @@ export interface Given {
 /** What a change takes in memory and in a message, with the ids of its watches. */
 export const sizeOf = ({ change, watches }: Given): number => change.bytes + Limits.watchIdBytes * watches.length
 
-/** All changes of one revision for the watches of a stream. */
+/** The changes of one revision for the watches of a stream: all of them, or one page of a large revision. */
 export class Revision {
   readonly _tag = "Revision"
   readonly revision: number
-  readonly given: Array<Given> = []
+  given: Array<Given> = []
   bytes = 0
-  /** The number of changes that the client has got. */
+  /** The number of these changes that the client has got. */
   taken = 0
+  /** Whether the client has got a part of the revision. */
+  hasBegun = false
+  /** The pages that follow. */
+  rest: RevisionPages | undefined
 
-  constructor(revision: number) {
+  constructor(revision: number, rest?: RevisionPages) {
     this.revision = revision
+    this.rest = rest
+  }
+
+  /** Whether the watch may still have to get changes of it. */
+  isOwedTo(watch: OpenWatch): boolean {
+    return this.rest?.watches.includes(watch) === true ||
+      this.given.some(({ watches }, at) => at >= this.taken && watches.includes(watch))
   }
 
   add(change: Change, watch: OpenWatch): void {

@@ -8,7 +8,11 @@ import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
-import { Found } from "./WatchBatch.ts"
+import type { Outline } from "./Outline.ts"
+import { RevisionPages } from "./RevisionPages.ts"
+import * as StoredHistory from "./StoredHistory.ts"
+import { Found, Revision } from "./WatchBatch.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
 import type { WatchStream } from "./WatchStream.ts"
 
 /** Gives the watches that are behind their next changes. A watch that has all of them becomes live. */
@@ -49,26 +53,56 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
 
 const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
-  yield* store.readable.await
-  const { replacements } = store
-  const { begun } = store.watches
-  const first = watches.reduce((first, watch) => Math.min(first, watch.next), begun)
-  let { changes, next } = yield* Changes.read(store.storage, first)
-  if (changes.length === 0) {
-    // They may not be stored yet. A new store has a revision without changes, and a damaged one may have several.
-    yield* store.settled
-    ;({ changes, next } = yield* Changes.read(store.storage, first))
-    if (changes.length === 0) next = begun + 1
-  }
-  if (store.replacements !== replacements) return
-  const { compactedRevision: revision } = store.meta
-  const left = watches.filter((watch) => {
-    if (!watch.isOpen || watch.next >= revision) return watch.isOpen
-    stream.endCompacted(watch, revision)
-    return false
-  })
+  const first = watches.reduce((first, watch) => Math.min(first, watch.next), store.watches.begun)
+  const read = StoredHistory.read(store, store.watches.readers.withPermit(readFrom(store, first)))
+  const { changes, isNextLarge, next } = yield* read
+  if (isNextLarge === true) return yield* throughLarge(stream, watches, store.watches.outline(next))
+  const left = notCompacted(stream, watches)
   const found = new Found(left)
   for (const change of changes) found.look(change)
   for (const each of found.revisions) stream.queue.push(each)
   for (const watch of left) watch.next = Math.max(watch.next, next)
 })
+
+const readFrom = Effect.fnUntraced(
+  function*(store: WatchedStore, first: number): Effect.fn.Return<Changes.Stored, Failure> {
+    const { begun } = store.watches
+    const large = store.watches.nextLarge(first)
+    if (large === first) return { changes: [], next: first, isNextLarge: true }
+    const read = Changes.read(store.storage, first, large)
+    const hasAny = ({ isNextLarge, next }: Changes.Stored): boolean => next > first || isNextLarge === true
+    let stored = yield* read
+    if (!hasAny(stored)) {
+      // They may not be stored yet. A new store has a revision without changes, and a damaged one may have several.
+      yield* store.settled
+      stored = yield* read
+    }
+    if (stored.isNextLarge === true) store.watches.outline(stored.next)
+    return hasAny(stored) ? stored : { changes: [], next: begun + 1 }
+  }
+)
+
+/** Takes the watches past a large revision. Its changes are read later, as fast as the client takes them. */
+const throughLarge = Effect.fnUntraced(function*(
+  stream: WatchStream,
+  watches: ReadonlyArray<OpenWatch>,
+  outline: Outline
+) {
+  const { revision } = outline
+  const before = notCompacted(stream, watches).filter(({ next }) => next <= revision)
+  if (before.length === 0) return
+  const sections = yield* outline.sectionsOf(stream.store, before.map(({ range }) => range))
+  const left = notCompacted(stream, before)
+  if (sections.length > 0) stream.queue.push(new Revision(revision, new RevisionPages(left, sections)))
+  for (const watch of left) watch.next = revision + 1
+})
+
+/** Ends the watches whose next changes are compacted, and returns the other open ones. */
+const notCompacted = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): ReadonlyArray<OpenWatch> => {
+  const { compactedRevision: revision } = stream.store.meta
+  return watches.filter((watch) => {
+    if (!watch.isOpen || watch.next >= revision) return watch.isOpen
+    stream.endCompacted(watch, revision)
+    return false
+  })
+}

@@ -8,12 +8,13 @@
  */
 import { Signal } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { getUint64 } from "../format/Bytes.ts"
 import { Change, each } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
+import { Outline } from "./Outline.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
 import { RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
@@ -31,7 +32,12 @@ export class WatchHub {
   done = 0
   /** The same, with the revision that is being given to them now. */
   begun = 0
+  /** `WatchedStore.replacements` when everything was last known to be stored (`StoredHistory`). */
+  storedReplacements = 0
+  /** For streams that read the history. The first ones find a large revision, and the others then leave it out. */
+  readonly readers = Semaphore.makeUnsafe(Limits.watchReadersMax)
 
+  private readonly outlines = new Map<number, Outline>()
   private readonly live = new RangeIndex<OpenWatch>()
   private liveCount = 0
   private readonly filled = new Signal()
@@ -112,6 +118,7 @@ export class WatchHub {
 
   private restart(revision: number): void {
     this.recent = new RecentChanges(revision)
+    this.outlines.clear()
     this.done = this.begun = this.last = revision
     this.clear()
     this.touched = []
@@ -126,6 +133,20 @@ export class WatchHub {
   /** Wakes the stream when `done` has grown. */
   wakeLater(stream: WatchStream): void {
     this.woken.add(stream)
+  }
+
+  /** Notes that a stored revision is large. */
+  outline(revision: number): Outline {
+    const outline = this.outlines.get(revision) ?? new Outline(revision)
+    this.outlines.set(revision, outline)
+    if (this.outlines.size > Limits.outlinesMax) this.outlines.delete(this.outlines.keys().next().value!)
+    return outline
+  }
+
+  /** The first revision from this one on that is known to be large. */
+  nextLarge(from: number): number | undefined {
+    const later = [...this.outlines.keys()].filter((revision) => revision >= from)
+    return later.length === 0 ? undefined : Math.min(...later)
   }
 
   /** Makes a watch live. It must have everything up to `begun`. */

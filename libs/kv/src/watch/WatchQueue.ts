@@ -7,6 +7,7 @@ import { type Given, type Revision, sizeOf } from "./WatchBatch.ts"
 import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import * as PreviousKeys from "./PreviousKeys.ts"
+import type { RevisionPages } from "./RevisionPages.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 
 /** Anything but changes. */
@@ -26,9 +27,16 @@ export class WatchQueue {
     return this.items.length === 0
   }
 
+  /** The revision of which the client gets parts now. */
+  get partial(): Revision | undefined {
+    const [first] = this.items
+    return first?._tag === "Revision" && (first.taken > 0 || first.hasBegun) ? first : undefined
+  }
+
+  /** Pages that are not read yet count as a full delivery, so that no watch catches up further before them. */
   push(revision: Revision): void {
     this.items.push(revision)
-    this.count(revision.bytes)
+    this.count(revision.bytes + (revision.rest === undefined ? 0 : Limits.deliveryBytes))
   }
 
   tell(news: News): void {
@@ -53,10 +61,26 @@ export class WatchQueue {
     function*() {
       const deliveries: Array<Watch.Delivery> = []
       let left = Limits.deliveryBytes
-      while (this.items.length > 0 && left > 0) left -= yield* this.takeSome(deliveries, left)
+      while (this.items.length > 0 && left > 0) {
+        const first = this.items[0]!
+        if (first._tag !== "Revision" || first.rest === undefined || first.taken < first.given.length) {
+          left -= yield* this.takeSome(deliveries, left)
+        } else if (deliveries.length > 0) break
+        else yield* this.turnPage(first, first.rest)
+      }
       return deliveries
     }
   )
+
+  private readonly turnPage = Effect.fnUntraced({ self: this }, function*(item: Revision, rest: RevisionPages) {
+    item.given = []
+    item.taken = item.bytes = 0
+    if (!rest.isOver) yield* rest.read(this.store, item)
+    // The stream may have been closed meanwhile.
+    if (this.items[0] !== item) return
+    if (rest.isOver) item.rest = undefined
+    this.count(item.bytes - (item.rest === undefined ? Limits.deliveryBytes : 0))
+  })
 
   /** Takes at most so many bytes and one change more, but few previous keys. Returns the size with these. */
   private readonly takeSome = Effect.fnUntraced(
@@ -75,15 +99,16 @@ export class WatchQueue {
           at++
           continue
         }
-        const { given, revision, taken } = item
+        const { given, taken } = item
         while (item.taken < given.length && hasRoom()) {
           const next = given[item.taken++]!
           bytes += sizeOf(next)
           if (next.change.before !== undefined && next.watches.some(wantsPrevious)) wanted.push(next.change)
         }
-        const more = item.taken < given.length
-        parts.push({ _tag: "Part", revision, given: given.slice(taken, item.taken), isFirst: taken === 0, more })
-        if (!more) at++
+        const more = item.taken < given.length || item.rest !== undefined
+        parts.push({ _tag: "Part", item, given: given.slice(taken, item.taken), more })
+        if (more) break
+        at++
       }
       this.items = items.slice(at)
       this.count(-bytes)
@@ -93,9 +118,11 @@ export class WatchQueue {
           deliveries.push(part)
           continue
         }
-        const { isFirst, more, revision } = part
+        const { item, more } = part
         const changes = changesOf(part, previous)
-        if (changes.length > 0 || !isFirst) deliveries.push({ _tag: "Changes", revision, changes, more })
+        if (changes.length === 0 && (more || !item.hasBegun)) continue
+        item.hasBegun = true
+        deliveries.push({ _tag: "Changes", revision: item.revision, changes, more })
       }
       for (const kv of previous.values()) bytes += kv.value.length
       return bytes
@@ -105,9 +132,8 @@ export class WatchQueue {
 
 interface Part {
   readonly _tag: "Part"
-  readonly revision: number
+  readonly item: Revision
   readonly given: ReadonlyArray<Given>
-  readonly isFirst: boolean
   readonly more: boolean
 }
 

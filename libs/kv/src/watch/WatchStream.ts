@@ -20,6 +20,7 @@ import * as Limits from "../Limits.ts"
 import { OpenWatch } from "./OpenWatch.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Failure } from "../format/StoreFailure.ts"
+import { brokenOff } from "./RevisionPages.ts"
 import * as WatchCatchUp from "./WatchCatchUp.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 import type { StateWatchStream } from "./Watches.ts"
@@ -42,7 +43,8 @@ export class WatchStream implements StateWatchStream {
   /** The revision of the store at the last request for progress. Undefined when that is answered. */
   private requested: number | undefined
   private present: Revision | undefined
-  private isStopped = false
+  /** Why the stream has ended. */
+  private failure: Failure | undefined
   private readonly caller: () => Access.Caller
   /** The rights with which the watches were last checked. */
   private checked: Rights | undefined
@@ -59,7 +61,7 @@ export class WatchStream implements StateWatchStream {
   close(): void {
     const { watches } = this.store
     for (const id of [...this.watches.keys()]) this.end(id)
-    this.isStopped = true
+    this.failure = closed
     this.queue.clear()
     watches.close(this)
     this.filled.raise()
@@ -117,6 +119,9 @@ export class WatchStream implements StateWatchStream {
       const { id } = watch.request
       const message = this.denialOf(watch.request)
       if (message === undefined) continue
+      const { partial } = this.queue
+      // The end of the revision would tell the client that it has all changes of the watch.
+      if (partial?.isOwedTo(watch) === true) this.stop(brokenOff(partial.revision, "a right to read it has ended"))
       this.end(id)
       this.denied.push(watch.request)
       this.tell({ _tag: "Denied", id, message })
@@ -226,19 +231,21 @@ export class WatchStream implements StateWatchStream {
   }
 
   endRevision(): void {
-    if (this.present !== undefined && !this.isStopped) this.queue.push(this.present)
+    if (this.present !== undefined && this.failure === undefined) this.queue.push(this.present)
     this.present = undefined
   }
 
-  /** The state is being closed. */
-  stop(): void {
-    this.isStopped = true
+  /** Ends the stream. Without a reason, the state is being closed. */
+  stop(failure: Failure = closed): void {
+    this.failure = failure
     this.filled.raise()
   }
 
   /** Waits until there is something for the client. */
   readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() =>
-    this.isStopped ? Effect.fail(closed) : this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
+    this.failure !== undefined ?
+      Effect.fail(this.failure) :
+      this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
       ? Effect.andThen(this.catchUp, this.takeOrWait)
       : this.takeOrWait
   )
@@ -248,7 +255,10 @@ export class WatchStream implements StateWatchStream {
   private readonly takeOrWait: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
     this.answerRequest()
     if (!this.queue.isEmpty) {
-      return Effect.flatMap(this.queue.take, (taken) => taken.length > 0 ? Effect.succeed(taken) : this.next)
+      return Effect.flatMap(
+        this.queue.take,
+        (taken) => taken.length > 0 && this.failure === undefined ? Effect.succeed(taken) : this.next
+      )
     }
     const wait = this.behind.size > 0 ? Effect.yieldNow : Effect.andThen(this.filled.wait, Effect.yieldNow)
     return Effect.andThen(wait, this.next)

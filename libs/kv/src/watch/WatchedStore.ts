@@ -11,10 +11,13 @@ export interface WatchedStore {
   readonly meta: StoreMeta
   readonly access: Access
   readonly watches: WatchHub
-  /** Closed while a snapshot replaces the state. */
+  /** Closed while a snapshot replaces the state, and during a delete in slices. Then `replacing` is true. */
   readonly readable: Latch.Latch
-  /** How often a snapshot has replaced the state. */
+  readonly replacing: boolean
+  /** How often one of these has happened. */
   readonly replacements: number
+  /** Fails if the store has failed. */
+  readonly check: Effect.Effect<void, Failure>
   /** Completes when everything applied before the call is stored. */
   readonly settled: Effect.Effect<void, Failure>
 }

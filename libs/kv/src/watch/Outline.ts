@@ -1,0 +1,71 @@
+/**
+ * Which keys each section of a large revision changes. It is read once for all streams. A stream then reads only the sections
+ * that may have keys of its watches.
+ */
+import { Effect, Semaphore } from "effect"
+import { endOfKeys, type Range } from "../format/KeyRange.ts"
+import type { Failure } from "../format/StoreFailure.ts"
+import * as Limits from "../Limits.ts"
+import * as Changes from "./Changes.ts"
+import * as StoredHistory from "./StoredHistory.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
+
+/** The changes with the sub revisions in `[start, end)`. Their keys are in the range. */
+export interface Section extends Range {
+  readonly start: number
+  readonly end: number
+}
+
+/** Mutable; part of a `WatchHub`. */
+export class Outline {
+  readonly revision: number
+  private readonly sections: Array<Section> = []
+  private isComplete = false
+  private readonly lock = Semaphore.makeUnsafe(1)
+
+  constructor(revision: number) {
+    this.revision = revision
+  }
+
+  /** The sections that overlap one of the ranges. If the caller is interrupted, the next one continues its work. */
+  sectionsOf(store: WatchedStore, ranges: ReadonlyArray<Range>): Effect.Effect<ReadonlyArray<Section>, Failure> {
+    return Effect.map(this.lock.withPermit(this.complete(store)), () => this.sections.filter(overlapping(ranges)))
+  }
+
+  private readonly complete = Effect.fnUntraced({ self: this }, function*(store: WatchedStore) {
+    while (!this.isComplete) {
+      const start = this.sections.at(-1)?.end ?? 0
+      const changes = yield* StoredHistory.read(store, Changes.readSection(store.storage, this.revision, start))
+      if (changes.length === 0) this.isComplete = true
+      else this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
+    }
+  })
+}
+
+const rangeOf = (changes: ReadonlyArray<Changes.Change>): Range => {
+  let least = changes[0]!.name
+  let greatest = least
+  for (const { name } of changes) {
+    if (name < least) least = name
+    if (name > greatest) greatest = name
+  }
+  const cut = (name: string): string => name.slice(0, Limits.outlineKeyBytesMax)
+  return { from: cut(least), to: cut(greatest) + (greatest.length > Limits.outlineKeyBytesMax ? endOfKeys : "\0") }
+}
+
+/** Returns a test for whether a range overlaps one of these. It takes logarithmic time. */
+const overlapping = (ranges: ReadonlyArray<Range>): (range: Range) => boolean => {
+  const sorted = ranges.toSorted((a, b) => a.from < b.from ? -1 : a.from > b.from ? 1 : 0)
+  let highest = ""
+  const ends = sorted.map(({ to }) => highest = to > highest ? to : highest)
+  return ({ from, to }) => {
+    let low = 0
+    let high = sorted.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (sorted[middle]!.from < to) low = middle + 1
+      else high = middle
+    }
+    return low > 0 && ends[low - 1]! > from
+  }
+}
