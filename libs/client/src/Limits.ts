@@ -34,7 +34,7 @@ export const batchBytesMax = 1024 * 1024
 
 /**
  * Transactions that return keys in one batch, for a member that speaks version 2 of the protocol. For a newer one, the most
- * that their results can have counts instead (`BatchReply.answerBoundsMax`).
+ * that their results can have counts instead (`answerBoundsMax` of the protocol).
  */
 export const batchAnswersMax = 2
 

@@ -43,7 +43,7 @@ export const transactionPartsMax = 4096
  * *Replicated.* Keys and values in the result of a transaction. If previous keys and single keys take more, it is
  * answered with `AnswerTooLarge` and changes nothing. A range ends at what is left, with `more`.
  */
-export const transactionAnswerBytesMax = 4 * 1024 * 1024
+export const transactionAnswerBytesMax: number = WireLimits.transactionAnswerBytesMax
 
 /** *Replicated.* The values that the puts of a transaction keep. With more, it is refused as `TransactionInvalid`. */
 export const keptBytesMax: number = 4 * 1024 * 1024

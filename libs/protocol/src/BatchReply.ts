@@ -47,14 +47,9 @@ export interface Notice {
   readonly message: string
 }
 
-/**
- * The sum of `answerBound` over the transactions of a batch, from version 3 of the protocol on. It fits into the one frame in
- * which a leader answers a follower. A member may refuse a batch with more as `AnswerTooLarge`.
- */
-export const answerBoundsMax: number = 6.5 * 1024 * 1024
-
-/** The store cuts or refuses the result of a transaction at 4 MiB. The first key of a range may exceed that. */
-const transactionKeysBytesMax = 4 * 1024 * 1024 + KeyValueCodec.headBytes + Limits.keyBytesMax + Limits.valueBytesMax
+/** The store cuts or refuses the result of a transaction at its limit. The first key of a range may exceed that. */
+const transactionKeysBytesMax = Limits.transactionAnswerBytesMax + KeyValueCodec.headBytes + Limits.keyBytesMax +
+  Limits.valueBytesMax
 
 /** The result of a step without its keys, and that of a transaction without its steps. */
 const stepBytesMax = 16

@@ -20,6 +20,8 @@
  * - 7 `Transaction`: see `TransactionCodec`
  *
  * Ranges with details and transactions need version 2 of the protocol. A batch with transactions has no other writes.
+ * A batch without a stamp that has only transactions that read counts as a batch of reads. A member before version 3, or a witness,
+ * sends them through the log.
  *
  * From version 3 on, the flag 1 says that traces follow the operations: their number u8, and for each the position of its
  * operation u16, the trace id as 32 hex digits, and the span id as 16.
@@ -28,7 +30,7 @@ import * as Bytes from "./Bytes.ts"
 import { lengthBytes } from "./Frame.ts"
 import type { Violation } from "./Frame.ts"
 import * as Limits from "./Limits.ts"
-import type { Consistency, Operation, Range, Run, Stamp } from "./Operation.ts"
+import type { Consistency, Operation, Range, Run, Stamp, Step, Transaction } from "./Operation.ts"
 import * as RangeCodec from "./RangeCodec.ts"
 import * as TransactionCodec from "./TransactionCodec.ts"
 
@@ -56,9 +58,6 @@ export interface Trace {
   readonly spanId: string
 }
 
-/** A range with a limit up to this is short. */
-const shortRangeKeysMax = 16
-
 /**
  * How much work a read is: one key, a short range, or a scan of any length. A batch is answered as a whole, and waits like its
  * heaviest read. So a client sends each kind in batches of its own.
@@ -68,8 +67,17 @@ export type Effort = "key" | "short" | "scan"
 export const effortOf = ({ details, end, limit }: Range): Effort => {
   if (end.length === 0) return "key"
   const readsAll = details?.count === true || details?.countOnly === true || details?.sortBy === "value"
-  return limit > 0 && limit <= shortRangeKeysMax && !readsAll ? "short" : "scan"
+  return limit > 0 && limit <= Limits.shortRangeKeysMax && !readsAll ? "short" : "scan"
 }
+
+/** The same for a transaction that only reads. */
+export const effortOfTransaction = (transaction: Transaction): Exclude<Effort, "key"> =>
+  scans(transaction) ? "scan" : "short"
+
+const scans = (step: Step): boolean =>
+  step._tag === "Transaction"
+    ? step.conditions.some(({ end }) => end.length > 0) || step.success.some(scans) || step.failure.some(scans)
+    : step._tag === "Range" && effortOf(step) === "scan"
 
 const headBytes = 16
 const stampHeadBytes = 24

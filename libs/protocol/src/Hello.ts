@@ -36,6 +36,7 @@ export const since = {
   accessParts: 3,
   outdatedLogins: 3,
   traces: 3,
+  answerBounds: 3,
   wideLeases: 3,
   extendedTransactions: 3
 } as const

@@ -34,6 +34,13 @@ export const after = ({ end, key }: Bounds, last: Uint8Array, reverse: boolean):
   return next.length === 0 ? undefined : { key: isBelow(last, key) ? key : next, end }
 }
 
+/** Whether a key can be in both. */
+export const overlap = (one: Bounds, other: Bounds): boolean => beginsBefore(one, other) && beginsBefore(other, one)
+
+/** Whether the first key of `one` is before the end of `other`. */
+const beginsBefore = (one: Bounds, { end, key }: Bounds): boolean =>
+  end.length === 0 ? !isBelow(key, one.key) : isZero(end) || isBelow(one.key, end)
+
 export interface Paging {
   /** Keys in all pages together; `Infinity` for all keys. */
   readonly limit: number

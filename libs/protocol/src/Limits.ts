@@ -47,6 +47,35 @@ export const replyBytesTarget = 16 * 1024 * 1024
  */
 export const replyBytesMax = 32 * 1024 * 1024
 
+/** Keys and values in the result of a transaction. This affects results, so all members must have the same. */
+export const transactionAnswerBytesMax: number = 4 * 1024 * 1024
+
+/**
+ * The sum of `BatchReply.answerBound` over the transactions of a batch, from version 3 of the protocol on. It fits into the one frame
+ * in which a leader answers a follower. A member may refuse a batch with more as `AnswerTooLarge`.
+ */
+export const answerBoundsMax: number = 6.5 * 1024 * 1024
+
+/** A range with a limit up to this is short, and does not wait for scans. */
+export const shortRangeKeysMax = 16
+
+/** Keys in one piece of a range that is read as a stream. A piece also ends at 4 MiB. */
+export const pieceKeysMax = 10_000
+
+/**
+ * A range in the order of versions or values is read whole for each piece. One such pass keeps this many bytes, in which each key
+ * counts with the overhead.
+ */
+export const sortedBytesMax: number = 8 * 1024 * 1024
+export const sortedOverheadBytes = 128
+
+/**
+ * Keys that a search in the queue of a lock reads first: a place and the one before it. If other keys are below the name, it goes on
+ * with pages of the second size.
+ */
+export const lockFirstKeys = 2
+export const lockPageKeys = 16
+
 /**
  * The room for the keys in the result of a transaction (`AnswerLimits`). Those that wait together divide `shared`, and each gets
  * between `least` and `first`. One that needs more is sent again with `growth` times as much, and above `last` without a limit.

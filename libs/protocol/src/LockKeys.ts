@@ -6,14 +6,8 @@
 import { Effect } from "effect"
 import * as Bytes from "./Bytes.ts"
 import type { LeaseId } from "./LeaseId.ts"
+import * as Limits from "./Limits.ts"
 import type * as Operation from "./Operation.ts"
-
-/**
- * Keys that a search reads first: a place and the one before it. If other keys are below the name, it goes on with pages of the
- * second size.
- */
-const firstKeys = 2
-const pageKeys = 16
 
 export const prefixOf = (name: string): string => `${name}/`
 
@@ -48,7 +42,7 @@ export interface Search extends Operation.RangeDetails {
 }
 
 /** The search for the last places. In the transaction that adds a place, it shows that one and the one before it. */
-export const last: Search = { sortBy: "createRevision", reverse: true, keysOnly: true, limit: firstKeys }
+export const last: Search = { sortBy: "createRevision", reverse: true, keysOnly: true, limit: Limits.lockFirstKeys }
 
 /** The place before the one with this token, among the keys of a search. */
 export const placeIn = (
@@ -67,7 +61,7 @@ export const find = Effect.fnUntraced(function*<E, R>(
   const token = typeof wanted === "string" ? undefined : wanted.before
   let bound = token
   let revision: number | undefined
-  for (let limit = firstKeys;; limit = pageKeys) {
+  for (let limit = Limits.lockFirstKeys;; limit = Limits.lockPageKeys) {
     const part = reverse ? { maxCreateRevision: bound } : { minCreateRevision: bound }
     const page: Operation.RangeResult = yield* read({ ...last, ...part, reverse, limit, revision })
     const isGone = token !== undefined && revision === undefined && page.kvs[0]?.createRevision !== token
@@ -75,6 +69,6 @@ export const find = Effect.fnUntraced(function*<E, R>(
     const place = placeIn(prefixBytes, page, token)
     if (isGone || place !== undefined || !page.more) return { place, revision, isGone }
     // The short first page may end among the keys of one revision, so they are read again.
-    if (limit === pageKeys) bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
+    if (limit === Limits.lockPageKeys) bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
   }
 })

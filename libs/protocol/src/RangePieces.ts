@@ -2,20 +2,20 @@
  * Reads a range of any size in pieces, at one revision. The store returns at most 4 MiB for a read, so each piece continues after
  * the last key of the one before it. In every order but that of the keys, equal ones are sorted by key, ascending.
  */
-import { Bytes, KeyBounds } from "@dkv/protocol"
-import type { Operation } from "@dkv/protocol"
 import { Effect, Option, Stream } from "effect"
-import type { BackendError } from "../BackendError.ts"
-import * as Limits from "../Limits.ts"
-import * as Sizes from "./Sizes.ts"
+import { Buffer } from "node:buffer"
+import * as Bytes from "./Bytes.ts"
+import * as KeyBounds from "./KeyBounds.ts"
+import * as Limits from "./Limits.ts"
+import type * as Operation from "./Operation.ts"
 
 type Range = Operation.Range
 type KeyValue = Operation.KeyValue
-type Read = (range: Range) => Effect.Effect<Operation.RangeResult, BackendError>
+type Read<E> = (range: Range) => Effect.Effect<Operation.RangeResult, E>
 type Keys = Pick<Operation.RangeResult, "kvs" | "more">
 
 /** Reads the keys of a range that follow `last` in its order, at least one if there is any. */
-type Continue = (range: Range, last: KeyValue, read: Read) => Effect.Effect<Keys, BackendError>
+type Continue = <E>(range: Range, last: KeyValue, read: Read<E>) => Effect.Effect<Keys, E>
 
 /** Where the stream is after a piece. */
 interface Position {
@@ -26,12 +26,13 @@ interface Position {
   readonly left: number
 }
 
-/** `readFirst` chooses the revision, and `readNext` reads at it. The stream has at least one piece. */
-export const stream = (
+/** `readFirst` chooses the revision, and `readNext` reads at it. The stream has at least one piece, of at most `keysMax` keys. */
+export const stream = <E>(
   range: Range,
-  readFirst: Read,
-  readNext: Read
-): Stream.Stream<Operation.RangeResult, BackendError> => {
+  readFirst: Read<E>,
+  readNext: Read<E>,
+  keysMax: number = Limits.pieceKeysMax
+): Stream.Stream<Operation.RangeResult, E> => {
   const { keysOnly = false, revision, sortBy = "key" } = range.details ?? {}
   // To continue in the order of values, the last one has to be known.
   const hidesValues = keysOnly && sortBy === "value"
@@ -49,15 +50,15 @@ export const stream = (
   }
   const first = () =>
     Effect.map(
-      readFirst({ ...range, details, limit: Math.min(limit, Limits.pieceKeysMax) }),
+      readFirst({ ...range, details, limit: Math.min(limit, keysMax) }),
       (result) => pieceOf({ ...result, kvs: [] }, result, limit)
     )
   const next = ({ head, last, left }: Position) => {
     const fixed = { ...details, count: false, revision: revision || head.revision }
-    const rest = { ...range, details: fixed, limit: Math.min(left, Limits.pieceKeysMax) }
+    const rest = { ...range, details: fixed, limit: Math.min(left, keysMax) }
     return Effect.map(continuations[sortBy](rest, last, readNext), (keys) => pieceOf(head, keys, left))
   }
-  return Stream.paginate<Position | undefined, Operation.RangeResult, BackendError>(
+  return Stream.paginate<Position | undefined, Operation.RangeResult, E>(
     undefined,
     (position) => position === undefined ? first() : next(position)
   )
@@ -76,7 +77,7 @@ const byRevision = (
   min: "minCreateRevision" | "minModRevision",
   max: "maxCreateRevision" | "maxModRevision"
 ): Continue =>
-  Effect.fnUntraced(function*(range, last, read) {
+  Effect.fnUntraced(function*<E>(range: Range, last: KeyValue, read: Read<E>) {
     const { details, reverse } = range
     const revision = last[name]
     const following = {
@@ -93,7 +94,7 @@ const byRevision = (
 
 /** The store cannot start after a version or a value. So this reads the whole range, and keeps the next keys. */
 const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): Continue =>
-  Effect.fnUntraced(function*(range, last, read) {
+  Effect.fnUntraced(function*<E>(range: Range, last: KeyValue, read: Read<E>) {
     const compare = (one: KeyValue, other: KeyValue): number =>
       (range.reverse ? -1 : 1) * compareField(one, other) || Buffer.compare(one.key, other.key)
     const details = { ...range.details, sortBy: "key" } as const
@@ -114,7 +115,9 @@ const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): 
 /** How many of the first keys fit into a piece. */
 const fitting = (kvs: ReadonlyArray<KeyValue>, limit: number): number => {
   let bytes = 0
-  const end = kvs.findIndex((kv, at) => at === limit || (bytes += Sizes.ofKeys([kv])) > Limits.sortedBytesMax)
+  const end = kvs.findIndex((kv, at) =>
+    at === limit || (bytes += Limits.sortedOverheadBytes + kv.key.length + kv.value.length) > Limits.sortedBytesMax
+  )
   return end < 0 ? kvs.length : end
 }
 

@@ -116,12 +116,6 @@ export const answerBytesMin = 16 * 1024
  */
 export const scanReadsMax = 16
 
-/** Keys in one piece of a range that is read as a stream. A piece also ends at 4 MiB. */
-export const pieceKeysMax = 10_000
-
-/** A range in the order of versions or values is read whole for each piece. One such pass keeps this many bytes. */
-export const sortedBytesMax: number = 8 * 1024 * 1024
-
 /**
  * A group of transactions starts at once if the result of each can have at most the first size, and if the results of all such
  * groups together can have at most the second.
@@ -131,9 +125,14 @@ export const smallAnswersBytesTotalMax: number = 128 * 1024 * 1024
 
 /**
  * Other groups of transactions that return keys and run at once. Further ones wait like scans, but a batch for only half of
- * its timeout. The results of each group have at most 6.5 MiB (`BatchReply.answerBoundsMax`).
+ * its timeout. The results of each group have at most 6.5 MiB (`answerBoundsMax` of the protocol).
  */
 export const transactionGroupsMax = 32
+
+/** At first, so many of them run at once. One more may after a fast group, and half as many after a slow one (`GroupWindow`). */
+export const transactionGroupsFirst = 4
+export const transactionFastMillis = 250
+export const transactionSlowMillis = 1000
 
 /** A batch whose results can be larger than those of a group is divided if it has at most this many transactions, or else refused. */
 export const rangeTransactionsMax = 4

@@ -48,7 +48,7 @@ export class Call {
   readonly isTransaction: boolean
   /** The most bytes that the result of a transaction can have; 0 if it has no keys. */
   readonly answerBytes: number
-  /** A batch has reads of one effort. A transaction with a large result counts as a scan, and other writes have none. */
+  /** A batch has reads of one effort. A transaction that writes and has a large result counts as a scan, and other writes have none. */
   effort: BatchRequest.Effort | undefined
   /** The version of the protocol that it needs. */
   readonly version: number
@@ -75,6 +75,7 @@ export class Call {
     this.isTransaction = operation._tag === "Transaction"
     this.answerBytes = operation._tag === "Transaction" ? BatchReply.answerBound(operation) : 0
     this.effort = operation._tag === "Range" ? BatchRequest.effortOf(operation) : undefined
+    if (operation._tag === "Transaction" && lane !== "write") this.effort = BatchRequest.effortOfTransaction(operation)
     this.version = this.isTransaction || (operation._tag === "Range" && operation.details !== undefined) ? 2 : 1
     if (operation._tag === "Transaction" && Operation.isExtended(operation)) {
       this.version = Hello.since.extendedTransactions
@@ -100,7 +101,7 @@ export class Call {
   }
 
   get isScan(): boolean {
-    return this.operation._tag === "Range" && this.operation.end.length > 0
+    return this.operation._tag === "Range" ? this.operation.end.length > 0 : !this.isWrite
   }
 
   /** Gives the answer to the caller. Its fiber continues at once, on this stack. */

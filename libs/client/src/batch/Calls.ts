@@ -5,8 +5,7 @@
  *
  * Mutable; used by the callers and by the fibers of one client, all on one thread.
  */
-import { AnswerLimits, BatchReply, BatchRequest, Limits as WireLimits, Signal } from "@dkv/protocol"
-import type { Operation } from "@dkv/protocol"
+import { AnswerLimits, BatchRequest, Hello, Limits as WireLimits, Operation, Signal } from "@dkv/protocol"
 import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
 import type { Lane, Read } from "./Call.ts"
@@ -28,9 +27,6 @@ interface Member {
   /** The version of the protocol that it understands. */
   readonly version: number
 }
-
-/** From this version of the protocol on, a member judges a batch by the bytes that its results can have, and takes limits for them. */
-const answerBoundsSince = 3
 
 const operationBytesMax = WireLimits.requestBytesMax - BatchRequest.overheadBytes
 
@@ -119,14 +115,16 @@ export class Calls {
     return this.session?.stamp(calls)
   }
 
-  /** An effect that makes the call and waits for its answer. */
+  /** An effect that makes the call and waits for its answer. A transaction that only reads is never a write. */
   make<A>(
     operation: Operation.Operation,
-    lane: Lane,
+    wanted: Lane,
     timeoutMillis: number,
     read: Read<A>,
     maxStalenessMillis = 0
   ): Effect.Effect<A, ClientError> {
+    const isRead = operation._tag === "Transaction" && Operation.onlyReads(operation)
+    const lane = wanted === "write" && isRead ? "linearizable" : wanted
     return Effect.callback<A, ClientError>((resume) => {
       const refusal = this.refusal(timeoutMillis)
       if (refusal !== undefined) return resume(refusal)
@@ -200,12 +198,12 @@ export class Calls {
         if (first.isTransaction !== call.isTransaction) break
       }
       if (call.answerBytes > 0) {
-        const isOld = version < answerBoundsSince
+        const isOld = version < Hello.since.answerBounds
         const waiting = calls.length - queue.head
         answerBytes += call.limit(
           isOld ? undefined : this.answerLimits.choose(call.answerBytes, call.bytes, waiting, call.exceededLimit, now)
         )
-        const isFull = isOld ? ++answers > Limits.batchAnswersMax : answerBytes > BatchReply.answerBoundsMax
+        const isFull = isOld ? ++answers > Limits.batchAnswersMax : answerBytes > WireLimits.answerBoundsMax
         if (isFull && taken.length > 0) break
       }
       if (call.isWrite && this.session !== undefined) {
@@ -282,7 +280,7 @@ export class Calls {
   private exceeded(call: Call): void {
     call.exceededLimit = call.answerLimit ?? Infinity
     call.wasLimited = false
-    call.effort = "scan"
+    if (call.isWrite) call.effort = "scan"
     call.lastFailure = ""
     this.session?.release(call)
     this.requeue(call)

@@ -1,5 +1,5 @@
 /** Ranges of keys as callers write them, and how a long one is read page by page. */
-import { KeyBounds } from "@dkv/protocol"
+import { KeyBounds, RangePieces } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect, Stream, Struct } from "effect"
 import type { CallOptions, ReadOptions } from "../arguments/CallOptions.ts"
@@ -136,10 +136,10 @@ const detailsOf = (options: PageOptions & { readonly countOnly?: boolean }): Ope
 
 /**
  * Reads a range with as many calls of `read` as it takes, all at the revision of the first one. A member that cannot
- * read old revisions reads each page at its own.
+ * read old revisions reads each page at its own. With `count`, each page has the number of keys in the whole range.
  */
 export const pages = (
-  options: StreamOptions,
+  options: StreamOptions & PageOptions,
   read: (range: Operation.Range) => Effect.Effect<Operation.RangeResult, ClientError>
 ): Stream.Stream<Operation.RangeResult, ClientError> => {
   const { limit = 0, pageSize = Limits.pageKeysMax, reverse = false } = options
@@ -149,6 +149,10 @@ export const pages = (
     yield* checkLimit(pageSize)
     return yield* boundsOf(options)
   })
+  if (options.sortBy !== undefined || options.count === true) {
+    const pieces = (bounds: Bounds) => RangePieces.stream(operationOf(options, bounds, limit), read, read, pageSize)
+    return Stream.unwrap(Effect.map(start, pieces))
+  }
   const readPage = (page: KeyBounds.PageRequest) => {
     const newest = read(operationOf(options, page, page.limit))
     return page.revision === undefined || options.revision !== undefined ? newest : Effect.catchIf(

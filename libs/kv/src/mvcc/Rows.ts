@@ -61,7 +61,10 @@ export class Rows {
     this.history = {
       ...storage,
       getMany: (keys) =>
-        Effect.map(storage.getMany(keys), (found) => found.map((row, at) => row ?? this.unpublished?.historyRow(keys[at]!)))
+        Effect.map(
+          storage.getMany(keys),
+          (found) => found.map((row, at) => row ?? this.unpublished?.historyRow(keys[at]!))
+        )
     }
     this.behind = behind
     this.index = index

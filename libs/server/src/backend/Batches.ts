@@ -30,7 +30,10 @@ export interface ReadOptions {
 /** Each operation gets a result, also if its whole group fails. The gateway counts their memory in `Backend.budget`. */
 export interface Batches {
   readonly write: (writes: ReadonlyArray<Operation.Write>, options: ChangeOptions) => Results
-  readonly transact: (transactions: ReadonlyArray<Operation.Transaction>, options: ChangeOptions) => Results
+  readonly transact: (
+    transactions: ReadonlyArray<Operation.Transaction>,
+    options: ChangeOptions | Omit<ReadOptions, "answerBytesMax">
+  ) => Results
   readonly read: (ranges: ReadonlyArray<Operation.Range>, options: ReadOptions) => Results
   /** The gateway knows when a group begins and when a result is final, so it reports both here. */
   readonly monitor: Monitor

@@ -2,19 +2,19 @@
  * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
  * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
  */
-import { AnswerLimits, BatchReply, BatchRequest, Monotonic, type Operation } from "@dkv/protocol"
+import { AnswerLimits, BatchReply, BatchRequest, Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
+import { RaftError } from "@dkv/raft"
 import { Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
-import { type Group, type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
+import { type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
 import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
 import type { Monitor } from "./Monitor.ts"
 import type { Store } from "./Parts.ts"
 import * as Sizes from "./Sizes.ts"
 
 export interface KeyGroups {
-  /** Returns the group of the call, unless it was refused. */
-  readonly add: (item: Item) => Group | undefined
+  readonly add: (item: Item) => void
 }
 
 export const make = Effect.fnUntraced(function*(
@@ -36,7 +36,7 @@ export const make = Effect.fnUntraced(function*(
   const transaction: Kind = {
     ...write,
     weightOf: (operation) => BatchReply.answerBound(operation as Operation.Transaction),
-    weightMax: BatchReply.answerBoundsMax,
+    weightMax: WireLimits.answerBoundsMax,
     name: "transaction",
     send: (transactions, { user }, timeoutMillis, timeline) =>
       store.transact(transactions, { caller: user, timeoutMillis, timeline })
@@ -52,9 +52,11 @@ export const make = Effect.fnUntraced(function*(
   const numberOf = numbering()
   const writes = new Lane(write, runtime)
   const transactions = new Lane(transaction, runtime)
-  const readingTransactions = new Lane(transaction, runtime)
-  const limitedTransactions = new Lane(transaction, runtime)
-  const largeTransactions = new Lane({ ...transaction, busyCount: Infinity, permitOf: () => "transaction" }, runtime)
+  const changing: TransactionLanes = {
+    limited: new Lane(transaction, runtime),
+    small: new Lane(transaction, runtime),
+    large: new Lane({ ...transaction, busyCount: Infinity, permitOf: () => "transaction" }, runtime)
+  }
   const gets = new Lane(get, runtime)
   const scan: Kind = {
     ...get,
@@ -66,7 +68,25 @@ export const make = Effect.fnUntraced(function*(
       store.read(ranges, { caller: user, consistency, timeoutMillis, timeline })
   }
   const scans = new Lane(scan, runtime)
-  const shortRanges = new Lane({ ...scan, permitOf: ({ consistency }) => `short ${readKindOf(consistency)}` }, runtime)
+  const short: Kind = { ...scan, permitOf: ({ consistency }) => `short ${readKindOf(consistency)}` }
+  const shortRanges = new Lane(short, runtime)
+  const readingLanes = (kind: Pick<Kind, "keyOf" | "permitOf">): TransactionLanes => {
+    const lane = new Lane({
+      ...transaction,
+      ...kind,
+      name: "read",
+      busyCount: Infinity,
+      send: (transactions, { consistency, user }, timeoutMillis, timeline) =>
+        Effect.mapError(store.transact(transactions, { caller: user, consistency, timeoutMillis, timeline }), ofRead)
+    }, runtime)
+    return { limited: lane, small: lane, large: lane }
+  }
+  // A cluster below the level for limits refuses a whole group in which one transaction has a limit.
+  const isLimited = ({ operation }: Item): boolean => "answerBytesMax" in operation
+  const reading = {
+    short: readingLanes({ keyOf: (item) => `${isLimited(item)} ${readerOf(item)}`, permitOf: short.permitOf }),
+    scan: readingLanes({ keyOf: (item) => `${isLimited(item)} ${scan.keyOf(item)}`, permitOf: scan.permitOf })
+  }
 
   const laneOf = (range: Operation.Range): Lane => {
     const effort = BatchRequest.effortOf(range)
@@ -75,18 +95,17 @@ export const make = Effect.fnUntraced(function*(
 
   const limits = new AnswerLimits()
   /** `exceeded` is the limit that was too small for its result, or 0. */
-  const addTransaction = (item: Item, operation: Operation.Transaction, exceeded: number): Group | undefined => {
+  const addTransaction = (item: Item, operation: Operation.Transaction, exceeded: number): void => {
     const bound = BatchReply.answerBound(operation)
-    if (bound === 0) return transactions.add(item)
-    const limit = limits.choose(bound, Sizes.ofOperation(operation), limitedTransactions.size + 1, exceeded, now())
-    if (limit === undefined) {
-      return (bound <= Limits.smallAnswerBytesMax ? readingTransactions : largeTransactions).add(item)
-    }
+    const lanes = Operation.onlyReads(operation) ? reading[BatchRequest.effortOfTransaction(operation)] : changing
+    if (bound === 0 && lanes === changing) return transactions.add(item)
+    const limit = limits.choose(bound, Sizes.ofOperation(operation), lanes.limited.size + 1, exceeded, now())
+    if (limit === undefined) return (bound <= Limits.smallAnswerBytesMax ? lanes.small : lanes.large).add(item)
     const again = (isExceeded: boolean): void => {
       if (!isExceeded) limits.refused(now())
       addTransaction(item, operation, isExceeded ? limit : exceeded)
     }
-    return limitedTransactions.add({ ...item, operation: { ...operation, answerBytesMax: limit }, again })
+    return lanes.limited.add({ ...item, operation: { ...operation, answerBytesMax: limit }, again })
   }
 
   return {
@@ -97,6 +116,15 @@ export const make = Effect.fnUntraced(function*(
     }
   }
 })
+
+/** For transactions with a limit for their result, and for others by the size that it can have. */
+type TransactionLanes = Readonly<Record<"limited" | "small" | "large", Lane>>
+
+/** A witness sends a transaction that only reads through the log. Without an answer it can be repeated. */
+const ofRead = (error: RaftError): RaftError =>
+  error.reason === "Unknown"
+    ? new RaftError({ reason: "NoLeader", message: "the leader has not answered the read: try again" })
+    : error
 
 const readerOf = ({ consistency, user }: Item): string | number => {
   const kind = typeof consistency === "string" ? consistency : consistency.maxStalenessMillis

@@ -36,6 +36,8 @@ export interface Item {
   /** Undefined once the call is counted. */
   counter: Counter | undefined
   readonly span: Tracer.Span | undefined
+  /** Called with the group of each attempt. */
+  readonly joined: ((group: Group) => void) | undefined
   /** Of a transaction with a limit for its result: makes the next attempt, after it has exceeded that, or the limit was refused. */
   readonly again?: (isExceeded: boolean) => void
 }
@@ -119,10 +121,9 @@ export class Lane {
     this.runtime = runtime
   }
 
-  /** Returns the group of the call, unless it was refused. */
-  add(item: Item): Group | undefined {
+  add(item: Item): void {
     const { account, budget, monitor } = this.runtime
-    if (!budget.mayRead(account)) return void fail(item, busy)
+    if (!budget.mayRead(account)) return fail(item, busy)
     const bytes = Sizes.ofOperation(item.operation) + Limits.apiCallOverheadBytes
     const weight = this.kind.weightOf(item.operation)
     const key = this.kind.keyOf(item)
@@ -132,15 +133,15 @@ export class Lane {
     const group = fits ? present : new Group(monitor.stopwatch.start())
     if (item.span !== undefined) group.timeline.trace(item.span)
     group.items.push(item)
+    item.joined?.(group)
     this.size++
     group.bytes += bytes
     group.weight += weight
     budget.hold(account, account.held + bytes)
-    if (fits) return group
+    if (fits) return
     if (this.open.size === 0) setImmediate(this.endTurn)
     this.open.set(key, group)
     if (present !== undefined) this.start(present)
-    return group
   }
 
   private readonly endTurn = (): void => {
@@ -234,7 +235,7 @@ const admitted = (
 
 /** Returns the reads whose results did not fit behind those before them. Each large result waits for `pace`. */
 const attempt = Effect.fnUntraced(function*(
-  { name, send }: Kind,
+  { send }: Kind,
   items: ReadonlyArray<Item>,
   timeoutMillis: number,
   timeline: Timeline,
@@ -253,7 +254,7 @@ const attempt = Effect.fnUntraced(function*(
       if (pace !== undefined && Sizes.ofResult(result) > Limits.restLargeBytes) yield* pace
       count(item, undefined)
       item.waiter.succeed(result)
-    } else if (name === "read" && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
+    } else if (item.operation._tag === "Range" && at > 0 && result.reason === "AnswerTooLarge") cut.push(item)
     else if (item.again !== undefined && result.reason === "AnswerTooLarge") {
       item.counter = undefined
       item.again(result._tag === "Invalid")

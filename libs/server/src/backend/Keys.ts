@@ -1,6 +1,5 @@
 /** Reads and writes of keys. The store checks the rights of the caller on each operation. */
-import type { Operation } from "@dkv/protocol"
-import { Bytes } from "@dkv/protocol"
+import { Bytes, Operation, RangePieces } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Stream } from "effect"
 import { userOf } from "../auth/Caller.ts"
@@ -8,8 +7,8 @@ import type { BackendError } from "../BackendError.ts"
 import type { Call } from "./Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import type { Group, Waiter } from "./KeyLane.ts"
+import * as LargeTransaction from "./LargeTransaction.ts"
 import type { KeyCounters } from "./Monitor.ts"
-import * as RangePieces from "./RangePieces.ts"
 
 export type ResultOf<Op extends Operation.Operation> = {
   readonly Put: Operation.PutResult
@@ -25,7 +24,7 @@ export type ResultOf<Op extends Operation.Operation> = {
  * `Limits.apiTimeoutMillis`. After `Unknown`, a change may or may not take effect.
  */
 export interface Keys {
-  /** Carries out an operation. `consistency` is for a range; default `linearizable`. */
+  /** Carries out an operation. `consistency` is for a range, and for a transaction that only reads; default `linearizable`. */
   run<Op extends Operation.Operation>(
     operation: Op,
     consistency?: Operation.Consistency
@@ -45,6 +44,14 @@ export interface Keys {
     range: Operation.Range,
     consistency?: Operation.Consistency
   ): Stream.Stream<Operation.RangeResult, BackendError>
+  /**
+   * Carries out a transaction whose answer may have any size. Each step gives its keys as a stream, exactly as they were at that step.
+   * Fails with `AnswerTooLarge`, and changes nothing, if too many of them are changed both before and after their step.
+   */
+  transact(
+    transaction: Operation.Transaction,
+    consistency?: Operation.Consistency
+  ): Effect.Effect<LargeTransaction.Answer, BackendError>
   /** Puts or deletes one key, with any options, if it has one of these revisions. Undefined if it has another one. */
   change(
     change: Operation.Change,
@@ -73,7 +80,8 @@ export class CallerKeys implements Keys {
         succeed: (result: ResultOf<Op>) => resume(Effect.succeed(result)),
         fail: (error: BackendError) => resume(Effect.fail(error))
       }
-      const group = this.submit(operation, waiter, consistency)
+      let group: Group | undefined
+      this.submit(operation, waiter, consistency, (latest) => void (group = latest))
       return Effect.sync(() => {
         waiter.isOver = true
         group?.left()
@@ -84,12 +92,13 @@ export class CallerKeys implements Keys {
   submit<Op extends Operation.Operation>(
     operation: Op,
     waiter: Waiter<ResultOf<Op>>,
-    consistency: Operation.Consistency = "linearizable"
-  ): Group | undefined {
+    consistency: Operation.Consistency = "linearizable",
+    joined?: (group: Group) => void
+  ): void {
     const { caller, connection, parent, shared } = this.call
     const counter = this.counters?.[operation._tag]
     const span = counter?.begin(parent)
-    return shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span })
+    shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span, joined })
   }
 
   stream(
@@ -99,6 +108,20 @@ export class CallerKeys implements Keys {
     // After the first piece, this member has the revision, and needs no leader for it.
     const others = new CallerKeys(this.call)
     return RangePieces.stream(range, (first) => this.run(first, consistency), (next) => others.run(next, "stale"))
+  }
+
+  transact(
+    transaction: Operation.Transaction,
+    consistency?: Operation.Consistency
+  ): Effect.Effect<LargeTransaction.Answer, BackendError> {
+    const others = new CallerKeys(this.call)
+    // A follower may get the result of a change before it has applied it.
+    const later = Operation.onlyReads(transaction) ? "stale" : "linearizable"
+    return Effect.flatMap(this.call.shared.store.history, (history) =>
+      LargeTransaction.run(transaction, {
+        run: (request) => this.run(request, consistency),
+        stream: history && ((range) => others.stream(range, later))
+      }))
   }
 
   change(

@@ -9,6 +9,7 @@ import type { Operation } from "@dkv/protocol"
 import { Effect, Latch, Semaphore } from "effect"
 import { type BackendError, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
+import { GroupWindow } from "./GroupWindow.ts"
 
 /** The kind of a read is how stale its result may be: not at all, up to a bound, or any. */
 export type ReadKind = "linearizable" | "bounded" | "stale"
@@ -34,6 +35,7 @@ export class Account {
 
 /** Mutable; one for all gateways of a `Backend`. */
 export class MemoryBudget {
+  private readonly window = new GroupWindow()
   /**
    * Scans that run at once, for each consistency: without a majority, linearizable scans wait, and stale ones must
    * still run. Short ranges have their own permits, and so have groups of transactions whose results may be large.
@@ -45,7 +47,7 @@ export class MemoryBudget {
     "short linearizable": Semaphore.makeUnsafe(Limits.scanReadsMax),
     "short bounded": Semaphore.makeUnsafe(Limits.scanReadsMax),
     "short stale": Semaphore.makeUnsafe(Limits.scanReadsMax),
-    transaction: Semaphore.makeUnsafe(Limits.transactionGroupsMax)
+    transaction: this.window.permits
   }
   /**
    * Waits for a turn of the event loop that no other large result has. To encode many in one turn would delay the
@@ -107,7 +109,8 @@ export class MemoryBudget {
       let isWaiting = true
       const begin = Effect.flatMap(Monotonic.now, (now) => {
         isWaiting = false
-        return run(Math.max(0, timeoutMillis - Math.floor(now - askedAt)))
+        const work = run(Math.max(0, timeoutMillis - Math.floor(now - askedAt)))
+        return kind === "transaction" ? this.window.measure(work) : work
       })
       const late = Effect.flatMap(Effect.sleep(timeoutMillis), () => isWaiting ? Effect.fail(noRoom) : Effect.never)
       const permitted = this.scans[kind].withPermits(1)(Effect.andThen(this.untilTaken, begin))

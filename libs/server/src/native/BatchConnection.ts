@@ -168,7 +168,7 @@ export class BatchConnection {
     const pending = PendingBatch.of(batch, bytes, batch.traces && this.spansOf(operations, batch.traces))
     this.load.requested(operations.length, bytes)
     if (this.isClosing || pending.groups === 0) this.refuse(pending, stopped)
-    else if (pending.answerBytes <= BatchReply.answerBoundsMax) this.runner.add(pending, timeoutMillis)
+    else if (pending.answerBytes <= WireLimits.answerBoundsMax) this.runner.add(pending, timeoutMillis)
     else if (operations.filter(isReading).length > Limits.rangeTransactionsMax) this.refuse(pending, tooManyAnswers)
     else for (const part of PendingBatch.divide(pending)) this.runner.add(part, timeoutMillis)
   }

@@ -2,7 +2,7 @@
  * Operations of several batches that go to `Backend` in one call, and how their results get back to the
  * batches. A batch with writes and reads is part of two groups.
  */
-import { BatchReply } from "@dkv/protocol"
+import { Limits as WireLimits } from "@dkv/protocol"
 import type { BatchRequest, Operation } from "@dkv/protocol"
 import type { Timeline } from "@dkv/telemetry"
 import type { Tracer } from "effect"
@@ -19,6 +19,8 @@ export interface Pending {
   /** Its memory, which is more than its commands take in the log. */
   readonly bytes: number
   readonly writes: number
+  /** It has no stamp, and only transactions that read. They count as reads. */
+  readonly hasReadingTransactions: boolean
   /** That of its heaviest read. */
   readonly effort: BatchRequest.Effort
   /** The most bytes that the results of its transactions can have: of all together, and of the largest. */
@@ -65,15 +67,25 @@ export class Group {
     return this.kind === "write" || this.kind === "transaction"
   }
 
+  /** Whether it is a group of reads that are transactions. */
+  get hasReadingTransactions(): boolean {
+    return this.batches[0]?.hasReadingTransactions === true
+  }
+
   /**
    * Whether the group stays within the limits of a raft group after `count` operations of `pending`. A single batch
    * always fits.
    */
   fits(pending: Pending, count: number): boolean {
     return (!this.isChange || isOfOne(this.batches[0]?.stamp, pending.stamp)) &&
-      (!this.isChange || this.answerBytes + pending.answerBytes <= BatchReply.answerBoundsMax) &&
+      this.hasReadingTransactions === pending.hasReadingTransactions &&
+      this.answerBytes + this.answerBytesOf(pending) <= WireLimits.answerBoundsMax &&
       this.operations + count <= groupCommandsMax &&
       this.bytes + pending.bytes <= groupBytesMax
+  }
+
+  private answerBytesOf(pending: Pending): number {
+    return this.isChange || pending.hasReadingTransactions ? pending.answerBytes : 0
   }
 
   join(pending: Pending, count: number, wantedMillis: number): void {
@@ -82,7 +94,7 @@ export class Group {
     this.operations += count
     this.bytes += pending.bytes
     if (timeoutMillis > this.timeoutMillis) this.timeoutMillis = timeoutMillis
-    if (this.isChange) this.answerBytes += pending.answerBytes
+    this.answerBytes += this.answerBytesOf(pending)
     if (this.isChange) { for (const run of pending.stamp?.runs ?? []) this.runs.push(run) }
     else if (typeof pending.consistency !== "string") {
       this.maxStalenessMillis = Math.min(this.maxStalenessMillis, pending.consistency.maxStalenessMillis)
@@ -91,9 +103,11 @@ export class Group {
 
   /** Adds the sampled operations of this group to `timeline`. */
   trace(timeline: Timeline): void {
-    for (const { operations, spans } of this.batches) {
+    for (const { hasReadingTransactions, operations, spans } of this.batches) {
       if (spans === undefined) continue
-      for (const [at, span] of spans) if ((operations[at]!._tag !== "Range") === this.isChange) timeline.trace(span)
+      for (const [at, span] of spans) {
+        if (hasReadingTransactions || (operations[at]!._tag !== "Range") === this.isChange) timeline.trace(span)
+      }
     }
   }
 
@@ -156,7 +170,8 @@ export class Group {
     let at = 0
     for (const pending of this.batches) {
       const own = this.isChange ? pending.writes : pending.operations.length - pending.writes
-      if ((at > 0 || !this.isHeavy) && !this.isChange && cameShort(results, at, own)) {
+      const areRanges = !this.isChange && !pending.hasReadingTransactions
+      if ((at > 0 || !this.isHeavy) && areRanges && cameShort(results, at, own)) {
         again ??= new Group(this.kind)
         again.isHeavy = true
         again.isShort = this.isShort

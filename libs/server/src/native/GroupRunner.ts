@@ -135,6 +135,9 @@ export class GroupRunner {
         : batches.transact(group.transactions, options)
     }
     const { consistency, ranges } = group
+    if (group.hasReadingTransactions) {
+      return batches.transact(group.transactions, { consistency, timeoutMillis, timeline })
+    }
     if (group.isHeavy) return batches.read(ranges, { consistency, timeoutMillis, timeline })
     // Keys are read at once, with as much room for the reply as is free now.
     return batches.read(ranges, {

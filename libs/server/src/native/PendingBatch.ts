@@ -1,6 +1,5 @@
 /** Makes a batch in progress from a request, and divides one whose results may not fit into one group. */
-import { BatchReply, BatchRequest } from "@dkv/protocol"
-import type { Operation } from "@dkv/protocol"
+import { BatchReply, BatchRequest, Operation } from "@dkv/protocol"
 import type { Pending } from "./BatchGroup.ts"
 
 type Request = Pick<BatchRequest.Batch, "id" | "operations" | "consistency" | "stamp">
@@ -11,13 +10,16 @@ export const of = (
   bytes: number,
   spans: Pending["spans"]
 ): Pending => {
+  const hasReadingTransactions = stamp === undefined && operations.length > 0 && operations.every(isReadingTransaction)
   let writes = 0
   let effort: BatchRequest.Effort = "key"
   let answerBytes = 0
   let answerBytesOfOne = 0
   for (let i = 0; i < operations.length; i++) {
     const operation = operations[i]!
-    if (operation._tag !== "Range") writes++
+    if (hasReadingTransactions && operation._tag === "Transaction") {
+      if (effort !== "scan") effort = BatchRequest.effortOfTransaction(operation)
+    } else if (operation._tag !== "Range") writes++
     else if (operation.end.length > 0 && effort !== "scan") effort = BatchRequest.effortOf(operation)
     if (operation._tag !== "Transaction") continue
     const bound = BatchReply.answerBound(operation)
@@ -33,6 +35,7 @@ export const of = (
     stamp,
     bytes,
     writes,
+    hasReadingTransactions,
     effort,
     answerBytes,
     answerBytesOfOne,
@@ -41,6 +44,9 @@ export const of = (
     groups
   }
 }
+
+const isReadingTransaction = (operation: Operation.Operation): boolean =>
+  operation._tag === "Transaction" && Operation.onlyReads(operation)
 
 /** One part for each operation. From now on, `groups` of the batch counts its parts. */
 export const divide = (pending: Pending): ReadonlyArray<Pending> => {

@@ -20,7 +20,7 @@ const scan = { ...single(key), end: Uint8Array.of(0) }
 const whole = { ...scan, limit: 0 }
 const empty: Operation.RangeResult = { _tag: "Range", revision: 1, kvs: [], more: false }
 const kinds = { put, transaction: transactionOf({ success: [put] }), get: single(key), scan }
-const reading = transactionOf({ success: [scan] })
+const reading = transactionOf({ success: [scan], failure: [put] })
 
 const user = (name: string): Caller.Caller => Caller.of(Caller.proofOf(name), "")
 
@@ -86,7 +86,7 @@ describe("groups", () => {
     Effect.gen(function*() {
       const { groups, start } = yield* open()
       const three = transactionOf({ success: [{ ...put, previous: true }, { ...scan, limit: 2 }], failure: [scan] })
-      const unbounded = transactionOf({ failure: [{ ...scan, limit: 0 }] })
+      const unbounded = transactionOf({ success: [put], failure: [{ ...scan, limit: 0 }] })
       const all = [reading, reading, reading, reading, three, reading, unbounded, reading, three, three]
       yield* Fiber.joinAll(yield* Effect.forEach(all, (transaction) => start(transaction)))
       assert.deepStrictEqual(groups, ["ann 4", "ann 2", "ann 1", "ann 2", "ann 1"])
@@ -95,8 +95,8 @@ describe("groups", () => {
   it.live("of transactions with small results are large, and need no permit", () =>
     Effect.gen(function*() {
       const { backend: { budget }, groups, start } = yield* open()
-      yield* budget.scans.transaction.take(Limits.transactionGroupsMax)
-      const bare = transactionOf({ failure: [{ ...single(key), details: { keysOnly: true } }] })
+      yield* budget.scans.transaction.take(Limits.transactionGroupsFirst)
+      const bare = transactionOf({ success: [put], failure: [{ ...single(key), details: { keysOnly: true } }] })
       assert.notInclude(yield* Fiber.joinAll(yield* Effect.replicateEffect(start(bare), 500)), "Busy")
       assert.deepStrictEqual(groups, ["ann 500"])
     }))
@@ -118,7 +118,7 @@ describe("groups", () => {
         transact: (_, { timeoutMillis }) =>
           Effect.succeed([{ _tag: "Transaction", revision: timeoutMillis, succeeded: true, results: [] }])
       })
-      yield* budget.scans.transaction.take(Limits.transactionGroupsMax)
+      yield* budget.scans.transaction.take(Limits.transactionGroupsFirst)
       const call = yield* Effect.forkChild(as(Caller.program).keys.run(reading), { startImmediately: true })
       yield* Effect.promise(() => setImmediate())
       yield* TestClock.adjust(Limits.apiTimeoutMillis - 1)

@@ -428,12 +428,12 @@ describe("a batch connection", () => {
       }
       const { replies, send } = yield* connect(kv)
       const transaction = (step: Operation.Operation): Operation.Operation =>
-        ({ _tag: "Transaction", conditions: [], success: [step], failure: [] }) as Operation.Transaction
-      const count = 4 * (Limits.transactionGroupsMax + 3)
+        ({ _tag: "Transaction", conditions: [], success: [step], failure: [put(1)] }) as Operation.Transaction
+      const count = 4 * (Limits.transactionGroupsFirst + 3)
       const ids = Array.from({ length: count }, (_, at) => at + 1)
       send(...ids.map((id) => batch(id, [transaction(get)])), batch(count + 1, [transaction(put(1))]))
       yield* settled
-      assert.deepStrictEqual(running, Array.from({ length: Limits.transactionGroupsMax }, () => 4))
+      assert.deepStrictEqual(running, Array.from({ length: Limits.transactionGroupsFirst }, () => 4))
       assert.deepStrictEqual([...replies.keys()], [count + 1])
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => replies.size === count + 1)
@@ -468,7 +468,7 @@ describe("a batch connection", () => {
   it.effect("starts transactions with small results at once while there is room for all of those", () =>
     Effect.gen(function*() {
       const intake = new MemoryBudget()
-      yield* intake.scans.transaction.take(Limits.transactionGroupsMax)
+      yield* intake.scans.transaction.take(Limits.transactionGroupsFirst)
       const gate = yield* Deferred.make<void>()
       let started = 0
       const { replies, send } = yield* connect(
@@ -481,7 +481,10 @@ describe("a batch connection", () => {
         },
         { intake }
       )
-      const bare = transactionOf({ success: [{ ...scan as Operation.Range, limit: 1, details: { keysOnly: true } }] })
+      const bare = transactionOf({
+        success: [{ ...scan as Operation.Range, limit: 1, details: { keysOnly: true } }],
+        failure: [put(1) as Operation.Step]
+      })
       const full = Array.from({ length: 500 }, () => bare)
       const fitting = Math.floor(Limits.smallAnswersBytesTotalMax / (500 * BatchReply.answerBound(bare)))
       send(...Array.from({ length: fitting + 1 }, (_, at) => batch(at + 1, full)))

@@ -1,0 +1,94 @@
+/** Transactions whose answers are larger than one result of the store, at a member in memory. */
+import { Bytes, KeyBounds } from "@dkv/protocol"
+import type { Operation } from "@dkv/protocol"
+import { bytes, start, world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import * as Caller from "../../src/auth/Caller.ts"
+import { single, transactionOf } from "../../src/backend/Keys.ts"
+import type { StepAnswer } from "../../src/backend/LargeTransaction.ts"
+import { backendOver } from "../Backends.ts"
+import { node, status } from "../Ports.ts"
+
+const prefix = KeyBounds.ofPrefix(bytes("k"))
+const all: Operation.Range = { _tag: "Range", ...prefix, limit: 0, reverse: false }
+const names = Array.from({ length: 9 }, (_, at) => `k${at}`)
+const old = names.map((name) => `${name}=1000000`)
+
+const put = (name: string, size = 1): Extract<Operation.Step, { _tag: "Put" }> => ({
+  _tag: "Put",
+  key: bytes(name),
+  value: new Uint8Array(size)
+})
+
+const raft = { ...node, status: Effect.succeed({ ...status, level: 3 }) }
+
+/** A store of 9 MB. */
+const filled = Effect.gen(function*() {
+  const { kv } = yield* (yield* start("a")).ready
+  const { keys } = (yield* backendOver(kv, raft)).as(Caller.program)
+  // It waits until the cluster has its level.
+  yield* keys.run(transactionOf({ success: [{ ...put("count", 0), increment: 1 }] }))
+  for (const name of names) yield* keys.run(put(name, 1_000_000))
+  const run = (...success: ReadonlyArray<Operation.Step>) => keys.transact(transactionOf({ success }))
+  return { keys, kv, run }
+})
+
+/** The keys of each step, with the sizes of their values. */
+const keysOf = (answer: StepAnswer): Effect.Effect<ReadonlyArray<unknown>, unknown> =>
+  answer._tag === "Transaction" ? Effect.forEach(answer.results, keysOf) : answer._tag === "Grant" ?
+    Effect.succeed([]) :
+    Effect.map(
+      Stream.runCollect(answer.pieces),
+      (pieces) => pieces.flatMap(({ kvs }) => kvs.map(({ key, value }) => `${Bytes.text(key)}=${value.length}`))
+    )
+
+describe("a transaction with a large answer", () => {
+  it.live("returns all previous keys of a delete, whatever is written later", () =>
+    Effect.gen(function*() {
+      const { keys, run } = yield* filled
+      const answer = yield* run(transactionOf({ success: [{ _tag: "Delete", ...prefix, previous: true }] }), all)
+      const { revision } = yield* keys.run(put("k3"))
+      assert.strictEqual(answer.revision, revision - 1)
+      assert.deepStrictEqual(yield* keysOf(answer), [[old], []])
+    }).pipe(Effect.provide(world)))
+
+  it.live("returns each range as it was at its step", () =>
+    Effect.gen(function*() {
+      const { keys, run } = yield* filled
+      const answer = yield* run(put("other"), all, { ...put("k0"), previous: true }, all, { ...all, limit: 7 })
+      yield* keys.run({ _tag: "Delete", ...prefix })
+      const changed = old.with(0, "k0=1")
+      assert.deepStrictEqual(yield* keysOf(answer), [[], old, [old[0]], changed, changed.slice(0, 7)])
+    }).pipe(Effect.provide(world)))
+
+  it.live("returns single keys and old revisions, also if it only reads", () =>
+    Effect.gen(function*() {
+      const { keys, run } = yield* filled
+      const { revision } = yield* keys.run(put("k8"))
+      const before = { ...single(bytes("k8")), details: { revision: revision - 1 } }
+      const answer = yield* run(...names.map((name) => single(bytes(name))), before)
+      assert.deepStrictEqual((yield* keysOf(answer)).flat(), [...old.with(8, "k8=1"), old[8]])
+    }).pipe(Effect.provide(world)))
+
+  it.live("is refused before any change if it writes into a large range before and after it reads it", () =>
+    Effect.gen(function*() {
+      const { keys, run } = yield* filled
+      const { revision } = yield* keys.run(single(bytes("k0")))
+      assert.strictEqual((yield* Effect.flip(run(put("k0"), all, put("k1")))).reason, "AnswerTooLarge")
+      assert.strictEqual((yield* keys.run(single(bytes("k0")))).revision, revision)
+      const answer = yield* run(all, put("k0"), { ...all, end: bytes("k2") }, put("k1"))
+      assert.deepStrictEqual(yield* keysOf(answer), [old, [], ["k0=1", old[1]], []])
+    }).pipe(Effect.provide(world)))
+
+  it.live("is refused before any change by a member that could not read the keys", () =>
+    Effect.gen(function*() {
+      const { keys, kv } = yield* filled
+      const witness = (yield* backendOver({ transact: kv.transact! }, raft)).as(Caller.program).keys
+      for (const step of [{ _tag: "Delete", ...prefix, previous: true }, all] as const) {
+        const error = yield* Effect.flip(witness.transact(transactionOf({ success: [step, put("other")] })))
+        assert.strictEqual(error.reason, "Witness")
+      }
+      assert.isEmpty((yield* keys.run(single(bytes("other")))).kvs)
+    }).pipe(Effect.provide(world)))
+})
