@@ -71,7 +71,11 @@ export const pages = <E, R>(
     }))
 }
 
-const isBelow = (one: Uint8Array, other: Uint8Array): boolean => {
-  const at = one.findIndex((byte, at) => byte !== other[at])
-  return at < 0 ? one.length < other.length : at < other.length && one[at]! < other[at]!
+/** The order of keys: negative if `one` comes first, and 0 if they are equal. */
+export const compare = (one: Uint8Array, other: Uint8Array): number => {
+  const length = Math.min(one.length, other.length)
+  for (let at = 0; at < length; at++) if (one[at] !== other[at]) return one[at]! - other[at]!
+  return one.length - other.length
 }
+
+const isBelow = (one: Uint8Array, other: Uint8Array): boolean => compare(one, other) < 0

@@ -3,7 +3,6 @@
  * the last key of the one before it. In every order but that of the keys, equal ones are sorted by key, ascending.
  */
 import { Effect, Option, Stream } from "effect"
-import { Buffer } from "node:buffer"
 import * as Bytes from "./Bytes.ts"
 import * as KeyBounds from "./KeyBounds.ts"
 import * as Limits from "./Limits.ts"
@@ -96,7 +95,7 @@ const byRevision = (
 const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): Continue =>
   Effect.fnUntraced(function*<E>(range: Range, last: KeyValue, read: Read<E>) {
     const compare = (one: KeyValue, other: KeyValue): number =>
-      (range.reverse ? -1 : 1) * compareField(one, other) || Buffer.compare(one.key, other.key)
+      (range.reverse ? -1 : 1) * compareField(one, other) || KeyBounds.compare(one.key, other.key)
     const details = { ...range.details, sortBy: "key" } as const
     const all: Range = { ...range, reverse: false, limit: Limits.pieceKeysMax, details }
     let kvs: Array<KeyValue> = []
@@ -126,5 +125,5 @@ const continuations: Record<Operation.SortKey, Continue> = {
   createRevision: byRevision("createRevision", "minCreateRevision", "maxCreateRevision"),
   modRevision: byRevision("modRevision", "minModRevision", "maxModRevision"),
   version: bySelection((one, other) => one.version - other.version),
-  value: bySelection((one, other) => Buffer.compare(one.value, other.value))
+  value: bySelection((one, other) => KeyBounds.compare(one.value, other.value))
 }
