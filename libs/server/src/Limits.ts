@@ -261,6 +261,9 @@ export const httpLoginsMax = 16
 export const apiTimeoutMillis = 5_000
 export const apiRetryMillis = 20
 
+/** A change that deletes a range or a lease may have millions of keys. Once it is proposed, it has this time. */
+export const apiRemovalMillis = 60_000
+
 /** A group of `Backend` is sent at once when the next call would take it beyond this size. */
 export const apiGroupBytes: number = 2 * 1024 * 1024
 

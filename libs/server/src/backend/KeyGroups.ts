@@ -31,7 +31,8 @@ export const make = Effect.fnUntraced(function*(
     name: "write",
     keyOf: ({ user }) => user,
     permitOf: () => undefined,
-    send: (writes, { user }, timeoutMillis, timeline) => store.write(writes, { caller: user, timeoutMillis, timeline })
+    send: (writes, { user }, timeoutMillis, timeline) =>
+      store.write(writes, { caller: user, timeoutMillis: timeFor(writes, timeoutMillis), timeline })
   }
   const transaction: Kind = {
     ...write,
@@ -39,7 +40,7 @@ export const make = Effect.fnUntraced(function*(
     weightMax: WireLimits.answerBoundsMax,
     name: "transaction",
     send: (transactions, { user }, timeoutMillis, timeline) =>
-      store.transact(transactions, { caller: user, timeoutMillis, timeline })
+      store.transact(transactions, { caller: user, timeoutMillis: timeFor(transactions, timeoutMillis), timeline })
   }
   const get: Kind = {
     ...write,
@@ -119,6 +120,14 @@ export const make = Effect.fnUntraced(function*(
 
 /** For transactions with a limit for their result, and for others by the size that it can have. */
 type TransactionLanes = Readonly<Record<"limited" | "small" | "large", Lane>>
+
+const timeFor = (changes: ReadonlyArray<Operation.Operation>, usualMillis: number): number =>
+  changes.some(removesMany) ? Limits.apiRemovalMillis : usualMillis
+
+const removesMany = (step: Operation.Operation | Operation.Step): boolean =>
+  step._tag === "Transaction"
+    ? step.success.some(removesMany) || step.failure.some(removesMany)
+    : step._tag === "Revoke" || (step._tag === "Delete" && step.end.length > 0)
 
 /** A witness sends a transaction that only reads through the log. Without an answer it can be repeated. */
 const ofRead = (error: RaftError): RaftError =>

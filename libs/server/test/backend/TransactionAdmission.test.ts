@@ -6,6 +6,7 @@ import { Clock, Effect, Fiber, Result } from "effect"
 import { TestClock } from "effect/testing"
 import * as Caller from "../../src/auth/Caller.ts"
 import { single, transactionOf } from "../../src/backend/Keys.ts"
+import * as Limits from "../../src/Limits.ts"
 import { backendOver } from "../Backends.ts"
 import { dial, open, until } from "../Ports.ts"
 
@@ -41,6 +42,15 @@ describe("transactions with large results", () => {
       assert.lengthOf(ends.filter((end) => end === "done"), proposed)
     }))
 })
+
+it.live("a delete of a range has more time than other changes", () =>
+  Effect.gen(function*() {
+    const transact: Transact = (_, { timeoutMillis }) => Effect.succeed([{ ...done, revision: timeoutMillis }])
+    const { keys } = (yield* backendOver({ transact })).as(Caller.program)
+    const removal = transactionOf({ success: [{ _tag: "Delete", key, end: Uint8Array.of(0) }] })
+    assert.strictEqual((yield* keys.run(removal)).revision, Limits.apiRemovalMillis)
+    assert.isAtMost((yield* keys.run(writing)).revision, Limits.apiTimeoutMillis)
+  }))
 
 describe("a transaction that only reads", () => {
   /** A store without a majority: it answers only stale reads. */
