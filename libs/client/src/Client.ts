@@ -130,7 +130,11 @@ const make = Effect.fnUntraced(function*(options: Options) {
     operation.details === undefined
       ? askAny(operation, options, read)
       : Effect.andThen(Range.checkDetails(operation.details), askAny(operation, options, read))
-  const askAny = <A>(operation: Operation.Range, options: ReadOptions | undefined, read: Read<A>) => {
+  const askAny = <A>(
+    operation: Operation.Range | Operation.Transaction,
+    options: ReadOptions | undefined,
+    read: Read<A>
+  ) => {
     const consistency = options?.consistency ?? "linearizable"
     const callMillis = timeoutOf(options, timeoutMillis)
     if (typeof consistency === "string") return calls.make(operation, consistency, callMillis, read)
@@ -168,7 +172,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     Effect.flatMap(
       Transaction.encode(transaction),
       (operation) =>
-        write(operation, options, (result) =>
+        (Operation.onlyReads(operation) ? askAny : write)(operation, options, (result) =>
           result._tag !== "Transaction"
             ? unexpected(result)
             : Option.match(Transaction.decode(transaction, result), {

@@ -120,11 +120,12 @@ export class Client extends Context.Service<Client, AccessCalls & {
     options?: CallOptions
   ) => Effect.Effect<Compared, ClientError>
   /**
-   * Reads and writes several keys in one revision, depending on conditions. See `Transaction`.
+   * Reads and writes several keys in one revision, depending on conditions. See `Transaction`. One that only reads is a read: it
+   * never fails with `Unknown`, and `consistency` applies to it.
    */
   readonly transact: <Then extends Transaction.Steps = {}, Else extends Transaction.Steps = {}>(
     transaction: Transaction.Transaction<Then, Else>,
-    options?: CallOptions
+    options?: Omit<ReadOptions, "revision">
   ) => Effect.Effect<Transaction.Outcome<Then, Else>, ClientError>
   /**
    * Begins a lease. Keys that are put with its id are deleted when it ends. It ends after `ttl`, which is at least 2

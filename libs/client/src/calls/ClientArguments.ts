@@ -22,7 +22,7 @@ const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBa
   count: { range: Is.optional(Is.range) },
   compareAndSwap: { key, expected: Is.number, value, options: Put.checkOptions },
   compareAndDelete: { key, expected: Is.number, options },
-  transact: { transaction: TransactionArguments.transaction, options },
+  transact: { transaction: TransactionArguments.transaction, options: readOptions },
   grantLease: { ttl: Is.time, options },
   revokeLease: { id: Is.leaseId, options },
   renewLease: { id: Is.leaseId, options },

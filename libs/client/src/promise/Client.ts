@@ -45,7 +45,7 @@ export interface Client extends UsualCalls, Held.HeldCalls, AsyncDisposable {
   /** Reads and writes several keys in one revision, depending on conditions. */
   readonly transact: <Then extends Transaction.Steps = {}, Else extends Transaction.Steps = {}>(
     transaction: Transaction.Transaction<Then, Else>,
-    options?: CallOptions & Abortable
+    options?: Parameters<Service["transact"]>[1] & Abortable
   ) => Promise<Plain<Transaction.Outcome<Then, Else>>>
   /** Begins a lease. It ends after `ttl` unless it is renewed, and its keys with it. `keepLease` renews one by itself. */
   readonly grantLease:

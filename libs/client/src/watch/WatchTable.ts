@@ -6,6 +6,7 @@ import { Signal, WatchCodec } from "@dkv/protocol"
 import type { Watch as Wire } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import { ClientError, unavailable } from "../ClientError.ts"
+import * as Limits from "../Limits.ts"
 import { OpenWatch, type Request } from "./OpenWatch.ts"
 import { ProgressRequests } from "./ProgressRequests.ts"
 import { ReceivedChange } from "./ReceivedChange.ts"
@@ -33,6 +34,7 @@ export class WatchTable {
   /** The cluster of the last connection. */
   private cluster: string | undefined
   private nextId = 1
+  private partsConfirmedAt = -Infinity
 
   constructor(now: () => number) {
     this.now = now
@@ -85,12 +87,14 @@ export class WatchTable {
 
   /** Asks the member to stop serving the watch. */
   end(watch: OpenWatch): void {
+    this.partial.delete(watch)
     if (this.served.delete(watch.id)) this.send(WatchCodec.encodeEnd(watch.id))
   }
 
   /** Fails a watch that no member serves any more. */
   finish(watch: OpenWatch, error: ClientError | Compacted): void {
     this.served.delete(watch.id)
+    this.partial.delete(watch)
     watch.fail(error)
   }
 
@@ -155,7 +159,7 @@ export class WatchTable {
         this.partial.add(watch)
       }
     }
-    if (more) return
+    if (more) return this.confirmAll()
     for (const watch of this.partial) {
       watch.reach(revision)
       if (!watch.isFull) continue
@@ -163,6 +167,14 @@ export class WatchTable {
       watch.isParked = true
     }
     this.partial.clear()
+  }
+
+  /** Progress waits behind a large revision, however long that takes. So its parts count as confirmations. */
+  private confirmAll(): void {
+    const at = this.now()
+    if (at - this.partsConfirmedAt < Limits.watchCheckMillis) return
+    this.partsConfirmedAt = at
+    for (const watch of this.served.values()) watch.confirmedAt = at
   }
 
   private send(frame: Uint8Array): void {
