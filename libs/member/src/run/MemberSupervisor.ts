@@ -168,6 +168,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
   )
   const reader = KvReader.of({
     read: (...asked) => Effect.suspend(() => current === undefined ? unreadable : current.reader.read(...asked)),
+    transact: (transactions) => Effect.suspend(() => current?.reader.transact?.(transactions) ?? unreadable),
     prefetch: (keys) => Effect.suspend(() => current?.reader.prefetch?.(keys) ?? Effect.void),
     revision: Effect.suspend(() => current === undefined ? Effect.succeed(0) : current.reader.revision),
     // Without a state there is nothing to compact.
