@@ -345,15 +345,16 @@ describe("opening", () => {
       assert.strictEqual((yield* Effect.flip(kv.apply([del("a", "b")]))).reason, "Corrupt")
     }))
 
-  it.effect("a value comes from the history if its current row is missing or wrong", () =>
+  it.effect("a missing or older current row is reported as corrupt when its value is needed", () =>
     Effect.gen(function*() {
-      const storage = new MapStorage()
-      const kv = yield* open(storage)
-      yield* kv.apply([put("a", "1"), put("b", "2")])
-      yield* kv.machine.flush
-      storage.rows.set("Ka", storage.rows.get("Kb")!)
-      storage.rows.delete("Kb")
-      const results = yield* kv.apply([swap("a", "3", 1), swap("b", "3", 1)])
-      assert.deepStrictEqual(results.map((result) => foundBy(result)[0]), ["1", "2"])
+      for (const key of ["a", "b"]) {
+        const storage = new MapStorage()
+        const kv = yield* open(storage)
+        yield* kv.apply([put("a", "1"), put("b", "2")])
+        yield* kv.machine.flush
+        storage.rows.set("Kb", storage.rows.get("Ka")!)
+        storage.rows.delete("Ka")
+        assert.strictEqual((yield* Effect.flip(kv.apply([swap(key, "3", 1)]))).reason, "Corrupt")
+      }
     }))
 })

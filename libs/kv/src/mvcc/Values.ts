@@ -27,7 +27,9 @@ export function* load(rows: Rows, all: ReadonlyArray<KeyRow>): Work<void> {
   if (stored.length === 0) return
   const inline = stored.filter(({ row }) => CurrentRow.lacksInline(row))
   for (const [at, row] of (yield* rows.stored(inline.map(({ key }) => key))).entries()) {
-    if (CurrentRow.isSame(row, inline[at]!.row)) inline[at]!.row = row
+    const one = inline[at]!
+    if (CurrentRow.isSame(row, one.row)) one.row = row
+    else if (row.main <= one.row.main) return yield* corrupt(`the current row of key ${nameOf(one.key)} is missing`)
   }
   const others = stored.filter(({ row }) => row.value === undefined)
   for (let start = 0; start < others.length; start += Limits.valueRowsMax) {

@@ -86,7 +86,16 @@ export const open = Effect.fnUntraced(
     /** The error of a read that may go on elsewhere, such as that of a backup. */
     const noteDamage = (error: StateMachine.StateMachineError) =>
       error.reason === "Corrupt" ? Queue.offer(damage, error) : Effect.void
-    const { backup, countSpace, watch } = state
+    /** The error of a client's read. */
+    const noteUnreadable = (error: StateMachine.StateMachineError) =>
+      Effect.flatMap(
+        node.status,
+        (status) =>
+          error.reason === "Corrupt" && !isReplayable(status)
+            ? Queue.offer(damage, error)
+            : Deferred.fail(unreadable, error)
+      )
+    const { backup, countSpace, transact, watch } = state
     if (!record.witness) {
       const compared = StateComparison.stateOf(state, noteDamage)
       self.setComparedState(compared)
@@ -97,15 +106,8 @@ export const open = Effect.fnUntraced(
       node,
       reader: {
         ...state,
-        read: (...asked) =>
-          Effect.tapError(
-            state.read(...asked),
-            (error) =>
-              Effect.flatMap(node.status, (status) =>
-                error.reason === "Corrupt" && !isReplayable(status)
-                  ? Queue.offer(damage, error)
-                  : Deferred.fail(unreadable, error))
-          ),
+        read: (...asked) => Effect.tapError(state.read(...asked), noteUnreadable),
+        ...transact === undefined ? {} : { transact: (all) => Effect.tapError(transact(all), noteUnreadable) },
         ...countSpace === undefined ? {} : { countSpace: Effect.tapError(countSpace, noteDamage) },
         ...backup === undefined ? {} : { backup: (about) => Stream.tapError(backup(about), noteDamage) },
         ...watch === undefined ? {} : { watch: (caller) => noting(watch(caller), noteDamage) }

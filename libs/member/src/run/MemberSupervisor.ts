@@ -166,7 +166,8 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
   const unreadable = Effect.suspend(() =>
     Effect.fail(new StateMachine.StateMachineError({ reason: "Io", message: why() }))
   )
-  const reader = KvReader.of({
+  // With all optional parts, so that a new one cannot be forgotten here.
+  const reader: Required<KvReader["Service"]> = {
     read: (...asked) => Effect.suspend(() => current === undefined ? unreadable : current.reader.read(...asked)),
     transact: (transactions) => Effect.suspend(() => current?.reader.transact?.(transactions) ?? unreadable),
     prefetch: (keys) => Effect.suspend(() => current?.reader.prefetch?.(keys) ?? Effect.void),
@@ -182,7 +183,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     watch: (caller) => current?.reader.watch?.(caller),
     watchProgress: Effect.suspend(() => current?.reader.watchProgress ?? Effect.void),
     backup: (about) => Stream.suspend(() => current?.reader.backup?.(about) ?? Stream.fromEffect(unreadable))
-  })
+  }
   return Context.make(RaftNode.RaftNode, node).pipe(Context.add(KvReader, reader))
 })
 
