@@ -34,6 +34,13 @@ export const after = ({ end, key }: Bounds, last: Uint8Array, reverse: boolean):
   return next.length === 0 ? undefined : { key: isBelow(last, key) ? key : next, end }
 }
 
+/** Whether a key can be in both. */
+export const overlap = (one: Bounds, other: Bounds): boolean => beginsBefore(one, other) && beginsBefore(other, one)
+
+/** Whether the first key of `one` is before the end of `other`. */
+const beginsBefore = (one: Bounds, { end, key }: Bounds): boolean =>
+  end.length === 0 ? !isBelow(key, one.key) : isZero(end) || isBelow(one.key, end)
+
 export interface Paging {
   /** Keys in all pages together; `Infinity` for all keys. */
   readonly limit: number
@@ -64,7 +71,11 @@ export const pages = <E, R>(
     }))
 }
 
-const isBelow = (one: Uint8Array, other: Uint8Array): boolean => {
-  const at = one.findIndex((byte, at) => byte !== other[at])
-  return at < 0 ? one.length < other.length : at < other.length && one[at]! < other[at]!
+/** The order of keys: negative if `one` comes first, and 0 if they are equal. */
+export const compare = (one: Uint8Array, other: Uint8Array): number => {
+  const length = Math.min(one.length, other.length)
+  for (let at = 0; at < length; at++) if (one[at] !== other[at]) return one[at]! - other[at]!
+  return one.length - other.length
 }
+
+const isBelow = (one: Uint8Array, other: Uint8Array): boolean => compare(one, other) < 0
