@@ -2,7 +2,7 @@
 import { Limits as WireLimits, type Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { ReadOptions } from "../arguments/CallOptions.ts"
-import { ClientError } from "../ClientError.ts"
+import type { ClientError } from "../ClientError.ts"
 import type { Client, ManyKeys } from "../ClientService.ts"
 import * as Limits from "../Limits.ts"
 import type { Bytes } from "../keys/Range.ts"
@@ -16,12 +16,11 @@ export interface Needs {
   readonly readKey: (key: Bytes, options: ReadOptions) => Effect.Effect<Operation.RangeResult, ClientError>
 }
 
-/** A transaction takes one round trip, but has limits and is always linearizable. All other cases take single reads. */
+/** A transaction takes one round trip, but has limits. Single reads have none, and read old revisions at any level. */
 export const get = (needs: Needs, keys: ReadonlyArray<Bytes>, options: ReadOptions = {}): Read => {
-  const isPlain = options.revision === undefined && (options.consistency ?? "linearizable") === "linearizable"
   const isShort = keys.length <= WireLimits.manyKeysMax &&
     keys.reduce((sum, key) => sum + key.length, 0) <= Limits.manyKeysLengthMax
-  return isPlain && isShort || keys.length === 0
+  return (options.revision === undefined && isShort) || keys.length === 0
     ? Effect.catchIf(
       inTransaction(needs, keys, options),
       ({ detail }) => detail === "AnswerTooLarge",
@@ -31,18 +30,10 @@ export const get = (needs: Needs, keys: ReadonlyArray<Bytes>, options: ReadOptio
 }
 
 const inTransaction = ({ transact }: Needs, keys: ReadonlyArray<Bytes>, options: ReadOptions): Read =>
-  Effect.mapBoth(transact({ then: Object.fromEntries(keys.map((key, at) => [at, Transaction.get(key)])) }, options), {
-    onSuccess: ({ results, revision }) => ({ revision: options.revision || revision, kvs: Object.values(results) }),
-    // A read has no effect, so its outcome is never unknown.
-    onFailure: (error) =>
-      error.reason === "Unknown"
-        ? new ClientError({
-          reason: "Unavailable",
-          message: "the keys were not read in time: try again",
-          detail: error.detail
-        })
-        : error
-  })
+  Effect.map(
+    transact({ then: Object.fromEntries(keys.map((key, at) => [at, Transaction.get(key)])) }, options),
+    ({ results, revision }) => ({ revision: options.revision || revision, kvs: Object.values(results) })
+  )
 
 /** The client sends these reads in batches, and divides a batch whose answer is too large. */
 const oneByOne = Effect.fnUntraced(function*(
