@@ -147,7 +147,8 @@ const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>
 
 const sizeOf = (space: Space.Space) => ({
   bytes: space.isCounted ? Space.used(space) : undefined,
-  bytesMax: space.bytesMax
+  bytesMax: space.bytesMax,
+  ...space.alarms && { alarms: space.alarms }
 })
 
 const withoutData = (what: string) => Effect.fail(new RaftError({ reason: "Witness", message: what }))

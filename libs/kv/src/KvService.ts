@@ -99,7 +99,12 @@ export class Kv extends Context.Service<Kv, {
   ) => Effect.Effect<Invalid | Failed | undefined, RaftError>
 
   /** The size of the store and its limit, as this member has them. The size is undefined until it was counted. */
-  readonly space?: Effect.Effect<{ readonly bytes: number | undefined; readonly bytesMax: number }>
+  readonly space?: Effect.Effect<{
+    readonly bytes: number | undefined
+    readonly bytesMax: number
+    /** The raised alarms, as this member has them. Absent if there are none. */
+    readonly alarms?: ReadonlyArray<Alarm>
+  }>
 
   /** Alarms, which stop puts until they are disarmed. */
   readonly alarms?: Alarms

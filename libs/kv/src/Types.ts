@@ -84,8 +84,9 @@ export type RangeResult = Operation.RangeResult | Invalid
  * - `RangeTooLarge`: a delete would remove more keys than one command may; delete smaller ranges.
  * - `AnswerTooLarge`: the results of one call are larger than one reply may be; read this range in another call.
  * - `Compacted`, `FutureRevision`: the store has no such revision any more, or not yet.
- * - `NoSpace`: the store has reached its limit of space; delete keys, compact the history or raise the limit. Or an
- *   alarm is raised.
+ * - `NoSpace`: the store has reached its limit of space; delete keys, compact the history or raise the limit. Or the
+ *   alarm of this name is raised.
+ * - `Corrupt`: the alarm of this name is raised.
  * - `Unsupported`: a member of another version applied the command and does not know it; finish the upgrade first.
  */
 export type Invalid = Operation.Invalid

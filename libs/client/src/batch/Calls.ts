@@ -256,7 +256,7 @@ export class Calls {
         else if (call.answerLimit !== undefined) {
           this.answerLimits.refused(now)
           this.requeue(call)
-        } else if (call.isAlone) this.fail(call, "Invalid", message)
+        } else if (call.isAlone) this.fail(call, "Invalid", message, "AnswerTooLarge")
         else {
           call.isAlone = true
           this.park(call, now)
@@ -453,6 +453,7 @@ const holdsForAllAttempts: Readonly<Record<Operation.InvalidReason, boolean>> = 
   Compacted: true,
   FutureRevision: true,
   NoSpace: true,
+  Corrupt: true,
   LeaseNotFound: true,
   LeaseExists: true,
   LeaseFull: true,
@@ -468,7 +469,7 @@ const refusalOf = (call: Call, result: Operation.Result): Operation.Failed | und
   if (result._tag !== "Invalid") return undefined
   if (result.reason === "AnswerTooLarge") return { ...result, _tag: "Failed", reason: "AnswerTooLarge" }
   // A read that may be stale can reach a member that does not have the revision yet.
-  return result.reason === "FutureRevision" && call.lane !== "linearizable"
+  return result.reason === "FutureRevision" && (call.lane === "stale" || call.lane === "bounded")
     ? { ...result, _tag: "Failed", reason: "Busy" }
     : undefined
 }

@@ -2,8 +2,9 @@
 import { Admin } from "@dkv/protocol"
 import { Configuration } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
-import { Option } from "effect"
+import { type Effect, Option } from "effect"
 import type { MemberInfo } from "./MemberInfo.ts"
+import type { Store } from "./Parts.ts"
 import type { Vitals } from "./Vitals.ts"
 
 export const viewOf = (status: RaftNode.Status, member: Configuration.Member): Admin.MemberView =>
@@ -31,7 +32,7 @@ export const statusOf = (
   { cluster, differing, fenced, isRemoved, space, vitals, waiting }: {
     readonly fenced: Option.Option<string>
     readonly waiting: Option.Option<string>
-    readonly space: { readonly bytes: number | undefined; readonly bytesMax: number } | undefined
+    readonly space: Effect.Success<Store["space"]>
     readonly differing: ReadonlyArray<string>
     readonly cluster: Option.Option<string>
     readonly isRemoved: boolean
@@ -69,6 +70,7 @@ export const statusOf = (
     ...status.levelHeldBackBy !== undefined && { levelHeldBackBy: status.levelHeldBackBy.map(nameOf) },
     ...differing.length > 0 && { differing },
     ...space?.bytes !== undefined && { spaceBytes: space.bytes, spaceBytesMax: space.bytesMax },
+    ...space?.alarms !== undefined && { alarms: space.alarms },
     ...status.contacts !== undefined && { contacts: status.contacts },
     ...isRemoved && { isRemoved },
     ...vitals

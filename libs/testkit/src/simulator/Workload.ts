@@ -458,7 +458,10 @@ export class Workload implements Load<Kv.Kv> {
       if (Exit.isSuccess(exit)) return answered(exit.value)
       const error = exit.cause.reasons.find(Cause.isFailReason)?.error
       const reason = error?.reason
-      if ((this.isLimited || this.maintenance.hasRaised) && error?.detail === "NoSpace" && kind === "write") {
+      const isStopped = error?.detail === "NoSpace"
+        ? this.isLimited || this.maintenance.hasRaised
+        : error?.detail === "Corrupt" && this.maintenance.hasRaised
+      if (isStopped && kind === "write") {
         this.outcomes.set("NoSpace", (this.outcomes.get("NoSpace") ?? 0) + 1)
         return answered("Failed")
       }
