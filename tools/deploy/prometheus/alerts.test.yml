@@ -185,6 +185,19 @@ tests:
               summary: The store uses more than 80 % of its limit.
               runbook_url: docs/alerts.md#dkvstorenearlyfull
 
+  - name: DkvAlarmRaised fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_alarms{job="dkv", instance="db1"}', values: 1x90 }
+    alert_rule_test:
+      - alertname: DkvAlarmRaised
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: critical }
+            exp_annotations:
+              summary: An alarm is raised, and the store refuses puts.
+              runbook_url: docs/alerts.md#dkvalarmraised
+
   - name: DkvOpenFilesNearLimit fires
     interval: 1m
     input_series:

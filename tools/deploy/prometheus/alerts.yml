@@ -96,6 +96,14 @@ groups:
           summary: "The store uses more than 80 % of its limit."
           runbook_url: docs/alerts.md#dkvstorenearlyfull
 
+      - alert: DkvAlarmRaised
+        expr: max by (job) (dkv_alarms{job=~".*dkv.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "An alarm is raised, and the store refuses puts."
+          runbook_url: docs/alerts.md#dkvalarmraised
+
       - alert: DkvOpenFilesNearLimit
         expr: process_open_fds{job=~".*dkv.*"} / process_max_fds{job=~".*dkv.*"} > 0.8
         for: 10m

@@ -35,6 +35,7 @@ export const publish = Effect.fnUntraced(function*(store: Store): Effect.fn.Retu
   gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that get their changes from the history.", lagging)
   counter("etcd_debugging_lease_granted_total", "Leases that began.", () => leases.granted)
   counter("etcd_debugging_lease_revoked_total", "Leases that were revoked or expired.", () => leases.ended)
+  gauge("dkv_alarms", "Raised alarms.", () => Space.alarmsOf(store.meta.space).length)
   gauge("dkv_leases", "Leases, with those of logins.", () => leases.size - leases.timedSize)
   return {
     applied: (commands) => {
