@@ -44,6 +44,9 @@ const answers = "not linearizable"
 /** Wrong answers to reads of former states. */
 const shown = "a stale read shows a state that existed"
 
+/** Wrong answers in the runs with ranges. */
+const modelled = "results agree with a sequential model"
+
 const held = "a lease does not end early"
 
 const delivered = [
@@ -473,14 +476,14 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "transactions: carry out the first path always",
-    breaks: [answers],
+    breaks: [answers, modelled, ...delivered],
     file: "libs/kv/src/apply/TransactionPlan.ts",
     find: "for (const step of succeeded ? transaction.success : transaction.failure) {",
     replace: "for (const step of (succeeded = true) ? transaction.success : transaction.failure) {"
   },
   {
     name: "reads: show the present in place of an old revision",
-    breaks: [shown],
+    breaks: [shown, modelled, ...delivered],
     file: "libs/kv/src/read/RangeRead.ts",
     find: "Selection.read(rows, op, revision, bytesMax)",
     replace: "Selection.read(rows, op, meta.revision, bytesMax)"
@@ -620,65 +623,102 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "compaction: let compacted revisions be read",
-    breaks: [shown],
+    breaks: [shown, modelled, ...delivered],
     file: "libs/kv/src/command/Checks.ts",
     find: "wanted >= compactedRevision",
     replace: "wanted >= 0"
   },
   {
     name: "compaction: remove changes that can still be read",
-    breaks: [shown, stops, errors],
+    breaks: [shown, stops, errors, modelled, ...delivered],
     file: "libs/kv/src/apply/HistoryCleaner.ts",
     find: "if (record.previous !== undefined) remove(record.previous)",
     replace: "remove(place)"
   },
   {
     name: "compaction: remove a key that was put again",
-    breaks: [answers, shown],
+    breaks: [answers, shown, modelled, ...delivered],
     file: "libs/kv/src/apply/HistoryCleaner.ts",
     find: "if (isDead && AppliedBatches.find(confirmed, key) === undefined) {",
     replace: "if (isDead && confirmed !== undefined) {"
   },
   {
     name: "index: fill a gap without the batches that are not stored",
-    breaks: [...logs, answers, shown],
+    breaks: [...logs, answers, shown, modelled, ...delivered],
     file: "libs/kv/src/mvcc/IndexLoader.ts",
     find: "AppliedBatches.overlay(confirmed, { from, to }, found)",
     replace: "void confirmed"
   },
   {
     name: "index: fill a gap without the changes of the present batch",
-    breaks: [...logs, answers, shown],
+    breaks: [...logs, answers, shown, modelled, ...delivered],
     file: "libs/kv/src/mvcc/IndexLoader.ts",
     find: "rows.unpublished?.unindexed ?? []",
     replace: "rows.unpublished?.used.values().take(0) ?? []"
   },
   {
     name: "index: take a key that was put again for one that is new",
-    breaks: [answers, shown],
+    breaks: [answers, shown, modelled, ...delivered],
     file: "libs/kv/src/keyindex/IndexEntry.ts",
     find: "return isFirstLife ? false : undefined",
     replace: "return false"
   },
   {
     name: "index: keep the pages of a state that was replaced",
-    breaks: [...logs, answers, shown, stops],
+    breaks: [...logs, answers, shown, stops, modelled, ...delivered],
     file: "libs/kv/src/mvcc/Rows.ts",
     find: "    this.index.clear()\n",
     replace: ""
   },
   {
     name: "removal: forget the slices that are left after a crash",
-    breaks: [...logs, answers, shown, ...delivered],
+    breaks: [...logs, answers, shown, ...delivered, modelled],
     file: "libs/kv/src/apply/Store.ts",
     find: "this.removal = Option.isNone(row) ? undefined : Removal.decode(row.value)",
     replace: "if (this.removal === undefined) return"
   },
   {
     name: "removal: serve reads between the slices",
-    breaks: [answers, shown],
+    breaks: [answers, shown, modelled, ...delivered],
     file: "libs/kv/src/apply/Store.ts",
     find: "      this.close()\n      this.rows.replacements++\n",
+    replace: ""
+  },
+  {
+    name: "transactions: lose the lease that a put should keep",
+    breaks: [modelled, ...delivered],
+    file: "libs/kv/src/apply/TransactionRun.ts",
+    find: "keepLease === true ? one.draft.lease :",
+    replace: "keepLease === true ? 0 :"
+  },
+  {
+    name: "transactions: increment again after a result was too large",
+    breaks: [modelled, ...delivered],
+    file: "libs/kv/src/apply/TransactionRun.ts",
+    find: "!(yield* plan.fits(answerBytesMax))) return Outcome.answerTooLarge",
+    replace: "!(yield* plan.fits(answerBytesMax))) {\n" +
+      "    if (plan.puts.some(({ sum }) => sum !== undefined)) yield* new Run(draft, plan, index, isLast).carryOut(chosen)\n" +
+      "    return Outcome.answerTooLarge\n  }"
+  },
+  {
+    name: "transactions: read without a barrier",
+    breaks: [modelled, answers],
+    file: "libs/kv/src/service/ReadOnlyTransactions.ts",
+    find: "{ ...rest, consistency }",
+    replace: "{ ...rest, consistency: \"stale\" }"
+  },
+  {
+    name: "compaction: remove history under a running read",
+    breaks: [modelled],
+    file: "libs/kv/src/apply/Store.ts",
+    find: "(begun) => begun < revision",
+    replace: "() => revision < 0"
+  },
+  {
+    name: "levels: let a batch span a rise of the level",
+    breaks: ["all members apply a command at the same level"],
+    file: "libs/raft/src/apply/Applier.ts",
+    find: "    if (kind === EntryKind.Configuration && count > 0) return count\n",
     replace: ""
   },
   {

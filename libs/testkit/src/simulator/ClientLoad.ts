@@ -81,6 +81,10 @@ export abstract class ClientLoad implements Load<Kv.Kv> {
     })
   }
 
+  protected count(outcome: string): void {
+    this.outcomes.set(outcome, (this.outcomes.get(outcome) ?? 0) + 1)
+  }
+
   protected some(): SimClient {
     return this.prng.pick(this.cluster.clients)
   }
@@ -97,7 +101,7 @@ export abstract class ClientLoad implements Load<Kv.Kv> {
     client.call(weight, use, (exit) => {
       const outcome = `${kind} ${exit === undefined ? "lost" : Exit.isSuccess(exit) ? "done" : reasonOf(exit.cause)}`
       this.cluster.say(`${client.name} ${outcome}`)
-      this.outcomes.set(outcome, (this.outcomes.get(outcome) ?? 0) + 1)
+      this.count(outcome)
       if (exit !== undefined && Exit.isSuccess(exit)) this.acknowledged++
       done(exit)
     })

@@ -4,7 +4,6 @@
  * address. It has no operator.
  */
 import type { KvReader } from "@dkv/kv"
-import { KvStateMachine } from "@dkv/kv"
 import { Dkv, MemberRecord } from "@dkv/member"
 import type { Parts } from "@dkv/member"
 import { Loopback } from "@dkv/protocol"
@@ -25,6 +24,7 @@ import type { Prng } from "./Prng.ts"
 import { SimDisk } from "./SimDisk.ts"
 import { SimStorage } from "./SimStorage.ts"
 import type { SimSockets } from "./SimSockets.ts"
+import * as StoreOptions from "./StoreOptions.ts"
 import type { Watch } from "./Watch.ts"
 import type { Machine, World } from "./World.ts"
 
@@ -260,7 +260,7 @@ export class DkvMember {
     const { medium, options: { segmentBytes } } = this
     const { disk } = medium
     const logOptions = { directory: logDirectory, segmentBytes }
-    const state = Layer.provide(KvStateMachine.layer(), this.storage.layer)
+    const state = Layer.provide(StoreOptions.stateMachine, this.storage.layer)
     return {
       record: Layer.succeed(MemberRecord.MemberRecord, {
         load: Effect.sync(() => medium.record),

@@ -20,6 +20,7 @@ export const names = [
   "a committed entry has the promised copies",
   "quorums of successive configurations overlap",
   "a member gets only what its program knows",
+  "all members apply a command at the same level",
   // witnesses
   "a witness holds no data",
   "a witness gets an entry after a disk has its data",
@@ -50,6 +51,8 @@ export const names = [
   "a call fails only with documented errors",
   "closing a client ends its calls",
   "a client closes in time",
+  "results agree with a sequential model",
+  "a transaction takes effect at most once, and not after a refusal",
   "a lease does not end early",
   "a watch delivers each revision once, in order",
   "a watch misses no change",

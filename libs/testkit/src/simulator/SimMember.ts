@@ -360,9 +360,12 @@ export class SimMember<Services = never> {
       Effect.map(Effect.service(StateMachine.StateMachine), (machine) => ({
         ...machine,
         apply: (commands: Parameters<typeof machine.apply>[0], meta: Parameters<typeof machine.apply>[1]) =>
-          Effect.map(machine.apply(commands, meta), (results) => {
-            this.watch.apply(this.id, commands, results)
-            return results
+          Effect.suspend(() => {
+            this.watch.applying(this.id, commands, meta.level)
+            return Effect.map(machine.apply(commands, meta), (results) => {
+              this.watch.apply(this.id, commands, results)
+              return results
+            })
           })
       }))
     )

@@ -3,10 +3,13 @@
  * the storage underneath, which outlives this one.
  */
 import { Storage } from "@dkv/storage"
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Random } from "effect"
 import { equal } from "./Disks.ts"
 
 export type StorageOperation = "write" | "flush"
+
+/** The share of reads that stall, and how many times longer they take. */
+const stalls = { share: 0.02, factor: 200 }
 
 const ignore = () => {}
 
@@ -23,7 +26,11 @@ export class SimStorage {
   /** The key of a damaged row. */
   private damaged: Uint8Array | undefined
 
-  constructor(underneath: Layer.Layer<Storage.Storage>) {
+  private readonly readMillis: number
+
+  /** A read takes about `readMillis`, and a few take much longer. */
+  constructor(underneath: Layer.Layer<Storage.Storage>, readMillis = 0) {
+    this.readMillis = readMillis
     const guarded = <A>(operation: StorageOperation, use: Effect.Effect<A, Storage.StorageError>) =>
       Effect.suspend(() => {
         if (this.failing === operation) {
@@ -98,7 +105,7 @@ export class SimStorage {
   /** Reads that fail if they include the damaged row. */
   private reading({ get, getMany, scan }: Storage.Reader): Storage.Reader {
     const sound = <A>(read: Effect.Effect<A, Storage.StorageError>, hits: (found: A, key: Uint8Array) => boolean) =>
-      Effect.flatMap(read, (found) => {
+      Effect.flatMap(this.delayed(read), (found) => {
         const { damaged } = this
         return damaged !== undefined && hits(found, damaged) ? Effect.fail(corrupt(damaged)) : Effect.succeed(found)
       })
@@ -107,6 +114,16 @@ export class SimStorage {
       getMany: (keys) => sound(getMany(keys), (_, damaged) => keys.some((key) => equal(key, damaged))),
       scan: (options) => sound(scan(options), (rows, damaged) => rows.some(({ key }) => equal(key, damaged)))
     }
+  }
+
+  /** Writes may come before the read sees the rows, or before it returns them. */
+  private delayed<A, E>(read: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (this.readMillis === 0) return read
+    const pause = Effect.flatMap(
+      Random.next,
+      (roll) => Effect.sleep(this.readMillis * (roll < stalls.share ? stalls.factor * roll / stalls.share : roll))
+    )
+    return Effect.andThen(pause, Effect.tap(read, pause))
   }
 
   speedUp(): void {

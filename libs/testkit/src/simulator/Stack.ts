@@ -2,7 +2,7 @@
  * The parts of the members in a simulated cluster (log, state machine, transport) and the load on them. `kv` has dkv's
  * own parts. To test another part, replace it there: the same rules and faults apply to it.
  */
-import { Kv, KvStateMachine } from "@dkv/kv"
+import { Kv } from "@dkv/kv"
 import { VolatileStateMachine, WitnessStateMachine } from "@dkv/raft"
 import type { LogStore, MemberId, RaftError, RaftNode, SnapshotStore, StateMachine, Transport } from "@dkv/raft"
 import type { Disk, Storage } from "@dkv/storage"
@@ -13,6 +13,7 @@ import type { Load } from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
 import type { Options } from "./Options.ts"
 import type { Prng } from "./Prng.ts"
+import * as RangeLoad from "./ranges/RangeLoad.ts"
 import * as RightsLoad from "./RightsLoad.ts"
 import type { SimCluster } from "./SimCluster.ts"
 import * as SimClientPort from "./SimClientPort.ts"
@@ -21,6 +22,7 @@ import type { SimNetwork } from "./SimNetwork.ts"
 import { SimStorage } from "./SimStorage.ts"
 import type { SimSockets } from "./SimSockets.ts"
 import { name } from "./Names.ts"
+import * as StoreOptions from "./StoreOptions.ts"
 import * as WatchLoad from "./WatchLoad.ts"
 import { Workload } from "./Workload.ts"
 import type { Machine } from "./World.ts"
@@ -146,11 +148,11 @@ const rowsInMemory = (): Rows => {
   return { layer: MemoryStorage.layerOf(medium), crash: MemoryStorage.crash(medium), kill: Effect.void }
 }
 
-/** The key-value service behind a client port. Faults can slow its storage down or make it fail. */
-export const data = (rows: () => Rows = rowsInMemory) => (): State<Kv.Kv> => {
+/** The key-value service behind a client port. Faults can slow its storage down or make it fail. A read of the storage takes about `readMillis`. */
+export const data = (rows: () => Rows = rowsInMemory, readMillis = 0) => (): State<Kv.Kv> => {
   const { crash, kill, layer } = rows()
-  const storage = new SimStorage(layer)
-  const machine = Layer.provide(KvStateMachine.layer(), storage.layer)
+  const storage = new SimStorage(layer, readMillis)
+  const machine = Layer.provide(StoreOptions.stateMachine, storage.layer)
   return {
     storage,
     layer: (raft, port) => withPort(Kv.layer.pipe(Layer.provideMerge(raft), Layer.provide(machine)), port),
@@ -206,7 +208,14 @@ export const kv: Stack<Kv.Kv> = {
   load: (cluster, options) => new Workload(cluster, options)
 }
 
-/** The same with clients that hold leases, watch keys, wait for locks or log in, in one seed of ten each. */
+const ofRanges: Stack<Kv.Kv> = {
+  ...kv,
+  state: (place) => place.witness ? heads(place) : data(rowsInMemory, RangeLoad.readMillis)(),
+  load: (cluster, options) => new RangeLoad.RangeLoad(cluster, options),
+  adapt: RangeLoad.adapt
+}
+
+/** The same with clients that hold leases, watch keys, wait for locks, log in or use ranges, in one seed of ten each. */
 export const of = (seed: number): Stack<Kv.Kv> =>
   LeaseLoad.isFor(seed)
     ? { ...kv, load: (cluster, options) => new LeaseLoad.LeaseLoad(cluster, options), adapt: LeaseLoad.adapt }
@@ -216,7 +225,9 @@ export const of = (seed: number): Stack<Kv.Kv> =>
     ? { ...kv, load: (cluster, options) => new LockLoad.LockLoad(cluster, options) }
     : RightsLoad.isFor(seed)
     ? { ...kv, load: (cluster, options) => new RightsLoad.RightsLoad(cluster, options) }
+    : RangeLoad.isFor(seed)
+    ? ofRanges
     : kv
 
-/** A timeout. A read from memory never takes that long. */
-const contentsMillis = 1000
+/** A timeout. A read of all keys never takes that long. */
+const contentsMillis = 10_000

@@ -65,6 +65,10 @@ export class Watch {
   onHandOver: (leader: MemberId, successor: MemberId) => void = () => {}
   /** Called when a member sends its vote, with both members. */
   onVote: (from: MemberId, to: MemberId) => void = () => {}
+  /** Called once with each command, in the order of the log, before a member applies it. */
+  onCommand: (command: Entry.Entry) => void = () => {}
+  /** Called with the first result of each command. */
+  onResult: (command: Entry.Entry, result: Uint8Array) => void = () => {}
   /** Called with a line per message, sync, commit and applied batch. */
   trace: ((line: string) => void) | undefined
   lastApplied: { readonly index: LogIndex; readonly term: Term } = { index: 0, term: 0 }
@@ -79,6 +83,8 @@ export class Watch {
   levelSeen: number = ClusterLevel.lowest
   /** The cluster's level, as far as it is committed. */
   level: number = ClusterLevel.lowest
+  /** The level at which each command was applied first. */
+  private readonly commandLevels = new Map<LogIndex, number | undefined>()
   private readonly boots = new Map<MemberId, Boot>()
   private readonly leaders = new Map<Term, MemberId>()
   /** The last candidacy of each member. */
@@ -295,6 +301,24 @@ export class Watch {
     }
   }
 
+  /** A member begins to apply commands. It may store and show their changes, and stop before it has the results. */
+  applying(id: MemberId, commands: ReadonlyArray<Entry.Entry>, level: number | undefined): void {
+    for (const command of commands) {
+      const { index } = command
+      if (this.commandLevels.has(index)) {
+        const first = this.commandLevels.get(index)
+        this.rules.check(
+          "all members apply a command at the same level",
+          level === first,
+          () => `${name(id)} applies entry ${index} at level ${level}, but it was applied at level ${first}`
+        )
+      } else {
+        this.commandLevels.set(index, level)
+        this.onCommand(command)
+      }
+    }
+  }
+
   /** Checks the commands that a member's state machine has applied, and their results. */
   apply(id: MemberId, commands: ReadonlyArray<Entry.Entry>, results: ReadonlyArray<Uint8Array>): void {
     if (commands.length > 0) this.trace?.(`${name(id)} applies ${commands.map(({ index }) => index).join(" ")}`)
@@ -310,6 +334,7 @@ export class Watch {
       const known = this.applied.get(entry.index)
       if (known === undefined) {
         this.applied.set(entry.index, { term: entry.term, data: entry.data, result })
+        if (result !== undefined) this.onResult(entry, result)
         this.rules.check(
           "a refused proposal never takes effect",
           !this.proposed.isTurnedDown(entry.index, entry.term),

@@ -4,15 +4,17 @@
  */
 import { ClientError } from "@dkv/client"
 import type { Watch } from "@dkv/client"
-import { Kv } from "@dkv/kv"
-import { RaftNode } from "@dkv/raft"
+import { Command, Kv, Outcome } from "@dkv/kv"
+import { type Entry, EntryKind, RaftNode } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Option, Stream } from "effect"
 import * as Aftermath from "../../src/simulator/Aftermath.ts"
 import { MaintenanceLoad } from "../../src/simulator/MaintenanceLoad.ts"
 import { Holders } from "../../src/simulator/Holders.ts"
-import { DkvRun, Options, Prng, Rules, SimCluster, Stack, World } from "../../src/simulator/index.ts"
+import { DkvRun, Names, Options, Prng, Rules, SimCluster, Stack, World } from "../../src/simulator/index.ts"
+import { Audit, mark } from "../../src/simulator/ranges/Audit.ts"
 import type { SimClient, SimMember } from "../../src/simulator/index.ts"
+import { Watch as RaftWatch } from "../../src/simulator/Watch.ts"
 import { checkRequested, Delivered, Watcher } from "../../src/simulator/Watcher.ts"
 import { counter, load } from "../examples/Counter.ts"
 import { a, b, c, d, empty, entries, entry, make, of, reform } from "./Parts.ts"
@@ -175,6 +177,20 @@ const put = (key: string, version: number): Watch.Change => ({
   modRevision: 1,
   lease: 0,
   previous: Option.none()
+})
+
+const audited = (act: (audit: Audit) => void): Case => () => {
+  const rules = new Rules.Rules()
+  act(new Audit(rules))
+  return rules.violation
+}
+
+/** An entry with a transaction of call 1. */
+const marked = (index: number): Entry.Entry => ({
+  index,
+  term: 1,
+  kind: EntryKind.Command,
+  data: Command.encodeTransaction({ _tag: "Transaction", conditions: [mark(1)], success: [], failure: [] })
 })
 
 const cases: { readonly [Rule in Rules.Rule]: Case } = {
@@ -352,6 +368,19 @@ const cases: { readonly [Rule in Rules.Rule]: Case } = {
     const rules = new Rules.Rules()
     checkRequested(rules, "c", { known: 4, revision: 3 })
     return rules.violation
+  },
+  "results agree with a sequential model": audited((audit) => {
+    audit.committed(marked(1))
+    audit.applied(marked(1), Outcome.keyNotFound)
+  }),
+  "a transaction takes effect at most once, and not after a refusal": audited((audit) => {
+    audit.committed(marked(1))
+    audit.committed(marked(2))
+  }),
+  "all members apply a command at the same level": () => {
+    const watch = new RaftWatch()
+    for (const level of [2, 3]) watch.applying(Names.idOf(level), [marked(1)], level)
+    return watch.rules.violation
   },
   "a watch ends only after a compaction": watching((receive, _, watcher) => {
     receive(3, put("k", 1))

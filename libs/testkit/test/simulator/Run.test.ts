@@ -62,7 +62,7 @@ describe("the simulator", () => {
         deadCount += dead.size
         assert.strictEqual(report.failure, undefined, `npm run sim -- --seed ${seed}`)
         assert.include(
-          ["Whole", "PerKey", "Leases", "Locks", "Watches", "Rights"],
+          ["Whole", "PerKey", "Leases", "Locks", "Watches", "Rights", "Ranges"],
           report.proven,
           `npm run sim -- --seed ${seed}`
         )
