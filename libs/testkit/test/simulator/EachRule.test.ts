@@ -186,12 +186,10 @@ const audited = (act: (audit: Audit) => void): Case => () => {
 }
 
 /** An entry with a transaction of call 1. */
-const marked = (index: number): Entry.Entry => ({
-  index,
-  term: 1,
-  kind: EntryKind.Command,
-  data: Command.encodeTransaction({ _tag: "Transaction", conditions: [mark(1)], success: [], failure: [] })
-})
+const marked = (index: number): Entry.Entry => {
+  const data = Command.encodeTransaction({ _tag: "Transaction", conditions: [mark(1)], success: [], failure: [] })
+  return { index, term: 1, kind: EntryKind.Command, bytes: data.length, data }
+}
 
 const cases: { readonly [Rule in Rules.Rule]: Case } = {
   "election safety": led(({ say }) => say(b, 1, [])),

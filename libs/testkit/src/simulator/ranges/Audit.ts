@@ -12,6 +12,8 @@ import { type Result, StoreModel } from "./StoreModel.ts"
 const agrees: Rule = "results agree with a sequential model"
 const once: Rule = "a transaction takes effect at most once, and not after a refusal"
 
+const markKey = "no such key"
+
 /** What a read must show at least. */
 export interface Floor {
   readonly revision: number
@@ -20,7 +22,7 @@ export interface Floor {
 
 /** A condition that is always met. As the first one, it identifies the commands of a call. */
 export const mark = (call: number): Operation.Condition => ({
-  key: Keys.bytes("no such key"),
+  key: Keys.bytes(markKey),
   end: Keys.bytes(""),
   target: "version",
   relation: "<",
@@ -43,9 +45,10 @@ export class Audit {
   committed(entry: Entry.Entry): Result | undefined {
     const result = this.model.run(entry)
     if (result !== undefined) this.expected.set(entry.index, result)
-    if (result?._tag === "Transaction") {
-      this.decide(Number(Command.transactionOf(entry.data)!.conditions[0]!.expected), result)
-    }
+    if (result?._tag !== "Transaction") return result
+    // A witness sends transactions that only read through the log. They have no mark.
+    const [first] = Command.transactionOf(entry.data)!.conditions
+    if (first !== undefined && Keys.text(first.key) === markKey) this.decide(Number(first.expected), result)
     return result
   }
 
@@ -81,7 +84,11 @@ export class Audit {
     const compacted = Math.max(floor.compacted, state.compacted)
     const steps = read._tag === "Range" ? [read] : Path.chosen(state.keys, read)
     const gone = steps.flatMap(revisionsIn).find((wanted) => wanted < compacted || wanted > revision)
-    rules.check(agrees, gone === undefined, () => `revision ${gone} was read from a store with ${compacted} to ${revision}`)
+    rules.check(
+      agrees,
+      gone === undefined,
+      () => `revision ${gone} was read from a store with ${compacted} to ${revision}`
+    )
     if (gone !== undefined) return
     const expected = read._tag === "Range"
       ? model.read(state.keys, read)
@@ -107,7 +114,9 @@ export class Audit {
       rules.check("a watch misses no change", changesAt(at).length === 0, () => `${what} comes without ${at}`)
     }
     const actual = changes.map((change) =>
-      `${change._tag === "Put" ? line(change) : Keys.text(change.key)} was ${line(Option.getOrUndefined(change.previous))}`
+      `${change._tag === "Put" ? line(change) : Keys.text(change.key)} was ${
+        line(Option.getOrUndefined(change.previous))
+      }`
     )
     const expected = changesAt(revision).map(({ after, before, key }, at) => {
       const mayLack = revision <= model.compacted && changes[at]?.previous._tag === "None"
@@ -127,7 +136,9 @@ export class Audit {
     this.rules.check(rule, actual === expected, () => {
       const [ones, others] = [actual.split("\n"), expected.split("\n")]
       const at = ones.concat("").findIndex((one, at) => one !== others[at])
-      return `${what} has "${ones[at]?.slice(0, 200)}" in line ${at + 1}, but the model has "${others[at]?.slice(0, 200)}"`
+      return `${what} has "${ones[at]?.slice(0, 200)}" in line ${at + 1}, but the model has "${
+        others[at]?.slice(0, 200)
+      }"`
     })
   }
 }
@@ -142,7 +153,9 @@ const revisionsIn = (step: Operation.Step): ReadonlyArray<number> =>
 const line = (one: Operation.KeyValue | undefined): string =>
   one === undefined
     ? "none"
-    : `${Keys.text(one.key)} ${one.createRevision} ${one.modRevision} ${one.version} ${one.lease} ${Keys.text(one.value)}`
+    : `${Keys.text(one.key)} ${one.createRevision} ${one.modRevision} ${one.version} ${one.lease} ${
+      Keys.text(one.value)
+    }`
 
 const describeWhole = (result: Result | Operation.Result): string =>
   `${describe(result)}\nat ${"revision" in result ? result.revision : "no revision"}`

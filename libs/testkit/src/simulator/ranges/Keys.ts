@@ -29,10 +29,12 @@ export const read = (keys: Keys, range: Omit<Operation.Range, "_tag">): Operatio
   const { details = {}, limit, reverse } = range
   const { count, countOnly, keysOnly, sortBy = "key" } = details
   const all = within(keys, range)
-  const found = countOnly === true ? [] : all.filter(({ createRevision, modRevision }) =>
-    isBetween(modRevision, details.minModRevision, details.maxModRevision) &&
-    isBetween(createRevision, details.minCreateRevision, details.maxCreateRevision)
-  )
+  const found = countOnly === true ?
+    [] :
+    all.filter(({ createRevision, modRevision }) =>
+      isBetween(modRevision, details.minModRevision, details.maxModRevision) &&
+      isBetween(createRevision, details.minCreateRevision, details.maxCreateRevision)
+    )
   found.sort((one, other) => (reverse ? -1 : 1) * compare(one[sortBy], other[sortBy]))
   const kvs = found.slice(0, limit || Infinity)
   return {

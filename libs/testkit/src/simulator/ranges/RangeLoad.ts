@@ -172,7 +172,9 @@ export class RangeLoad extends ClientLoad {
     const floor = consistency === "stale" ? anything : this.floor
     const options = { consistency, timeoutMillis }
     const reads = prng.chance(0.3) ? [requests.reading()] : [requests.range(), requests.range()]
-    const read = (kv: Kv.Kv["Service"]): Effect.Effect<ReadonlyArray<Kv.RangeResult | Kv.TransactionResult>, RaftError> =>
+    const read = (
+      kv: Kv.Kv["Service"]
+    ): Effect.Effect<ReadonlyArray<Kv.RangeResult | Kv.TransactionResult>, RaftError> =>
       reads[0]!._tag === "Range"
         ? kv.read(reads.filter((one) => one._tag === "Range"), options)
         : kv.transact!([reads[0]!], options)
@@ -182,7 +184,8 @@ export class RangeLoad extends ClientLoad {
       if (exit === undefined) return
       if (Exit.isFailure(exit)) {
         const { message } = errorOf(exit) ?? { message: Cause.pretty(exit.cause) }
-        const isBroken = Cause.hasDies(exit.cause) || /cannot read its state(?!.*injected)/.test(message)
+        const isBroken = Cause.hasDies(exit.cause) ||
+          /cannot read its state(?!.*(injected|scope had closed))/.test(message)
         return isBroken ? audit.readRefused(floor, reads[0]!, undefined, message) : undefined
       }
       for (const [at, result] of exit.value.entries()) {
@@ -200,11 +203,14 @@ export class RangeLoad extends ClientLoad {
     const { audit, cluster: { watch, world }, prng } = this
     const { after, prefix } = follower
     const follow = (service: Service) =>
-      Stream.runForEach(service.watch({ prefix, afterRevision: after, withPrevious: true }), (changes) =>
-        Effect.sync(() => {
-          audit.delivered(prefix, follower.after, changes)
-          follower.after = changes.revision
-        }))
+      Stream.runForEach(
+        service.watch({ prefix, afterRevision: after, withPrevious: true }),
+        (changes) =>
+          Effect.sync(() => {
+            audit.delivered(prefix, follower.after, changes)
+            follower.after = changes.revision
+          })
+      )
     this.call(this.some(), "watch", follow, (exit) => {
       const error = errorOf(exit)
       if (error?._tag === "Compacted") {
@@ -233,11 +239,18 @@ const send = (service: Service, { conditions, failure, success }: Operation.Tran
   const named = (steps: ReadonlyArray<Operation.Step>): Record<string, Transaction.Step<Operation.StepResult>> =>
     Object.fromEntries(steps.map((step, at) => [at, { operation: Effect.succeed(step), read: Option.some }]))
   return Effect.map(
-    service.transact({
-      if: conditions.map((condition) => ({ condition: Effect.succeed(condition) })),
-      then: named(success),
-      else: named(failure)
-    }, { timeoutMillis }),
-    (outcome): Operation.TransactionResult => ({ ...outcome, _tag: "Transaction", results: Object.values(outcome.results) })
+    service.transact(
+      {
+        if: conditions.map((condition) => ({ condition: Effect.succeed(condition) })),
+        then: named(success),
+        else: named(failure)
+      },
+      { timeoutMillis }
+    ),
+    (outcome): Operation.TransactionResult => ({
+      ...outcome,
+      _tag: "Transaction",
+      results: Object.values(outcome.results)
+    })
   )
 }

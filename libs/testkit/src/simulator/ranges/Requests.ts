@@ -27,7 +27,10 @@ export class Requests {
   }
 
   /** The first keys of a group are used most, so that they have long histories. */
-  key(group: string = this.prng.pick(groups), number: number = this.prng.below(this.prng.pick([3, groupKeys]))): Uint8Array {
+  key(
+    group: string = this.prng.pick(groups),
+    number: number = this.prng.below(this.prng.pick([3, groupKeys]))
+  ): Uint8Array {
     return bytes(`${group}${String(number).padStart(2, "0")}`.padEnd(keyBytes, "k"))
   }
 

@@ -9,7 +9,7 @@ import { Option } from "effect"
 import * as Keys from "./Keys.ts"
 import * as Path from "./Path.ts"
 
-/** `before` is the key at the revision before. `after` is undefined for a delete. */
+/** `before` is the key at the revision before, unless this change creates it. `after` is undefined for a delete. */
 export interface Change {
   readonly key: string
   readonly before: Operation.KeyValue | undefined
@@ -54,7 +54,9 @@ export class StoreModel {
       case Command.tag.delete: {
         const key = data.subarray(Command.keyStart(data), Command.keyEnd(data))
         const rest = data.subarray(Command.keyEnd(data))
-        return alone(data[0] === Command.tag.put ? { _tag: "Put", key, value: rest } : { _tag: "Delete", key, end: rest })
+        return alone(
+          data[0] === Command.tag.put ? { _tag: "Put", key, value: rest } : { _tag: "Delete", key, end: rest }
+        )
       }
       case Command.tag.transaction:
         return this.transact(Command.transactionOf(data)!, index)
@@ -84,7 +86,7 @@ export class StoreModel {
     const keys = new Map(before)
     const changes: Array<Change> = []
     const change = (key: string, after: Operation.KeyValue | undefined): void => {
-      changes.push({ key, before: before.get(key), after })
+      changes.push({ key, before: after?.version === 1 ? undefined : before.get(key), after })
       if (after === undefined) keys.delete(key)
       else keys.set(key, after)
     }
