@@ -65,8 +65,8 @@ export class Watch {
   onHandOver: (leader: MemberId, successor: MemberId) => void = () => {}
   /** Called when a member sends its vote, with both members. */
   onVote: (from: MemberId, to: MemberId) => void = () => {}
-  /** Called once with each command, in the order of the log, before a member applies it. */
-  onCommand: (command: Entry.Entry) => void = () => {}
+  /** Called once with each command, in the order of the log, and with the member that begins to apply it. */
+  onCommand: (command: Entry.Entry, member: MemberId) => void = () => {}
   /** Called with the first result of each command. */
   onResult: (command: Entry.Entry, result: Uint8Array) => void = () => {}
   /** Called with a line per message, sync, commit and applied batch. */
@@ -314,7 +314,7 @@ export class Watch {
         )
       } else {
         this.commandLevels.set(index, level)
-        this.onCommand(command)
+        this.onCommand(command, id)
       }
     }
   }

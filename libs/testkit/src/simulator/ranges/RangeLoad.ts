@@ -3,7 +3,7 @@
  * `Audit` checks all that they get. Writes go through the client. Most reads are calls of `Kv`, so that they reach every member.
  */
 import type { Transaction } from "@dkv/client"
-import { Features, Kv } from "@dkv/kv"
+import { Features, Kv, Limits } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
 import { Cause, Context, Effect, Exit, Option, Stream } from "effect"
@@ -34,6 +34,7 @@ export const adapt = (options: Options, prng: Prng): Options => ({
 const callers = 3
 const burstsMax = 120
 const burstCallsMax = 5
+const manyKeys = 5
 const timeoutMillis = 3000
 const anything: Floor = { revision: 1, compacted: 0 }
 
@@ -58,8 +59,10 @@ export class RangeLoad extends ClientLoad {
     super(cluster, options, "Ranges")
     const audit = this.audit = new Audit(cluster.watch.rules)
     this.requests = new Requests(this.prng, audit.model)
-    cluster.watch.onCommand = (entry) => {
+    cluster.watch.onCommand = (entry, id) => {
+      const before = audit.model.keys.size
       const result = audit.committed(entry)
+      if (before - audit.model.keys.size >= manyKeys) this.disturb(cluster.members.find((one) => one.id === id))
       if (result?._tag === "Invalid") this.count(`command refused: ${result.reason}`)
     }
     cluster.watch.onResult = (entry, result) => audit.applied(entry, result)
@@ -101,6 +104,21 @@ export class RangeLoad extends ClientLoad {
         world.after(prng.chance(0.5) ? 0 : prng.between(0, 60), () => this.callOne())
       }
       this.keepCalling()
+    })
+  }
+
+  /** A member begins a delete that may take slices. It gets reads meanwhile, and may be killed between two slices. */
+  private disturb(member: SimMember<Kv.Kv> | undefined): void {
+    const { cluster: { watch, world }, options, prng } = this
+    if (member === undefined || this.isProbing) return
+    for (const millis of [0, 3, 20]) world.after(millis, () => this.readAt(member, "stale"))
+    if (options.meanMillis.kill === Infinity) return
+    const { machine } = member
+    const { index } = watch.lastApplied
+    // The first slices are stored by then.
+    world.after(Limits.lingerMillis + prng.between(1, 20), () => {
+      const isApplying = member.machine === machine && (member.status()?.appliedIndex ?? Infinity) <= index
+      if (isApplying && world.now < options.millis && member.kill()) member.boot()
     })
   }
 
@@ -166,9 +184,11 @@ export class RangeLoad extends ClientLoad {
     })
   }
 
-  private readAt(member: SimMember<Kv.Kv>): void {
+  private readAt(
+    member: SimMember<Kv.Kv>,
+    consistency: Kv.Consistency = this.prng.pick(["linearizable", "stale"] as const)
+  ): void {
     const { audit, cluster, prng, requests } = this
-    const consistency = prng.pick(["linearizable", "stale"] as const)
     const floor = consistency === "stale" ? anything : this.floor
     const options = { consistency, timeoutMillis }
     const reads = prng.chance(0.3) ? [requests.reading()] : [requests.range(), requests.range()]
