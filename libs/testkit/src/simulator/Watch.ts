@@ -85,6 +85,8 @@ export class Watch {
   level: number = ClusterLevel.lowest
   /** The level at which each command was applied first. */
   private readonly commandLevels = new Map<LogIndex, number | undefined>()
+  /** The lowest index of an entry that raises the cluster to each level. */
+  private readonly raisedAt = new Map<number | undefined, LogIndex>()
   private readonly boots = new Map<MemberId, Boot>()
   private readonly leaders = new Map<Term, MemberId>()
   /** The last candidacy of each member. */
@@ -195,6 +197,8 @@ export class Watch {
       level <= known,
       () => `${name(id)} gets entry ${index} of level ${level}, but its program knows levels up to ${known}`
     )
+    const raisedAt = this.raisedAt.get(level)
+    if (raisedAt !== undefined || level > this.levelSeen) this.raisedAt.set(level, Math.min(index, raisedAt ?? index))
     if (level <= this.levelSeen) return
     this.levelSeen = level
     this.events.add("levels raised")
@@ -305,6 +309,12 @@ export class Watch {
   applying(id: MemberId, commands: ReadonlyArray<Entry.Entry>, level: number | undefined): void {
     for (const command of commands) {
       const { index } = command
+      const raisedAt = this.raisedAt.get(level) ?? 0
+      this.rules.check(
+        "all members apply a command at the same level",
+        index > raisedAt,
+        () => `${name(id)} applies entry ${index} at level ${level}, which begins with entry ${raisedAt}`
+      )
       if (this.commandLevels.has(index)) {
         const first = this.commandLevels.get(index)
         this.rules.check(
