@@ -65,6 +65,10 @@ export class Watch {
   onHandOver: (leader: MemberId, successor: MemberId) => void = () => {}
   /** Called when a member sends its vote, with both members. */
   onVote: (from: MemberId, to: MemberId) => void = () => {}
+  /** Called once with each command, in the order of the log, and with the member that begins to apply it. */
+  onCommand: (command: Entry.Entry, member: MemberId) => void = () => {}
+  /** Called with the first result of each command. */
+  onResult: (command: Entry.Entry, result: Uint8Array) => void = () => {}
   /** Called with a line per message, sync, commit and applied batch. */
   trace: ((line: string) => void) | undefined
   lastApplied: { readonly index: LogIndex; readonly term: Term } = { index: 0, term: 0 }
@@ -79,6 +83,10 @@ export class Watch {
   levelSeen: number = ClusterLevel.lowest
   /** The cluster's level, as far as it is committed. */
   level: number = ClusterLevel.lowest
+  /** The level at which each command was applied first. */
+  private readonly commandLevels = new Map<LogIndex, number | undefined>()
+  /** The lowest index of an entry that raises the cluster to each level. */
+  private readonly raisedAt = new Map<number | undefined, LogIndex>()
   private readonly boots = new Map<MemberId, Boot>()
   private readonly leaders = new Map<Term, MemberId>()
   /** The last candidacy of each member. */
@@ -189,6 +197,8 @@ export class Watch {
       level <= known,
       () => `${name(id)} gets entry ${index} of level ${level}, but its program knows levels up to ${known}`
     )
+    const raisedAt = this.raisedAt.get(level)
+    if (raisedAt !== undefined || level > this.levelSeen) this.raisedAt.set(level, Math.min(index, raisedAt ?? index))
     if (level <= this.levelSeen) return
     this.levelSeen = level
     this.events.add("levels raised")
@@ -295,6 +305,30 @@ export class Watch {
     }
   }
 
+  /** A member begins to apply commands. It may store and show their changes, and stop before it has the results. */
+  applying(id: MemberId, commands: ReadonlyArray<Entry.Entry>, level: number | undefined): void {
+    for (const command of commands) {
+      const { index } = command
+      const raisedAt = this.raisedAt.get(level) ?? 0
+      this.rules.check(
+        "all members apply a command at the same level",
+        index > raisedAt,
+        () => `${name(id)} applies entry ${index} at level ${level}, which begins with entry ${raisedAt}`
+      )
+      if (this.commandLevels.has(index)) {
+        const first = this.commandLevels.get(index)
+        this.rules.check(
+          "all members apply a command at the same level",
+          level === first,
+          () => `${name(id)} applies entry ${index} at level ${level}, but it was applied at level ${first}`
+        )
+      } else {
+        this.commandLevels.set(index, level)
+        this.onCommand(command, id)
+      }
+    }
+  }
+
   /** Checks the commands that a member's state machine has applied, and their results. */
   apply(id: MemberId, commands: ReadonlyArray<Entry.Entry>, results: ReadonlyArray<Uint8Array>): void {
     if (commands.length > 0) this.trace?.(`${name(id)} applies ${commands.map(({ index }) => index).join(" ")}`)
@@ -310,6 +344,7 @@ export class Watch {
       const known = this.applied.get(entry.index)
       if (known === undefined) {
         this.applied.set(entry.index, { term: entry.term, data: entry.data, result })
+        if (result !== undefined) this.onResult(entry, result)
         this.rules.check(
           "a refused proposal never takes effect",
           !this.proposed.isTurnedDown(entry.index, entry.term),
