@@ -186,7 +186,13 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "apply twice",
-    breaks: [answers, "state machine safety", "applied indexes grow", stops],
+    breaks: [
+      answers,
+      "state machine safety",
+      "applied indexes grow",
+      "all members apply a command at the same level",
+      stops
+    ],
     file: "libs/raft/src/apply/Applier.ts",
     find: "new Meta(next, plan.changes)",
     replace: "new Meta(head, plan.changes)"

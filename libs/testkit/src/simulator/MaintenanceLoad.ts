@@ -98,12 +98,20 @@ export class MaintenanceLoad {
     this.isDisarmingAll = true
     if (!this.hasRaised) return done()
     const again = () => void this.cluster.world.after(againMillis, () => this.disarmAll(done))
-    this.callAny("Alarms", (kv) => kv.alarms.list(options), (listed) => {
-      if (listed === undefined) return again()
-      const alarm = listed.find(({ isAutomatic }) => !isAutomatic)
-      if (alarm === undefined) done()
-      else this.callAny("Disarm", (kv) => kv.alarms.disarm(alarm, options), again)
-    })
+    // Most members may be removed or cut off by now, so all are asked, and the first answer counts.
+    const { running } = this
+    let open = running.length
+    if (open === 0) again()
+    for (const member of running) {
+      this.call("Alarms", member, (kv) => kv.alarms.list(options), (listed) => {
+        if (open <= 0 || (listed === undefined && --open > 0)) return
+        open = 0
+        if (listed === undefined) return again()
+        const alarm = listed.find(({ isAutomatic }) => !isAutomatic)
+        if (alarm === undefined) done()
+        else this.call("Disarm", member, (kv) => kv.alarms.disarm(alarm, options), again)
+      })
+    }
   }
 
   private compare({ id }: Member, { hash, hashedRevision }: Kv.HashResult): void {
