@@ -45,10 +45,9 @@ const range = {
 
 export const after = queryBytes("after", "The last key of the page before")
 
-const reading = {
-  revision: optional(Count, "Read the store as it was at this revision"),
-  consistency: optional(Schema.String, "linearizable (default), stale, or a greatest age such as 2s")
-}
+const consistency = optional(Schema.String, "linearizable (default), stale, or a greatest age such as 2s")
+
+const reading = { revision: optional(Count, "Read the store as it was at this revision"), consistency }
 
 export const Listing = Schema.Struct({
   limit: optional(
@@ -263,6 +262,7 @@ export const group = HttpApiGroup.make("keys").add(
     error
   }).annotateMerge(about("Add to a counter", "The value is a decimal integer. A missing key counts as 0.")),
   HttpApiEndpoint.post("getMany", "/get-many", {
+    query: { consistency },
     payload: Schema.Struct({ keys: Schema.Array(Schema.Struct(bytes("key"))), revision: reading.revision })
       .annotate({ examples: [{ keys: [{ key: "a" }, { key: "b" }] }] }),
     success: Schema.Struct({
@@ -277,8 +277,10 @@ export const group = HttpApiGroup.make("keys").add(
       "If `more` is true, `kvs` has only the first keys. Ask again with the others, and with the `revision` of the answer."
     )
   ),
-  HttpApiEndpoint.post("transact", "/txn", { payload: Transaction, success: Outcome, error })
-    .annotateMerge(about("Read and write several keys in one revision")),
+  HttpApiEndpoint.post("transact", "/txn", { query: { consistency }, payload: Transaction, success: Outcome, error })
+    .annotateMerge(
+      about("Read and write several keys in one revision", "`consistency` counts only if no step writes.")
+    ),
   HttpApiEndpoint.get("watch", "/watch", {
     query: {
       ...queryBytes("key", "One key"),

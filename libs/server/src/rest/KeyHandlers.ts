@@ -5,7 +5,7 @@ import type { Operation } from "@dkv/protocol"
 import { Increment } from "@dkv/protocol/internal"
 import { Effect, identity, Result } from "effect"
 import type { Changed } from "../backend/ConditionalChange.ts"
-import { transactionOf } from "../backend/Keys.ts"
+import { type ResultOf, transactionOf } from "../backend/Keys.ts"
 import { invalid, noKey } from "../http/Failures.ts"
 import { orStatus } from "../http/HttpCalls.ts"
 import { type Answer, json } from "../http/HttpRoutes.ts"
@@ -37,8 +37,12 @@ const parameter = ({ call }: Request, name: string): Read<Uint8Array | undefined
 const boundsOf = (request: Request): Read<KeyBounds.Bounds> =>
   Effect.map(Json.boundsFrom((name) => parameter(request, name)), (given) => given ?? everything)
 
-const read = ({ call, calls }: Request, range: Operation.Range): Read<Operation.RangeResult> =>
-  Effect.flatMap(RestKeys.consistencyOf(call), (consistency) => orStatus(calls.keys.run(range, consistency)))
+/** With the consistency that the request asks for. */
+const run = <Op extends Operation.Range | Operation.Transaction>(
+  { call, calls }: Request,
+  operation: Op
+): Read<ResultOf<Op>> =>
+  Effect.flatMap(RestKeys.consistencyOf(call), (consistency) => orStatus(calls.keys.run(operation, consistency)))
 
 /** Changes the key under the conditions of the request, and makes the result with `resultOf` if they are met. */
 const change = <A>(
@@ -63,7 +67,7 @@ const find = (request: Request, revision: number | undefined): ReturnType<typeof
   const { call, calls, key } = request
   if (!revision) return RestKeys.get(calls, call, key)
   return Effect.flatMap(
-    read(request, Json.rangeOf({ key, end }, { revision })),
+    run(request, Json.rangeOf({ key, end }, { revision })),
     ({ kvs: [found] }) => found === undefined ? Effect.fail(noKey) : Effect.succeed({ ...found, revision })
   )
 }
@@ -109,7 +113,7 @@ export const handlers: Handlers<typeof Api.groups.keys> = {
     }
     const all = yield* boundsOf(request)
     const range = after?.length ? KeyBounds.after(all, after, query.reverse === true) ?? nothing : all
-    const page = yield* read(request, Json.rangeOf(range, query))
+    const page = yield* run(request, Json.rangeOf(range, query))
     return { ...Json.fromPage(page), revision: query.revision || page.revision }
   }),
   deleteRange: Effect.fnUntraced(function*(request) {
@@ -123,22 +127,23 @@ export const handlers: Handlers<typeof Api.groups.keys> = {
     const { results, revision } = yield* orStatus(calls.keys.run(transactionOf({ success: [step] })))
     return { revision, sum: Increment.sumOf(results[0])! }
   }),
-  getMany: Effect.fnUntraced(function*({ calls, payload }) {
+  getMany: Effect.fnUntraced(function*({ call, calls, payload }) {
     const keys = yield* Effect.forEach(
       payload.keys,
       (json, at) => Json.required(json, "key").pipe(Mistakes.at(["keys", at], { key: "a" }))
     )
-    const { kvs, revision } = yield* orStatus(ManyKeys.readFirst(calls.keys, keys, payload.revision))
+    const consistency = yield* RestKeys.consistencyOf(call)
+    const { kvs, revision } = yield* orStatus(ManyKeys.readFirst(calls.keys, keys, payload.revision, consistency))
     return {
       revision,
       kvs: kvs.map((kv) => kv === undefined ? null : Json.fromKeyValue(kv)),
       more: kvs.length < keys.length
     }
   }),
-  transact: ({ calls, payload }) =>
-    Json.transactionOf(payload).pipe(
-      Effect.flatMap((transaction) => orStatus(calls.keys.run(transaction))),
-      Effect.map((result) => Json.fromOutcome(payload, result))
+  transact: (request) =>
+    Json.transactionOf(request.payload).pipe(
+      Effect.flatMap((transaction) => run(request, transaction)),
+      Effect.map((result) => Json.fromOutcome(request.payload, result))
     ),
   watch: (request) => Effect.flatMap(boundsOf(request), (range) => WatchEvents.open(request, range, request.query))
 }

@@ -14,17 +14,19 @@ export interface FirstKeys {
 export const readFirst = (
   calls: Keys,
   keys: ReadonlyArray<Uint8Array>,
-  revision: number | undefined
+  revision: number | undefined,
+  consistency: Operation.Consistency
 ): Effect.Effect<FirstKeys, BackendError> => {
   const first = keys.slice(0, WireLimits.manyKeysMax)
-  return calls.run(transactionOf({ success: first.map((key) => ({ ...single(key), details: { revision } })) })).pipe(
+  const success = first.map((key) => ({ ...single(key), details: { revision } }))
+  return calls.run(transactionOf({ success }), consistency).pipe(
     Effect.map((result): FirstKeys => ({
       revision: revision || result.revision,
       kvs: result.results.map((each) => (each as Operation.RangeResult).kvs[0])
     })),
     Effect.catchIf(
       ({ reason }) => reason === "AnswerTooLarge" && first.length > 1,
-      () => readFirst(calls, first.slice(0, first.length >> 1), revision)
+      () => readFirst(calls, first.slice(0, first.length >> 1), revision, consistency)
     )
   )
 }

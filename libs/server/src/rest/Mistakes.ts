@@ -22,9 +22,12 @@ export const inBody = (
   const fault = faultOf(issue, [])
   const { path } = fault
   const shapes = [resolve(document, operationOf(document, endpoint).requestBody!.content["application/json"]!.schema)]
+  let forms: ReadonlyArray<Shape> = shapes.slice()
   for (const part of path) {
     const { items, properties = {} } = shapes.at(-1)!
-    shapes.push(resolve(document, typeof part === "number" ? items : ownField(properties, part)))
+    const shape = typeof part === "number" ? items : ownField<Shape>(properties, part)
+    shapes.push(resolve(document, shape))
+    forms = (shape?.anyOf ?? [shape]).map((form) => resolve(document, form))
   }
   const within = path.slice(path.findLastIndex(Predicate.isNumber) + 1)
   const subject = within.length > 0 ? `the field ${within.join(".")}` : path.length > 0 ? "it" : "the body"
@@ -32,8 +35,8 @@ export const inBody = (
     ? unknown("field", String(path.at(-1)), Object.keys(shapes.at(-2)!.properties!))
     : fault.kind === "missing"
     ? `${subject} is missing`
-    : `${subject} must be ${fault.wanted ?? wanted(shapes.at(-1)!)}${
-      otherType(shapes.at(-1)!, path.reduce(ownField, body))
+    : `${subject} must be ${fault.wanted ?? forms.map(wanted).join(", or ")}${
+      whatWasSent(forms, path.reduce(ownField, body))
     }`
   return sentence(path, problem, JSON.stringify(exampleAlong(shapes, path)))
 }
@@ -61,10 +64,12 @@ export const inUrl = (
   return sentence([], `the parameter ${name} ${problem}`, `?${name}=${sample}`)
 }
 
+const entryNames: Readonly<Record<string, string>> = { if: "condition", then: "step", else: "step" }
+
 const sentence = (path: Path, problem: string, example: string): Status.Status => {
   const steps = path.flatMap((part, at) => {
     const list = String(path[at - 1])
-    return typeof part === "number" ? [`${list === "if" ? "condition" : "step"} ${part + 1} of "${list}"`] : []
+    return typeof part === "number" ? [`${entryNames[list] ?? "entry"} ${part + 1} of "${list}"`] : []
   })
   return invalid(`${steps.length > 0 ? `${steps.join(", ")}: ` : ""}${problem}. Example: ${example}`)
 }
@@ -133,9 +138,10 @@ const wanted = ({ enum: choices, maximum, minimum, type = "" }: Shape): string =
     }`
 
 /** Names only the type of what was sent. The value may be large, or a password. */
-const otherType = ({ type }: Shape, given: unknown): string => {
+const whatWasSent = (forms: ReadonlyArray<Shape>, given: unknown): string => {
+  if (Number.isInteger(given) && !Number.isSafeInteger(given)) return ", not a number beyond 2^53 - 1"
   const found = given === null ? "null" : Array.isArray(given) ? "array" : typeof given
-  return found === (type === "integer" ? "number" : type)
+  return forms.some(({ type }) => found === (type === "integer" ? "number" : type))
     ? ""
     : `, not ${found === "boolean" ? given : typeNames[found] ?? found}`
 }

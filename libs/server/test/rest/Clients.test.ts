@@ -98,7 +98,11 @@ onBothVersions((test) => {
         `step 2 of "then": the field put.value must`
       ],
       ["POST /v1/txn", { then: [get, { put: { key: "", value: "" } }] }, `step 2 of "then": the key is empty.`],
-      ["POST /v1/txn", { else: [{ set: {} }] }, `step 1 of "else": there is no field "set": use put, delete`],
+      [
+        "POST /v1/txn",
+        { else: [{ set: {} }] },
+        `step 1 of "else": there is no field "set": use put, increment, delete`
+      ],
       [
         "POST /v1/txn",
         { then: [{ txn: { if: [{ key: "a" }] } }] },

@@ -39,6 +39,27 @@ onBothVersions((test) => {
     assert.deepStrictEqual([rest.kvs.length, rest.kvs[2].key, rest.more, rest.revision], [3, "a", false, revision])
   })
 
+  test("every call that can only read takes a consistency", async ({ ask, ok, status }) => {
+    await ok("PUT /v1/kv/a", { value: "1" })
+    const bodies = { "get-many": { keys: [{ key: "a" }] }, txn: { then: [{ get: { key: "a" } }] } }
+    for (const [path, body] of Object.entries(bodies)) {
+      assert.deepStrictEqual(await ok(`POST /v1/${path}?consistency=stale`, body), await ok(`POST /v1/${path}`, body))
+      assert.match((await ask(`POST /v1/${path}?consistency=soon`, body)).json.message, /^the consistency must be/)
+      assert.strictEqual(await status(`POST /v1/${path}`, body, { "dkv-consistency": "soon" }), 400)
+    }
+  })
+
+  test("a mistake in an id, a large number or a list of keys is named as it is", async ({ ask }) => {
+    const cases: ReadonlyArray<readonly [string, object, RegExp]> = [
+      ["leases", { ttl: "1h", id: "694d77aa" }, /64 bits in decimal digits\. Example/],
+      ["leases", { ttl: "1h", id: 2 ** 62 }, /, or a string, not a number beyond 2\^53 - 1\. /],
+      ["txn", { if: [{ key: "a", lease: -5 }] }, /a whole number from 0, or a string\. /],
+      ["increment", { key: "n", by: -(2 ** 60) }, /a whole number, not a number beyond 2\^53 - 1\. /],
+      ["get-many", { keys: ["a"] }, /^entry 1 of "keys"/]
+    ]
+    for (const [path, body, message] of cases) assert.match((await ask(`POST /v1/${path}`, body)).json.message, message)
+  })
+
   test("an alarm stops puts until it is disarmed, and leaves the hash as it is", async ({ ok, status }) => {
     const { revision } = await ok("PUT /v1/kv/a", { value: "1" })
     const { hash } = await ok("GET /v1/hash")
