@@ -269,6 +269,8 @@ describe("txn", () => {
     const [input, message] of [
       ["put a b", /line 1: put a b is no condition/],
       ["\nput a", /line 2: put a is no operation/],
+      ["\nput a --keep-value", /before the key/],
+      ["\nput --ignore-value a", /write --keep-value/],
       ["\nget \"a", /a quote is not closed/],
       ["mod(a) = x", /x is no number/],
       ["\n\n\nget a", /line 4 comes after/]

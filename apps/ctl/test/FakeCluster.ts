@@ -75,6 +75,8 @@ export class FakeCluster {
   /** What the member waits for. */
   waiting: string | undefined
   settings: Settings | undefined
+  /** That of the last transaction. */
+  transactionConsistency: Operation.Consistency | undefined
   /** The results of every transaction. */
   stepResults: ReadonlyArray<Operation.StepResult> = []
   /** What a watch delivers before it ends. */
@@ -155,8 +157,9 @@ export class FakeCluster {
         const kvs = all.slice(0, Math.min(this.pageRows, range.limit || Infinity))
         return { _tag: "Range", revision: this.revision, kvs, more: kvs.length < all.length }
       }),
-    transact: (transaction) =>
+    transact: (transaction, consistency) =>
       this.answer(() => {
+        this.transactionConsistency = consistency
         this.calls.push(["transact", transaction])
         return { _tag: "Transaction", revision: this.revision, succeeded: this.hasLeader, results: this.stepResults }
       }),

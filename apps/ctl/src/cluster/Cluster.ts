@@ -100,7 +100,11 @@ export class Cluster extends Context.Service<Cluster, {
     consistency: Operation.Consistency,
     options?: { readonly isLater: boolean }
   ) => Effect.Effect<Operation.RangeResult, ClusterError>
-  readonly transact: (transaction: Operation.Transaction) => Effect.Effect<Operation.TransactionResult, ClusterError>
+  /** `consistency` is for a transaction that only reads. */
+  readonly transact: (
+    transaction: Operation.Transaction,
+    consistency: Operation.Consistency
+  ) => Effect.Effect<Operation.TransactionResult, ClusterError>
   /** Begins a lease. Without an id, it gets a random one. */
   readonly grantLease: (
     ttlMillis: number,

@@ -1,7 +1,7 @@
 /** `Cluster` over the native client. */
 import type { Transaction } from "@dkv/client"
 import { Client, ClientError, deleteAll } from "@dkv/client"
-import type { Operation } from "@dkv/protocol"
+import { Operation } from "@dkv/protocol"
 import { Context, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
 import { Cluster, ClusterError } from "./Cluster.ts"
 import * as Limits from "../Limits.ts"
@@ -85,13 +85,18 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
               : page
           )
         },
-        transact: ({ conditions, failure, success }) =>
+        transact: (transaction, consistency) =>
           Effect.map(
-            change(client.transact({
-              if: conditions.map((condition) => ({ condition: Effect.succeed(condition) })),
-              then: stepsOf(success),
-              else: stepsOf(failure)
-            })),
+            (Operation.onlyReads(transaction) ? ask : change)(
+              client.transact(
+                {
+                  if: transaction.conditions.map((condition) => ({ condition: Effect.succeed(condition) })),
+                  then: stepsOf(transaction.success),
+                  else: stepsOf(transaction.failure)
+                },
+                { consistency }
+              )
+            ),
             ({ results, revision, succeeded }) =>
               ({ _tag: "Transaction", revision, succeeded, results: Object.values(results) }) as const
           ),

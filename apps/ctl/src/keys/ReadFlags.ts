@@ -26,9 +26,10 @@ const maxStaleness = Flag.String("max-staleness").pipe(
 export const revisionFlag = (name: string, description: string) =>
   Flag.Int(name).pipe(Flag.withMetavar("REVISION"), Flag.withDescription(description), Flag.optional)
 
+export const consistencyFlags = { stale, maxStaleness }
+
 export const flags = {
-  stale,
-  maxStaleness,
+  ...consistencyFlags,
   revision: revisionFlag("revision", "Read the store as it was at this revision (default: as it is now)")
 }
 

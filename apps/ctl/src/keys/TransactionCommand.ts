@@ -1,5 +1,6 @@
 /** The command that reads and writes several keys at once. */
 import { TextFile } from "@dkv/cli"
+import { Operation } from "@dkv/protocol"
 import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
@@ -8,20 +9,29 @@ import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
 import { UsageError } from "../Settings.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
+import * as ReadFlags from "./ReadFlags.ts"
 import * as TransactionText from "./TransactionText.ts"
 
 export const transaction = Command.make(
   "txn",
-  {},
-  Effect.fnUntraced(function*() {
+  ReadFlags.consistencyFlags,
+  Effect.fnUntraced(function*(given) {
+    const consistency = yield* ReadFlags.consistencyOf(given)
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { readAll } = yield* Screen
       const text = TextFile.decode(yield* readAll)
       if (text === undefined) return yield* new UsageError({ message: "the input is not text in UTF-8 or UTF-16" })
       const parsed = TransactionText.parse(text)
       if (Result.isFailure(parsed)) return yield* new UsageError({ message: parsed.failure })
-      const result = yield* cluster.transact(parsed.success)
-      yield* Answer.printChange(format, KeyAnswers.transaction(result))
+      const onlyReads = Operation.onlyReads(parsed.success)
+      if (!onlyReads && consistency !== "linearizable") {
+        return yield* new UsageError({
+          message:
+            "--stale and --max-staleness are for a transaction that only reads, but this one writes: leave the flag out"
+        })
+      }
+      const result = yield* cluster.transact(parsed.success, consistency)
+      yield* (onlyReads ? Answer.print : Answer.printChange)(format, KeyAnswers.transaction(result))
       if (result.results.some((each) => each._tag === "Range" && each.more)) {
         yield* warn("some keys are left out, because the result is too large: read them with dkvctl range")
       }

@@ -98,8 +98,14 @@ const textOf = (word: Uint8Array): string => new TextDecoder().decode(word)
 
 const flagForm = /^--(prefix|keep-value|keep-lease|revision=\d+)$/
 
+/** A put would take such a flag for its key or its value, and overwrite what it should keep. */
+const misplacedFlag = /^put\s.*\s--(?:keep|ignore)-(?:value|lease)$|^put\s+--ignore-(?:value|lease)\s/i
+
 const stepOf = (line: string): Parsed<Operation.Step> =>
   Result.flatMap(wordsOf(line), ([command = none, ...given]): Parsed<Operation.Step> => {
+    if (misplacedFlag.test(line)) {
+      return Result.fail(`${line}: write --keep-value or --keep-lease before the key, or put this text in quotes`)
+    }
     const keyAt = given.findIndex((word) => !flagForm.test(textOf(word)))
     const [key = none, ...rest] = keyAt < 0 ? [] : given.slice(keyAt)
     if (key.length === 0) return Result.fail(`${line}: the key is missing`)

@@ -38,6 +38,16 @@ it.live("an alarm names the command that disarms it", () =>
     assert.strictEqual(yield* run("alarm list"), "0: ")
   }), 300_000)
 
+it.effect("only a transaction that does not write may be stale", () =>
+  Effect.gen(function*() {
+    const cluster = new FakeCluster()
+    const run = (input: string) => type(cluster, ["txn", "--stale"], { input: Buffer.from(input) })
+    assert.strictEqual((yield* run("\nget a\n\nput a 1")).exitCode, 2)
+    assert.isEmpty(cluster.calls)
+    assert.strictEqual((yield* run("\nget a")).exitCode, 0)
+    assert.strictEqual(cluster.transactionConsistency, "stale")
+  }))
+
 it.effect("hash fails if a member differs, or has not answered", () =>
   Effect.gen(function*() {
     const cluster = new FakeCluster()
