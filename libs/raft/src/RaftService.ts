@@ -108,6 +108,11 @@ export interface ReadOptions extends CallOptions {
   readonly maxStaleness?: Duration.Input | undefined
   /** @deprecated Use `maxStaleness`, which takes the same number. */
   readonly maxStalenessMillis?: number
+  /**
+   * With `false`, the call succeeds as soon as a majority has confirmed the leader, and the state machine may still be
+   * behind. Default `true`.
+   */
+  readonly waitsForApply?: boolean | undefined
 }
 
 export class RaftNode extends Context.Service<RaftNode, {

@@ -1,6 +1,8 @@
 /**
  * The leader renews leases, and reports the time that they have left. Renewals are not written to the log: they are
- * answered after the leader has confirmed that it still leads.
+ * answered after the leader has confirmed that it still leads. They do not wait for its state machine, which a large
+ * delete may keep busy for longer than a lease lasts. Only this leader can let a lease expire, and it knows which ones it
+ * has proposed to end.
  *
  * A lease with a checkpoint that is renewed loses the checkpoint first. Otherwise a later leader would end it too
  * early.
@@ -19,10 +21,10 @@ export const make = (context: LeaseContext, deadlinesOf: DeadlinesOf): Leases["a
   const { now, raft, tableOf } = context
 
   /** Succeeds if this member still leads after the call began, and follows the leases. */
-  const confirmed = Effect.fnUntraced(function*(timeoutMillis: number) {
+  const confirmed = Effect.fnUntraced(function*(timeoutMillis: number, waitsForApply: boolean) {
     const endsAt = now() + timeoutMillis
     const { term } = yield* raft.status
-    yield* raft.readBarrier({ timeoutMillis })
+    yield* raft.readBarrier({ timeoutMillis, waitsForApply })
     while (true) {
       const status = yield* raft.status
       if (status.role !== "Leader" || status.term !== term) return yield* noLeader("this member does not lead any more")
@@ -35,7 +37,9 @@ export const make = (context: LeaseContext, deadlinesOf: DeadlinesOf): Leases["a
   })
 
   return Effect.fnUntraced(function*({ ids, renews }: Question, { timeoutMillis }) {
-    const deadlines = yield* confirmed(timeoutMillis)
+    // A lease that is not known may have been granted by an entry that is not applied yet.
+    const areKnown = renews && ids.every((id) => tableOf()?.get(id) !== undefined)
+    const deadlines = yield* confirmed(timeoutMillis, !areKnown)
     if (deadlines === undefined) return ids.map(() => undefined)
     catchUp(deadlines, now())
     const at = now()

@@ -69,6 +69,8 @@ class Selection implements RangeScan.Sink {
 
   /** One key more than the limit shows whether there are further keys. */
   get wanted(): number {
+    // Each round reads the storage.
+    if (this.needsValues) return Limits.scanRowsMax
     const rows = this.sortBy === "key" ? this.rowsMax + 1 : 2 * this.rowsMax + 1
     return Math.min(Limits.scanRowsMax, rows - this.entries.length)
   }

@@ -18,11 +18,12 @@ const leased = (id: Operation.LeaseId, ttlMillis: number): Uint8Array =>
 
 /** A member whose raft applies each command at once. */
 const member = Effect.fnUntraced(function*() {
-  const state = { term: 1, role: "Leader", mayPropose: true }
+  const state = { term: 1, role: "Leader", mayPropose: true, isApplying: false }
   const kv = yield* open(new MapStorage(), { level: 3, term: () => state.term })
   const raft = {
     status: Effect.sync(() => ({ role: state.role, term: state.term, leader: Option.some("other") })),
-    readBarrier: () => Effect.succeed(0),
+    readBarrier: ({ waitsForApply = true }: RaftNode.ReadOptions) =>
+      state.isApplying && waitsForApply ? Effect.never : Effect.succeed(0),
     proposeEach: (commands: ReadonlyArray<Uint8Array>) =>
       state.mayPropose
         ? Effect.orDie(kv.applyBytes(commands))
@@ -62,6 +63,19 @@ describe("LeaseKeeper", () => {
       yield* TestClock.adjust("400 millis")
       assert.strictEqual(yield* keys, "")
       assert.strictEqual(yield* keeper.look(1, call), undefined)
+    }))
+
+  it.effect("renews a lease while a large delete keeps the state machine busy", () =>
+    Effect.gen(function*() {
+      const { applyBytes, keeper, keys, state } = yield* member()
+      yield* applyBytes([leased(1, 5000)])
+      yield* TestClock.adjust("1 second")
+      state.isApplying = true
+      for (let second = 0; second < 10; second++) {
+        assert.deepStrictEqual(yield* keeper.renew([1], call), [5000])
+        yield* TestClock.adjust("1 second")
+      }
+      assert.strictEqual(yield* keys, "1")
     }))
 
   it.effect("#32: a change of the leader ends a lease early, because the new one does not know its renewals (etcd)", () =>

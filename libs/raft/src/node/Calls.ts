@@ -83,7 +83,7 @@ export const make = (member: NodeContext, failureOf: () => string | undefined): 
       const refused = member.readers.add(deadline, (exit) => {
         if (exit._tag === "Failure") counts.readsFailed++
         member.completer.add(() => resume(exit))
-      })
+      }, callOptions?.waitsForApply)
       if (refused === undefined) return member.deadlinesWakeup.ringUnsafe()
       counts.readsFailed++
       resume(Effect.fail(refused))

@@ -13,6 +13,8 @@ import type { Wakeup } from "../actor/Wakeup.ts"
 export interface Reader {
   readonly deadline: number
   readonly answer: (exit: Exit.Exit<LogIndex, RaftError>) => void
+  /** Without it, the reader is answered as soon as its read index is known. */
+  readonly waitsForApply: boolean
   done: boolean
   /** Its read index is known, and not applied yet. No further request is needed. */
   confirmed: boolean
@@ -62,13 +64,13 @@ export class Readers {
     return this.stopped === undefined && now - this.freshAt <= maxStalenessMillis
   }
 
-  add(deadline: number, answer: Reader["answer"]): RaftError | undefined {
+  add(deadline: number, answer: Reader["answer"], waitsForApply = true): RaftError | undefined {
     if (this.stopped !== undefined) return this.stopped
     if (this.count >= this.readsMax) {
       return new RaftError({ reason: "Busy", message: "Too many reads wait for an answer; try again later." })
     }
     this.count++
-    this.arrived.push({ deadline, answer, done: false, confirmed: false })
+    this.arrived.push({ deadline, answer, waitsForApply, done: false, confirmed: false })
     this.bell.ringUnsafe()
     return undefined
   }
@@ -167,6 +169,7 @@ export class Readers {
   }
 
   private confirm({ askedAt, readers }: Asked, index: LogIndex): void {
+    for (const reader of readers) if (!reader.waitsForApply) this.finish(reader, Exit.succeed(index))
     const waiting = readers.filter(isAsking)
     for (const reader of waiting) reader.confirmed = true
     if (waiting.length > 0) this.confirmed.push({ readers: waiting, askedAt, index })

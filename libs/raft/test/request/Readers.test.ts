@@ -7,7 +7,7 @@ import * as Wakeup from "../../src/actor/Wakeup.ts"
 const make = Effect.map(Wakeup.make, (bell) => {
   const readers = new Readers(bell, 1)
   const answers: Array<string | undefined> = []
-  const add = (deadline = 1000) => {
+  const add = (deadline = 1000, waitsForApply = true) => {
     const position = answers.push(undefined) - 1
     return readers.add(deadline, (exit) => {
       if (answers[position] !== undefined) assert.fail("answered twice")
@@ -17,7 +17,7 @@ const make = Effect.map(Wakeup.make, (bell) => {
         : reason?._tag === "Fail"
         ? reason.error.reason
         : "?"
-    })
+    }, waitsForApply)
   }
   return { readers, answers, add }
 })
@@ -36,6 +36,17 @@ describe("readers", () => {
       readers.applied(8)
       assert.deepStrictEqual(answers, ["8", "8"])
       assert.strictEqual(readers.size, 0)
+    }))
+
+  it.effect("that do not wait for the state machine continue when the leader has answered, and make no read fresh", () =>
+    Effect.gen(function*() {
+      const { add, answers, readers } = yield* make
+      add(1000, false)
+      add()
+      const id = readers.take(0)
+      assert.deepStrictEqual(answers, [undefined, undefined])
+      readers.answered(id, 7, 5, 0)
+      assert.deepStrictEqual([answers, readers.isFresh(0, 1000)], [["7", undefined], false])
     }))
 
   it.effect("continue at once if the index is applied already", () =>
