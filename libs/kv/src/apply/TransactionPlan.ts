@@ -8,7 +8,7 @@ import * as Counter from "../command/Counter.ts"
 import * as Outcome from "../command/Outcome.ts"
 import { fromText, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
-import { boundsOf, isEmpty, type Range } from "../format/KeyRange.ts"
+import { boundsOf, endOfKeys, isEmpty, type Range } from "../format/KeyRange.ts"
 import type { LeaseId } from "../format/LeaseId.ts"
 import * as Limits from "../Limits.ts"
 import * as Conditions from "../mvcc/Conditions.ts"
@@ -91,6 +91,9 @@ export class Plan {
   private keptBytes = 0
   /** The leases that the operations before the present one begin or end. */
   private leases: Map<LeaseId, boolean> | undefined
+  /** What these operations delete that a put may then write: the keys of leases, and all keys from one on. */
+  private revoked: Set<LeaseId> | undefined
+  private deletedFrom: string = endOfKeys
 
   constructor(draft: Draft) {
     this.draft = draft
@@ -195,17 +198,23 @@ export class Plan {
     if (!draft.hasLargeRemovals) yield* this.limitRange(boundsOf(step))
   }
 
-  /** The put of a value that follows from the one before the transaction. Undefined if it is refused. */
+  /** Whether a key exists after the operations before the present one, which have not put it. */
+  private exists({ draft, key }: DraftKey): boolean {
+    return CurrentRow.exists(draft) && key < this.deletedFrom && this.revoked?.has(draft.lease) !== true
+  }
+
+  /** The put of a value that follows from the one before it. Undefined if it is refused. */
   private *derive(step: Put): Work<PlannedPut | undefined> {
     const one = this.keyOf(step)
-    const { valueBytes } = one.draft
+    const exists = this.exists(one)
+    const valueBytes = exists ? one.draft.valueBytes : 0
     if (step.increment === undefined) this.keptBytes += valueBytes
     else if (valueBytes > Counter.bytesMax) this.refusal ??= Outcome.notANumber
     if (this.keptBytes > Limits.keptBytesMax) this.refusal ??= Outcome.keptTooLarge
     if (this.refusal !== undefined) return undefined
-    const { value } = CurrentRow.toKeyValue(step.key, yield* this.draft.whole(one))
+    const { value } = CurrentRow.toKeyValue(step.key, exists ? yield* this.draft.whole(one) : CurrentRow.absent)
     if (step.increment === undefined) return { one, value, sum: undefined }
-    const sum = Counter.add(CurrentRow.exists(one.draft) ? value : undefined, step.increment)
+    const sum = Counter.add(exists ? value : undefined, step.increment)
     if (sum === undefined) this.refusal = Outcome.notANumber
     return { one, value: fromText(String(sum)), sum }
   }
@@ -214,7 +223,7 @@ export class Plan {
     const { draft } = this
     const one = this.keyOf(step)
     const needsKey = step.keepValue === true || (step.keepLease === true && step.increment === undefined)
-    if (needsKey && !CurrentRow.exists(one.draft)) this.refusal ??= Outcome.keyNotFound
+    if (needsKey && !this.exists(one)) this.refusal ??= Outcome.keyNotFound
     if (draft.isFull) this.refusal ??= Outcome.refusedPut(draft.space)
     this.changes++
     if (step.previous === true) this.reserve(one.key, one.draft)
@@ -232,6 +241,7 @@ export class Plan {
       return step.previous === true ? this.reserve(key, draft) : undefined
     }
     const range = boundsOf(step)
+    if (range.to === endOfKeys && range.from < this.deletedFrom) this.deletedFrom = range.from
     if (!this.draft.hasLargeRemovals) yield* this.limitRange(range)
     if (this.refusal !== undefined) return
     this.deletes(step, yield* this.draft.count(range))
@@ -271,6 +281,8 @@ export class Plan {
     if (!this.hasLease(id)) this.refusal ??= Outcome.leaseNotFound
     this.leases ??= new Map()
     this.leases.set(id, false)
+    this.revoked ??= new Set()
+    this.revoked.add(id)
     this.deletes(step, this.draft.leases.countOf(id))
   }
 }

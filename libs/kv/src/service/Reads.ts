@@ -59,7 +59,8 @@ export const make = <Op extends object, Result>(
       const { accepted, results } = sift<Op, Result>(
         ops,
         (op) =>
-          rights === undefined || isPermitted(rights, op)
+          // A transaction without keys needs no right, but it shows the revision.
+          rights === undefined || (present.users.has(caller) && isPermitted(rights, op))
             ? undefined
             : Denial.of(present, caller, Denial.deed(op, true))
       )

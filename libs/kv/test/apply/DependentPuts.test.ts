@@ -57,15 +57,19 @@ describe("a put", () => {
       }
     }))
 
-  it.effect("keeps its lease or time to live, unless the transaction has deleted the key before", () =>
+  it.effect("keeps its time to live, unless the transaction has deleted the key before", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
       const kv = yield* open(storage, { level: 3 })
       yield* run(kv, step("a", { ttl: 5 }))
       const timed = yield* leaseOf(kv, "a")
-      yield* run(kv, step("a", { keepLease: true, value: bytes("new") }))
+      yield* run(kv, step("a", { keepLease: true, value: bytes("5") }))
       assert.deepStrictEqual([timed! > 0, yield* leaseOf(kv, "a")], [true, timed])
-      yield* run(kv, { _tag: "Delete", key: bytes("a"), end: bytes("\0") }, step("a", { keepLease: true }))
+      yield* run(
+        kv,
+        { _tag: "Delete", key: bytes("a"), end: bytes("\0") },
+        step("a", { keepLease: true, increment: 1 })
+      )
       yield* kv.machine.flush
       assert.strictEqual(yield* Effect.flatMap(open(storage), (again) => leaseOf(again, "a")), 0)
     }))
@@ -77,6 +81,17 @@ describe("a put", () => {
         assert.strictEqual(yield* run(kv, step("other", {}), step("a", options)), "KeyNotFound")
       }
       assert.strictEqual(yield* kv.reader.revision, 1)
+    }))
+
+  it.effect("finds no key that an earlier operation of its transaction has deleted", () =>
+    Effect.gen(function*() {
+      for (const gone of [{ _tag: "Delete", key: bytes("a"), end: bytes("\0") }, { _tag: "Revoke", id: 7 }] as const) {
+        const kv = yield* opened
+        yield* run(kv, { _tag: "Grant", id: 7, ttlMillis: 5000 }, step("n", { value: bytes("5"), lease: 7 }))
+        assert.strictEqual(yield* run(kv, gone, step("n", { keepValue: true })), "KeyNotFound")
+        assert.strictEqual(yield* run(kv, gone, step("n", { keepLease: true })), "KeyNotFound")
+        assert.strictEqual(yield* run(kv, gone, step("n", { increment: 1 })), 1)
+      }
     }))
 
   it.effect("keeps only a limited size of values in one transaction", () =>

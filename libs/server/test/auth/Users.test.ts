@@ -157,6 +157,7 @@ describe("without a login", () => {
       yield* secure(client)
       const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
         wrong.get("a/1"),
+        wrong.transact({}),
         wrong.members(),
         wrong.leases(),
         wrong.grantLease("1 minute"),

@@ -110,7 +110,7 @@ export class StoreModel {
         }
         case "Put": {
           const previous = keys.get(Keys.text(step.key))
-          const value = Path.valueOf(before, step)
+          const value = Path.valueOf(keys, step)
           change(Keys.text(step.key), {
             key: step.key,
             value,
@@ -133,7 +133,7 @@ export class StoreModel {
   }
 
   private refusal(steps: ReadonlyArray<Path.Leaf>, answerBytesMax = Infinity): Operation.InvalidReason | undefined {
-    const { keys } = this
+    const keys = new Map(this.keys)
     const leases = new Set(this.leases.keys())
     for (const step of steps) {
       if (step._tag === "Grant") {
@@ -141,6 +141,7 @@ export class StoreModel {
         leases.add(step.id)
       } else if (step._tag === "Revoke") {
         if (!leases.delete(step.id)) return "LeaseNotFound"
+        for (const [key, { lease }] of keys) if (lease === step.id) keys.delete(key)
       } else if (step._tag === "Range") {
         const revision = step.details?.revision || this.revision
         if (revision > this.revision) return "FutureRevision"
@@ -152,7 +153,7 @@ export class StoreModel {
         if (step.lease !== undefined && !leases.has(step.lease)) return "LeaseNotFound"
       }
     }
-    return Path.answerBytes(keys, steps) > answerBytesMax ? "AnswerTooLarge" : undefined
+    return Path.answerBytes(this.keys, steps) > answerBytesMax ? "AnswerTooLarge" : undefined
   }
 }
 
