@@ -157,7 +157,6 @@ describe("without a login", () => {
       yield* secure(client)
       const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
         wrong.get("a/1"),
-        wrong.transact({}),
         wrong.members(),
         wrong.leases(),
         wrong.grantLease("1 minute"),
@@ -168,6 +167,16 @@ describe("without a login", () => {
       for (const call of calls) assert.notStrictEqual(yield* resultOf(call), "done")
       yield* client.changeAccess({ _tag: "Disable" })
       assert.strictEqual(yield* resultOf(wrong.get("a/1")), "done")
+    }))
+
+  test("a transaction without keys does not show the revision", (client) =>
+    Effect.gen(function*() {
+      yield* secure(client)
+      const layer = Layer.fresh(Client.layerLoopback({ endpoints: [addresses.clientAddress] }))
+      const anonymous = Context.get(yield* Layer.build(layer), Client.Client)
+      assert.strictEqual(yield* resultOf(anonymous.transact({})), "PermissionDenied")
+      const ann = yield* as({ user: "ann", password: "pw" })
+      assert.strictEqual(yield* resultOf(ann.transact({})), "done")
     }))
 
   test("authorization is not turned on before somebody can turn it off again", (client) =>
