@@ -3,7 +3,7 @@ import type { Session } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Layer, Option, PubSub, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { Kv, KvReader, Limits } from "../src/index.ts"
+import { type AccessChange, Kv, KvReader, Limits } from "../src/index.ts"
 import { bytes, del, open, put, range, remove, show, swap, text, turns } from "./Harness.ts"
 import { MapStorage } from "./MapStorage.ts"
 
@@ -29,6 +29,7 @@ const openKv = Effect.fnUntraced(function*() {
   const node = Layer.mock(RaftNode.RaftNode, {
     id: "0000000000000001",
     leader: Stream.fromPubSub(leader),
+    status: Effect.succeed({ level: 2, role: "Follower" } as RaftNode.Status),
     proposeEach: (commands, options) =>
       Effect.suspend(() => {
         if (failure !== undefined) return Effect.fail(failure)
@@ -266,6 +267,22 @@ describe("Kv", () => {
       for (const options of [linearizable, stale]) {
         assert.strictEqual((yield* Effect.flip(kv.read([range("a", "")], options))).reason, "Witness")
       }
+    }))
+
+  it.effect("shows the revision only to a user, also in a transaction without keys", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* openKv()
+      const changes: ReadonlyArray<AccessChange> = [
+        { _tag: "AddUser", user: "root", hash: "" },
+        { _tag: "GrantRole", user: "root", role: "root" },
+        { _tag: "AddUser", user: "ann", hash: "" },
+        { _tag: "Enable" }
+      ]
+      for (const change of changes) assert.isUndefined(yield* kv.accounts!.change(change, { timeoutMillis }))
+      const empty = { _tag: "Transaction", conditions: [], success: [], failure: [] } as const
+      const by = (caller: string) => Effect.map(kv.transact!([empty], { caller, timeoutMillis }), ([result]) => result)
+      assert.deepInclude(yield* by(""), { reason: "PermissionDenied" })
+      assert.deepInclude(yield* by("ann"), { _tag: "Transaction" })
     }))
 
   it.effect("fails with Stopped when the member cannot read its state", () =>

@@ -169,16 +169,6 @@ describe("without a login", () => {
       assert.strictEqual(yield* resultOf(wrong.get("a/1")), "done")
     }))
 
-  test("a transaction without keys does not show the revision", (client) =>
-    Effect.gen(function*() {
-      yield* secure(client)
-      const layer = Layer.fresh(Client.layerLoopback({ endpoints: [addresses.clientAddress] }))
-      const anonymous = Context.get(yield* Layer.build(layer), Client.Client)
-      assert.strictEqual(yield* resultOf(anonymous.transact({})), "PermissionDenied")
-      const ann = yield* as({ user: "ann", password: "pw" })
-      assert.strictEqual(yield* resultOf(ann.transact({})), "done")
-    }))
-
   test("authorization is not turned on before somebody can turn it off again", (client) =>
     Effect.gen(function*() {
       yield* client.changeAccess({ _tag: "AddUser", user: "ann", password: "pw" })
