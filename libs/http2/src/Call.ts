@@ -35,6 +35,11 @@ export interface Runtime {
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
+const onlyBinary = Status.make(
+  "ResourceExhausted",
+  `the answer has more than ${Limits.joinedBytesMax} bytes: ask for less, or use gRPC with binary messages`
+)
+
 /** Mutable. */
 export class Call<out Peer> implements Listener {
   /** Its `headers` are the metadata of the client, and its `extraHeaders` that of the answer. */
@@ -49,7 +54,9 @@ export class Call<out Peer> implements Listener {
   private fiber: Fiber.Fiber<void> | undefined
   private writable: Latch.Latch | undefined
   private heldBytes = 0
+  private reservedBytes = 0
   private hasBegun = false
+  private isLasting = false
   private readonly begunAt: number
 
   constructor(exchange: Exchange, peer: Peer, route: Route<Peer>, runtime: Runtime) {
@@ -91,11 +98,40 @@ export class Call<out Peer> implements Listener {
 
   /** Sends one message of a stream, and waits while the client does not read. */
   send(message: Uint8Array): Effect.Effect<void> {
-    return Effect.suspend(() => {
-      if (this.write(message)) return Effect.void
-      this.writable = Latch.makeUnsafe()
-      return this.writable.await
+    return Effect.suspend(() => this.pause(this.write(message)))
+  }
+
+  /** The same for a message of `size` bytes, whose next part is made when the client has room for it. */
+  sendInParts(size: number, parts: Stream.Stream<Uint8Array, Status.Status>): Effect.Effect<void, Status.Status> {
+    const { isJson, kind } = this.route.dialect
+    if (isJson || kind === "connect" || kind === "webText") {
+      return size > Limits.joinedBytesMax
+        ? Effect.fail(onlyBinary)
+        : Effect.flatMap(Stream.runCollect(parts), (all) => this.send(Buffer.concat(all)))
+    }
+    let sent: number | undefined
+    const sending = Stream.runForEach(parts, (part) => {
+      const bytes = sent === undefined ? Envelope.begin(size, part) : part
+      sent = (sent ?? 0) + part.length
+      return this.pause(this.writeBytes(bytes))
     })
+    return Effect.flatMap(
+      sending,
+      () => sent === size ? Effect.void : Effect.die(new Error("a message has the wrong size"))
+    )
+  }
+
+  /** Counts memory that the call holds, until it is over or gives it back with a negative number. False if there is no room. */
+  reserve(bytes: number): boolean {
+    if (this.isOver || (bytes > 0 && !this.exchange.account.hasRoom(bytes))) return false
+    this.exchange.account.add(bytes)
+    this.reservedBytes += bytes
+    return true
+  }
+
+  /** The call may wait for a long time. So it ends at once when the server stops, as a stream does. */
+  markLasting(): void {
+    this.isLasting = true
   }
 
   /** Ends the call. Without a `status` it is a success. */
@@ -139,7 +175,7 @@ export class Call<out Peer> implements Listener {
   }
 
   stopping(): void {
-    if (this.route.method.descriptor.methodKind === "unary") return
+    if (this.route.method.descriptor.methodKind === "unary" && !this.isLasting) return
     this.finish(Status.make("Unavailable", "the server stops: call again, or use another one"))
   }
 
@@ -150,6 +186,7 @@ export class Call<out Peer> implements Listener {
   private end(code: Status.Code | "OK"): void {
     this.route.counts?.end(code, this.begunAt)
     this.hold(0)
+    this.reserve(-this.reservedBytes)
     this.isOver = true
     if (this.route.timeoutMillis !== Infinity) this.runtime.deadlines.remove(this)
     this.fiber?.interruptUnsafe()
@@ -168,8 +205,13 @@ export class Call<out Peer> implements Listener {
   /** Returns false if the next message should wait. */
   private write(message: Uint8Array): boolean {
     if (this.isOver) return true
-    const { exchange, route: { dialect, method } } = this
-    const bytes = dialect.wrap(dialect.isJson ? Message.toJson(method.descriptor.output, message) : message)
+    const { dialect, method } = this.route
+    return this.writeBytes(dialect.wrap(dialect.isJson ? Message.toJson(method.descriptor.output, message) : message))
+  }
+
+  private writeBytes(bytes: Uint8Array): boolean {
+    if (this.isOver) return true
+    const { exchange, route: { dialect } } = this
     // A small answer may confirm a change, so it is never refused.
     if (bytes.length > Limits.streamOverheadBytes && !exchange.account.hasRoom(bytes.length)) {
       this.finish(Status.noMemory)
@@ -178,6 +220,10 @@ export class Call<out Peer> implements Listener {
     if (!this.hasBegun) exchange.begin(Dialect.headOf(dialect, exchange, bytes), false)
     this.hasBegun = true
     return exchange.write(bytes)
+  }
+
+  private pause(hasRoom: boolean): Effect.Effect<void> {
+    return hasRoom ? Effect.void : (this.writable = Latch.makeUnsafe()).await
   }
 
   /** Sets the bytes of requests that the call holds. Returns false if the call is over. */

@@ -4,14 +4,20 @@ import * as Status from "./Status.ts"
 
 export const headBytes = 5
 
-export const wrap = (message: Uint8Array, flags = 0): Buffer => {
-  if (message.length === 0 && flags === 0) return ofEmpty
-  const bytes = Buffer.allocUnsafe(headBytes + message.length)
+export const wrap = (message: Uint8Array, flags = 0): Buffer =>
+  message.length === 0 && flags === 0 ? ofEmpty : begin(message.length, message, flags)
+
+/** The head of a message of this length, and its first part. */
+export const begin = (length: number, part: Uint8Array, flags = 0): Buffer => {
+  const bytes = Buffer.allocUnsafe(headBytes + part.length)
   bytes[0] = flags
-  bytes.writeUInt32BE(message.length, 1)
-  bytes.set(message, headBytes)
+  bytes.writeUInt32BE(length, 1)
+  bytes.set(part, headBytes)
   return bytes
 }
+
+/** The length that the head at the beginning of these bytes gives. */
+export const lengthOf = ({ buffer, byteOffset }: Uint8Array): number => new DataView(buffer, byteOffset).getUint32(1)
 
 const ofEmpty = Buffer.alloc(headBytes)
 

@@ -1,8 +1,10 @@
 /** The received messages of a streaming call. The sender gets no more credit while a whole message is not taken. */
 import { Cause, Effect, Latch, Stream } from "effect"
 import type { Pull } from "effect"
+import { isReadonlyArrayNonEmpty, type NonEmptyReadonlyArray } from "effect/Array"
 import { Collector } from "./Collector.ts"
 import * as Envelope from "./Envelope.ts"
+import * as Limits from "./Limits.ts"
 import type { Status } from "./Status.ts"
 
 /** Mutable. */
@@ -31,15 +33,20 @@ export class Inbox {
     this.arrived.openUnsafe()
   }
 
-  private readonly next: Pull.Pull<readonly [Buffer], Status> = Effect.suspend(
-    (): Pull.Pull<readonly [Buffer], Status> => {
-      const size = Envelope.sizeOf(this.bytes.peek())
-      if (typeof size !== "number") return Effect.fail(size)
-      if (size <= this.bytes.size) {
-        const message = this.bytes.take(size).subarray(Envelope.headBytes)
-        this.report()
-        return Effect.succeed([message])
+  private readonly next: Pull.Pull<NonEmptyReadonlyArray<Buffer>, Status> = Effect.suspend(
+    (): Pull.Pull<NonEmptyReadonlyArray<Buffer>, Status> => {
+      const messages: Array<Buffer> = []
+      const kept = this.bytes.size - Limits.receivedBytesTarget
+      let size = Envelope.sizeOf(this.bytes.peek())
+      while (typeof size === "number" && size <= this.bytes.size && this.bytes.size > kept) {
+        messages.push(this.bytes.take(size).subarray(Envelope.headBytes))
+        size = Envelope.sizeOf(this.bytes.peek())
       }
+      if (isReadonlyArrayNonEmpty(messages)) {
+        this.report()
+        return Effect.succeed(messages)
+      }
+      if (typeof size !== "number") return Effect.fail(size)
       if (this.failure !== undefined) return Effect.fail(this.failure)
       if (this.isOver) return this.bytes.size > 0 ? Effect.fail(Envelope.incomplete) : Cause.done()
       this.arrived.closeUnsafe()

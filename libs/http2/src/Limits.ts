@@ -61,6 +61,12 @@ export const streamOverheadBytes = 512
 /** A received message. A call with a larger one fails with `ResourceExhausted`. */
 export const messageBytesMax: number = 4 * 1024 * 1024
 
+/** A message that is sent in parts is joined for JSON, Connect and gRPC-Web as text. A larger one fails with `ResourceExhausted`. */
+export const joinedBytesMax: number = 8 * 1024 * 1024
+
+/** A method gets the messages of a stream that have arrived together, up to about this size. */
+export const receivedBytesTarget: number = 16 * 1024
+
 /** Values and levels of a message in JSON. A call with more fails with `InvalidArgument`. */
 export const jsonValuesMax = 10_000
 export const jsonDepthMax = 64

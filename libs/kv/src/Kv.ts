@@ -99,7 +99,7 @@ const make = Effect.gen(function*() {
       : Effect.andThen(ownSession(options), effect)
   const transact: Transact = (ops, options) =>
     loading(reader, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options)))
-  const { backup, history, leases, space } = reader
+  const { backup, freeSpace, history, leases, space } = reader
   const watches = yield* WatchService.make(raft, reader)
   const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases, reader.access)
   return Kv.of({
@@ -108,6 +108,14 @@ const make = Effect.gen(function*() {
     transact: readOnly === undefined ? transact : aroundLog(transact, readOnly),
     ...history === undefined ? {} : { history },
     ...space === undefined ? {} : { space: Effect.map(space, sizeOf), alarms: AlarmCalls.make(raft, space, setAlarm) },
+    revision: reader.revision,
+    ...freeSpace === undefined ? {} : {
+      freeSpace: ({ rewrites, timeoutMillis }) =>
+        Effect.andThen(
+          raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }),
+          Effect.mapError(freeSpace(rewrites), Reads.stopped)
+        )
+    },
     hash: StoreHash.make(
       raft,
       reader,

@@ -47,6 +47,9 @@ export class KvReader extends Context.Service<KvReader, {
     StateMachine.StateMachineError
   >
 
+  /** Optional: returns when compacted revisions have left the disk. With `rewrites`, it also rewrites all other rows. */
+  readonly freeSpace?: (rewrites: boolean) => Effect.Effect<void, StateMachine.StateMachineError>
+
   /** Optional: the leases, which change as commands are applied. Undefined while there is no state. */
   readonly leases?: () => LeaseTable | undefined
 

@@ -83,6 +83,15 @@ export class Kv extends Context.Service<Kv, {
     options: { readonly timeoutMillis: number }
   ) => Effect.Effect<CompactResult | Invalid | Failed, RaftError>
 
+  /**
+   * Returns when the revisions that were compacted before the call have left the disk of this member. With `rewrites`, it also
+   * rewrites all other rows. The timeout is for reaching the leader.
+   */
+  readonly freeSpace?: (options: Timeout & { readonly rewrites: boolean }) => Effect.Effect<void, RaftError>
+
+  /** The revision of the last change that this member has applied. */
+  readonly revision?: Effect.Effect<number>
+
   /** Changes how long old revisions are kept, for the whole cluster. */
   readonly keepHistory?: (
     history: KeptHistory,

@@ -31,7 +31,8 @@ const make = Effect.fnUntraced(function*(options: Options) {
   const counts = yield* StateMetrics.publish(store)
 
   yield* Effect.forkScoped(store.fillIndex)
-  yield* Effect.forkScoped(HistoryCleaner.run(store))
+  const cleaner = HistoryCleaner.make(store)
+  yield* Effect.forkScoped(cleaner.run)
   yield* Effect.forkScoped(store.watches.run)
   yield* StoreUsage.publish(store)
 
@@ -76,6 +77,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     revision: Effect.sync(() => store.meta.revision),
     history: Effect.sync(() => ({ ...store.meta.history, compactedRevision: store.meta.compactedRevision })),
     space: Effect.sync(() => ({ ...store.meta.space, revision: store.meta.revision })),
+    freeSpace: cleaner.clean,
     countSpace: SpaceCount.measure(store),
     leases: () => store.leases,
     access: () => store.access,

@@ -4,6 +4,8 @@
  * Layout, integers big-endian: "dkvB", format u8, three zero bytes, length u32 and a description in JSON (`About`); then
  * the parts, each with its length u32, and 0 after the last one; then the SHA-256 of all bytes before it. A part is a
  * chunk of a snapshot (`SnapshotChunk` of @dkv/kv).
+ *
+ * A file from the etcd API has the end that etcd's clients check: zeros up to a multiple of 512 bytes, and another SHA-256.
  */
 import { Effect, FileSystem, Option, Schema } from "effect"
 import type { PlatformError, Scope } from "effect"
@@ -37,6 +39,7 @@ export interface Hash {
 const magic = 0x646b7642
 const headBytes = 12
 const hashBytes = 32
+const blockBytes = 512
 
 const uint32 = (value: number): Uint8Array => {
   const writer = new Bytes.Writer(4)
@@ -65,6 +68,9 @@ export const encodePart = (part: Uint8Array): Uint8Array => Bytes.concat([uint32
 /** Comes after the last part, and before the hash. */
 export const end: Uint8Array = uint32(0)
 
+/** The number of zeros after a backup of this size, in a file from the etcd API. */
+export const paddingAfter = (size: number): number => (blockBytes - size % blockBytes) % blockBytes
+
 const damaged = (why: string) => new BackupError({ message: `this backup is damaged or not complete: ${why}` })
 
 /**
@@ -77,6 +83,7 @@ export const read = Effect.fnUntraced(function*<E, R>(
   onPart: (part: Uint8Array) => Effect.Effect<void, E, R>
 ): Effect.fn.Return<About, BackupError | PlatformError.PlatformError | E, FileSystem.FileSystem | Scope.Scope | R> {
   const file = yield* (yield* FileSystem.FileSystem).open(path)
+  let size = 0
   const take = Effect.fnUntraced(function*(count: number) {
     const chunks: Array<Uint8Array> = []
     for (let left = count; left > 0;) {
@@ -85,6 +92,7 @@ export const read = Effect.fnUntraced(function*<E, R>(
       chunks.push(found.value)
       left -= found.value.length
     }
+    size += count
     return chunks.length === 1 ? chunks[0]! : Bytes.concat(chunks)
   })
   const hashed = Effect.fnUntraced(function*(count: number) {
@@ -115,7 +123,10 @@ export const read = Effect.fnUntraced(function*<E, R>(
   const expected = hash.digest()
   const found = yield* take(hashBytes)
   if (!found.every((byte, at) => byte === expected[at])) return yield* damaged("its checksum does not match")
-  if (Option.isSome(yield* file.readAlloc(1))) return yield* damaged("there are bytes after its end")
+  // The second checksum covers no data that the first does not.
+  const extra = Number((yield* file.stat).size) - size
+  const isFromEtcdApi = extra === paddingAfter(size) + hashBytes
+  if (!isFromEtcdApi && Option.isSome(yield* file.readAlloc(1))) return yield* damaged("there are bytes after its end")
   const about = decodeAbout(new TextDecoder().decode(text))
   return Option.isSome(about) ? about.value : yield* damaged("its description cannot be read")
 })

@@ -1,4 +1,4 @@
-/** The interfaces for programs in any language: gRPC, gRPC-Web, Connect and REST. `HttpGateway` carries them. */
+/** The interfaces for programs in any language: gRPC, gRPC-Web, Connect, REST and the etcd API. `HttpGateway` carries them. */
 import { GrpcHealth, GrpcReflection } from "@dkv/http2"
 import { Context, Effect, Layer, Option } from "effect"
 import * as Backend from "./backend/Backend.ts"
@@ -6,9 +6,11 @@ import type * as Parts from "./backend/Parts.ts"
 import * as DkvV0 from "./compat/DkvV0.ts"
 import * as DkvV1 from "./compat/DkvV1.ts"
 import * as KeyRoutes from "./compat/KeyRoutes.ts"
+import * as EtcdApi from "./etcd/EtcdApi.ts"
 import { Endpoints } from "./http/Endpoints.ts"
 import * as Rest from "./rest/Rest.ts"
 
+export { Settings as EtcdSettings } from "./etcd/Settings.ts"
 export { Endpoints } from "./http/Endpoints.ts"
 export { statusOf } from "./http/Failures.ts"
 export { of as callsOf } from "./http/HttpCalls.ts"
@@ -48,6 +50,7 @@ const layerStandard = Layer.effectDiscard(Effect.gen(function*() {
 export const layer: Layer.Layer<never, never, Parts.ForKeys | Parts.ForMembers> = Layer.unwrap(
   Effect.map(
     Extensions,
-    (extensions) => Layer.mergeAll(DkvV1.layer, DkvV0.layer, KeyRoutes.layer, Rest.layer, layerStandard, ...extensions)
+    (extensions) =>
+      Layer.mergeAll(DkvV1.layer, DkvV0.layer, KeyRoutes.layer, Rest.layer, EtcdApi.layer, layerStandard, ...extensions)
   )
 ).pipe(Layer.provide([Endpoints.layer, Backend.layerOfGateway]))

@@ -57,6 +57,9 @@ export const passwordRestMillisMax = 1_000
 export const tokenMillis = 3_600_000
 export const tokenMillisMax: number = 90 * 86_400_000
 
+/** For this time, the logins of a user through the etcd API get the same token from a member. */
+export const tokenSharedMillis = 600_000
+
 /**
  * How long a ticket lasts. None is made while the cluster, or its user, has this many tickets and tokens. A client without
  * one waits for a hash at a member that has not seen the password of its user.
@@ -306,3 +309,33 @@ export const loginCheckMillis = 1000
 
 /** Another port of the member waits so long to learn that authorization is off. Then it refuses the call. */
 export const gateConfirmMillis = 500
+
+/** etcd's API refuses a message that is this much above `--max-request-bytes` before it decodes it, as etcd does. */
+export const etcdMessageOverheadBytes: number = 512 * 1024
+
+/** What etcd adds to a change before it compares its size with `--max-request-bytes`. */
+export const etcdRequestOverheadBytes = 16
+
+/** Conditions and operations of a transaction, with those in it. The decoder stops there: the store takes no more. */
+export const etcdTransactionPartsMax = 4096
+
+/** A response of etcd's API is kept in memory up to the first size, and read twice beyond it. Above the second it is refused. */
+export const etcdKeptBytesMax: number = 32 * 1024 * 1024
+export const etcdResponseBytesMax: number = 2 ** 31 - 1
+
+/** The first size of the buffer for encoding these responses, and the largest one that is kept. */
+export const etcdWriterBytes: number = 64 * 1024
+export const etcdWriterBytesMax: number = 16 * 1024 * 1024
+
+/** The events of a response are sent in parts of this size. One that waits takes this much memory besides its bytes. */
+export const etcdEventPartBytes: number = 256 * 1024
+export const etcdEventOverheadBytes = 100
+
+/** The store reports progress about once a second. A report that comes this much too early counts as due. */
+export const etcdProgressSlackMillis = 200
+
+/** The longest time of a lease. A longer one is refused. */
+export const etcdLeaseSecondsMax = 9_000_000_000
+
+/** The time of the lease that a call for a lock gets if it has none. */
+export const etcdSessionMillis = 60_000

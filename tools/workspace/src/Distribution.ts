@@ -44,7 +44,7 @@ export const wantedManifest = (
     exports: Object.fromEntries([
       ...members.filter(({ id }) => !internal.includes(id)).flatMap((project) =>
         Object.entries(Package.publishedExports(project.manifest.exports ?? {})).filter(([name]) =>
-          name !== "./internal"
+          !name.startsWith("./internal")
         ).map(([name, entry]) => [
           `./${posix.join(project.id, name)}`,
           entry === null ? null : { types: moved(project, entry.types), default: moved(project, entry.default) }

@@ -10,7 +10,7 @@
 import { KeyBounds, Monotonic } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
-import { Effect, Option } from "effect"
+import { Effect, Option, Semaphore } from "effect"
 import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
 import { fromText, getUint64, putUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
@@ -30,24 +30,27 @@ interface Garbage {
   bytes: number
 }
 
-/**
- * Cleans up after each compaction, until it is interrupted. After a failure it tries again at the next compaction, or when
- * the state has been replaced.
- */
-export const run = (store: Store): Effect.Effect<never> =>
-  Effect.suspend(() => {
-    const garbage: Garbage = { bytes: 0 }
-    return Effect.forever(Effect.andThen(
-      store.compacted.wait,
-      Effect.catch(
-        rest(store, garbage),
-        ({ message }) => Effect.logWarning(`old revisions could not be removed from the disk: ${message}`)
-      )
-    ))
-  })
+export interface HistoryCleaner {
+  /**
+   * Cleans up after each compaction, until it is interrupted. After a failure it tries again at the next compaction, or when
+   * the state has been replaced.
+   */
+  readonly run: Effect.Effect<never>
+  /** Returns when all compactions so far are cleaned up. With `rewrites`, it rewrites all rows, which frees the most space. */
+  readonly clean: (rewrites: boolean) => Effect.Effect<void, StateMachine.StateMachineError>
+}
+
+export const make = (store: Store): HistoryCleaner => {
+  const garbage: Garbage = { bytes: 0 }
+  const lock = Semaphore.makeUnsafe(1)
+  const clean: HistoryCleaner["clean"] = (rewrites) => lock.withPermit(rest(store, garbage, rewrites))
+  const warn = ({ message }: StateMachine.StateMachineError) =>
+    Effect.logWarning(`old revisions could not be removed from the disk: ${message}`)
+  return { clean, run: Effect.forever(Effect.andThen(store.compacted.wait, Effect.catch(clean(false), warn))) }
+}
 
 /** Takes steps until everything up to the compacted revision is done, and gives disk space back. */
-const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage) {
+const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrites: boolean) {
   const now = yield* Monotonic.reader
   const first = yield* cleanedRevision(store)
   while (true) {
@@ -60,9 +63,9 @@ const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage) {
   }
   const end = yield* cleanedRevision(store)
   const { reclaim, sizeBytes } = store.storage
-  if (end <= first || reclaim === undefined) return
+  if ((end <= first && !rewrites) || reclaim === undefined) return
   // Most of the newly examined rows are gone. The older ones are rewritten only if that frees much.
-  const isWorthAll = garbage.bytes > Limits.garbageShare * (yield* fromStorage(sizeBytes))
+  const isWorthAll = rewrites || garbage.bytes > Limits.garbageShare * (yield* fromStorage(sizeBytes))
   if (isWorthAll) garbage.bytes = 0
   const ranges = isWorthAll
     ? [...prefixes, Layout.prefix.current].map((prefix) => [Uint8Array.of(prefix), Layout.endOf(prefix)] as const)

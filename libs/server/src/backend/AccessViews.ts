@@ -1,9 +1,29 @@
 /** Users and roles as clients get them, in the order of their names. */
-import type { Access } from "@dkv/kv"
+import { Access } from "@dkv/kv"
 import { Admin, Limits as WireLimits } from "@dkv/protocol"
 import { Stream } from "effect"
 
 export const whole = (access: Access.Access): Admin.AccessView => partsOf(access, Infinity).next().value!
+
+export interface Visible {
+  readonly view: Admin.AccessView
+  /** The caller may see everything. */
+  readonly isWhole: boolean
+  /** It grows with each change of users and roles. */
+  readonly revision: number
+}
+
+export const visible = (access: Access.Access, caller: Access.Caller): Visible => {
+  const { isEnabled, revision, roles, users } = access
+  if (!isEnabled || caller === undefined || Access.rightsOf(access, caller).isRoot) {
+    return { view: whole(access), isWhole: true, revision }
+  }
+  const own = {
+    users: new Map([...users].filter(([name]) => name === caller)),
+    roles: new Map([...roles].filter(([name]) => users.get(caller)?.roles.includes(name)))
+  }
+  return { view: whole({ ...access, ...own }), isWhole: false, revision }
+}
 
 /** Each part is made when the client has received the one before. */
 export const parts = (access: Access.Access): Stream.Stream<Admin.AccessView> =>

@@ -23,6 +23,7 @@ export const members = (call: Call, calls: Unguarded<Members>): Unguarded<Member
     Effect.flatMap(nameOf(call, member), (name) => record(call, action, { member: name, ...fields }, change))
   return {
     list: calls.list,
+    endpoints: calls.endpoints,
     join: (joining) => {
       const { learnerOnly, name, peerAddress } = joining
       return record(call, "add member", { member: name, peerAddress, learnerOnly }, calls.join(joining))
@@ -51,7 +52,7 @@ const ofAlarm = ({ kind, member }: Kv.Alarm): Fields => ({ kind, member })
 
 export const users = (call: Call, calls: Unguarded<Users>): Unguarded<Users> => ({
   ...calls,
-  change: (change) => record(call, actions[change._tag], fieldsOf(change), calls.change(change))
+  change: (change, options) => record(call, actions[change._tag], fieldsOf(change), calls.change(change, options))
 })
 
 const actions: Readonly<Record<Admin.AccessChange["_tag"], string>> = {

@@ -5,7 +5,7 @@
  */
 import { Metrics, Traces } from "@dkv/telemetry"
 import { Context, Effect, Layer, Option } from "effect"
-import type { Scope } from "effect"
+import type { Scope, Stream } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import type { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
@@ -26,6 +26,7 @@ import * as Monitor from "./Monitor.ts"
 import * as Parts from "./Parts.ts"
 import * as Rights from "./Rights.ts"
 import * as Sessions from "./Sessions.ts"
+import * as Standing from "./Standing.ts"
 import * as Users from "./Users.ts"
 import * as Watches from "./Watches.ts"
 
@@ -59,6 +60,9 @@ export class Backend extends Context.Service<Backend, {
   readonly as: (caller: Caller, options?: CallOptions) => Calls
   readonly info: Parts.Parts["info"]
   readonly health: Health.Health
+  readonly standing: Stream.Stream<Standing.Standing>
+  /** The revision that this member has applied, or 0 without data. Give it only to a caller who has passed a check of rights. */
+  readonly revision: Effect.Effect<number>
   readonly budget: MemoryBudget
 }>()("@dkv/server/Backend") {}
 
@@ -123,7 +127,8 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     ...parts,
     monitor,
     groups: yield* KeyGroups.make(parts.store, budget, monitor),
-    sendBackup: BackupStream.sender()
+    sendBackup: BackupStream.sender(),
+    sharedTokens: new Map()
   }
   return Backend.of({
     as: (caller, options) => {
@@ -135,6 +140,8 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     },
     info: parts.info,
     health: Health.make(parts),
+    standing: Standing.changes(parts),
+    revision: parts.store.revision,
     budget
   })
 })

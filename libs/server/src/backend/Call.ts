@@ -17,6 +17,8 @@ export interface Shared extends Parts {
   readonly groups: KeyGroups
   readonly monitor: Monitor
   readonly sendBackup: SendBackup
+  /** By user: the token that `shareToken` gives out, and until when it does. */
+  readonly sharedTokens: Map<string, { readonly token: Uint8Array; readonly until: number }>
 }
 
 export interface Call extends Origin {

@@ -5,7 +5,7 @@
  */
 import { Bytes, KeyBounds, LockKeys } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { Effect, Option } from "effect"
+import { Effect, Option, Stream } from "effect"
 import { type BackendError, errorOf, isTemporary, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import type { Call } from "./Call.ts"
@@ -21,8 +21,14 @@ export interface Rival {
 
 export interface Waiting {
   readonly waitMillis: number
-  /** Called when the lock is taken, and the call begins to wait. */
-  readonly onWait?: () => void
+  /** Called with the key of the caller when the lock is taken, and the call begins to wait. */
+  readonly onWait?: (own: Operation.KeyValue) => void
+}
+
+export interface Held {
+  readonly holder: Operation.KeyValue
+  /** A revision at which it has held the lock with this value. */
+  readonly revision: number
 }
 
 type Place = Effect.Effect<Operation.KeyValue, BackendError>
@@ -35,6 +41,8 @@ export interface Locks {
   readonly tryTake: (rival: Rival) => Place
   /** Fails with `NotFound` if the lock is free. */
   readonly holder: (name: Uint8Array) => Place
+  /** The present holder, each later one, and each new value. A holder that lasts for a moment may be left out. */
+  readonly holders: (name: Uint8Array) => Stream.Stream<Held, BackendError>
   /** Releases the lock, or leaves its queue. */
   readonly release: (name: Uint8Array, lease: Operation.LeaseId) => Effect.Effect<Operation.DeleteResult, BackendError>
 }
@@ -52,10 +60,12 @@ export const make = (call: Call): Locks => {
     }),
     tryTake: (rival) => Effect.andThen(hasData, tryTake(keys, rival)),
     holder: Effect.fnUntraced(function*(name) {
-      const { place, revision } = yield* find(keys, name, "first")
-      const holder = place && (yield* keys.run({ ...single(place.key), details: { revision } })).kvs[0]
-      return holder ?? (yield* free)
+      return (yield* findHolder(keys, name)).holder ?? (yield* free)
     }),
+    holders: (name) =>
+      Stream.forever(Stream.unwrap(nextHolder(keys, Watches.make(call), name))).pipe(
+        Stream.changesWith((one, other) => one.holder.modRevision === other.holder.modRevision)
+      ),
     release: (name, lease) => keys.run({ _tag: "Delete", key: keyOf(name, lease), end })
   }
 }
@@ -93,6 +103,25 @@ const find = (keys: Keys, name: Uint8Array, wanted: LockKeys.Wanted): Effect.Eff
     ({ limit, reverse, ...details }) => keys.run({ ...range, limit, reverse, details })
   )
 }
+
+const findHolder = Effect.fnUntraced(function*(keys: Keys, name: Uint8Array) {
+  const { place, revision } = yield* find(keys, name, "first")
+  return { holder: place && (yield* keys.run({ ...single(place.key), details: { revision } })).kvs[0], revision }
+})
+
+/** The present holder with each of its values. The stream ends when the holder goes, or when a free lock may have got one. */
+const nextHolder = Effect.fnUntraced(function*(keys: Keys, watches: Watches.Watches, name: Uint8Array) {
+  const { holder, revision } = yield* findHolder(keys, name)
+  const range = holder === undefined ? KeyBounds.ofPrefix(prefixOf(name)) : { key: holder.key, end }
+  const next = yield* watches.one({ ...range, from: revision + 1, previous: false, puts: true, deletes: true })
+  const values = Stream.fromIterableEffectRepeat(next).pipe(
+    Stream.takeWhile(({ _tag }) => _tag === "Begun" || _tag === "Progress" || _tag === "Changes"),
+    Stream.flatMap((delivery) => Stream.fromIterable(delivery._tag === "Changes" ? delivery.changes : [])),
+    Stream.takeWhile(({ kv }) => holder !== undefined && kv.version > 0),
+    Stream.map(({ kv }): Held => ({ holder: kv, revision: kv.modRevision }))
+  )
+  return Stream.concat(Stream.fromIterable(holder === undefined ? [] : [{ holder, revision }]), values)
+})
 
 /** Returns the key, or undefined if a condition is not met. A put keeps the create revision of a key that exists. */
 const enter = (
@@ -142,7 +171,7 @@ const untilFirst = Effect.fnUntraced(function*(
   )
   let before = yield* look
   if (before.place === undefined) return
-  onWait?.()
+  onWait?.(own)
   const inTime = yield* Effect.gen(function*() {
     for (; before.place !== undefined; before = yield* look) {
       const { place, revision } = before

@@ -19,6 +19,8 @@ export interface Maintenance {
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
   readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
+  /** Returns when compacted revisions have left the disk of this member. With `rewrites`, it also rewrites all other rows. */
+  readonly freeSpace: (rewrites: boolean) => Effect.Effect<void, BackendError>
   /** The raised alarms, and an automatic one while the store is at its limit. */
   readonly alarms: () => Effect.Effect<ReadonlyArray<Kv.ListedAlarm>, BackendError>
   /** Stops puts until the alarm is disarmed. Returns false if it was raised already. */
@@ -58,6 +60,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
         ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
         : yield* Effect.fail(result)
     }),
+    freeSpace: (rewrites) => Effect.suspend(() => store.freeSpace({ rewrites, timeoutMillis })),
     alarms: () => Effect.suspend(() => store.alarms.list({ timeoutMillis })),
     raiseAlarm: (alarm) => changed(() => store.alarms.raise(alarm, { timeoutMillis })),
     disarm: (alarm) => changed(() => store.alarms.disarm(alarm, { timeoutMillis })),

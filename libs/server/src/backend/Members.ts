@@ -24,6 +24,8 @@ type List = Effect.Effect<Admin.MemberListView, BackendError>
 export interface Members {
   /** As the leader confirms them, or with `isStale` as this member has them. */
   readonly list: (isStale: boolean) => List
+  /** The members as this one has them, without their peer addresses. It needs no login: a client has to know where to log in. */
+  readonly endpoints: () => List
   /** Adds a learner, which becomes a voter by itself unless `learnerOnly` is set. */
   readonly join: (joining: Joining) => Effect.Effect<Admin.MemberView, BackendError>
   readonly leave: (member: string, force: boolean) => List
@@ -37,6 +39,11 @@ export const make = (call: Call): Unguarded<Members> => ({
   list: Effect.fnUntraced(function*(isStale) {
     if (!isStale) yield* confirm(call)
     return listOf(yield* (yield* call.shared.node).status)
+  }),
+  endpoints: Effect.fnUntraced(function*() {
+    const list = listOf(yield* (yield* call.shared.node).status)
+    const members = list.members.map((member) => new Admin.MemberView({ ...member, peerAddress: "" }))
+    return new Admin.MemberListView({ ...list, members })
   }),
   join: (joining) => join(call, joining),
   leave: Effect.fnUntraced(function*(member, force) {

@@ -6,7 +6,7 @@ import type { Scope, Tracer } from "effect"
 import type { BackendError } from "../BackendError.ts"
 
 /** `program` is for calls that come from no gateway. */
-export type Protocol = "native" | "grpc" | "rest" | "program"
+export type Protocol = "native" | "grpc" | "rest" | "etcd" | "program"
 
 /** What the calls of a group are. */
 export type GroupKind = "write" | "transaction" | "read"
@@ -67,7 +67,7 @@ export class Monitor {
       publish.histogram("dkv_call_duration_seconds", "The time of calls on keys.", durations, { kind })
     }
     // `rate` misses the first calls of a series that does not begin at 0.
-    for (const protocol of ["native", "grpc", "rest"] as const) this.ofKeys(protocol)
+    for (const protocol of ["native", "grpc", "rest", "etcd"] as const) this.ofKeys(protocol)
   }
 
   ofKeys(protocol: Protocol): KeyCounters {

@@ -65,6 +65,8 @@ const storeOf = (kv: Partial<Kv.Kv["Service"]>): Store => {
     transact: (transactions, options) =>
       kv.transact?.(transactions, options) ?? Effect.succeed(transactions.map(() => noTransactions)),
     compact: kv.compact ?? (() => lacks("old revisions")),
+    freeSpace: kv.freeSpace ?? (() => lacks("data")),
+    revision: kv.revision ?? Effect.succeed(0),
     history: history ?? Effect.undefined,
     // A witness could pass these changes on, but not return the settings.
     keepHistory: (history && kv.keepHistory) ?? (() => lacks("history")),

@@ -28,6 +28,7 @@ type Table<Calls> = {
 
 export const members: Table<Members> = {
   list: "login",
+  endpoints: "own",
   join: "root",
   leave: "root",
   promote: "root",
@@ -39,6 +40,7 @@ export const maintenance: Table<Maintenance> = {
   status: "login",
   settings: (changes) => Object.keys(changes).length > 0 ? "root" : "login",
   compact: "root",
+  freeSpace: "root",
   alarms: "login",
   raiseAlarm: "root",
   disarm: "root",
@@ -53,7 +55,9 @@ export const sessions: Table<Sessions> = { open: "login" }
 export const users: Table<Users> = {
   list: "root",
   listInParts: "root",
+  visible: "login",
   change: "root",
+  shareToken: "own",
   logIn: "own",
   makeTicket: "own",
   logOut: "own"

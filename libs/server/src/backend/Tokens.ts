@@ -1,6 +1,6 @@
 /** Makes and ends the tokens and tickets that stand for a password. */
 import { Access } from "@dkv/kv"
-import { Admin, Limits as WireLimits } from "@dkv/protocol"
+import { Admin, Limits as WireLimits, Monotonic } from "@dkv/protocol"
 import { Effect } from "effect"
 import { randomBytes } from "node:crypto"
 import { wrongSoFar } from "../auth/Authenticator.ts"
@@ -33,6 +33,28 @@ export const logIn = Effect.fnUntraced(function*(
   const ttlMillis = wantedMillis > 0 ? wantedMillis : Limits.tokenMillis
   yield* apply(call, { _tag: "Login", user: name, digest: digestOf(token), hash: found.hash, ttlMillis })
   return new Admin.TokenView({ user: name, token, ttlMillis })
+})
+
+export const share = Effect.fnUntraced(function*(
+  call: Call,
+  user: string,
+  password: string
+): Effect.fn.Return<Uint8Array, Failure> {
+  const { sharedTokens, store: { accounts } } = call.shared
+  if (accounts.present()?.isEnabled !== true && !(yield* present(call)).isEnabled) {
+    return yield* refuse("Unsupported", "authorization is off, so no login is needed")
+  }
+  const { hash } = yield* checkPassword(call, user, password)
+  const now = yield* Monotonic.now
+  for (const [name, { until }] of sharedTokens) if (until < now) sharedTokens.delete(name)
+  const known = sharedTokens.get(user)?.token
+  // A new password ends all tokens. So one that has not ended belongs to this password, if that is still the user's.
+  const { tokens, users } = accounts.present()!
+  if (known !== undefined && tokens.has(digestOf(known)) && users.get(user)?.hash === hash) return known
+  const token = newSecret(yield* loginsOf(call))
+  yield* apply(call, { _tag: "Login", user, digest: digestOf(token), hash, ttlMillis: Limits.tokenMillis })
+  sharedTokens.set(user, { token, until: now + Limits.tokenSharedMillis })
+  return token
 })
 
 export const makeTicket = Effect.fnUntraced(function*(

@@ -12,9 +12,15 @@ import { lacks } from "./Parts.ts"
 import { logInAgain } from "./Rights.ts"
 import { apply, present, refusalOf } from "./UserState.ts"
 
+export interface Options {
+  /** As in etcd, any caller can turn authorization on if the user root has a password. */
+  readonly mayLogInLater?: boolean
+}
+
 export const run = Effect.fnUntraced(function*(
   call: Call,
-  wanted: Admin.AccessChange
+  wanted: Admin.AccessChange,
+  options: Options = {}
 ): Effect.fn.Return<void, Failure> {
   const proof = call.caller.proof()
   const user = proof === wrongSoFar ? "" : proof.caller()
@@ -23,7 +29,7 @@ export const run = Effect.fnUntraced(function*(
   if (objection !== undefined) return yield* refuse("Invalid", objection)
   if ("user" in wanted) yield* checkName(wanted.user)
   if ("role" in wanted) yield* checkName(wanted.role)
-  if (wanted._tag === "Enable") yield* prepareEnabling(call, user)
+  if (wanted._tag === "Enable") yield* prepareEnabling(call, user, options)
   yield* apply(call, yield* commandOf(call, wanted))
 })
 
@@ -46,23 +52,29 @@ const commandOf = Effect.fnUntraced(function*(
   }
 })
 
-const prepareEnabling = Effect.fnUntraced(function*(call: Call, user: Access.Caller): Effect.fn.Return<void, Failure> {
-  const access = yield* present(call)
-  if (!Access.rightsOf(access, Access.rootUser).isRoot) return yield* refusalOf("RootMissing")
-  if (user === Access.unchecked) return yield* logInAgain
-  if (user !== undefined && !Access.rightsOf(access, user).isRoot) {
-    const why = user === ""
-      ? "you have not logged in, or your password is wrong"
-      : `${user} does not have the role root`
-    return yield* refuse(
-      "Invalid",
-      `${why}, so you could change nothing any more: do this as root (--certs-dir certs/root, or --user root)`
+const prepareEnabling = Effect.fnUntraced(
+  function*(call: Call, user: Access.Caller, { mayLogInLater = false }: Options): Effect.fn.Return<void, Failure> {
+    const access = yield* present(call)
+    if (!Access.rightsOf(access, Access.rootUser).isRoot) return yield* refusalOf("RootMissing")
+    const canLogIn = mayLogInLater && access.users.get(Access.rootUser)!.hash !== ""
+    if (!canLogIn && user === Access.unchecked) return yield* logInAgain
+    if (!canLogIn && user !== undefined && !Access.rightsOf(access, user).isRoot) {
+      const why = user === ""
+        ? "you have not logged in, or your password is wrong"
+        : `${user} does not have the role root`
+      return yield* refuse(
+        "Invalid",
+        `${why}, so you could change nothing any more: do this as root (--certs-dir certs/root, or --user root)`
+      )
+    }
+    const { shared, timeoutMillis } = call
+    // A witness has to have it before the first call is refused elsewhere.
+    yield* (yield* shared.node).changeMembership(
+      { _tag: "Configure", settings: { usersOnly: true } },
+      { timeoutMillis }
     )
   }
-  const { shared, timeoutMillis } = call
-  // A witness has to have it before the first call is refused elsewhere.
-  yield* (yield* shared.node).changeMembership({ _tag: "Configure", settings: { usersOnly: true } }, { timeoutMillis })
-})
+)
 
 const hashOf = Effect.fnUntraced(function*({ shared }: Call, user: string, password: string) {
   const logins = shared.logins()

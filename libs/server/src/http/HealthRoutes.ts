@@ -5,6 +5,7 @@
  */
 import { Effect, Layer, Option } from "effect"
 import * as Backend from "../backend/Backend.ts"
+import * as EtcdVersion from "./EtcdVersion.ts"
 import { HttpRoutes, json, notFound, onlyGet, text, whole } from "./HttpRoutes.ts"
 import type { Answer, Request } from "./HttpRoutes.ts"
 import type { MemberInfo } from "../backend/MemberInfo.ts"
@@ -32,10 +33,13 @@ export const layer: Layer.Layer<never, never, HttpRoutes | Backend.Backend> = La
   })
 )
 
-const versionOf = ({ name, version }: MemberInfo["Service"]) => {
-  const compatible = version.replace(/^(\d+\.\d+).*$/, "$1.0")
-  return { etcdserver: version, etcdcluster: compatible, storage: compatible, dkv: version, name }
-}
+const versionOf = ({ name, version }: MemberInfo["Service"]) => ({
+  etcdserver: EtcdVersion.server,
+  etcdcluster: EtcdVersion.cluster,
+  storage: EtcdVersion.cluster,
+  dkv: version,
+  name
+})
 
 const health = (url: URL, serving: Check, following: Check): Effect.Effect<Answer> => {
   const asked = url.searchParams.get("serializable") === "true" ? [serving] : [serving, following]

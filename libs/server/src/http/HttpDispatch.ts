@@ -26,7 +26,7 @@ const probeMethods: ReadonlyArray<string> = ["/grpc.health.v1.Health/Check", "/g
 
 export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | Scope.Scope> = Effect.gen(function*() {
   const routes = yield* HttpRoutes
-  const { grpc, rest } = yield* Endpoints
+  const { grpc, proxies, rest } = yield* Endpoints
   const guard = Origins.guard(yield* Origins.Allowed)
   const fork = yield* FiberSet.makeRuntime()
 
@@ -37,7 +37,7 @@ export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | S
     if (grpc.takes(headers)) return true
     const { segment } = Target.of(headers)
     // The routes of a program come first.
-    return rest.has(segment) && routes.find(segment) === undefined
+    return (rest.has(segment) || proxies.has(segment)) && routes.find(segment) === undefined
   }
 
   const answer: HttpDispatch["answer"] = (incoming, { connection }) =>
@@ -63,12 +63,12 @@ export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | S
     if (!isApi(headers, peer)) return new RestCall(exchange, peer, (call) => answer(incomingOf(call), peer), fork)
     const guarded = guard(exchange, peer.isSecure)
     if (guarded !== undefined) return guarded
-    if (!grpc.takes(headers)) {
-      return new RestCall(exchange, peer, Preconditions.checkingReads(rest.get(Target.of(headers).segment)!), fork)
-    }
+    const segment = grpc.takes(headers) ? undefined : Target.of(headers).segment
+    const handler = segment === undefined ? undefined : rest.get(segment)
+    if (handler !== undefined) return new RestCall(exchange, peer, Preconditions.checkingReads(handler), fork)
     return Preconditions.areGiven(headers)
       ? GrpcServer.refuse(exchange, Preconditions.unsupported)
-      : grpc.handle(exchange, peer)
+      : (segment === undefined ? grpc.handle : proxies.get(segment)!)(exchange, peer)
   }
 
   return { answer, fork, handle, isApi }

@@ -1,6 +1,6 @@
 /**
  * Who makes the requests of one HTTP connection: the user in the header `authorization` (RFC 7617, RFC 6750), or else
- * the user of the certificate. A proxy may send the requests of many users over one connection.
+ * the user of the certificate. etcd's clients send a bare token, there or in `token`. A proxy may send the requests of many users over one connection.
  */
 import type { Exchange, Status } from "@dkv/http2"
 import { Limits as WireLimits } from "@dkv/protocol"
@@ -33,7 +33,7 @@ export class HttpPeer {
 
   /** Undefined if it takes `identify` to find out. */
   known(headers: Exchange.Headers): Caller.Caller | undefined {
-    const header = headers.get("authorization")
+    const header = loginTextOf(headers)
     const logins = this.logins()
     if (header === undefined || logins === undefined) return Caller.on(this.connection)
     const proof = this.requests.known(logins, header)
@@ -43,7 +43,7 @@ export class HttpPeer {
   identify(headers: Exchange.Headers): Effect.Effect<Caller.Caller, Status.Status> {
     const known = this.known(headers)
     if (known !== undefined) return Effect.succeed(known)
-    const header = headers.get("authorization")!
+    const header = loginTextOf(headers)!
     const own = Caller.on(this.connection)
     return Effect.mapBoth(this.requests.identify(this.logins()!, header, loginOf(header) ?? noLogin), {
       onSuccess: (proof) => {
@@ -55,12 +55,30 @@ export class HttpPeer {
       onFailure: statusOf
     })
   }
+
+  get withoutLogin(): Caller.Caller {
+    return Caller.of(Caller.proofOf(""), this.connection.remote)
+  }
+
+  /** The same user for a stream that may last longer than its token. A new password ends it. */
+  lasting(caller: Caller.Caller): Caller.Caller {
+    const proof = caller.proof()
+    if (!proof.isToken) return caller
+    const user = proof.caller() ?? ""
+    const hashOf = () => this.logins()?.accounts.present()?.users.get(user)?.hash ?? ""
+    const hash = hashOf()
+    // Without a password, nothing would show that the user was deleted and added again.
+    return hash === "" ? caller : Caller.of({ ...proof, caller: () => hashOf() === hash ? user : "" }, caller.remote)
+  }
 }
+
+export const loginTextOf = (headers: Exchange.Headers): string | undefined =>
+  headers.get("token") ?? headers.get("authorization")
 
 /** Undefined if the header is no login. */
 export const loginOf = (header: string): Login.Login | undefined => {
   if (header.length > 2 * WireLimits.loginBytesMax) return undefined
-  const token = /^bearer +([0-9a-f]{64})$/i.exec(header)?.[1]
+  const token = /^(?:bearer +)?([0-9a-f]{64})$/i.exec(header)?.[1]
   if (token !== undefined) return { _tag: "Token", token: Buffer.from(token, "hex") }
   const bytes = Buffer.from(/^basic +(\S+)$/i.exec(header)?.[1] ?? "", "base64")
   // Some clients send ISO-8859-1 (RFC 7617 §B.2).

@@ -1,0 +1,12 @@
+/** The services of the etcd v3 API, generated from `proto/etcd/`. It is no entry point of the package `dkv`. */
+export * from "./gen/etcd/auth_pb.ts"
+export * from "./gen/etcd/cluster_pb.ts"
+export * from "./gen/etcd/election_pb.ts"
+export * from "./gen/etcd/header_pb.ts"
+export * from "./gen/etcd/keys_pb.ts"
+export * from "./gen/etcd/kv_pb.ts"
+export * from "./gen/etcd/lease_pb.ts"
+export * from "./gen/etcd/lock_pb.ts"
+export * from "./gen/etcd/maintenance_pb.ts"
+export * from "./gen/etcd/permissions_pb.ts"
+export * from "./gen/etcd/watch_pb.ts"
