@@ -12,6 +12,7 @@ import * as ClusterRow from "./rows/ClusterRow.ts"
 import * as ClusterSummary from "./rows/ClusterSummary.ts"
 import * as CoreRow from "./rows/CoreRow.ts"
 import * as DiskRow from "./rows/DiskRow.ts"
+import * as EtcdApiRow from "./rows/EtcdApiRow.ts"
 import * as FailoverRow from "./rows/FailoverRow.ts"
 import * as GeneratorRow from "./rows/GeneratorRow.ts"
 import * as GossipRow from "./rows/GossipRow.ts"
@@ -19,6 +20,7 @@ import * as GrowthRow from "./rows/GrowthRow.ts"
 import * as GrpcRow from "./rows/GrpcRow.ts"
 import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
 import * as KeysRow from "./rows/KeysRow.ts"
+import * as KubernetesRow from "./rows/KubernetesRow.ts"
 import * as LeasedPutsRow from "./rows/LeasedPutsRow.ts"
 import * as LeasesRow from "./rows/LeasesRow.ts"
 import * as LockQueueRow from "./rows/LockQueueRow.ts"
@@ -63,6 +65,10 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return LocksRow.run(options)
     case "lock-queue":
       return LockQueueRow.run(options)
+    case "etcd-api":
+      return EtcdApiRow.run(options)
+    case "kubernetes":
+      return KubernetesRow.run(options)
     case "leased-puts":
       return LeasedPutsRow.run(options)
     case "security":

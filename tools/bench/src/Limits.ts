@@ -169,3 +169,11 @@ export const soakPausesMin = 12
 /** The samples of a member in a long run, and the shortest time between two. */
 export const soakSamplesMax = 360
 export const soakScrapeMillisMin = 1000
+
+/** The size of an object of Kubernetes, in the rows etcd-api and kubernetes. */
+export const objectBytes = 2000
+
+/** The objects of one round of the kubernetes row, the callers that write them, and the time that the API server has to start. */
+export const kubernetesObjects = 5000
+export const kubernetesCallers = 50
+export const apiServerStartMillis = 120_000

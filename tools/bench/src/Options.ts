@@ -46,6 +46,8 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `locks`: locks without rivals, and the time until the next in line has one when its holder and the leader die.
  * - `lock-queue`: what a turn of a lock costs with many waiters, and after many turns.
  * - `leased-puts`: what a put with a large lease costs for a user who is not root.
+ * - `etcd-api`: puts, ranges and transactions through the etcd API of dkv, beside etcd.
+ * - `kubernetes`: a real `kube-apiserver` on dkv and on etcd.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
@@ -68,6 +70,8 @@ export const rowNames = [
   "locks",
   "lock-queue",
   "leased-puts",
+  "etcd-api",
+  "kubernetes",
   "security",
   "grpc",
   "idle-watches",

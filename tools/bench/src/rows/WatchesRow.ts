@@ -86,9 +86,10 @@ const dkv = Effect.fnUntraced(function*(options: Options) {
   return yield* measure(options, { record, put: writing.put })
 }, Effect.scoped)
 
-const etcd = Effect.fnUntraced(function*(options: Options) {
+const throughEtcdApi = Effect.fnUntraced(function*(options: Options, system: "dkv" | "etcd") {
   yield* EtcdCluster.version
-  const { endpoints } = yield* EtcdCluster.start(yield* Cluster.temporaryDirectory(options.dataDirectory, "watches"))
+  const directory = yield* Cluster.temporaryDirectory(options.dataDirectory, "watches")
+  const { endpoints } = system === "dkv" ? yield* DkvCluster.start(directory) : yield* EtcdCluster.start(directory)
   const record = { current: new Histogram() }
   const { field } = EtcdCalls
   const range = Buffer.concat([field(1, Buffer.from(prefix)), field(2, Buffer.from("watched0"))])
@@ -174,8 +175,13 @@ export const run = Effect.fnUntraced(
     const progress = yield* Progress
     const ours: Array<number> = []
     const theirs: Array<number> = []
+    const compatible: Array<number> = []
     for (let round = 0; round < options.rounds; round++) {
-      const measures = [["dkv", dkv(options), ours], ["etcd", etcd(options), theirs]] as const
+      const measures = [
+        ["dkv", dkv(options), ours],
+        ["etcd", throughEtcdApi(options, "etcd"), theirs],
+        ["dkv's etcd API", throughEtcdApi(options, "dkv"), compatible]
+      ] as const
       for (const [name, measure, results] of round % 2 === 0 ? measures : measures.toReversed()) {
         const histogram = yield* measure
         const delay = histogram.percentile(0.99)
@@ -196,6 +202,8 @@ export const run = Effect.fnUntraced(
         { name: `${rate}: from a put to its watchers, p99`, unit: "ms", figure: Statistics.spread(ours) },
         { name: "the same with etcd", unit: "ms", figure: Statistics.spread(theirs) },
         { name: "the first over the second", unit: "times", figure: Statistics.ratios(ours, theirs) },
+        { name: "the same through dkv's etcd API", unit: "ms", figure: Statistics.spread(compatible) },
+        { name: "that over etcd", unit: "times", figure: Statistics.ratios(compatible, theirs) },
         {
           name: `puts/s with ${otherWatchers} watchers of other keys, over none`,
           unit: "times",
