@@ -49,6 +49,7 @@ export const tasks = {
       testPackage
     ]
   },
+  "test:etcd-users": { native: true, commands: [["node", "tools/etcd-users/src/main.ts"]] },
   unit: testsOf("--projects=tag:kind:libs", "--exclude=testkit"),
   integration: testsOf("--projects=testkit,tag:kind:apps,tag:kind:tools"),
   "coverage:seeds": { native: true, commands: [["node", "tools/workspace/src/coverage.ts"]] },
