@@ -33,7 +33,12 @@ const plain = (message: Fields): Fields => {
   if (typeof message !== "object" || message === null) return message
   const { $typeName: _, clusterId, memberId, raftTerm, ...fields } = message
   const named = clusterId === undefined ? {} : { named: [clusterId, memberId, raftTerm].map((id) => id !== 0n) }
-  return { ...named, ...Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, plain(value)])) }
+  return {
+    ...named,
+    ...Object.fromEntries(
+      Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => [name, plain(value)])
+    )
+  }
 }
 
 const ranks = ["key", "version", "createRevision", "modRevision", "value"]
@@ -126,7 +131,7 @@ it.live.skipIf(!Servers.hasEtcd)("dkv answers as etcd does", () =>
       const [ours, theirs] = yield* atBoth((client) => ask(client, request))
       const isPossible = ({ message }: Fields) => faultsOf(request, revision).some((fault) => message?.includes(fault))
       if (!isDeepStrictEqual(ours, theirs) && !(isPossible(ours) && isPossible(theirs))) {
-        const shown = inspect(plain(request.fields), { depth: null })
+        const shown = inspect(plain(request.fields), { depth: null, breakLength: Infinity, compact: true })
         assert.deepStrictEqual(ours, theirs, `seed ${seed}, operation ${count}: ${request.method.name} ${shown}`)
       }
       if (ours.header === undefined) errors.add(ours.message)

@@ -81,7 +81,11 @@ export const draw = (prng: Prng.Prng, revision: number): Request => {
     const step = (): Fields => {
       const roll = prng.next()
       if (level < 2 && roll < 0.15) return { case: "requestTxn", value: transaction(level + 1, onlyReads) }
-      if (onlyReads || roll < 0.5) return { case: "requestRange", value: range() }
+      if (onlyReads || roll < 0.5) {
+        // In a transaction, etcd takes a negative revision for a compacted one.
+        const value = range()
+        return { case: "requestRange", value: value.revision < 0n ? { ...value, revision: 0n } : value }
+      }
       return roll < 0.85 ? { case: "requestPut", value: put() } : { case: "requestDeleteRange", value: remove() }
     }
     const steps = () => Array.from({ length: prng.below(4) }, () => ({ request: step() }))
