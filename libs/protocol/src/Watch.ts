@@ -38,9 +38,8 @@ export interface Change {
  * - `Refused`: the watch did not begin. Correct it.
  * - `Denied`: the caller may not read these keys, or not any more.
  * - `Progress`: all changes up to this revision were delivered, except for the watches in `except`. These still catch
- *   up, or are at a later revision. It comes each second while the member follows the leader.
- * - `RequestedProgress`: the same, as the answer to the requests for progress. No watch still catches up, so `except` has only
- *   those at a later revision.
+ *   up, are at a later revision, or are about to be denied. It comes each second while the member follows the leader.
+ * - `RequestedProgress`: the same, as the answer to the requests for progress. No watch still catches up.
  */
 export type Delivery =
   | { readonly _tag: "Cluster"; readonly name: string }

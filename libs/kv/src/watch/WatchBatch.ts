@@ -20,10 +20,8 @@ export class Revision {
   readonly revision: number
   given: Array<Given> = []
   bytes = 0
-  /** The number of these changes that the client has got. */
+  /** The number of these changes that were taken for the client. */
   taken = 0
-  /** Whether the client has got a part of the revision. */
-  hasBegun = false
   /** The pages that follow. */
   rest: RevisionPages | undefined
 
@@ -32,10 +30,9 @@ export class Revision {
     this.rest = rest
   }
 
-  /** Whether the watch may still have to get changes of it. */
+  /** Whether the watch may still have to get changes of it. Those that were taken may still wait for their previous keys. */
   isOwedTo(watch: OpenWatch): boolean {
-    return this.rest?.watches.includes(watch) === true ||
-      this.given.some(({ watches }, at) => at >= this.taken && watches.includes(watch))
+    return this.rest?.watches.includes(watch) === true || this.given.some(({ watches }) => watches.includes(watch))
   }
 
   add(change: Change, watch: OpenWatch): void {

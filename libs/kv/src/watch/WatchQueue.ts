@@ -16,7 +16,11 @@ export type News = Exclude<Watch.Delivery, { readonly _tag: "Changes" }>
 export class WatchQueue {
   /** The size of the changes. */
   bytes = 0
+  /** The revision of which the client has got some parts, but not the last one. */
+  partial: Revision | undefined
   private items: Array<Revision | News> = []
+  /** The ids of denied watches, until the client is told. Their waiting changes are dropped, so no progress holds for them. */
+  private readonly denied = new Set<number>()
   private readonly store: WatchedStore
 
   constructor(store: WatchedStore) {
@@ -25,12 +29,6 @@ export class WatchQueue {
 
   get isEmpty(): boolean {
     return this.items.length === 0
-  }
-
-  /** The revision of which the client gets parts now. */
-  get partial(): Revision | undefined {
-    const [first] = this.items
-    return first?._tag === "Revision" && (first.taken > 0 || first.hasBegun) ? first : undefined
   }
 
   /** Pages that are not read yet count as a full delivery, so that no watch catches up further before them. */
@@ -42,11 +40,13 @@ export class WatchQueue {
   tell(news: News): void {
     // A progress that the client has not received yet is replaced.
     if (news._tag === "Progress" && this.items.at(-1)?._tag === "Progress") this.items.pop()
+    if (news._tag === "Denied") this.denied.add(news.id)
     this.items.push(news)
   }
 
   clear(): void {
     this.items = []
+    this.partial = undefined
     this.count(-this.bytes)
   }
 
@@ -115,19 +115,24 @@ export class WatchQueue {
       const previous = wanted.length === 0 ? none : yield* PreviousKeys.load(this.store, wanted)
       for (const part of parts) {
         if (part._tag !== "Part") {
-          deliveries.push(part)
+          deliveries.push(this.handOut(part))
           continue
         }
         const { item, more } = part
         const changes = changesOf(part, previous)
-        if (changes.length === 0 && (more || !item.hasBegun)) continue
-        item.hasBegun = true
+        if (changes.length === 0 && (more || item !== this.partial)) continue
+        this.partial = more ? item : undefined
         deliveries.push({ _tag: "Changes", revision: item.revision, changes, more })
       }
       for (const kv of previous.values()) bytes += kv.value.length
       return bytes
     }
   )
+
+  private handOut(news: News): News {
+    if (news._tag === "Denied") this.denied.delete(news.id)
+    return "except" in news && this.denied.size > 0 ? { ...news, except: [...news.except, ...this.denied] } : news
+  }
 }
 
 interface Part {
