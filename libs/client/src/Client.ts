@@ -22,6 +22,7 @@
  */
 import type { Loopback } from "@dkv/protocol"
 import { Bytes as WireBytes, Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
+import { KeyValues } from "@dkv/protocol/internal"
 import { Config, Effect, Exit, Layer, Option, Stream } from "effect"
 import * as Known from "./arguments/Known.ts"
 import * as AccessCalls from "./calls/AccessCalls.ts"
@@ -198,7 +199,10 @@ const make = Effect.fnUntraced(function*(options: Options) {
       revision,
       current: outcome.succeeded
         ? Option.none()
-        : Option.map(outcome.results.present, (found) => ({ ...found, value: Option.some(found.value) }))
+        : Option.map(
+          outcome.results.present,
+          (found) => KeyValues.withJson({ ...found, value: Option.some(found.value) })
+        )
     })))
   const leaseCalls = yield* LeaseCalls.make({
     transact,

@@ -20,6 +20,7 @@ import * as Bytes from "./Bytes.ts"
 import { lengthBytes } from "./Frame.ts"
 import type { Violation } from "./Frame.ts"
 import * as KeyValueCodec from "./KeyValueCodec.ts"
+import * as KeyValues from "./KeyValues.ts"
 import * as Limits from "./Limits.ts"
 import { failureReasons, invalidReasons, returnsKeys } from "./Operation.ts"
 import type { Failed, FoundKey, KeyValue, Result, Step, Transaction } from "./Operation.ts"
@@ -334,8 +335,8 @@ const decodeFound = (reader: Bytes.Reader, flags: number): Option.Option<FoundKe
   if (flags === 0) return Option.none()
   if (flags !== 2 && flags !== 6) return undefined
   const kv = KeyValueCodec.read(reader)
-  if (flags === 2) return Option.some({ ...kv, value: Option.some(kv.value) })
-  return kv.value.length === 0 ? Option.some({ ...kv, value: Option.none() }) : undefined
+  if (flags === 6 && kv.value.length > 0) return undefined
+  return Option.some(KeyValues.withJson({ ...kv, value: flags === 2 ? Option.some(kv.value) : Option.none() }))
 }
 
 const malformed = (message: string): Violation => ({ code: "Malformed", message })

@@ -19,7 +19,7 @@ export interface KeyValue {
   readonly version: number
   /** Id of the lease of this key, 0 for none. With `wideLease`, it is a number that is no valid id. */
   readonly lease: number
-  /** The id of the lease, if it is negative or above 2^52 - 1. So `wideLease ?? lease` is always the exact id. */
+  /** The id of the lease, if it is negative or above 2^52 - 1. So `wideLease ?? lease` is always the exact id. In JSON it is a string. */
   readonly wideLease?: bigint
 }
 

@@ -5,6 +5,7 @@
 import { Effect, Option, Stream } from "effect"
 import * as Bytes from "./Bytes.ts"
 import * as KeyBounds from "./KeyBounds.ts"
+import * as KeyValues from "./KeyValues.ts"
 import * as Limits from "./Limits.ts"
 import type * as Operation from "./Operation.ts"
 
@@ -41,7 +42,7 @@ export const stream = <E>(
   const pieceOf = (head: Operation.RangeResult, { kvs, more }: Keys, allowed: number) => {
     const last = kvs.at(-1)
     const left = allowed - kvs.length
-    const piece = { ...head, kvs: hidesValues ? kvs.map((kv) => ({ ...kv, value: Bytes.empty })) : kvs, more }
+    const piece = { ...head, kvs: hidesValues ? kvs.map(withoutValue) : kvs, more }
     return [
       [piece],
       more && last !== undefined && left > 0 ? Option.some({ head, last, left }) : Option.none()
@@ -62,6 +63,8 @@ export const stream = <E>(
     (position) => position === undefined ? first() : next(position)
   )
 }
+
+const withoutValue = (kv: KeyValue): KeyValue => KeyValues.withJson({ ...kv, value: Bytes.empty })
 
 const none: Keys = { kvs: [], more: false }
 
@@ -103,7 +106,7 @@ const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): 
     let leftOut: KeyValue | undefined
     const isNext = (kv: KeyValue) => compare(kv, last) > 0 && (leftOut === undefined || compare(kv, leftOut) < 0)
     for (let page: Keys = yield* read(all);; page = yield* byKey(all, page.kvs.at(-1)!, read)) {
-      kvs = kvs.concat(page.kvs.filter(isNext)).sort(compare)
+      kvs = kvs.concat(page.kvs.filter(isNext).map(KeyValues.copy)).sort(compare)
       const count = fitting(kvs, range.limit)
       leftOut = kvs[count] ?? leftOut
       kvs.length = count

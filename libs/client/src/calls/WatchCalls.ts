@@ -1,6 +1,7 @@
 /** The calls of the client that watch keys. */
 import type { Operation } from "@dkv/protocol"
 import { Bytes as WireBytes, KeyBounds } from "@dkv/protocol"
+import { KeyValues } from "@dkv/protocol/internal"
 import { Effect, Stream } from "effect"
 import type { Scope } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
@@ -89,7 +90,7 @@ export const make: (
           // The first page decides about the revision of all.
           if (revision === 0) revision = page.revision
           for (const kv of page.kvs) {
-            keys.set(KeyText.of(kv.key), copy(kv))
+            keys.set(KeyText.of(kv.key), KeyValues.copy(kv))
           }
         }))
       const { take } = yield* open({ ...options, afterRevision: revision })
@@ -119,19 +120,6 @@ export const make: (
   }
 )
 
-/** Otherwise a small key would keep the whole received frame in memory. */
-const copy = (
-  { createRevision, key, lease, modRevision, value, version, wideLease }: Operation.KeyValue
-): Operation.KeyValue => ({
-  key: key.slice(),
-  value: value.slice(),
-  createRevision,
-  modRevision,
-  version,
-  lease,
-  ...wideLease !== undefined && { wideLease }
-})
-
 const after = (
   keys: ReadonlyMap<string, Operation.KeyValue>,
   revisions: ReadonlyArray<Changes>
@@ -141,7 +129,7 @@ const after = (
     for (const change of changes) {
       const name = KeyText.of(change.key)
       if (change._tag === "Delete") next.delete(name)
-      else next.set(name, copy(change))
+      else next.set(name, KeyValues.copy(change))
     }
   }
   return next

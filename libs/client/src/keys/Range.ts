@@ -138,10 +138,10 @@ const detailsOf = (options: PageOptions & { readonly countOnly?: boolean }): Ope
 
 /**
  * Reads a range with as many calls of `read` as it takes, all at the revision of the first one. A member that cannot
- * read old revisions reads each page at its own. With `count`, each page has the number of keys in the whole range.
+ * read old revisions reads each page at its own.
  */
 export const pages = (
-  options: StreamOptions & PageOptions,
+  options: StreamOptions,
   read: (range: Operation.Range) => Effect.Effect<Operation.RangeResult, ClientError>
 ): Stream.Stream<Operation.RangeResult, ClientError> => {
   const { limit = 0, pageSize = Limits.pageKeysMax, reverse = false } = options
@@ -151,7 +151,7 @@ export const pages = (
     yield* checkLimit(pageSize)
     return yield* boundsOf(options)
   })
-  if (options.sortBy !== undefined || options.count === true) {
+  if (options.sortBy !== undefined) {
     const pieces = (bounds: Bounds) => RangePieces.stream(operationOf(options, bounds, limit), read, read, pageSize)
     return Stream.unwrap(Effect.map(start, pieces))
   }

@@ -1,4 +1,5 @@
 /** Results without the types of Effect: each `Option` becomes its value, or undefined. */
+import { KeyValues } from "@dkv/protocol/internal"
 import { Option } from "effect"
 
 export type Plain<A> = A extends Option.None<unknown> ? undefined
@@ -17,5 +18,5 @@ const convert = (result: unknown): unknown => {
   if (Option.isOption(result)) return convert(Option.getOrUndefined(result))
   const fields: Record<string, unknown> = { ...result }
   for (const name in fields) fields[name] = convert(fields[name])
-  return fields
+  return KeyValues.withJson(fields)
 }

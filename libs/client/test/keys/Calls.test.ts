@@ -101,3 +101,27 @@ it("a key that a result had no room for is not taken for a missing one", () => {
   const read = (more: boolean) => Transaction.get("a").read({ _tag: "Range", revision: 2, kvs: [], more })._tag
   assert.deepStrictEqual([read(false), read(true)], ["Some", "None"])
 })
+
+test("a key with a wide lease id can be written as JSON, and cloned", async (client) => {
+  await client.grantLease("1 hour", { id: -5n })
+  await client.put("a", "1", { lease: -5n })
+  const results: Array<unknown> = [
+    await client.get("a"),
+    await client.page({}),
+    await client.transact({ then: { a: Transaction.get("a") } }),
+    await client.compareAndSwap("a", 0, "2"),
+    await client.compareAndSwap("a", 0, "2", { ttl: "1 hour" })
+  ]
+  for await (const kv of client.stream({ sortBy: "value", keysOnly: true })) results.push(kv)
+  for await (const keys of client.follow({ key: "a" })) {
+    results.push(keys.get("a"))
+    break
+  }
+  for await (const changes of client.watch({ key: "a", afterRevision: 1 })) {
+    results.push(changes)
+    break
+  }
+  assert.lengthOf(results, 8)
+  for (const result of results) assert.include(JSON.stringify(result), `"wideLease":"-5"`)
+  assert.deepInclude(structuredClone(results[0]), { wideLease: -5n })
+})
