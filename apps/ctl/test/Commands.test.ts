@@ -265,12 +265,41 @@ describe("txn", () => {
       assert.deepStrictEqual([condition!.key, condition!.expected], [Buffer.from("a) = b"), Buffer.from("f(x) = 1")])
     }))
 
+  it.effect("takes the flags of a put before and after the key, and as text if they are in quotes", () =>
+    Effect.gen(function*() {
+      const cluster = new FakeCluster()
+      const lines = [
+        "put a --keep-value",
+        "put --ignore-value b",
+        "put c 1 --ignore-lease",
+        "put '--keep-value' 2",
+        "put d \"--keep-lease\"",
+        "put e --prefix"
+      ]
+      yield* type(cluster, ["txn"], { input: new TextEncoder().encode(`\n${lines.join("\n")}`) })
+      const [, sent] = cluster.calls[0] as [string, Operation.Transaction]
+      const decoder = new TextDecoder()
+      assert.deepStrictEqual(
+        sent.success.map((put) =>
+          put._tag === "Put" && [decoder.decode(put.key), decoder.decode(put.value), put.keepValue, put.keepLease]
+        ),
+        [
+          ["a", "", true, undefined],
+          ["b", "", true, undefined],
+          ["c", "1", undefined, true],
+          ["--keep-value", "2", undefined, undefined],
+          ["d", "--keep-lease", undefined, undefined],
+          ["e", "--prefix", undefined, undefined]
+        ]
+      )
+    }))
+
   for (
     const [input, message] of [
       ["put a b", /line 1: put a b is no condition/],
       ["\nput a", /line 2: put a is no operation/],
-      ["\nput a --keep-value", /before the key/],
-      ["\nput --ignore-value a", /write --keep-value/],
+      ["\nput a b --keep-value", /is no operation/],
+      ["\nput a --keep-lease", /is no operation/],
       ["\nget \"a", /a quote is not closed/],
       ["mod(a) = x", /x is no number/],
       ["\n\n\nget a", /line 4 comes after/]

@@ -40,7 +40,7 @@ export const transaction = Command.make(
 ).pipe(
   Command.withDescription(
     "Reads and writes several keys in one revision, depending on conditions. The input has the conditions, an empty line, the operations if all are met, an empty line, and the operations if not. " +
-      "Conditions: value(\"key\") = \"text\", and mod, create, version and lease with =, !=, < or > and a number. Operations: put KEY VALUE, increment KEY [BY], get KEY and del KEY. Before the key, put takes --keep-value and --keep-lease, get takes --revision=N, and get and del take --prefix. " +
+      "Conditions: value(\"key\") = \"text\", and mod, create, version and lease with =, !=, < or > and a number. Operations: put KEY VALUE, increment KEY [BY], get KEY and del KEY. put takes --keep-value and --keep-lease. Before the key, get takes --revision=N, and get and del take --prefix. " +
       "The output begins with SUCCESS or FAILURE; the exit code is 0 for both."
   ),
   Command.withShortDescription("Read and write several keys at once, on conditions"),

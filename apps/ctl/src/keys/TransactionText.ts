@@ -71,9 +71,11 @@ const conditionOf = (line: string): Parsed<Operation.Condition> => {
   if (/^[<>]$/.test(found[3]!) && /^=\s*\S/.test(found[4]!) && target !== "value") {
     return Result.fail(`${found[3]}= is no relation: there are =, !=, < and >`)
   }
-  return Result.flatMap(wordsOf(found[2]!), ([key = none, ...more]) => {
+  return Result.flatMap(wordsOf(found[2]!), ([first, ...more]) => {
+    const key = first?.bytes ?? none
     if (key.length === 0 || more.length > 0) return Result.fail(`${found[2]} is no key: put it in quotes`)
-    return Result.flatMap(wordsOf(found[4]!), ([expected = none, ...others]) => {
+    return Result.flatMap(wordsOf(found[4]!), ([word, ...others]) => {
+      const expected = word?.bytes ?? none
       if (others.length > 0) return Result.fail(`${found[4]} is more than one word: put it in quotes`)
       const number = target === "value"
         ? expected
@@ -96,22 +98,26 @@ const numberOf = (name: string, text: string): number | bigint | undefined => {
 
 const textOf = (word: Uint8Array): string => new TextDecoder().decode(word)
 
-const flagForm = /^--(prefix|keep-value|keep-lease|revision=\d+)$/
+/** These may also follow the key. etcdctl has `ignore` in place of `keep`. */
+const keepFlag = /^--(keep|ignore)-(value|lease)$/
 
-/** A put would take such a flag for its key or its value, and overwrite what it should keep. */
-const misplacedFlag = /^put\s.*\s--(?:keep|ignore)-(?:value|lease)$|^put\s+--ignore-(?:value|lease)\s/i
+const isKeepFlag = ({ bytes, isQuoted }: Word): boolean => !isQuoted && keepFlag.test(textOf(bytes))
+
+/** A word in quotes is a key or a value. Only `--prefix` before the key is a flag in quotes, too. */
+const isFlag = (word: Word): boolean =>
+  isKeepFlag(word) || (word.isQuoted ? /^--prefix$/ : /^--(prefix|revision=\d+)$/).test(textOf(word.bytes))
 
 const stepOf = (line: string): Parsed<Operation.Step> =>
-  Result.flatMap(wordsOf(line), ([command = none, ...given]): Parsed<Operation.Step> => {
-    if (misplacedFlag.test(line)) {
-      return Result.fail(`${line}: write --keep-value or --keep-lease before the key, or put this text in quotes`)
-    }
-    const keyAt = given.findIndex((word) => !flagForm.test(textOf(word)))
-    const [key = none, ...rest] = keyAt < 0 ? [] : given.slice(keyAt)
+  Result.flatMap(wordsOf(line), ([command, ...given]): Parsed<Operation.Step> => {
+    const keyAt = given.findIndex((word) => !isFlag(word))
+    const key = given[keyAt]?.bytes ?? none
     if (key.length === 0) return Result.fail(`${line}: the key is missing`)
-    const step = operationOf(textOf(command).toLowerCase(), given.slice(0, keyAt).map(textOf), key, rest)
+    const flags = given.filter((word, at) => at < keyAt || isKeepFlag(word))
+      .map(({ bytes }) => textOf(bytes).replace("ignore", "keep"))
+    const rest = given.filter((word, at) => at > keyAt && !isKeepFlag(word)).map(({ bytes }) => bytes)
+    const step = operationOf(textOf(command!.bytes).toLowerCase(), flags, key, rest)
     return step !== undefined ? Result.succeed(step) : Result.fail(
-      `${line} is no operation: write put KEY VALUE, increment KEY, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
+      `${line} is no operation: write put KEY VALUE, put KEY --keep-value, increment KEY, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
     )
   })
 
@@ -153,9 +159,14 @@ const operationOf = (
   }
 }
 
+interface Word {
+  readonly bytes: Uint8Array
+  readonly isQuoted: boolean
+}
+
 /** Words at blanks. Quotes keep blanks together, and double quotes have the escapes of `range`, and `\\"`. */
-const wordsOf = (line: string): Parsed<ReadonlyArray<Uint8Array>> => {
-  const words: Array<Uint8Array> = []
+const wordsOf = (line: string): Parsed<ReadonlyArray<Word>> => {
+  const words: Array<Word> = []
   let rest = line.trim()
   while (rest !== "") {
     const found = /^"((?:[^"\\]|\\.)*)"(?=\s|$)|^'([^']*)'(?=\s|$)|^([^\s"']\S*)/.exec(rest)
@@ -167,7 +178,7 @@ const wordsOf = (line: string): Parsed<ReadonlyArray<Uint8Array>> => {
     if (!(bytes instanceof Uint8Array)) {
       return Result.fail(`${bytes.unknown} is an unknown escape: write \\\\ for a backslash`)
     }
-    words.push(bytes)
+    words.push({ bytes, isQuoted: bare === undefined })
     rest = rest.slice(whole.length).trim()
   }
   return Result.succeed(words)
