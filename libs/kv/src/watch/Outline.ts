@@ -27,19 +27,35 @@ export class Outline {
     this.revision = revision
   }
 
-  /** The sections that overlap one of the ranges. If the caller is interrupted, the next one continues its work. */
-  sectionsOf(store: WatchedStore, ranges: ReadonlyArray<Range>): Effect.Effect<ReadonlyArray<Section>, Failure> {
-    return Effect.map(this.lock.withPermit(this.complete(store)), () => this.sections.filter(overlapping(ranges)))
+  /**
+   * Reads one more section, unless another stream does so first. The outline of a huge revision takes seconds, and a client has to
+   * get its progress meanwhile. Returns whether the outline is complete.
+   */
+  advance(store: WatchedStore): Effect.Effect<boolean, Failure> {
+    return Effect.suspend(() => {
+      const known = this.sections.length
+      const read = Effect.suspend(() =>
+        this.isComplete || this.sections.length > known ? Effect.void : this.read(store)
+      )
+      return Effect.map(this.lock.withPermit(read), () => this.isComplete)
+    })
   }
 
-  private readonly complete = Effect.fnUntraced({ self: this }, function*(store: WatchedStore) {
-    while (!this.isComplete) {
-      const start = this.sections.at(-1)?.end ?? 0
-      const changes = yield* StoredHistory.read(store, Changes.readSection(store.storage, this.revision, start))
-      if (changes.length === 0) this.isComplete = true
-      else this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
-    }
-  })
+  /** The sections that overlap one of the ranges. */
+  sectionsOf(ranges: ReadonlyArray<Range>): ReadonlyArray<Section> {
+    return this.sections.filter(overlapping(ranges))
+  }
+
+  private read(store: WatchedStore): Effect.Effect<void, Failure> {
+    const start = this.sections.at(-1)?.end ?? 0
+    return Effect.map(
+      StoredHistory.read(store, Changes.readSection(store.storage, this.revision, start)),
+      (changes) => {
+        if (changes.length === 0) this.isComplete = true
+        else this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
+      }
+    )
+  }
 }
 
 const rangeOf = (changes: ReadonlyArray<Changes.Change>): Range => {

@@ -56,7 +56,10 @@ const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: Re
   const first = watches.reduce((first, watch) => Math.min(first, watch.next), store.watches.begun)
   const read = StoredHistory.read(store, store.watches.readers.withPermit(readFrom(store, first)))
   const { changes, isNextLarge, next } = yield* read
-  if (isNextLarge === true) return yield* throughLarge(stream, watches, store.watches.outline(next))
+  if (isNextLarge === true) {
+    if (stream.outline?.revision !== next) stream.outline = store.watches.outline(next)
+    return yield* throughLarge(stream, watches, stream.outline)
+  }
   const left = notCompacted(stream, watches)
   const found = new Found(left)
   for (const change of changes) found.look(change)
@@ -90,8 +93,9 @@ const throughLarge = Effect.fnUntraced(function*(
 ) {
   const { revision } = outline
   const before = notCompacted(stream, watches).filter(({ next }) => next <= revision)
-  if (before.length === 0) return
-  const sections = yield* outline.sectionsOf(stream.store, before.map(({ range }) => range))
+  if (before.length === 0 || !(yield* outline.advance(stream.store))) return
+  stream.outline = undefined
+  const sections = outline.sectionsOf(before.map(({ range }) => range))
   const left = notCompacted(stream, before)
   if (sections.length > 0) stream.queue.push(new Revision(revision, new RevisionPages(left, sections)))
   for (const watch of left) watch.next = revision + 1

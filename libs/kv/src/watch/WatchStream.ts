@@ -18,6 +18,7 @@ import { Revision } from "./WatchBatch.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
 import { OpenWatch } from "./OpenWatch.ts"
+import type { Outline } from "./Outline.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Failure } from "../format/StoreFailure.ts"
 import { brokenOff } from "./RevisionPages.ts"
@@ -36,6 +37,8 @@ export class WatchStream implements StateWatchStream {
   /** The revision whose changes are being added, and whether there is room for them. */
   revision = 0
   isOpen = true
+  /** The outline that it waits for. The hub may drop that before it is complete. */
+  outline: Outline | undefined
 
   private readonly watches = new Map<number, OpenWatch>()
   /** The watches that were beyond `WatchHub.done` when they became live, such as those from a future revision. */

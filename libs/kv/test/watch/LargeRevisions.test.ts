@@ -75,6 +75,19 @@ describe("a large revision", () => {
       assert.isBelow(scanned() - before, 2 * Limits.watchPageBytes)
     }))
 
+  it.effect("does not hold back the news of a stream while its outline is read", () =>
+    Effect.gen(function*() {
+      const { kv, remove, scanned } = yield* filled
+      yield* remove
+      const stream = kv.reader.watch!()!
+      stream.begin({ id: 1, key: bytes("k"), end: bytes("l"), from: large, previous: false, puts: true, deletes: true })
+      assert.deepStrictEqual((yield* stream.next).map(({ _tag }) => _tag), ["Begun"])
+      const before = scanned()
+      yield* kv.reader.watchProgress!
+      assert.deepStrictEqual(yield* stream.next, [{ _tag: "Progress", revision: large + 1, except: [1] }])
+      assert.isBelow(scanned() - before, 2 * Limits.watchPageBytes)
+    }))
+
   it.effect("is read once for a thousand streams that watch other keys, and in one section for one of its keys", () =>
     Effect.gen(function*() {
       const { remove, scanned, watching } = yield* filled
