@@ -36,7 +36,7 @@ const watched = Effect.gen(function*() {
   const stream = kv.reader.watch!(() => "ann")!
   stream.begin({ id: 1, key: bytes("a"), end: bytes("b"), from: 0, previous: true, puts: true, deletes: true })
   yield* stream.next
-  yield* kv.applyBytes(Command.encodeAll([del("a", "b")], CallerPrefix.prefixOf(kv.reader.access!(), "root")))
+  yield* kv.applyBytes(Command.encodeAll([del("a", "b")], CallerPrefix.prefixOf(kv.reader.access!()!, "root")))
   yield* turns
   return { kv, stream, reads, revoke: kv.applyBytes([encode({ _tag: "RevokeRole", user: "ann", role: "a" })]) }
 })
