@@ -49,6 +49,9 @@ export const bytesInFlightMax = 8 * 1024 * 1024
 /** A connection that is not up in this time, hello included, is closed. */
 export const connectMillis = 2000
 
+/** While all endpoints are too slow, the time for a connection and for a new session doubles, up to this factor. */
+export const patienceFactorMax = 8
+
 /**
  * A client with this many endpoints gives each of them less time. So a call reaches a member within its default
  * deadline although the first three endpoints of seven do not answer.

@@ -1,5 +1,6 @@
 /** A change as it arrived. All watches that get it share it, because there may be thousands. */
 import type { Operation, Watch as Wire } from "@dkv/protocol"
+import { KeyValues } from "@dkv/protocol/internal"
 import { Option } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Change } from "./Watch.ts"
@@ -14,18 +15,18 @@ export class ReceivedChange {
 
   constructor({ kv, previous }: Wire.Change) {
     const { key, modRevision, ...others } = own(kv)
-    this.alone = {
+    this.alone = KeyValues.withJson<Change>({
       ...kv.version > 0 ? { _tag: "Put", ...others } : { _tag: "Delete" },
       key,
       modRevision,
       previous: Option.none()
-    }
+    })
     this.bytes = Limits.watchChangeBytes + key.length + kv.value.length
     this.previous = previous && own(previous)
   }
 
   get withPrevious(): Change {
-    return this.whole ??= { ...this.alone, previous: Option.fromUndefinedOr(this.previous) }
+    return this.whole ??= KeyValues.withJson({ ...this.alone, previous: Option.fromUndefinedOr(this.previous) })
   }
 
   get bytesWithPrevious(): number {
@@ -37,6 +38,6 @@ export class ReceivedChange {
 const own = (kv: Operation.KeyValue): Operation.KeyValue => {
   const { key, value } = kv
   return key.buffer.byteLength > 2 * (key.length + value.length) + Limits.watchChangeBytes
-    ? { ...kv, key: key.slice(), value: value.slice() }
+    ? KeyValues.copy(kv)
     : kv
 }
