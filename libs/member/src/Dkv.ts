@@ -117,7 +117,7 @@ const composed = <E, R>(
     ? Kv.layerWitness
     : Layer.provideMerge(LeaseForwarding.served(self), Layer.provide(Kv.layer, LeaseForwarding.layer(self)))
   return Layer.effect(Dkv, run(options, self)).pipe(
-    Layer.provideMerge(ClientSide.layer(options, self, parts.clientPort)),
+    Layer.provideMerge(ClientSide.layer(options, self, parts)),
     Layer.provideMerge(Layer.provideMerge(kv, MemberSupervisor.layer(options, parts, self)))
   )
 }

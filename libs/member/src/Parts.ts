@@ -4,7 +4,7 @@
  */
 import type { LogStore, SnapshotStore, StateMachine } from "@dkv/raft"
 import type { KvReader } from "@dkv/kv"
-import type { Gateways } from "@dkv/server"
+import type { Gateways, MemberInfo } from "@dkv/server"
 import type { LogRepair } from "@dkv/storage"
 import type { PeerPort } from "@dkv/transport"
 import type { Effect, Layer } from "effect"
@@ -46,4 +46,6 @@ export interface Parts<E, R> {
    * has its cluster, the port is closed and opened again. Default false.
    */
   readonly opensWhileWaiting?: boolean
+  /** What the two ports use, for the URLs of the etcd API. Default: plain connections between members. */
+  readonly schemes?: MemberInfo.Schemes
 }

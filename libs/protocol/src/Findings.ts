@@ -150,7 +150,15 @@ const ofMember = (
   members: ReadonlyArray<MemberState>,
   statuses: ReadonlyArray<StatusView>
 ): Findings => {
-  const { behindEntries = 0, error, member: { name }, presence, status } = state
+  const { behindEntries = 0, error, member: { id, name, peerAddress }, presence, status } = state
+  if (name === "") {
+    return found(
+      "MemberWaiting",
+      [],
+      `A place is reserved for a member at ${peerAddress}, which has not started.`,
+      `Start it with that peer address and an empty data directory, or run dkvctl member-leave ${id}.`
+    )
+  }
   // `ofState` has the cause.
   if (status !== undefined && Option.isSome(status.fenced)) return []
   if (presence === "silent") {

@@ -98,6 +98,12 @@ describe("members that are missing", () => {
     assert.strictEqual(kindsWith(5000)[0], "MajorityAtRisk d e")
   })
 
+  it("a reserved place is named by its address, and by the id that removes it", () => {
+    const { findings } = report(listOf({ a: "voter", "#1": "learner" }), leader({ "#1": 5000 }))
+    assert.deepStrictEqual(findings.map(({ kind }) => kind), ["MemberWaiting"])
+    assert.match(findings[0]!.message + findings[0]!.advice, /at #1:2380, which has not started.*member-leave #1/)
+  })
+
   it("two voters that both answer are a note", () => {
     const { findings } = report(listOf({ a: "voter", b: "voter" }), leader({ b: 0 }))
     assert.deepStrictEqual(findings.map(({ kind, severity }) => [kind, severity]), [["TwoVoters", "note"]])

@@ -63,6 +63,9 @@ export interface Gauge {
  *
  * - `Join`: adds a learner; a witness also joins as a learner. To repeat it with the same id and addresses changes
  *   nothing. `replaces` names a member whose place the learner takes, in one joint change, once it has caught up.
+ *   A member without a name is a reserved place, which needs cluster level 3.
+ * - `Claim`: gives a reserved place its name. It succeeds at most once for an id: a repetition is a `Conflict`. So the
+ *   caller that gets the success is the only one that may ever run under this id.
  * - `Promote`: makes a caught-up learner a voter.
  * - `Leave`: removes a member. A leader transfers leadership first.
  * - `Update`: changes the addresses or the priority of a member. With `swap`, another member that has the new peer

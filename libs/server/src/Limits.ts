@@ -337,5 +337,12 @@ export const etcdProgressSlackMillis = 200
 /** The longest time of a lease. A longer one is refused. */
 export const etcdLeaseSecondsMax = 9_000_000_000
 
+/** With this many learners, etcd's API refuses to add one more, as etcd does. */
+export const etcdLearnersMax = 1
+
+/** A change of members through etcd's API waits this often, and this long each time, for another one. Then it is refused. */
+export const etcdChangeRetriesMax = 20
+export const etcdChangeRetryMillis = 50
+
 /** The time of the lease that a call for a lock gets if it has none. */
 export const etcdSessionMillis = 60_000

@@ -72,6 +72,18 @@ export const Join = Schema.TaggedStruct("Join", {
 export type Join = typeof Join.Type
 
 /**
+ * A member with a new data directory asks for the reserved place with the id of `member`. It is forwarded like `Join`.
+ * There are such places only from cluster level 3 on, so every member knows the message.
+ */
+export const Claim = Schema.TaggedStruct("Claim", {
+  version: Schema.Int,
+  clusterId: Schema.String,
+  member: Member,
+  forwarded: Schema.Boolean
+})
+export type Claim = typeof Claim.Type
+
+/**
  * A member with missing log entries asks for the committed entries `from` to `to`. One answer may hold only the first
  * of them.
  */
@@ -120,7 +132,7 @@ export const Leases = Schema.TaggedStruct("Leases", {
 })
 export type Leases = typeof Leases.Type
 
-export const Request = Schema.Union([Probe, Found, Adopt, Join, Fetch, Compare, Replace, Leases])
+export const Request = Schema.Union([Probe, Found, Adopt, Join, Claim, Fetch, Compare, Replace, Leases])
 export type Request = typeof Request.Type
 
 /**

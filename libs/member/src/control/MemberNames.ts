@@ -13,7 +13,7 @@ export class MemberNames {
 
   note(members: Iterable<{ readonly id: string; readonly name?: string }>): void {
     for (const { id, name } of members) {
-      if (name === undefined) continue
+      if (name === undefined || name === "") continue
       this.names.delete(id)
       this.names.set(id, name)
       if (this.names.size > Limits.memberNamesMax) this.names.delete(this.names.keys().next().value!)

@@ -52,9 +52,15 @@ export interface MemberIdentity {
   readonly record: () => Record
   /** Succeeds once the member belongs to a cluster. Fails if that could not be saved. */
   readonly initialised: Deferred.Deferred<Record, MemberRecordError>
-  /** Saves the cluster of the member, unless it has one already. Returns the record in both cases. */
+  /**
+   * Saves the cluster of the member, unless it has one already. Returns the record in both cases. `memberId` is the id of
+   * a reserved place that the member has claimed.
+   */
   readonly initialise: (
-    membership: Pick<Record, "founding" | "pending" | "contacts"> & { readonly clusterId: string }
+    membership: Pick<Record, "founding" | "pending" | "contacts"> & {
+      readonly clusterId: string
+      readonly memberId?: string
+    }
   ) => Effect.Effect<Record, MemberRecordError>
   /** Changes other fields of the record. */
   readonly update: (change: (record: Record) => Record) => Effect.Effect<Record, MemberRecordError>
@@ -137,11 +143,10 @@ export const make = Effect.fnUntraced(
     })
 
     const initialise: MemberIdentity["initialise"] = Effect.fnUntraced(
-      function*({ clusterId, contacts, founding, pending }) {
+      function*({ clusterId, contacts, founding, memberId = record.memberId, pending }) {
         if (Option.isSome(record.clusterId)) return record
-        const saved = yield* save({ ...record, clusterId: Option.some(clusterId), founding, pending, contacts }).pipe(
-          Effect.tapError((error) => Deferred.fail(initialised, error))
-        )
+        const next = { ...record, memberId, clusterId: Option.some(clusterId), founding, pending, contacts }
+        const saved = yield* Effect.tapError(save(next), (error) => Deferred.fail(initialised, error))
         yield* Deferred.succeed(initialised, saved)
         return saved
       },

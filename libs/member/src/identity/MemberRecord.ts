@@ -28,7 +28,7 @@ export interface Damage {
 export interface Record {
   /**
    * Created with the data directory, and again when damaged data is replaced: the member that starts then must not be
-   * taken for the one that has voted before.
+   * taken for the one that has voted before. A new member that claims a reserved place gets the id of that place.
    */
   readonly memberId: string
   /** The name under which the member was first started. */

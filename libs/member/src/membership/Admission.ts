@@ -20,6 +20,7 @@ import * as Limits from "../Limits.ts"
 import { configurationEntry } from "../identity/MemberIdentity.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { MemberRecordError } from "../identity/MemberRecord.ts"
+import * as MemberId from "../identity/MemberId.ts"
 import * as Peers from "../control/Peers.ts"
 import * as Retry from "../control/Retry.ts"
 
@@ -29,7 +30,8 @@ type Node = RaftNode.RaftNode["Service"]
 export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.Control> =>
   Layer.effect(
     Admission.Admission,
-    Effect.map(Control.Control, (control): Admission.Admission => ({
+    Effect.zipWith(Control.Control, MemberId.Source, (control, source): Admission.Admission => ({
+      newId: Effect.provideService(MemberId.make, MemberId.Source, source),
       identify: (name, peerAddress) =>
         Effect.provideService(identify(self, name, peerAddress), Control.Control, control),
       admitted: (member, configuration) =>

@@ -144,6 +144,14 @@ const act = Effect.fnUntraced(function*(self: MemberIdentity, decision: Decision
       return true
     case "Rejoin":
       return yield* rejoin(self, decision, report)
+    case "Claim": {
+      const { clusterId, configuration, memberId } = decision
+      if (!(yield* askForPlace(self, memberId, decision, report))) return false
+      yield* Effect.logInfo(`${self.options.name} takes the place that cluster ${clusterId} has reserved for it`)
+      const contacts = contactsOf(configuration)
+      yield* self.initialise({ clusterId, memberId, founding: Option.none(), pending: [], contacts })
+      return true
+    }
   }
 })
 
@@ -168,22 +176,22 @@ const rejoin = Effect.fnUntraced(function*(
 type Rejoin = Extract<Decision, { readonly _tag: "Rejoin" }>
 
 /**
- * Asks one member after another to add this one again, as `memberId`. If the answer is lost although the member was
- * added, the next round finds this id in the configuration.
+ * Asks one member after another for a place as `memberId`. If the answer is lost although the member was added, the next
+ * round finds it in the configuration.
  */
 export const askForPlace = Effect.fnUntraced(function*(
   self: MemberIdentity,
   memberId: string,
-  { clusterId, isNew, via }: Rejoin,
+  decision: Extract<Decision, { readonly _tag: "Rejoin" | "Claim" }>,
   report: Report
 ): Effect.fn.Return<boolean, never, Control.Control> {
+  const { clusterId, via } = decision
   const request = {
-    _tag: "Join",
+    ...decision._tag === "Claim" ? { _tag: "Claim" as const } : { _tag: "Join" as const, isNew: decision.isNew },
     version: ControlMessage.version,
     clusterId,
     member: configurationEntry(self, memberId, true),
-    forwarded: false,
-    isNew
+    forwarded: false
   } as const
   let refusal = self.namesake.isOwner() ? DuplicateMember.advice : "no member answered"
   for (const address of self.namesake.isOwner() ? [] : via) {

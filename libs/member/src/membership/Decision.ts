@@ -11,6 +11,7 @@ import { Option } from "effect"
 import type { Answer, Initialised, Uninitialised } from "../control/ControlMessage.ts"
 import { isWitness, listText } from "../identity/MemberIdentity.ts"
 import type { Listed, Options } from "../identity/MemberIdentity.ts"
+import * as Reservation from "./Reservation.ts"
 
 /** The answer of the member at a listed address in this round; none if it did not answer. */
 export interface Reply {
@@ -40,6 +41,14 @@ export type Decision =
     readonly configuration: Configuration.Configuration
     /** There is no such member yet. */
     readonly isNew: boolean
+  }
+  /** Ask the members at `via`, one after another, for the reserved place with the id `memberId`. */
+  | {
+    readonly _tag: "Claim"
+    readonly clusterId: string
+    readonly via: ReadonlyArray<string>
+    readonly configuration: Configuration.Configuration
+    readonly memberId: string
   }
   | { readonly _tag: "Wait"; readonly reason: string }
 
@@ -98,6 +107,13 @@ export const takePart = (
     )
   }
   if (!isKnown) return wait(`cluster ${clusterId} is starting`)
+  const via = answers.map(({ listed }) => listed.peerAddress)
+  const place = Reservation.at(configuration, options.peerAddress)
+  if (place !== undefined) {
+    return isWitness(options)
+      ? wait(`the place at ${place.peerAddress} is for a member with data: start ${options.name} without --witness`)
+      : { _tag: "Claim", clusterId, via, configuration, memberId: place.id }
+  }
   const isNew = !configuration.members.some((member) => member.name === options.name)
   if (isNew) {
     // A founder may have been removed before the cluster kept such names.
@@ -110,7 +126,7 @@ export const takePart = (
     if (options.joins !== true && !(isListed && removed !== undefined)) return wait(unknownToCluster(options))
   }
   // Unless this member is new, the cluster has its name with another id: it has lost its disk.
-  return { _tag: "Rejoin", clusterId, via: answers.map(({ listed }) => listed.peerAddress), configuration, isNew }
+  return { _tag: "Rejoin", clusterId, via, configuration, isNew }
 }
 
 /** Returns the answer with the most recent configuration. There must be at least one answer. */

@@ -204,6 +204,9 @@ export const run = Effect.fnUntraced(function*<E, R>(
         yield* startAnew(self, parts, newId, damage, decision.configuration)
         return true
       }
+      case "Claim":
+        yield* report("a place is reserved at its address: to take it, start this member with an empty data directory")
+        return false
       default:
         yield* report(decision._tag === "Wait" ? decision.reason : "it does not belong to a cluster")
         return false

@@ -102,7 +102,7 @@ export const run = Effect.fnUntraced(function*(
     )
     took = 0
     const { configuration, level = 1, role } = yield* node.status
-    const others = configuration.members.filter(({ id, witness }) => id !== node.id && !witness)
+    const others = holdersOf(configuration).filter(({ id }) => id !== node.id)
     if (role !== "Leader" || level < Features.levels.comparison || others.length === 0) {
       self.setDiffering([])
       continue
@@ -131,6 +131,10 @@ export const run = Effect.fnUntraced(function*(
     yield* Effect.sleep(Limits.comparisonRestMillis)
   }
 })
+
+/** The members that hold data. */
+const holdersOf = ({ members }: Configuration.Configuration): ReadonlyArray<Configuration.Member> =>
+  members.filter((member) => !member.witness && !Configuration.isReserved(member))
 
 /** Asks all members for the hash of a stretch. */
 const compare = Effect.fnUntraced(function*(
@@ -166,7 +170,7 @@ const compare = Effect.fnUntraced(function*(
  * them may have got the same wrong data from one leader.
  */
 const isMajority = (configuration: Configuration.Configuration, group: ReadonlyArray<MemberId>): boolean => {
-  const withData = configuration.members.filter(({ witness }) => !witness).map(({ id }) => id)
+  const withData = holdersOf(configuration).map(({ id }) => id)
   const voters = withData.filter((id) => Configuration.isVoter(configuration, id))
   return [withData, voters].every((all) => 2 * all.filter((id) => group.includes(id)).length > all.length)
 }

@@ -22,6 +22,7 @@ import * as Admission from "../membership/Admission.ts"
 import * as Rebuild from "../repair/Rebuild.ts"
 import type { Options, MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
+import type { Parts } from "../Parts.ts"
 
 /**
  * Opens the client port once all gateways are registered. The client within the process uses the same gateways, in
@@ -30,13 +31,14 @@ import type { FullOptions } from "../config/MemberOptions.ts"
 export const layer = <E, R>(
   options: Options & Pick<FullOptions, "version" | "allowOrigins">,
   self: MemberIdentity,
-  clientPort: Layer.Layer<never, E, R | Gateways.Gateways>
+  { clientPort, schemes }: Pick<Parts<E, R>, "clientPort" | "schemes">
 ): Layer.Layer<Client.Client, E, Exclude<R, Gateways.Gateways> | Kv.Kv | RaftNode.RaftNode | Control.Control> => {
   const info = Layer.succeed(MemberInfo.MemberInfo, {
     name: options.name,
     version: options.version,
     clientAddress: options.clientAddress,
     peerAddress: options.peerAddress,
+    ...schemes !== undefined && { schemes },
     fenced: Effect.sync(() => Option.fromUndefinedOr(self.fenced())),
     isRemoved: Effect.sync(() => self.fenced() === Rebuild.removal),
     cluster: Effect.sync(() => self.record().clusterId),

@@ -17,6 +17,7 @@ import * as Limits from "../Limits.ts"
 import * as Peers from "../control/Peers.ts"
 import type { Record } from "../identity/MemberRecord.ts"
 import * as Relocation from "../membership/Relocation.ts"
+import * as Reservation from "../membership/Reservation.ts"
 import * as RemovalWatch from "../repair/RemovalWatch.ts"
 import * as StateComparison from "../repair/StateComparison.ts"
 import { contactsOf, isWitness, listText } from "../identity/MemberIdentity.ts"
@@ -67,6 +68,7 @@ export const answer = Effect.fnUntraced(function*(self: MemberIdentity, request:
     case "Adopt":
       return yield* adopt(self, request.memberId, request.clusterId, Option.none(), contactsOf(request.configuration))
     case "Join":
+    case "Claim":
       return yield* join(self, request)
     case "Fetch":
       return yield* fetch(self, request)
@@ -186,32 +188,37 @@ const fetch = Effect.fnUntraced(
 )
 
 /**
- * Adds a member that lost its disk again, under its new id. Only the leader knows whether the former member is down, so
- * other members forward the request to it.
+ * Gives a member its place: a new one, a reserved one, or that of its former id. Only the leader knows whether a former
+ * member is down, so other members forward the request to it.
  */
-const join = Effect.fnUntraced(function*(self: MemberIdentity, request: ControlMessage.Join): Effect.fn.Return<
-  Answer,
-  never,
-  Control.Control
-> {
-  const node = self.node()
-  if (node === undefined) return notReady(self)
-  if (Option.getOrUndefined(self.record().clusterId) !== request.clusterId) {
-    return ControlMessage.refused("OtherCluster", `${self.options.name} belongs to another cluster`)
-  }
-  const refusal = yield* Relocation.accept(self, node, request.member)
-  if (refusal !== undefined) return refusal
-  const status = yield* node.status
-  if (status.role === "Leader") {
-    const unreachable = request.isNew === true ? yield* Admission.dialBack(self, request.member) : undefined
-    return unreachable ?? (yield* LostDisk.readmit(self, node, yield* node.status, request))
-  }
-  const leader = Option.flatMapNullishOr(status.leader, (id) => Configuration.find(status.configuration, id))
-  if (request.forwarded || Option.isNone(leader)) return ControlMessage.refused("NotReady", "no leader is known")
-  const address = self.addresses.addressOf(leader.value.id) ?? leader.value.peerAddress
-  return yield* Peers.ask(address, { ...request, forwarded: true }, Limits.joinTimeoutMillis).pipe(
-    Effect.catch((silence) =>
-      Effect.succeed(ControlMessage.refused("NotReady", `${leader.value.name}, the leader: ${silence.message}`))
+const join = Effect.fnUntraced(
+  function*(self: MemberIdentity, request: ControlMessage.Join | ControlMessage.Claim): Effect.fn.Return<
+    Answer,
+    never,
+    Control.Control
+  > {
+    const node = self.node()
+    if (node === undefined) return notReady(self)
+    if (Option.getOrUndefined(self.record().clusterId) !== request.clusterId) {
+      return ControlMessage.refused("OtherCluster", `${self.options.name} belongs to another cluster`)
+    }
+    const refusal = request._tag === "Join" ? yield* Relocation.accept(self, node, request.member) : undefined
+    if (refusal !== undefined) return refusal
+    const status = yield* node.status
+    if (status.role === "Leader") {
+      if (request._tag === "Claim") {
+        return (yield* Admission.dialBack(self, request.member)) ?? (yield* Reservation.grant(node, request.member))
+      }
+      const unreachable = request.isNew === true ? yield* Admission.dialBack(self, request.member) : undefined
+      return unreachable ?? (yield* LostDisk.readmit(self, node, yield* node.status, request))
+    }
+    const leader = Option.flatMapNullishOr(status.leader, (id) => Configuration.find(status.configuration, id))
+    if (request.forwarded || Option.isNone(leader)) return ControlMessage.refused("NotReady", "no leader is known")
+    const address = self.addresses.addressOf(leader.value.id) ?? leader.value.peerAddress
+    return yield* Peers.ask(address, { ...request, forwarded: true }, Limits.joinTimeoutMillis).pipe(
+      Effect.catch((silence) =>
+        Effect.succeed(ControlMessage.refused("NotReady", `${leader.value.name}, the leader: ${silence.message}`))
+      )
     )
-  )
-})
+  }
+)

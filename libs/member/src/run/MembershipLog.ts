@@ -35,7 +35,9 @@ const changesOf = (
   after: Configuration.Configuration
 ): ReadonlyArray<string> => {
   const voters = after.members.filter(({ id }) => after.voters.includes(id))
-  const gone = before.members.filter(({ id }) => Configuration.find(after, id) === undefined)
+  const gone = before.members.filter((member) =>
+    !Configuration.isReserved(member) && Configuration.find(after, member.id) === undefined
+  )
   const changes = [
     ...gone.filter(({ name }) => !after.members.some((member) => member.name === name))
       .map(({ name }) => `the removal of ${name} is complete`),

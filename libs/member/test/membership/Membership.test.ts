@@ -70,6 +70,28 @@ describe("addresses", () => {
     }))
 })
 
+describe("a new peer address at which its member does not run", () => {
+  it.effect.each(["dkv-0", "dkv-1"])(
+    "does not cost two voters their quorum for good (%s)",
+    (name) =>
+      Effect.gen(function*() {
+        const { start } = yield* world
+        const both = yield* Effect.forEach(["dkv-0", "dkv-1"], (each) => start(each, list.slice(0, 2)))
+        for (const member of both) yield* until(isUp(member))
+        const { client, node } = yield* services(both[0]!)
+        yield* passing(client.put("before", "1"))
+        const { clientAddress, id } = (yield* entryOf(both[0]!, name))!
+        // The answer may be lost with the old connection.
+        yield* passing(
+          Effect.result(node.changeMembership({ _tag: "Update", id, peerAddress: "new:1", clientAddress }))
+        )
+        yield* passing(Effect.sleep("10 seconds"))
+        yield* passing(client.put("after", "2"))
+        assert.deepStrictEqual(yield* passing(client.getString("after")), Option.some("2"))
+      })
+  )
+})
+
 describe("an announced address", () => {
   it.effect("is announced again if a new leader undoes the entry with it before it is committed", () =>
     Effect.gen(function*() {

@@ -347,6 +347,7 @@ const Refusal = Schema.Literals([
 ])
 const Wish = Schema.Union([
   Schema.TaggedStruct("Join", { member: Member }),
+  Schema.TaggedStruct("Claim", { id: Schema.String, name: Schema.String, clientAddress: Schema.String }),
   Schema.TaggedStruct("Promote", { id: Schema.String, force: Schema.Boolean }),
   Schema.TaggedStruct("Leave", { id: Schema.String, force: Schema.Boolean }),
   Schema.TaggedStruct("Update", {

@@ -7,7 +7,8 @@
  *
  * - 1: the level of a cluster whose members announce nothing.
  * - 2: configurations of versions 3 and 4, and raft heads of version 2.
- * - 3: raft heads of version 3, which differ only in that number. The state machine has new commands.
+ * - 3: raft heads of version 3, which differ only in that number. The state machine has new commands. Places
+ *   can be reserved and claimed.
  */
 import type { Configuration } from "./Configuration.ts"
 import type { Core } from "./Core.ts"
@@ -18,6 +19,9 @@ export const lowest = 1
 
 /** The highest level that this program knows. */
 export const known = 3
+
+/** The lowest level with reserved places. */
+export const ofReservations = 3
 
 export const of = (configuration: Configuration): number => configuration.level ?? lowest
 

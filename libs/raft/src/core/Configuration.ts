@@ -8,6 +8,7 @@ import type { MemberId } from "./Entry.ts"
 /** A member and its addresses. A host name is resolved at each dial. */
 export interface Member {
   readonly id: MemberId
+  /** Empty while the place is reserved. */
   readonly name: string
   /** `host:port` for the other members. */
   readonly peerAddress: string
@@ -74,6 +75,9 @@ export const founding = (members: ReadonlyArray<Founder>): Configuration => ({
 
 export const wasRemoved = (configuration: Configuration, name: string): boolean =>
   configuration.removed?.includes(name) === true
+
+/** Whether this is a place for a member that has not started yet. No process has its id, until one claims it. */
+export const isReserved = ({ name }: Pick<Member, "name">): boolean => name === ""
 
 export const isJoint = (configuration: Configuration): boolean => configuration.outgoing.length > 0
 

@@ -93,6 +93,7 @@ export interface CommitTimer {
 /** A request to change the membership; see `RaftNode.MembershipChange`. */
 export type Change =
   | { readonly _tag: "Join"; readonly member: Member }
+  | { readonly _tag: "Claim"; readonly id: MemberId; readonly name: string; readonly clientAddress: string }
   | { readonly _tag: "Promote"; readonly id: MemberId; readonly force: boolean }
   | { readonly _tag: "Leave"; readonly id: MemberId; readonly force: boolean }
   | {

@@ -171,8 +171,11 @@ const plan = (core: Core, change: Change): Configuration.Configuration | ChangeR
       // the replaced member leaves when this one is promoted
       const room = Configuration.membersMax + (member.replaces === undefined ? 0 : 1)
       if (members.length >= room) return "Invalid"
+      const isReserved = Configuration.isReserved(member)
+      if (isReserved && ClusterLevel.of(configuration) < ClusterLevel.ofReservations) return "Invalid"
       const clash = members.find((other) =>
-        other.id !== member.replaces && (other.name === member.name || other.peerAddress === member.peerAddress)
+        other.id !== member.replaces &&
+        ((other.name === member.name && !isReserved) || other.peerAddress === member.peerAddress)
       )
       if (clash !== undefined) return "Conflict"
       if (member.replaces !== undefined && Configuration.find(configuration, member.replaces) === undefined) {
@@ -182,6 +185,16 @@ const plan = (core: Core, change: Change): Configuration.Configuration | ChangeR
       return member.replaces === undefined || Configuration.hasFullVoter(promoted(joined, member.id))
         ? joined
         : "LastVoter"
+    }
+    case "Claim": {
+      const { clientAddress, id, name } = change
+      const place = Configuration.find(configuration, id)
+      if (place === undefined) return "NotFound"
+      if (!Configuration.isReserved(place) || members.some((other) => other.name === name)) return "Conflict"
+      return withMembers(
+        configuration,
+        members.map((each) => each === place ? { ...place, name, clientAddress } : each)
+      )
     }
     case "Update": {
       const present = Configuration.find(configuration, change.id)
@@ -193,11 +206,14 @@ const plan = (core: Core, change: Change): Configuration.Configuration | ChangeR
       const settings = { ...configuration.settings, ...change.settings }
       return ClusterSettings.areEqual(settings, configuration.settings) ? configuration : { ...configuration, settings }
     }
-    case "Promote":
-      if (Configuration.find(configuration, change.id) === undefined) return "NotFound"
+    case "Promote": {
+      const learner = Configuration.find(configuration, change.id)
+      if (learner === undefined) return "NotFound"
       if (voters.includes(change.id)) return configuration
+      if (Configuration.isReserved(learner)) return "NotReady"
       if (!change.force && !isReady(core, change.id)) return "NotReady"
       return withData(promoted(configuration, change.id))
+    }
     case "Leave":
       if (Configuration.find(configuration, change.id) === undefined) return "NotFound"
       return withData(without(configuration, change.id))
@@ -272,7 +288,7 @@ const withMembers = (
   members: ReadonlyArray<Configuration.Member>
 ): Configuration.Configuration => {
   const removed = [...before, ...configuration.members.map(({ name }) => name)]
-    .filter((name) => !members.some((member) => member.name === name))
+    .filter((name) => !Configuration.isReserved({ name }) && !members.some((member) => member.name === name))
     .slice(-Configuration.removedMax)
   const isKept = removed.length > 0 && ClusterLevel.of(configuration) > ClusterLevel.lowest
   return { ...configuration, members, ...isKept && { removed } }

@@ -9,6 +9,7 @@ import type { Applier } from "../apply/Applier.ts"
 import type { Capacity } from "../Capacity.ts"
 import * as Monotonic from "../Monotonic.ts"
 import type { MembershipRequests } from "../request/MembershipRequests.ts"
+import * as Configuration from "../core/Configuration.ts"
 import type { Core } from "../core/Core.ts"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
 import type { Outgoing } from "../core/Output.ts"
@@ -128,7 +129,8 @@ export const peers = (member: NodeContext, known: ReadonlyMap<MemberId, string> 
   for (const { configuration: { members } } of named) {
     for (const { id: other, name, peerAddress } of members) {
       const isLeaving = members.some(({ replaces }) => replaces === other)
-      if (other !== id) found.set(other, { id: other, address: peerAddress, name, isLeaving })
+      if (other === id || Configuration.isReserved({ name })) continue
+      found.set(other, { id: other, address: peerAddress, name, isLeaving })
     }
   }
   return [...found.values()]

@@ -22,7 +22,7 @@ const Wish = Schema.Struct({
 })
 
 /** A change of who takes part. */
-type MemberChange = Exclude<Change, { readonly _tag: "Configure" }>
+type MemberChange = Exclude<Change, { readonly _tag: "Claim" | "Configure" }>
 
 const changeOf = ({ force, kind, number, place, replaces }: typeof Wish.Type): MemberChange => {
   const id = idOf(number)

@@ -23,6 +23,8 @@ export interface Admission {
   readonly identify: (name: string, peerAddress: string) => Effect.Effect<Candidate, Admin.AdminError>
   /** Notifies the new member that it was added. If the message is lost, the new member detects it by itself. */
   readonly admitted: (member: Configuration.Member, configuration: Configuration.Configuration) => Effect.Effect<void>
+  /** Makes the id of a place for a member that does not run yet. Without it, no place can be reserved. */
+  readonly newId?: Effect.Effect<string>
 }
 
 /** By default a member can only be added by its id. */

@@ -28,6 +28,7 @@ export const members = (call: Call, calls: Unguarded<Members>): Unguarded<Member
       const { learnerOnly, name, peerAddress } = joining
       return record(call, "add member", { member: name, peerAddress, learnerOnly }, calls.join(joining))
     },
+    reserve: (place) => record(call, "add member", { ...place }, calls.reserve(place), ({ id }) => ({ member: id })),
     leave: (member, force) => about("remove member", member, { force }, calls.leave(member, force)),
     promote: (member, force) => about("promote member", member, { force }, calls.promote(member, force)),
     update: (member, changes) => about("update member", member, changes, calls.update(member, changes)),
@@ -85,7 +86,7 @@ const rangeOf = ({ end, key }: { readonly key: Uint8Array; readonly end: Uint8Ar
 const nameOf = ({ shared }: Call, nameOrId: string): Effect.Effect<string, Failure> =>
   Effect.map(
     Effect.flatMap(shared.node, (node) => node.status),
-    ({ configuration }) => Configuration.find(configuration, nameOrId)?.name ?? nameOrId
+    ({ configuration }) => Configuration.find(configuration, nameOrId)?.name || nameOrId
   )
 
 const record = <A>(

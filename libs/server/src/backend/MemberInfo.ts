@@ -2,6 +2,13 @@
 import { Context } from "effect"
 import type { Effect, Option } from "effect"
 
+/** The schemes of the URLs of members. All members of a cluster use the same. */
+export interface Schemes {
+  readonly peer: "http" | "https" | "ssh"
+  /** Left out if the advertised address takes connections with and without TLS, or if that is not known. */
+  readonly client?: "http" | "https" | undefined
+}
+
 export class MemberInfo extends Context.Service<MemberInfo, {
   readonly name: string
   /** Version of the program. */
@@ -10,6 +17,7 @@ export class MemberInfo extends Context.Service<MemberInfo, {
   readonly clientAddress: string
   /** `host:port` that other members connect to. */
   readonly peerAddress: string
+  readonly schemes?: Schemes
   /** Why the member runs but serves nothing; none if it serves. */
   readonly fenced: Effect.Effect<Option.Option<string>>
   /** What the member waits for, if it belongs to no cluster yet. */

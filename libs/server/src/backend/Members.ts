@@ -1,6 +1,6 @@
 /** The members of the cluster, and its leader. Raft forwards changes to the leader. */
 import { Admin } from "@dkv/protocol"
-import { Configuration } from "@dkv/raft"
+import { ClusterLevel, Configuration } from "@dkv/raft"
 import { Effect, Option } from "effect"
 import { type BackendError, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
@@ -18,6 +18,9 @@ export interface Joining {
   readonly witness: boolean
 }
 
+/** The place of a member that does not run yet. */
+export interface Place extends Pick<Joining, "peerAddress" | "learnerOnly"> {}
+
 type List = Effect.Effect<Admin.MemberListView, BackendError>
 
 /** `member` is a name or an id. With `force`, a change is made although its new quorum does not answer. */
@@ -28,9 +31,11 @@ export interface Members {
   readonly endpoints: () => List
   /** Adds a learner, which becomes a voter by itself unless `learnerOnly` is set. */
   readonly join: (joining: Joining) => Effect.Effect<Admin.MemberView, BackendError>
+  /** The same for a member that starts later. It has no name until a member with this address claims the place. */
+  readonly reserve: (place: Place) => Effect.Effect<Admin.MemberView, BackendError>
   readonly leave: (member: string, force: boolean) => List
   readonly promote: (member: string, force: boolean) => List
-  readonly update: (member: string, changes: { readonly priority?: number }) => List
+  readonly update: (member: string, changes: { readonly priority?: number; readonly peerAddress?: string }) => List
   /** To this member, or to the best one. Returns the new leader. */
   readonly transferLeader: (member: Option.Option<string>) => Effect.Effect<Admin.MemberView, BackendError>
 }
@@ -46,6 +51,7 @@ export const make = (call: Call): Unguarded<Members> => ({
     return new Admin.MemberListView({ ...list, members })
   }),
   join: (joining) => join(call, joining),
+  reserve: (place) => reserve(call, place),
   leave: Effect.fnUntraced(function*(member, force) {
     const { change, node } = yield* confirm(call)
     const { id } = yield* findOnly(node, member)
@@ -67,6 +73,7 @@ export const make = (call: Call): Unguarded<Members> => ({
     if (witness && changes.priority !== undefined) {
       return yield* refuse("NotVoter", `${name} is a witness: it never leads, whatever its priority`)
     }
+    yield* checkText({ peerAddress: changes.peerAddress ?? peerAddress })
     yield* change({ _tag: "Update", id, peerAddress, clientAddress, ...changes })
     yield* catchUp
     return listOf(yield* node.status)
@@ -85,6 +92,7 @@ export const make = (call: Call): Unguarded<Members> => ({
 const join = Effect.fnUntraced(function*(call: Call, asked: Joining) {
   const { admission } = call.shared
   const { clientAddress, id, learnerOnly, name, peerAddress } = asked
+  if (name === "" || peerAddress === "") return yield* refuse("Invalid", "a member needs a name and a peer address")
   yield* checkText({ name, peerAddress, clientAddress })
   const { change, node } = yield* confirm(call)
   const present = (yield* node.status).configuration.members.find((each) =>
@@ -120,17 +128,37 @@ const join = Effect.fnUntraced(function*(call: Call, asked: Joining) {
   return viewOf(yield* node.status, member)
 })
 
+const reserve = Effect.fnUntraced(function*(call: Call, { learnerOnly, peerAddress }: Place) {
+  yield* checkText({ peerAddress })
+  const { catchUp, change, node } = yield* confirm(call)
+  const { newId } = call.shared.admission
+  if (newId === undefined) return yield* refuse("Unsupported", "this member can only add members that run")
+  const { level = ClusterLevel.lowest, levelHeldBackBy = [] } = yield* node.status
+  if (level < ClusterLevel.ofReservations) {
+    return yield* levelHeldBackBy.length === 0
+      ? refuse("NotReady", "the upgrade of the cluster is just being completed: try again")
+      : refuse("Unsupported", "the upgrade of the cluster is not complete: start the new member first")
+  }
+  const member: Configuration.Member = {
+    id: yield* newId,
+    name: "",
+    peerAddress,
+    clientAddress: "",
+    autoPromote: !learnerOnly,
+    witness: false,
+    priority: 0
+  }
+  yield* change({ _tag: "Join", member, replaces: Option.none() })
+  yield* catchUp
+  return viewOf(yield* node.status, member)
+})
+
 const checkId = (id: string): Effect.Effect<string, BackendError> =>
   /^[0-9a-f]{16}$/.test(id) && id !== "0000000000000000"
     ? Effect.succeed(id)
     : refuse("Invalid", `"${id}" is no member id: 16 hex digits, not all zero`)
 
-const checkText = (
-  texts: { readonly name: string; readonly peerAddress: string; readonly clientAddress: string }
-): Effect.Effect<void, BackendError> => {
-  if (texts.name === "" || texts.peerAddress === "") {
-    return refuse("Invalid", "a member needs a name and a peer address")
-  }
+const checkText = (texts: Readonly<Record<string, string>>): Effect.Effect<void, BackendError> => {
   for (const [what, text] of Object.entries(texts)) {
     if (new TextEncoder().encode(text).length > Limits.nameBytesMax) {
       return refuse("Invalid", `${what} is longer than ${Limits.nameBytesMax} bytes`)
@@ -144,9 +172,9 @@ const checkText = (
 const findMember = Effect.fnUntraced(function*(node: Node, nameOrId: string) {
   const { configuration } = yield* node.status
   const member = configuration.members.find((each) => each.id === nameOrId) ??
-    configuration.members.find((each) => each.name === nameOrId)
+    configuration.members.find((each) => each.name === nameOrId && !Configuration.isReserved(each))
   if (member !== undefined) return member
-  const names = configuration.members.map((each) => each.name).join(", ")
+  const names = configuration.members.map((each) => each.name || each.id).join(", ")
   return yield* refuse("NotFound", `no member is called ${nameOrId}; there are: ${names}`)
 })
 

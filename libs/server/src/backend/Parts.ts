@@ -117,6 +117,7 @@ const infoOf = (info: Partial<MemberInfo["Service"]>): Parts["info"] => ({
   version: info.version ?? "",
   clientAddress: info.clientAddress ?? "",
   peerAddress: info.peerAddress ?? "",
+  schemes: info.schemes ?? { peer: "http" },
   fenced: info.fenced ?? Effect.succeedNone,
   waiting: info.waiting ?? Effect.succeedNone,
   isRemoved: info.isRemoved ?? Effect.succeed(false),

@@ -30,6 +30,7 @@ export const members: Table<Members> = {
   list: "login",
   endpoints: "own",
   join: "root",
+  reserve: "root",
   leave: "root",
   promote: "root",
   update: "root",

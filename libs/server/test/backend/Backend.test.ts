@@ -185,6 +185,7 @@ const ofRoot = ({ maintenance, members, users }: Calls): ReadonlyArray<Effect.Ef
     learnerOnly: false,
     witness: false
   }),
+  members.reserve({ peerAddress: "b:1", learnerOnly: false }),
   members.leave("a", false),
   members.promote("a", false),
   members.update("a", {}),

@@ -19,6 +19,21 @@ export const noLeader: Status.Status = error("Unavailable", "no leader")
 export const notLeader: Status.Status = error("FailedPrecondition", "not leader")
 export const badTransferee: Status.Status = error("FailedPrecondition", "bad leader transferee")
 
+export const memberNotFound: Status.Status = error("NotFound", "member not found")
+export const badUrls: Status.Status = error("InvalidArgument", "given member URLs are invalid")
+export const urlsExist: Status.Status = error("FailedPrecondition", "Peer URLs already exists")
+export const notLearner: Status.Status = error("FailedPrecondition", "can only promote a learner member")
+export const learnerNotReady: Status.Status = error(
+  "FailedPrecondition",
+  "can only promote a learner member which is in sync with leader"
+)
+export const tooManyLearners: Status.Status = error("FailedPrecondition", "too many learner members in cluster")
+export const tooFewStarted: Status.Status = error(
+  "Unknown",
+  "re-configuration failed due to not enough started members"
+)
+export const unhealthy: Status.Status = error("Unavailable", "unhealthy cluster")
+
 export const userEmpty: Status.Status = error("InvalidArgument", "user name is empty")
 export const roleEmpty: Status.Status = error("InvalidArgument", "role name is empty")
 export const userNotFound: Status.Status = error("FailedPrecondition", "user name not found")
