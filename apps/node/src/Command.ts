@@ -1,18 +1,19 @@
 /** The command `dkv`: its flags, help and examples. */
 import { Arguments, Environment, NamedFiles } from "@dkv/cli"
 import { type GossipSettings, MemberSettings, V0Variables } from "@dkv/member"
-import { Effect, Option, Result } from "effect"
+import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
 import * as Alone from "./Alone.ts"
 import * as Doubts from "./Doubts.ts"
-import { flags, typedOf } from "./Flags.ts"
-import { settingsOf, usesV0 } from "./GivenSettings.ts"
+import * as EtcdArguments from "./etcd/EtcdArguments.ts"
+import { flags } from "./Flags.ts"
+import { settingsOf, translationOf, usesV0 } from "./GivenSettings.ts"
 import * as Launch from "./Launch.ts"
 import * as Log from "./Log.ts"
 import * as Recover from "./Recover.ts"
 import * as Restore from "./Restore.ts"
-import { UsageError } from "./Settings.ts"
+import { fromTyped, UsageError } from "./Settings.ts"
 import * as Tls from "./Tls.ts"
 import { version } from "./Version.ts"
 
@@ -32,6 +33,10 @@ const description = `One member of dkv, a distributed key-value store.
 
   The variables of dkv.v0 also start a member, all five together: DKV_NODE_ID, DKV_RPC_PORT, DKV_REST_PORT, DKV_DB_PATH
   and DKV_CLUSTER=ID@HOST:PORT,...
+
+  So do the flags of etcd, such as --listen-client-urls, --advertise-client-urls, --listen-peer-urls,
+  --initial-advertise-peer-urls and --initial-cluster=NAME=URL,..., and its variables ETCD_*. Each of them works, or is
+  logged as having no effect, or is refused.
 
   SIGTERM or Ctrl-C hands leadership over and stops the member; a second one stops it at once. SIGHUP does the same when
   the terminal closes. Without a terminal, as a service, SIGHUP reads DKV_LOG_LEVEL from .env.local and .env again.
@@ -92,13 +97,14 @@ export const command = Command.make(
   "dkv",
   flags,
   Effect.fnUntraced(function*(given) {
-    const settings = yield* settingsOf(given)
+    const { notes, typed } = yield* translationOf(given)
+    const settings = yield* Effect.fromResult(fromTyped(typed))
     yield* Tls.check(settings.tls)
     if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     const isV0 = yield* usesV0(given)
-    if (!isV0 && Option.isNone(given.initialCluster) && settings.join === undefined) yield* Alone.check(settings)
+    if (typed.initialCluster === undefined && settings.join === undefined) yield* Alone.check(settings)
     return yield* warnOfUnknownVariables(isV0).pipe(
-      Effect.andThen(Effect.forEach(Doubts.of(typedOf(given)), (line) => Effect.logWarning(line))),
+      Effect.andThen(Effect.forEach([...notes, ...Doubts.of(typed)], (line) => Effect.logWarning(line))),
       Effect.andThen(Launch.run(settings)),
       Log.provide(settings.logLevel)
     )
@@ -127,14 +133,22 @@ export const command = Command.make(
 
 /** Runs the command with the arguments as typed. */
 export const runTyped = (args: ReadonlyArray<string>, builtIns: ReadonlyArray<GlobalFlag.BuiltIn>) =>
-  Effect.flatMap(sorted(args, builtIns), Command.runWith(command, { version }))
+  parsed(args, builtIns, Command.runWith(command, { version }))
 
 /** Applies the settings of a running member that have changed since it was started with `args`. */
 export const reloadTyped = (args: ReadonlyArray<string>, builtIns: ReadonlyArray<GlobalFlag.BuiltIn>) =>
-  Effect.flatMap(sorted(args, builtIns), Command.runWith(reloading, { version }))
+  parsed(args, builtIns, Command.runWith(reloading, { version }))
 
-const sorted = (args: ReadonlyArray<string>, builtIns: ReadonlyArray<GlobalFlag.BuiltIn>) =>
-  Result.match(Arguments.sort(command, args, builtIns), {
-    onFailure: (message) => Effect.fail(new UsageError({ message })),
-    onSuccess: ({ args }) => Effect.succeed(args)
-  })
+const parsed = <A, E, R>(
+  args: ReadonlyArray<string>,
+  builtIns: ReadonlyArray<GlobalFlag.BuiltIn>,
+  run: (args: ReadonlyArray<string>) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E | UsageError, R> => {
+  // `recover` takes no settings of a member.
+  const { etcd, own } = args[0] === "recover" ? { own: args, etcd: new Map() } : EtcdArguments.split(args)
+  const sorted = Result.mapError(Arguments.sort(command, own, builtIns), (message) => new UsageError({ message }))
+  return Effect.flatMap(
+    Effect.fromResult(sorted),
+    ({ args }) => Effect.provideService(run(args), EtcdArguments.Flags, etcd)
+  )
+}

@@ -3,6 +3,9 @@ import { Environment } from "@dkv/cli"
 import { V0Variables } from "@dkv/member"
 import { Effect } from "effect"
 import type { FileSystem } from "effect"
+import * as EtcdArguments from "./etcd/EtcdArguments.ts"
+import * as EtcdSettings from "./etcd/EtcdSettings.ts"
+import type { Translation } from "./etcd/EtcdUrls.ts"
 import { expanded, typedOf } from "./Flags.ts"
 import { fromTyped, UsageError } from "./Settings.ts"
 import type { Settings } from "./Settings.ts"
@@ -16,9 +19,10 @@ const v0Texts: Effect.Effect<V0Variables.Texts> = Effect.map(
 export const usesV0 = (given: Parameters<typeof typedOf>[0]): Effect.Effect<boolean> =>
   Effect.map(v0Texts, (texts) => V0Variables.areUsed(typedOf(given), texts))
 
-export const settingsOf = (
+/** The settings as typed, with those that the variables of dkv.v0, and the flags and variables of etcd, stand for. */
+export const translationOf = (
   given: Parameters<typeof typedOf>[0]
-): Effect.Effect<Settings, UsageError, FileSystem.FileSystem> =>
+): Effect.Effect<Translation, UsageError, FileSystem.FileSystem> =>
   v0Texts.pipe(
     Effect.flatMap((texts) => Effect.fromResult(V0Variables.apply(typedOf(given), texts))),
     // The flags have expanded all other paths.
@@ -28,5 +32,13 @@ export const settingsOf = (
         : Effect.succeed(typed)
     ),
     Effect.mapError(({ message }) => new UsageError({ message })),
-    Effect.flatMap((typed) => Effect.fromResult(fromTyped(typed)))
+    Effect.flatMap(Effect.fnUntraced(function*(typed) {
+      const variables = EtcdArguments.variablesOf(yield* Environment.Variables)
+      return yield* Effect.fromResult(EtcdSettings.apply(typed, yield* EtcdArguments.Flags, variables))
+    }))
   )
+
+export const settingsOf = (
+  given: Parameters<typeof typedOf>[0]
+): Effect.Effect<Settings, UsageError, FileSystem.FileSystem> =>
+  Effect.flatMap(translationOf(given), ({ typed }) => Effect.fromResult(fromTyped(typed)))

@@ -23,7 +23,7 @@ export class LaunchError extends Schema.TaggedError<LaunchError>()("LaunchError"
 export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Effect.fnUntraced(
   function*(settings) {
     const { listenPeerAddress, name } = settings
-    const clients = MemberConfig.clientAddressesOf(settings).join(", ")
+    const clients = [...MemberConfig.clientAddressesOf(settings), ...settings.plainClientAddresses ?? []].join(", ")
     yield* Effect.logInfo(
       `dkv ${version}: member ${name} keeps its data in ${settings.dataDirectory}, peers on ${listenPeerAddress}, clients on ${clients}`
     )

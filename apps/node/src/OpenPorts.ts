@@ -9,18 +9,33 @@ const isOpen = (address: string, tls: { readonly mode?: string | undefined } | u
 
 /** A warning, or undefined if there is no such port. */
 export const of = (
-  { clientTls, listenClientAddress, listenPeerAddress, moreClientAddresses = [], peerSsh, peerTls }: Pick<
+  {
+    clientTls,
+    listenClientAddress,
+    listenPeerAddress,
+    moreClientAddresses = [],
+    peerSsh,
+    peerTls,
+    plainClientAddresses = []
+  }: Pick<
     Settings,
-    "clientTls" | "listenClientAddress" | "listenPeerAddress" | "moreClientAddresses" | "peerSsh" | "peerTls"
+    | "clientTls"
+    | "listenClientAddress"
+    | "listenPeerAddress"
+    | "moreClientAddresses"
+    | "peerSsh"
+    | "peerTls"
+    | "plainClientAddresses"
   >
 ): string | undefined => {
   const ports = [
     ...peerSsh === undefined && isOpen(listenPeerAddress, peerTls) ? [`peers on ${listenPeerAddress}`] : [],
     ...[listenClientAddress, ...moreClientAddresses].filter((each) => isOpen(each, clientTls)).map((each) =>
       `clients on ${each}`
-    )
+    ),
+    ...plainClientAddresses.filter((each) => !isLoopback(each)).map((each) => `clients on ${each}`)
   ]
-  const isMoving = peerTls !== undefined || clientTls !== undefined
+  const isMoving = [peerTls, clientTls].some((tls) => tls !== undefined && tls.mode !== "require")
   return ports.length === 0
     ? undefined
     : `plain connections are accepted: anyone who reaches the port for ${

@@ -155,6 +155,9 @@ export const originsMax = 256
 /** The most addresses in `--listen-client-address`. A longer list is refused. */
 export const clientAddressesMax = 16
 
+/** A shorter `--watch-progress-notify-interval` is raised to this, as in etcd. */
+export const progressMillisMin = 100
+
 /** The share of the open files of the process that silent connections of a shared port may take. */
 export const silentFilesShare = 1 / 16
 

@@ -12,6 +12,7 @@ export interface ListenConfig {
   readonly listenPeerAddress: string
   readonly listenClientAddress: string
   readonly moreClientAddresses?: ReadonlyArray<string>
+  readonly plainClientAddresses?: ReadonlyArray<string>
   readonly listenHealthAddress?: string
 }
 
@@ -19,6 +20,7 @@ export interface ListenConfig {
 const defaultPorts = {
   listenPeerAddress: defaultPeerPort,
   listenClientAddress: defaultClientPort,
+  listenPlainAddress: defaultClientPort,
   listenHealthAddress: 0
 }
 
@@ -30,7 +32,16 @@ export const read = (given: Given, host: string): Result.Result<ListenConfig, Me
     const [first, ...others] = given.items("listenClientAddress")
     const client = yield* parse("listenClientAddress", first)
     const more = yield* Result.all(others.map((text) => parse("listenClientAddress", text)))
-    const clients = [client, ...more]
+    const plain = yield* Result.all(
+      given.items("listenPlainAddress").map((text) => addressOf(given, "listenPlainAddress", text, "localhost"))
+    )
+    const taken = plain.find((address) => [peer, client, ...more].some((other) => overlaps(address, other)))
+    if (taken !== undefined) {
+      return yield* wrong(
+        `${given.from("listenPlainAddress")} "${taken}" overlaps another address: give it a port of its own`
+      )
+    }
+    const clients = [client, ...more, ...plain]
     const from = given.from("listenClientAddress")
     if (clients.length > Limits.clientAddressesMax) {
       return yield* wrong(`${from} lists ${clients.length} addresses: list up to ${Limits.clientAddressesMax}`)
@@ -56,6 +67,7 @@ export const read = (given: Given, host: string): Result.Result<ListenConfig, Me
       listenPeerAddress: peer,
       listenClientAddress: client,
       ...more.length > 0 && { moreClientAddresses: more },
+      ...plain.length > 0 && { plainClientAddresses: plain },
       ...health !== undefined && { listenHealthAddress: health }
     }
   })

@@ -43,6 +43,7 @@ const MemberConfigFields = Schema.Struct({
   listenPeerAddress: Schema.String,
   listenClientAddress: Schema.String,
   moreClientAddresses: Schema.optionalKey(Schema.Array(Schema.String)),
+  plainClientAddresses: Schema.optionalKey(Schema.Array(Schema.String)),
   listenHealthAddress: Schema.optionalKey(Schema.String),
   allowOrigins: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The address at which the other members reach this one: its own entry in the initial cluster. */
@@ -57,6 +58,7 @@ const MemberConfigFields = Schema.Struct({
   heartbeatMillis: Schema.Number,
   logMaxBytes: Schema.Number,
   logRetainEntries: Schema.Number,
+  etcd: Schema.optionalKey(TuningSettings.Etcd),
   logLevel: Schema.Literals(logLevels),
   /** Absent for the default, which is `text`. */
   logFormat: Schema.optionalKey(Schema.Literals(logFormats)),
@@ -198,11 +200,13 @@ const fromVariables = (texts: Variables): TypedSettings => {
 
 /** Returns the variables that give `config`. */
 export const toVariables = (config: MemberConfig): Variables => {
+  const { progressMillis, requestBytesMax, transactionOperationsMax } = config.etcd ?? {}
   return {
     DKV_NAME: config.name,
     DKV_ADVERTISE_NODES: `${config.name}=${config.clientAddress}`,
     DKV_LISTEN_PEER_ADDRESS: config.listenPeerAddress,
     DKV_LISTEN_CLIENT_ADDRESS: clientAddressesOf(config).join(","),
+    ...config.plainClientAddresses !== undefined && { DKV_LISTEN_PLAIN_ADDRESS: config.plainClientAddresses.join(",") },
     ...config.listenHealthAddress !== undefined && { DKV_LISTEN_HEALTH_ADDRESS: config.listenHealthAddress },
     ...config.allowOrigins !== undefined && { DKV_ALLOW_ORIGIN: config.allowOrigins.join(",") },
     DKV_INITIAL_CLUSTER: config.initialCluster.map(({ address, name }) => `${name}=${address}`).join(","),
@@ -216,6 +220,9 @@ export const toVariables = (config: MemberConfig): Variables => {
     DKV_HEARTBEAT_INTERVAL: `${config.heartbeatMillis}ms`,
     DKV_LOG_MAX_BYTES: String(config.logMaxBytes),
     DKV_LOG_RETAIN_ENTRIES: String(config.logRetainEntries),
+    ...transactionOperationsMax !== undefined && { DKV_MAX_TXN_OPS: String(transactionOperationsMax) },
+    ...requestBytesMax !== undefined && { DKV_MAX_REQUEST_BYTES: String(requestBytesMax) },
+    ...progressMillis !== undefined && { DKV_WATCH_PROGRESS_NOTIFY_INTERVAL: `${progressMillis}ms` },
     DKV_LOG_LEVEL: config.logLevel,
     ...config.logFormat !== undefined && { DKV_LOG_FORMAT: config.logFormat },
     ...config.otlpEndpoint !== undefined && { DKV_OTLP_ENDPOINT: config.otlpEndpoint },
@@ -227,7 +234,7 @@ export const toVariables = (config: MemberConfig): Variables => {
   }
 }
 
-/** All addresses on which the member listens for clients. */
+/** The addresses on which the member listens for clients, except `plainClientAddresses`. */
 export const clientAddressesOf = (
   config: Pick<MemberConfig, "listenClientAddress" | "moreClientAddresses">
 ): ReadonlyArray<string> => [config.listenClientAddress, ...config.moreClientAddresses ?? []]

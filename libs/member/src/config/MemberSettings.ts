@@ -87,6 +87,13 @@ export const settings = {
     description:
       "Addresses to listen on for clients, separated by commas; one may be the peer address; without --initial-cluster, a port alone is on loopback only"
   },
+  listenPlainAddress: {
+    flag: "listen-plain-address",
+    variable: "DKV_LISTEN_PLAIN_ADDRESS",
+    type: "list",
+    metavar: "HOST:PORT",
+    description: "More addresses for clients, without TLS even if the others have it; a port alone is on loopback only"
+  },
   listenHealthAddress: {
     flag: "listen-health-address",
     variable: "DKV_LISTEN_HEALTH_ADDRESS",
@@ -275,6 +282,30 @@ export const settings = {
     metavar: "COUNT",
     default: "10000",
     description: "Entries to keep for members that are a little behind; a member that is further behind gets a snapshot"
+  },
+  maxTxnOps: {
+    flag: "max-txn-ops",
+    variable: "DKV_MAX_TXN_OPS",
+    type: "count",
+    metavar: "COUNT",
+    default: "128",
+    description: "etcd API: the most operations in a transaction, up to 1024"
+  },
+  maxRequestBytes: {
+    flag: "max-request-bytes",
+    variable: "DKV_MAX_REQUEST_BYTES",
+    type: "bytes",
+    metavar: "SIZE",
+    default: "1572864",
+    description: "etcd API: the largest change; a value never has more than 1.5MiB, nor a request more than 4MiB"
+  },
+  watchProgressNotifyInterval: {
+    flag: "watch-progress-notify-interval",
+    variable: "DKV_WATCH_PROGRESS_NOTIFY_INTERVAL",
+    type: "time",
+    metavar: "TIME",
+    default: "5s",
+    description: "etcd API: how often an idle watch gets its progress, if it asks for that"
   },
   logLevel: {
     flag: "log-level",

@@ -1,6 +1,7 @@
-/** The settings that tune a member: backups, timeouts, the size of its Raft log, its log, and its collector. */
+/** The settings that tune a member: backups, timeouts, the size of its Raft log, the etcd API, its log, and its collector. */
+import { Limits as KvLimits } from "@dkv/kv"
 import { SizeText, TimeText } from "@dkv/protocol"
-import { Result } from "effect"
+import { Result, Schema } from "effect"
 import * as Limits from "../Limits.ts"
 import { type Given, type MemberConfigError, wrong } from "./GivenSettings.ts"
 import { logFormats, logLevels, settings } from "./MemberSettings.ts"
@@ -11,6 +12,13 @@ const logMaxBytesMin = 64 * 1024
 
 type LogLevelName = (typeof logLevels)[number]
 
+/** Only those that were given. */
+export const Etcd = Schema.Struct({
+  transactionOperationsMax: Schema.optionalKey(Schema.Number),
+  requestBytesMax: Schema.optionalKey(Schema.Number),
+  progressMillis: Schema.optionalKey(Schema.Number)
+})
+
 export interface Tuning {
   readonly backupInterval?: number
   readonly backupDirectory?: string
@@ -18,6 +26,7 @@ export interface Tuning {
   readonly heartbeatMillis: number
   readonly logMaxBytes: number
   readonly logRetainEntries: number
+  readonly etcd?: typeof Etcd.Type
   readonly logLevel: LogLevelName
   readonly logFormat?: (typeof logFormats)[number]
   readonly otlpEndpoint?: string
@@ -30,6 +39,7 @@ export const read = (given: Given): Result.Result<Tuning, MemberConfigError> =>
       ...yield* timeouts(given),
       logMaxBytes: yield* size(given, "logMaxBytes", logMaxBytesMin),
       logRetainEntries: yield* count(given, "logRetainEntries", 0),
+      ...yield* etcd(given),
       logLevel: yield* logLevel(given),
       ...yield* logFormat(given),
       ...yield* otlpEndpoint(given)
@@ -102,6 +112,27 @@ const timeouts = (
       )
     }
     return { electionTimeoutMillis, heartbeatMillis }
+  })
+
+const etcd = (given: Given): Result.Result<Pick<Tuning, "etcd">, MemberConfigError> =>
+  Result.gen(function*() {
+    const transactionOperationsMax = yield* count(given, "maxTxnOps", 1)
+    if (transactionOperationsMax > KvLimits.transactionOperationsMax) {
+      return yield* wrong(
+        `${
+          given.from("maxTxnOps")
+        } ${transactionOperationsMax} is too large: at most ${KvLimits.transactionOperationsMax}`
+      )
+    }
+    const progressMillis = yield* time(given, "watchProgressNotifyInterval")
+    const found = {
+      ...given.has("maxTxnOps") && { transactionOperationsMax },
+      ...given.has("maxRequestBytes") && { requestBytesMax: yield* size(given, "maxRequestBytes", 1) },
+      // As in etcd, 0 means the default.
+      ...given.has("watchProgressNotifyInterval") && progressMillis > 0 &&
+        { progressMillis: Math.max(progressMillis, Limits.progressMillisMin) }
+    }
+    return Object.keys(found).length === 0 ? {} : { etcd: found }
   })
 
 /** Names that other programs use for the same levels. */

@@ -16,7 +16,7 @@
  * ```
  */
 import { Address } from "@dkv/protocol"
-import type { PortSecurity } from "@dkv/server"
+import { Apis, type PortSecurity } from "@dkv/server"
 import { Metrics } from "@dkv/telemetry"
 import type { PeerTls } from "@dkv/transport/node"
 import type { PeerSsh } from "@dkv/transport/ssh"
@@ -48,6 +48,8 @@ export interface Options extends MemberOptions, NodeBackups.Options {
   readonly listenClientAddress?: string | undefined
   /** Further addresses to listen on for clients. Each serves all protocols. Default: none. */
   readonly moreClientAddresses?: ReadonlyArray<string> | undefined
+  /** Further addresses to listen on for clients, without TLS even if the others have it. Default: none. */
+  readonly plainClientAddresses?: ReadonlyArray<string> | undefined
   /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health`, `/version` and `/metrics`. Default: none. */
   readonly listenHealthAddress?: string | undefined
   /** TLS between the members, each of which needs it. Default: none. */
@@ -56,6 +58,8 @@ export interface Options extends MemberOptions, NodeBackups.Options {
   readonly peerSsh?: PeerSsh.Options | undefined
   /** TLS for clients. Default: none. */
   readonly clientTls?: PortSecurity.Options | undefined
+  /** Limits and times of the etcd API that differ from their defaults. */
+  readonly etcd?: Partial<typeof Apis.EtcdSettings.Service> | undefined
   /** Also runs a gossip member, with its data in `gossip/` of the data directory. Default: none. */
   readonly gossip?: NodeGossip.Options | undefined
 }
@@ -84,6 +88,7 @@ export const layerWithGossip = (
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
   Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), [
     MemberId.layerSecure,
+    Layer.effect(Apis.EtcdSettings, Effect.map(Apis.EtcdSettings, (others) => ({ ...others, ...options.etcd }))),
     Layer.fresh(ProcessMetrics.layer),
     DiskMetrics.layer(options.dataDirectory)
   ])

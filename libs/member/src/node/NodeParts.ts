@@ -3,7 +3,7 @@ import { KvStateMachine, Limits as KvLimits } from "@dkv/kv"
 import { Offline, Transport } from "@dkv/raft"
 import type { LogStore, StateMachine } from "@dkv/raft"
 import { ClientPort, OpenFiles } from "@dkv/server"
-import type { ClientPortError, PortSecurity } from "@dkv/server"
+import type { ClientPortError, MemberInfo, PortSecurity } from "@dkv/server"
 import { DataDirectory, LogRepair, SegmentLog, Quarantine, SnapshotFile } from "@dkv/storage"
 import type { Disk, Storage } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
@@ -29,6 +29,9 @@ export interface Options {
   readonly listenPeerAddress: string
   readonly listenClientAddress: string
   readonly moreClientAddresses?: ReadonlyArray<string> | undefined
+  readonly plainClientAddresses?: ReadonlyArray<string> | undefined
+  /** The advertised one. */
+  readonly clientAddress?: string | undefined
   readonly listenHealthAddress?: string | undefined
   readonly peerTls?: PeerTls.Options | undefined
   readonly peerSsh?: PeerSsh.Options | undefined
@@ -120,6 +123,17 @@ export const peerPortOf = (
 export const silentMax = (): number =>
   Math.min(TransportLimits.silentConnectionsMax, Math.ceil((OpenFiles.limit() ?? Infinity) * Limits.silentFilesShare))
 
+const schemesOf = (
+  { clientAddress = "", clientTls, peerSsh, peerTls, plainClientAddresses = [] }: Options
+): MemberInfo.Schemes => ({
+  peer: peerSsh !== undefined ? "ssh" : peerTls === undefined || peerTls.mode === "accept" ? "http" : "https",
+  client: clientTls === undefined || plainClientAddresses.includes(clientAddress)
+    ? "http"
+    : clientTls.mode === "accept"
+    ? undefined
+    : "https"
+})
+
 /** The parts of a member on this machine. Creating them opens nothing. */
 export const make = (options: Options): Parts<NodePartsError, never> => {
   const { clientTls, listenClientAddress, listenHealthAddress, listenPeerAddress } = options
@@ -132,12 +146,14 @@ export const make = (options: Options): Parts<NodePartsError, never> => {
     ...dataOf(options),
     peerPort: peerPortOf(options, shared),
     opensWhileWaiting: true,
+    schemes: schemesOf(options),
     // The port for probes opens last and closes first, so that `/readyz` never answers while clients cannot connect.
     clientPort: Layer.provide(
       listenHealthAddress === undefined ? Layer.empty : ClientPort.layerHealth({ address: listenHealthAddress }),
       ClientPort.layer({
         address: listenClientAddress,
         moreAddresses,
+        plainAddresses: options.plainClientAddresses,
         shared: shared && { address: listenPeerAddress, clients: shared.clients },
         tls: clientTls
       })

@@ -7,7 +7,7 @@ import { Clock, Deferred, Effect, Fiber, FiberSet, Option, Scope } from "effect"
 import type { Socket } from "effect/socket"
 import type * as Net from "node:net"
 import * as ConnectionSetup from "./ConnectionSetup.ts"
-import { inTime, refuse } from "./ConnectionSetup.ts"
+import { inTime, type Open, refuse } from "./ConnectionSetup.ts"
 import { ConnectionSlots } from "./ConnectionSlots.ts"
 import type { Slot } from "./ConnectionSlots.ts"
 import { Gateways } from "../Gateways.ts"
@@ -22,6 +22,8 @@ import type { Protocol } from "../Sniff.ts"
 
 export interface Acceptor {
   readonly acceptTcp: (raw: Net.Socket) => void
+  /** The same without TLS, whatever the options say. */
+  readonly acceptPlain: (raw: Net.Socket) => void
   readonly acceptLoopback: Loopback.Handler
   /** These two wait until the connection has ended. */
   readonly serveTcp: (raw: Net.Socket) => Effect.Effect<void>
@@ -51,13 +53,14 @@ export const make = Effect.fnUntraced(function*(
       : Effect.scoped(handler(connection))
   }
 
-  const open = yield* ConnectionSetup.make(options, Deferred.await(closing))
+  const openUsual = yield* ConnectionSetup.make(options, Deferred.await(closing))
+  const openPlain = yield* ConnectionSetup.make({ ...options, security: undefined }, Deferred.await(closing))
   const logins = () => gateways.logins?.()
 
   const full =
     `this member has ${connectionsMax} ${kind} connections, as many as it takes: use another member, or close some`
 
-  const serve = (raw: Net.Socket, remote: string, slot: Slot) =>
+  const serve = (open: Open, raw: Net.Socket, remote: string, slot: Slot) =>
     open(raw, remote, {
       began: slot.keep,
       use: (connection, protocol) =>
@@ -72,7 +75,7 @@ export const make = Effect.fnUntraced(function*(
       : refuse(connection, protocol, full)
 
   /** Sends the reason why there is no slot for a connection, if its first bytes arrive in time. */
-  const turnAway = (raw: Net.Socket, remote: string) =>
+  const turnAway = (open: Open, raw: Net.Socket, remote: string) =>
     open(raw, remote, {
       millis: Limits.refusalMillis,
       use: refuseAsFull
@@ -95,7 +98,7 @@ export const make = Effect.fnUntraced(function*(
     )
   }
 
-  const acceptTcp = (raw: Net.Socket): void => {
+  const accept = (open: Open) => (raw: Net.Socket): void => {
     // an error without a listener would end the process; the gateway sees the error as the end of the connection
     raw.on("error", () => {})
     if (Deferred.isDoneUnsafe(closing)) return void raw.destroy()
@@ -103,15 +106,17 @@ export const make = Effect.fnUntraced(function*(
     if (slot !== undefined) {
       count++
       options.onAccept?.(raw)
-      return start(raw, (remote) => serve(raw, remote, slot), () => {
+      return start(raw, (remote) => serve(open, raw, remote, slot), () => {
         count--
         slot.free()
       })
     }
     if (refusals >= Limits.refusalsMax) return void raw.destroy()
     refusals++
-    start(raw, (remote) => turnAway(raw, remote), () => refusals--)
+    start(raw, (remote) => turnAway(open, raw, remote), () => refusals--)
   }
+
+  const acceptTcp = accept(openUsual)
 
   const serveTcp = (raw: Net.Socket): Effect.Effect<void> =>
     Effect.callback((resume) => {
@@ -168,7 +173,14 @@ export const make = Effect.fnUntraced(function*(
         : dispatch(protocol, connection))
   })
 
-  return { acceptTcp, acceptLoopback, serveTcp, serveSocket, count: Effect.sync(() => count) }
+  return {
+    acceptTcp,
+    acceptPlain: accept(openPlain),
+    acceptLoopback,
+    serveTcp,
+    serveSocket,
+    count: Effect.sync(() => count)
+  }
 })
 
 /** Runs connections. When the scope closes, it completes `closing`, and they get some time to finish. */

@@ -42,6 +42,8 @@ export const layer = (options: {
   readonly address: string
   /** Further addresses. All serve the same protocols, and share one limit of connections. */
   readonly moreAddresses?: ReadonlyArray<string> | undefined
+  /** Further addresses without TLS, even if the others have it. */
+  readonly plainAddresses?: ReadonlyArray<string> | undefined
   /** One of the addresses already has a listener, which passes its clients on. */
   readonly shared?: { readonly address: string; readonly clients: Source<Net.Socket> } | undefined
   readonly connectionsMax?: number
@@ -63,6 +65,7 @@ export const layer = (options: {
         if (address === options.shared?.address) yield* options.shared.clients(port.serveTcp)
         else addresses.push(...yield* listen(address, port.acceptTcp))
       }
+      for (const address of options.plainAddresses ?? []) addresses.push(...yield* listen(address, port.acceptPlain))
       return ClientPort.of({ addresses, connections: port.count })
     })
   )

@@ -1,0 +1,152 @@
+/** The flags and variables of etcd, as kubeadm, systemd units and `etcdctl member add` write them. */
+import { NodeServices } from "@effect/platform-node"
+import { Environment } from "@dkv/cli"
+import { assert, it } from "@effect/vitest"
+import { Effect, FileSystem, Layer, PlatformError } from "effect"
+import { Command } from "effect/cli"
+import * as EtcdArguments from "../src/etcd/EtcdArguments.ts"
+import { flags } from "../src/Flags.ts"
+import { translationOf } from "../src/GivenSettings.ts"
+import { fromTyped, type Settings } from "../src/Settings.ts"
+
+const read = Effect.fnUntraced(function*(line: string, env: Record<string, string> = {}, dotEnv = "") {
+  let found: Settings & { readonly notes: ReadonlyArray<string> } | undefined
+  const command = Command.make(
+    "dkv",
+    flags,
+    Effect.fnUntraced(function*(given) {
+      const { notes, typed } = yield* translationOf(given)
+      found = { ...yield* Effect.fromResult(fromTyped(typed)), notes }
+    })
+  )
+  const files = FileSystem.layerNoop({
+    readFile: (path) =>
+      path === ".env"
+        ? Effect.succeed(new TextEncoder().encode(dotEnv))
+        : Effect.fail(PlatformError.systemError({ _tag: "NotFound", module: "FileSystem", method: "readFile" }))
+  })
+  const { etcd, own } = EtcdArguments.split(line.split(/\s+/).filter((word) => word !== ""))
+  yield* Command.runWith(command, { version: "1", renderErrors: false })(own).pipe(
+    Effect.provideService(EtcdArguments.Flags, etcd),
+    Effect.provide(Layer.merge(NodeServices.layer, Layer.provide(Environment.layerFrom(env), files)))
+  )
+  return found!
+})
+
+const clientFiles = "--cert-file=/pki/server.crt --key-file=/pki/server.key --trusted-ca-file=/pki/ca.crt"
+const peerFiles = "--peer-cert-file=/pki/peer.crt --peer-key-file=/pki/peer.key --peer-trusted-ca-file=/pki/ca.crt"
+
+it.effect("the manifest of kubeadm starts a member with TLS on both ports", () =>
+  Effect.gen(function*() {
+    const settings = yield* read(`--advertise-client-urls=https://10.0.0.2:2379 --client-cert-auth=true ${clientFiles}
+      --data-dir=/var/lib/etcd --experimental-initial-corrupt-check=true --feature-gates=InitialCorruptCheck=true
+      --experimental-watch-progress-notify-interval=7s --initial-advertise-peer-urls=https://10.0.0.2:2380
+      --initial-cluster=cp2=https://10.0.0.2:2380,cp1=https://[fd00::1]:2380 --initial-cluster-state=existing
+      --listen-client-urls=https://127.0.0.1:2379,https://10.0.0.2:2379 --listen-metrics-urls=http://127.0.0.1:2381
+      --listen-peer-urls=https://10.0.0.2:2380 --name=cp2 --peer-client-cert-auth=true ${peerFiles} --snapshot-count=10000`)
+    assert.deepInclude(settings, {
+      name: "cp2",
+      initialCluster: [{ name: "cp1", address: "[fd00::1]:2380" }, { name: "cp2", address: "10.0.0.2:2380" }],
+      listenClientAddress: "127.0.0.1:2379",
+      moreClientAddresses: ["10.0.0.2:2379"],
+      clientAddress: "10.0.0.2:2379",
+      listenPeerAddress: "10.0.0.2:2380",
+      listenHealthAddress: "127.0.0.1:2381",
+      etcd: { progressMillis: 7000 }
+    })
+    assert.include(settings.clientTls, { clientCert: "required", mode: "require" })
+    assert.include(settings.peerTls, { mode: "require" })
+    assert.deepStrictEqual(settings.notes.map((note) => note.split(":")[0]), [
+      "--experimental-initial-corrupt-check has no effect",
+      "--feature-gates has no effect",
+      "--snapshot-count has no effect"
+    ])
+  }))
+
+it.effect("an http URL beside https ones opens only that address without TLS", () =>
+  Effect.gen(function*() {
+    const settings = yield* read(
+      `-name a --listen-client-urls https://10.0.0.1:2379,http://127.0.0.1:2379 ${clientFiles}
+      --advertise-client-urls http://127.0.0.1:2379,https://db:2379 --client-cert-auth --heartbeat-interval 250
+      --election-timeout 5000 --max-txn-ops 1024 --max-request-bytes 2000000 --tls-min-version TLS1.2 --enable-v2=false`
+    )
+    assert.deepInclude(settings, {
+      listenClientAddress: "10.0.0.1:2379",
+      plainClientAddresses: ["127.0.0.1:2379"],
+      clientAddress: "db:2379",
+      heartbeatMillis: 250,
+      electionTimeoutMillis: 5000,
+      etcd: { transactionOperationsMax: 1024, requestBytesMax: 2_000_000 }
+    })
+    assert.strictEqual(settings.clientTls?.mode, "require")
+  }))
+
+it.effect("only a flag with URLs brings the defaults of etcd", () =>
+  Effect.gen(function*() {
+    assert.deepInclude(yield* read("--initial-advertise-peer-urls=http://db:2380"), {
+      initialCluster: [{ name: "default", address: "db:2380" }],
+      dataDirectory: "default.etcd",
+      listenClientAddress: "localhost:2379",
+      listenPeerAddress: "localhost:2380"
+    })
+    assert.include(yield* read("--logger zap"), {
+      name: "dkv-0",
+      dataDirectory: "data",
+      clientAddress: "localhost:3000"
+    })
+  }))
+
+const printed = {
+  ETCD_NAME: "c",
+  ETCD_INITIAL_CLUSTER: "c=http://c:2380,=http://d:2380,a=http://a:2380,a=http://a2:2380",
+  ETCD_INITIAL_ADVERTISE_PEER_URLS: "http://c:2380",
+  ETCD_INITIAL_CLUSTER_STATE: "existing"
+}
+
+it.effect("the variables that etcdctl member add prints start the new member, and a flag wins over them", () =>
+  Effect.gen(function*() {
+    assert.deepInclude(yield* read("", printed), {
+      name: "c",
+      initialClusterState: "existing",
+      initialCluster: [{ name: "a", address: "a:2380" }, { name: "c", address: "c:2380" }]
+    })
+    assert.strictEqual((yield* read("--initial-advertise-peer-urls=http://new:1", printed)).peerAddress, "new:1")
+  }))
+
+it.effect("the variables of etcd leave a member with settings of dkv alone, and do not count in .env", () =>
+  Effect.gen(function*() {
+    const settings = yield* read("--name x --initial-cluster x=http://x:1", { ...printed, ETCD_DATA_DIR: "/etcd" })
+    assert.include(settings, { name: "x", initialClusterState: "new", dataDirectory: "data" })
+    assert.match(settings.notes.join(), /variables of etcd have no effect/)
+    assert.include(yield* read("", { ETCD_NAME: "c", ETCD_DATA_DIR: "/etcd" }), {
+      name: "dkv-0",
+      dataDirectory: "data"
+    })
+    const inFile = yield* read("", {}, "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379")
+    assert.strictEqual(inFile.listenClientAddress, "localhost:3000")
+  }))
+
+it.effect.each<[string, RegExp]>([
+  ["--listen-client-urls=https://a:1", /needs --cert-file/],
+  [`--listen-client-urls=http://a:1 ${clientFiles}`, /only http, so --cert-file would have no effect/],
+  ["--name=a --initial-cluster=a=https://a:1", /needs --peer-cert-file/],
+  ["--listen-metrics-urls=https://a:1", /takes only http/],
+  ["--client-cert-auth", /needs --trusted-ca-file/],
+  ["--client-cert-auth=maybe", /neither true nor false/],
+  [`--client-cert-auth --client-cert=optional ${clientFiles}`, /contradicts --client-cert=optional/],
+  ["--peer-client-cert-auth", /needs --peer-trusted-ca-file/],
+  [`--peer-client-cert-auth --peer-tls=accept ${peerFiles}`, /contradicts --peer-tls=accept/],
+  ["--peer-cert-allowed-cn=etcd", /needs TLS between members/],
+  ["--client-crl-file=/crl", /needs --cert-file/],
+  ["--auto-tls", /dkvctl cert create/],
+  ["--cipher-suites=TLS_AES_128_GCM_SHA256", /--tls-cipher-list/],
+  ["--tls-min-version=TLS1.3", /--tls-min-v1.3/],
+  ["--auth-token=jwt,ttl=1m", /not supported/],
+  ["--config-file /etc/etcd.yml", /as flags or variables/],
+  ["--listen-peer-urls=a:1", /is no URL/],
+  ["--listen-peer-urls=http://a:1 --listen-peer-address=:2", /conflicts with --listen-peer-address/],
+  ["--max-txn-ops=1025", /at most 1024/]
+])(
+  "%s is refused",
+  ([line, message]) => Effect.map(Effect.flip(read(line)), (error) => assert.match(error.message, message))
+)
