@@ -5,9 +5,12 @@ import type { Answer } from "../Answer.ts"
 
 const memberHead = ["id", "name", "peer address", "client address", "role", "priority", "leader"]
 
+/** A place that `etcdctl member add` has reserved has no name yet. */
+const nameOf = ({ name }: Admin.MemberView): string => name === "" ? "(not started)" : name
+
 const memberRow = (member: Admin.MemberView): ReadonlyArray<string> => [
   member.id,
-  member.name,
+  nameOf(member),
   member.peerAddress,
   member.clientAddress,
   member.role,
@@ -26,8 +29,10 @@ const memberJson = (member: Admin.MemberView) => ({
   isLeader: member.isLeader
 })
 
-const memberLine = ({ clientAddress, id, isLeader, name, peerAddress, role }: Admin.MemberView): string =>
-  `${[id, name, peerAddress, clientAddress, role, ...(isLeader ? ["leader"] : [])].join("\t")}\n`
+const memberLine = (member: Admin.MemberView): string => {
+  const { clientAddress, id, isLeader, peerAddress, role } = member
+  return `${[id, nameOf(member), peerAddress, clientAddress, role, ...(isLeader ? ["leader"] : [])].join("\t")}\n`
+}
 
 export const members = (list: Admin.MemberListView): Answer => ({
   simple: list.members.map(memberLine).join(""),

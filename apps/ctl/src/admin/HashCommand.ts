@@ -23,7 +23,7 @@ export const hash = Command.make(
   (given) =>
     Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const revision = (yield* ReadFlags.revisionOf(given)) ?? (yield* cluster.revision)
-      const withData = (yield* cluster.members).members.filter(({ role }) => role !== "witness")
+      const withData = (yield* cluster.members).members.filter(({ name, role }) => role !== "witness" && name !== "")
       const members = yield* Effect.forEach(withData, (member) => ask(cluster, member, revision), {
         concurrency: Limits.statusConcurrency
       })

@@ -72,6 +72,7 @@ export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Finding
 const absenceOf = (state: Findings.MemberState | undefined): string | undefined => {
   if (state === undefined) return undefined
   const { member, presence, silentMillis } = state
+  if (member.name === "") return `reserved for ${member.peerAddress}, not started`
   if (presence !== "silent") return `${member.role}, ${presence === "active" ? "active, " : ""}no status from here`
   return silentMillis === undefined ? "no answer" : `no answer for ${Phrases.time(silentMillis)}`
 }
