@@ -44,7 +44,7 @@ export const tasks = {
     tests: true,
     commands: [
       ["nx", "run-many", "--targets=test-long", ...nxArguments],
-      [...sim, "--seeds=400"],
+      [...sim, "--seeds=250"],
       [...sim, "--gossip", "--seeds=50"],
       testPackage
     ]

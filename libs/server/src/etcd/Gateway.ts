@@ -34,7 +34,7 @@ export class Gateway {
    * The newest revision that a call has written through this member. A follower gets the result of a change before it has applied
    * it. In etcd, a member has applied what it has acknowledged, and programs rely on that in serializable reads and in watches.
    */
-  acknowledged = 0
+  private acknowledged = 0
 
   constructor(backend: Backend.Backend["Service"], settings: Settings) {
     this.backend = backend
@@ -44,17 +44,15 @@ export class Gateway {
   follow({ cluster, hasLeader, member, term }: Standing): void {
     this.sender = Responses.senderOf(cluster, member, term)
     this.hasLeader = hasLeader
-    // Serializable reads have to work without a leader.
-    if (!hasLeader) this.acknowledged = 0
   }
 
   acknowledge(revision: number): void {
     if (revision > this.acknowledged) this.acknowledged = revision
   }
 
-  /** Whether this member has applied all that it has acknowledged. */
+  /** Whether this member has applied all that it has acknowledged. Without a leader it cannot catch up, and has to serve as it is. */
   get isCurrent(): Effect.Effect<boolean> {
-    return Effect.map(this.backend.revision, (revision) => revision >= this.acknowledged)
+    return Effect.map(this.backend.revision, (revision) => revision >= this.acknowledged || !this.hasLeader)
   }
 
   get revision(): Effect.Effect<number> {

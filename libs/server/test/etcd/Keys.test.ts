@@ -1,5 +1,5 @@
-/** What the comparison with etcd does not reach: sizes, a member without a leader, and one that is behind. */
-import { Kv } from "@dkv/kv"
+/** What the comparison with etcd does not reach: sizes, renewals, alarms, and a member that is behind. */
+import type { Kv } from "@dkv/kv"
 import { KV, Lease, Maintenance } from "@dkv/protocol/internal/etcd"
 import { webOf } from "@dkv/testkit/fixtures/Web"
 import { assert, it } from "@effect/vitest"

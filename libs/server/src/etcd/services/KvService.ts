@@ -26,7 +26,6 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => {
       const { keys } = gateway.callsOf(call, caller)
       const reply = new Reply(gateway, call, keys, request.operation)
       if (!request.isSerializable) reply.start("linearizable")
-      else if (gateway.acknowledged === 0) reply.start("stale")
       else call.run(Effect.map(gateway.isCurrent, (isCurrent) => reply.start(isCurrent ? "stale" : "linearizable")))
     })
   return [
