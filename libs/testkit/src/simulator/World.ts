@@ -8,7 +8,7 @@
  *
  * Source: FoundationDB's simulator and TigerBeetle's VOPR, on Effect's `Scheduler`, `Clock` and `Random`.
  */
-import { Clock, Context, Duration, Effect, Logger, Random, Scheduler } from "effect"
+import { Clock, Context, Duration, Effect, Logger, Metric, Random, Scheduler } from "effect"
 import type { Fiber } from "effect"
 import { Prng } from "./Prng.ts"
 
@@ -195,6 +195,8 @@ export class Machine {
       Context.add(Scheduler.Scheduler, scheduler),
       Context.add(Clock.Clock, this.clock()),
       Context.add(Random.Random, prng.service),
+      // A crash closes no scope. In the registry of the process, its series would keep the whole run in memory.
+      Context.add(Metric.MetricRegistry, new Map()),
       Context.add(Logger.CurrentLoggers, new Set(loggers))
     )
   }
