@@ -21,24 +21,24 @@ export const lengthOf = ({ buffer, byteOffset }: Uint8Array): number => new Data
 
 const ofEmpty = Buffer.alloc(headBytes)
 
-export const tooLarge: Status.Status = Status.make(
-  "ResourceExhausted",
-  `the message has more than ${Limits.messageBytesMax} bytes: send a smaller one`
-)
+export const largerThan = (bytesMax: number): Status.Status =>
+  Status.make("ResourceExhausted", `the message has more than ${bytesMax} bytes: send a smaller one`)
+
+export const tooLarge: Status.Status = largerThan(Limits.messageBytesMax)
 export const incomplete: Status.Status = Status.make("Internal", "the body ends within a message")
 export const notOne: Status.Status = Status.make("Unimplemented", "this method has exactly one message here")
 const compressed = Status.make("Internal", "a message is marked as compressed, but the call has no compression")
 
 /** The size of the first envelope, or of its head while that is incomplete. */
-export const sizeOf = (bytes: Buffer): number | Status.Status => {
+export const sizeOf = (bytes: Buffer, bytesMax: number = Limits.messageBytesMax): number | Status.Status => {
   if (bytes.length < headBytes) return headBytes
   const length = bytes.readUInt32BE(1)
-  return bytes[0] !== 0 ? compressed : length > Limits.messageBytesMax ? tooLarge : headBytes + length
+  return bytes[0] !== 0 ? compressed : length > bytesMax ? largerThan(bytesMax) : headBytes + length
 }
 
 /** The only message of a body. */
-export const only = (body: Buffer): Buffer | Status.Status => {
-  const size = sizeOf(body)
+export const only = (body: Buffer, bytesMax?: number): Buffer | Status.Status => {
+  const size = sizeOf(body, bytesMax)
   if (typeof size !== "number") return size
   return size === body.length ? body.subarray(headBytes) : size < body.length || body.length === 0 ? notOne : incomplete
 }

@@ -22,6 +22,8 @@ export interface Options {
   readonly port: number
   /** Use TLS with these options of Node. */
   readonly tls?: Tls.ConnectionOptions | undefined
+  /** A call with a larger answer fails with `ResourceExhausted`. Default `Limits.messageBytesMax`. */
+  readonly messageBytesMax?: number | undefined
 }
 
 export interface CallOptions {
@@ -55,6 +57,7 @@ const cancelled = Status.make("Canceled", "the call was cancelled")
 const toError = (status: Status.Status): Status.GrpcError => new Status.GrpcError(status)
 
 export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Return<GrpcClient, never, Scope.Scope> {
+  const { messageBytesMax = Limits.messageBytesMax } = target
   const connect = yield* connector(target)
   const deadlines = yield* Deadlines.make
 
@@ -83,9 +86,9 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
         },
         data: (bytes) => {
           body.add(bytes)
-          if (body.size > Limits.messageBytesMax + Envelope.headBytes) call?.finish(Envelope.tooLarge)
+          if (body.size > messageBytesMax + Envelope.headBytes) call?.finish(Envelope.largerThan(messageBytesMax))
         },
-        done: (status) => done(status ?? Envelope.only(body.take()))
+        done: (status) => done(status ?? Envelope.only(body.take(), messageBytesMax))
       })
       return () => call?.finish(cancelled)
     }
@@ -108,7 +111,7 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
   const streaming: GrpcClient["streaming"] = (method, requests, options) =>
     Stream.unwrap(Effect.gen(function*() {
       const writable = Latch.makeUnsafe()
-      const inbox = new Inbox((_, isFull) => call?.stream?.setPaused(isFull))
+      const inbox = new Inbox((_, isFull) => call?.stream?.setPaused(isFull), messageBytesMax)
       const events: Events = {
         opened: (stream) => {
           stream.begin(headOf(target, Message.pathOf(method), options), false)

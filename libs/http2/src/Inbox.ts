@@ -12,11 +12,13 @@ export class Inbox {
   private readonly bytes = new Collector()
   private readonly arrived = Latch.makeUnsafe()
   private readonly onChange: (heldBytes: number, isFull: boolean) => void
+  private readonly bytesMax: number | undefined
   private isOver = false
   private failure: Status | undefined
 
-  constructor(onChange: (heldBytes: number, isFull: boolean) => void) {
+  constructor(onChange: (heldBytes: number, isFull: boolean) => void, bytesMax?: number) {
     this.onChange = onChange
+    this.bytesMax = bytesMax
   }
 
   add(bytes: Buffer): void {
@@ -37,10 +39,10 @@ export class Inbox {
     (): Pull.Pull<NonEmptyReadonlyArray<Buffer>, Status> => {
       const messages: Array<Buffer> = []
       const kept = this.bytes.size - Limits.receivedBytesTarget
-      let size = Envelope.sizeOf(this.bytes.peek())
+      let size = Envelope.sizeOf(this.bytes.peek(), this.bytesMax)
       while (typeof size === "number" && size <= this.bytes.size && this.bytes.size > kept) {
         messages.push(this.bytes.take(size).subarray(Envelope.headBytes))
-        size = Envelope.sizeOf(this.bytes.peek())
+        size = Envelope.sizeOf(this.bytes.peek(), this.bytesMax)
       }
       if (isReadonlyArrayNonEmpty(messages)) {
         this.report()
@@ -57,7 +59,7 @@ export class Inbox {
   readonly messages: Stream.Stream<Buffer, Status> = Stream.fromPull(Effect.succeed(this.next))
 
   private report(): void {
-    const size = Envelope.sizeOf(this.bytes.peek())
+    const size = Envelope.sizeOf(this.bytes.peek(), this.bytesMax)
     this.onChange(this.bytes.size, typeof size !== "number" || size <= this.bytes.size)
   }
 }

@@ -211,6 +211,17 @@ describe("the client", () => {
       assert.oneOf(yield* codeOf(client.unary(Echo.method.one, {})), ["Unavailable", "Canceled"])
     }))
 
+  it.live("has its own limit for the size of an answer", () =>
+    Effect.gen(function*() {
+      const client = yield* GrpcClient.make({ host, port: (yield* echo).port, messageBytesMax: 100 })
+      const each = (text: string) => Stream.runCollect(client.streaming(Echo.method.each, Stream.succeed({ text })))
+      const [fitting, longer] = ["x".repeat(98), "x".repeat(99)]
+      assert.strictEqual((yield* client.unary(Echo.method.one, { text: fitting })).text, fitting)
+      assert.lengthOf(yield* each(fitting), 1)
+      assert.strictEqual(yield* codeOf(client.unary(Echo.method.one, { text: longer })), "ResourceExhausted")
+      assert.strictEqual(yield* codeOf(each(longer)), "ResourceExhausted")
+    }))
+
   it.live("interrupts the handler by an interruption, and ends a call at its deadline", () =>
     Effect.gen(function*() {
       const { client, events } = yield* ours
