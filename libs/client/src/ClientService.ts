@@ -201,6 +201,12 @@ export class Client extends Context.Service<Client, AccessCalls & {
    * disk space. They can no longer be read.
    */
   readonly compact: (revision?: number, options?: CallOptions) => Effect.Effect<Admin.CompactView, ClientError>
+  /**
+   * Raises the revision of the store to at least `revision`, for a cluster that takes the place of another store. No key
+   * changes, and all earlier revisions count as compacted. It does nothing if the store is there already. Returns the newest
+   * revision.
+   */
+  readonly skipTo: (revision: number, options?: CallOptions) => Effect.Effect<number, ClientError>
   /** The raised alarms, and an automatic one while the store is at its limit. */
   readonly alarms: (options?: CallOptions) => Effect.Effect<ReadonlyArray<Admin.AlarmView>, ClientError>
   /**

@@ -36,6 +36,7 @@ const ofService: Readonly<Record<keyof Service, Call>> = {
   alarms: (client) => client.alarms(),
   raiseAlarm: (client) => refused(client.raiseAlarm({ kind: "NoSpace", member: "none" })),
   disarmAlarm: (client) => client.disarmAlarm({ kind: "NoSpace" }),
+  skipTo: (client) => client.skipTo(1),
   hash: (client) => client.hash(),
   delete: (client) => client.delete("gone"),
   deleteRange: (client) => client.deleteRange({ prefix: "gone" }),

@@ -83,6 +83,9 @@ export class Kv extends Context.Service<Kv, {
     options: { readonly timeoutMillis: number }
   ) => Effect.Effect<CompactResult | Invalid | Failed, RaftError>
 
+  /** Adds this number to the revision, and compacts all revisions before the new one. No key changes. */
+  readonly skip?: (revisions: number, options: Timeout) => Effect.Effect<Invalid | Failed | undefined, RaftError>
+
   /**
    * Returns when the revisions that were compacted before the call have left the disk of this member. With `rewrites`, it also
    * rewrites all other rows. The timeout is for reaching the leader.

@@ -278,6 +278,9 @@ export const hashesMax = 1
 /** *Replicated.* The most alarms that can be raised at a time. A further one is refused. */
 export const alarmsMax = 64
 
+/** *Replicated.* A skip ends at this revision. Callers who skip at the same time could otherwise leave the safe integers. */
+export const skippedRevisionMax: number = 1.5 * WireLimits.skipTargetMax
+
 /** A leader looks this often whether there is history to compact. */
 export const compactionCheckMillis = 60_000
 

@@ -335,6 +335,15 @@ export const group = RpcGroup.make(
     success: CompactView,
     error: AdminError
   }),
+  /**
+   * Raises the revision of the store to at least `revision`, and drops all revisions before it. It does nothing if the store
+   * is there already. Returns the newest revision. Members before protocol version 3 do not know this call.
+   */
+  Rpc.make("SkipTo", {
+    payload: { revision: Schema.Number, timeoutMillis },
+    success: Schema.Number,
+    error: AdminError
+  }),
   /** Members before protocol version 3 do not know this call and the next three. */
   Rpc.make("AlarmList", { payload: { timeoutMillis }, success: Schema.Array(AlarmView), error: AdminError }),
   /** Returns false if the alarm was raised already. */

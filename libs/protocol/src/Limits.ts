@@ -26,6 +26,9 @@ export const manyKeysMax = 1024
 /** The highest id of a lease that is a number. See `LeaseId` for the others. */
 export const leaseIdMax: number = 2 ** 52 - 1
 
+/** The highest revision that a caller can skip to. A higher one is refused, so that revisions stay safe integers. */
+export const skipTargetMax: number = 2 ** 52
+
 /** Bytes of keys in one answer about a lease. */
 export const leaseKeysBytes = 64 * 1024
 

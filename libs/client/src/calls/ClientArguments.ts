@@ -37,6 +37,7 @@ const parameters: { readonly [Call in Exclude<keyof Service, "backup" | "staleBa
   follow: { range: Is.watched },
   compact: { revision: Is.nullable(Is.number), options },
   alarms: { options },
+  skipTo: { revision: Is.number, options },
   raiseAlarm: { alarm, options },
   disarmAlarm: { alarm, options },
   hash: { revision: Is.nullable(Is.number), options },

@@ -4,7 +4,8 @@ import { Option } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
 import type { Client } from "../ClientService.ts"
 
-export type MaintenanceCalls = Pick<Client["Service"], "compact" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
+export type MaintenanceCalls = Pick<Client["Service"],
+  "compact" | "skipTo" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
 
 export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
   compact: (revision, options) =>
@@ -13,6 +14,8 @@ export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
       options,
       (client, timeoutMillis) => client.Compact({ revision: Option.fromNullishOr(revision), timeoutMillis })
     ),
+  skipTo: (revision, options) =>
+    admin(true, options, (client, timeoutMillis) => client.SkipTo({ revision, timeoutMillis })),
   alarms: (options) => admin(false, options, (client, timeoutMillis) => client.AlarmList({ timeoutMillis })),
   raiseAlarm: ({ kind, member = Admin.noMember }, options) =>
     admin(true, options, (client, timeoutMillis) => client.AlarmRaise({ alarm: { kind, member }, timeoutMillis })),

@@ -144,6 +144,7 @@ export const make = (
     observe: (name, options) => endless(Stream.provideService(Election.observe(name), Effects.Client, client), options),
     compact: (revision, options) => call(client.compact(revision, options), options),
     alarms: (options) => call(client.alarms(options), options),
+    skipTo: (revision, options) => call(client.skipTo(revision, options), options),
     raiseAlarm: (alarm, options) => call(client.raiseAlarm(alarm, options), options),
     disarmAlarm: (alarm, options) => call(client.disarmAlarm(alarm, options), options),
     hash: (revision, options) => call(client.hash(revision, options), options),

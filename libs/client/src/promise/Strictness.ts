@@ -72,6 +72,7 @@ const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name
   observe: signal,
   compact: call,
   alarms: call,
+  skipTo: call,
   raiseAlarm: call,
   disarmAlarm: call,
   hash: call,

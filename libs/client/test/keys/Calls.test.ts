@@ -97,6 +97,26 @@ test("an alarm refuses puts with its kind, and the hash follows the revision", a
   assert.notStrictEqual((await client.hash()).hash, hash)
 })
 
+test("a skip raises the revision once, keeps keys and running watches, and drops the history", async (client) => {
+  const { revision } = await client.put("a", "1")
+  const changes = client.watch({ key: "a", afterRevision: revision - 1 })[Symbol.asyncIterator]()
+  await changes.next()
+  assert.deepStrictEqual(
+    [await client.skipTo(1e12), await client.skipTo(1e12), await client.skipTo(5)],
+    [1e12, 1e12, 1e12]
+  )
+  assert.deepInclude(await client.get("a"), { modRevision: revision })
+  await fails(client.get("a", { revision }), "Compacted")
+  assert.strictEqual((await client.put("a", "2")).revision, 1e12 + 1)
+  assert.deepInclude((await changes.next()).value, { revision: 1e12 + 1 })
+  await expect(client.watch({ key: "a", afterRevision: revision })[Symbol.asyncIterator]().next()).rejects.toThrow(
+    /compacted/
+  )
+  for (const wrong of [-1, 0.5, 2 ** 52 + 1]) await expect(client.skipTo(wrong)).rejects.toThrow(/not a valid revision/)
+  await client.raiseAlarm({ kind: "Corrupt" })
+  await expect(client.skipTo(2e12)).rejects.toThrow(/the alarm Corrupt is raised/)
+})
+
 it("a key that a result had no room for is not taken for a missing one", () => {
   const read = (more: boolean) => Transaction.get("a").read({ _tag: "Range", revision: 2, kvs: [], more })._tag
   assert.deepStrictEqual([read(false), read(true)], ["Some", "None"])

@@ -145,7 +145,7 @@ export const encodeEndOfCount = (since: number, live: number): Uint8Array => enc
 
 /**
  * The store's revision grows by `revisions`, and all before it counts as compacted. For a store that has lost its last
- * changes: revisions that clients have seen there never come back with other content.
+ * changes, or takes the place of another one: revisions that clients have seen there never come back with other content.
  */
 export const encodeSkip = (revisions: number): Uint8Array => encodeNumbers(tag.skip, revisions)
 

@@ -44,7 +44,7 @@ export const run = (store: Draft, data: Uint8Array): Uint8Array => {
       store.history = { millis: getUint64(data, 1), revisions: getUint64(data, 9) }
       break
     case tag.skip:
-      store.revision += getUint64(data, 1)
+      store.revision += Math.max(0, Math.min(getUint64(data, 1), Limits.skippedRevisionMax - store.revision))
       store.compactedRevision = store.revision
       space.compacted = space.written
       break

@@ -193,7 +193,7 @@ interface Timeout {
 type Refusal = Invalid | Failed
 
 export interface GatedOperations {
-  readonly operations: Required<Pick<Kv["Service"], "transact" | "compact" | "keepHistory" | "limitSpace">>
+  readonly operations: Required<Pick<Kv["Service"], "transact" | "compact" | "skip" | "keepHistory" | "limitSpace">>
   readonly compactTo: (
     compaction: Compaction,
     options: Timeout
@@ -245,6 +245,8 @@ export const gatedOperations = (
   const operations: GatedOperations["operations"] = {
     transact: gated(transactions, levelOfTransaction),
     compact: (revision, options) => compactTo({ revision }, options),
+    skip: (revisions, options) =>
+      checked(Checks.revisionFault(revisions), "skip", () => Command.encodeSkip(revisions), options),
     keepHistory: (history, options) =>
       checked(
         Checks.revisionFault(history.millis) ?? Checks.revisionFault(history.revisions),

@@ -1,6 +1,6 @@
 /** The state of a member, the settings of its cluster, compaction, alarms, hashes and backups. */
 import type { Kv } from "@dkv/kv"
-import { Admin, Bytes, KeyBounds } from "@dkv/protocol"
+import { Admin, Bytes, KeyBounds, Limits as WireLimits } from "@dkv/protocol"
 import { Effect, Option, Stream } from "effect"
 import type { Rpc, RpcGroup } from "effect/rpc"
 import { type BackendError, type Failure, refuse } from "../BackendError.ts"
@@ -19,6 +19,8 @@ export interface Maintenance {
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
   readonly compact: (revision: Option.Option<number>) => Effect.Effect<Admin.CompactView, BackendError>
+  /** Raises the revision to at least this one, and drops all before it. Returns the newest revision. */
+  readonly skipTo: (revision: number) => Effect.Effect<number, BackendError>
   /** Returns when compacted revisions have left the disk of this member. With `rewrites`, it also rewrites all other rows. */
   readonly freeSpace: (rewrites: boolean) => Effect.Effect<void, BackendError>
   /** The raised alarms, and an automatic one while the store is at its limit. */
@@ -60,6 +62,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
         ? new Admin.CompactView({ revision: wanted, compactedRevision: wanted })
         : yield* Effect.fail(result)
     }),
+    skipTo: (revision) => skipTo(call, revision),
     freeSpace: (rewrites) => Effect.suspend(() => store.freeSpace({ rewrites, timeoutMillis })),
     alarms: () => Effect.suspend(() => store.alarms.list({ timeoutMillis })),
     raiseAlarm: (alarm) => changed(() => store.alarms.raise(alarm, { timeoutMillis })),
@@ -74,6 +77,27 @@ export const make = (call: Call): Unguarded<Maintenance> => {
       )
   }
 }
+
+const skipTo = Effect.fnUntraced(function*(call: Call, revision: number) {
+  if (!Number.isInteger(revision) || revision < 0 || revision > WireLimits.skipTargetMax) {
+    return yield* refuse(
+      "RevisionInvalid",
+      `${revision} is not a valid revision to skip to: it must be an integer from 0 to ${WireLimits.skipTargetMax}`
+    )
+  }
+  const { store } = call.shared
+  const within = yield* begin(call)
+  const newest = yield* newestRevision(store, within)
+  if (newest >= revision) return newest
+  if ((yield* within(store.alarms.list)).some(({ kind }) => kind === "Corrupt")) {
+    return yield* refuse("Corrupt", "the alarm Corrupt is raised, and a skip would drop old revisions: disarm it first")
+  }
+  yield* applied(within((options) => store.skip(revision - newest, options)))
+  return yield* Effect.mapError(
+    newestRevision(store, within),
+    ({ message }) => refuse("Unknown", `the revisions were skipped, but the newest one is not known: ${message}`)
+  )
+})
 
 const settings = Effect.fnUntraced(function*(call: Call, changes: SettingsChanges) {
   const { store } = call.shared

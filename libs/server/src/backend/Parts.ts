@@ -65,6 +65,7 @@ const storeOf = (kv: Partial<Kv.Kv["Service"]>): Store => {
     transact: (transactions, options) =>
       kv.transact?.(transactions, options) ?? Effect.succeed(transactions.map(() => noTransactions)),
     compact: kv.compact ?? (() => lacks("old revisions")),
+    skip: kv.skip ?? (() => lacks("old revisions")),
     freeSpace: kv.freeSpace ?? (() => lacks("data")),
     revision: kv.revision ?? Effect.succeed(0),
     history: history ?? Effect.undefined,

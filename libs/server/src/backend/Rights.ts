@@ -40,6 +40,7 @@ export const maintenance: Table<Maintenance> = {
   status: "login",
   settings: (changes) => Object.keys(changes).length > 0 ? "root" : "login",
   compact: "root",
+  skipTo: "root",
   freeSpace: "root",
   alarms: "login",
   raiseAlarm: "root",

@@ -46,6 +46,7 @@ export const layer: Layer.Layer<
     ClusterSettings: call(({ maintenance }, { changes }) => maintenance.settings(changes)),
     Status: call(({ maintenance }) => maintenance.status()),
     Compact: call(({ maintenance }, { revision }) => maintenance.compact(revision)),
+    SkipTo: call(({ maintenance }, { revision }) => maintenance.skipTo(revision)),
     AlarmList: call(({ maintenance }) =>
       Effect.map(maintenance.alarms(), (alarms) => alarms.map((alarm) => new Admin.AlarmView(alarm)))
     ),
