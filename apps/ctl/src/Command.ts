@@ -7,6 +7,7 @@ import * as CertCommands from "./cert/CertCommands.ts"
 import { compact } from "./keys/CompactCommand.ts"
 import * as KeyCommands from "./keys/KeyCommands.ts"
 import * as MemberCommands from "./admin/MemberCommands.ts"
+import { mirror } from "./mirror/MirrorCommand.ts"
 import * as LeaseCommands from "./leases/LeaseCommands.ts"
 import { range } from "./keys/RangeCommand.ts"
 import { root } from "./Session.ts"
@@ -61,6 +62,7 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       backupVerify,
       exportKeys,
       importKeys,
+      mirror,
       MemberCommands.list,
       MemberCommands.join,
       MemberCommands.leave,

@@ -8,7 +8,7 @@ export const ExitCode = {
   notFound: 3,
   /** The change may have taken effect, or it has and its result could not be printed: read before you repeat it. */
   unknown: 4,
-  /** The lock was taken for longer than the command should wait. */
+  /** The lock was taken for longer than the command should wait, or another mirror has taken over. */
   taken: 5
 } as const
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]

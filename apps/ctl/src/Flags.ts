@@ -30,6 +30,9 @@ export const gossipVariables = {
   as: "DKVCTL_GOSSIP_AS"
 } as const
 
+/** The password of `mirror --from-user`. */
+export const fromPasswordVariable = "DKVCTL_FROM_PASSWORD"
+
 /** The variables that the programs below `lock`, `elect` and `watch` get. They are no settings. */
 export const programVariables = [
   "DKVCTL_NAME",

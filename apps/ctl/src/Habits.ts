@@ -41,7 +41,7 @@ export const elsewhere: Readonly<Record<string, string>> = {
   "move-leader": "write dkvctl leader-transfer NAME",
   ...each("compaction, defrag", "write dkvctl compact; members give the space back by themselves"),
   "lease-timetolive": "write dkvctl lease show ID",
-  "make-mirror": "write dkvctl export | dkvctl --endpoint OTHER import",
+  "make-mirror": "write dkvctl mirror --from SOURCE, with the target as --endpoint",
 
   ...flagsOf("get", "--prefix, --recurse, --keys", "write dkvctl range --prefix TEXT for all keys that begin with it"),
   ...flagsOf(

@@ -107,3 +107,63 @@ export const gossipRetryMillis = 200
 
 /** A shorter beginning of an id revokes nothing, because it may be a slip. */
 export const grantDigitsMin = 4
+
+/**
+ * A mirror begins this far above the revision of etcd. At 10 000 changes a second, etcd would need three years to get
+ * there. If it does, the mirror stops.
+ */
+export const mirrorMarginRevisions = 1_000_000_000_000
+
+/**
+ * The first page that a mirror reads from etcd has so many keys. Later ones have as many as fit into the target, up to the
+ * limit. A page above `mirrorMessageBytesMax` is read again with a part of its keys.
+ */
+export const mirrorFirstPageKeys = 64
+export const mirrorPageKeysMax = 10_000
+export const mirrorPageBytesTarget: number = 8 * 1024 * 1024
+export const mirrorMessageBytesMax: number = 64 * 1024 * 1024
+
+/** A page has this long at least, because etcd counts all further keys for each one. */
+export const mirrorPageMillis = 60_000
+
+/**
+ * Changes and bytes in one transaction of a mirror, which leaves room for its position. A larger revision takes several.
+ * Each change counts with the overhead.
+ */
+export const mirrorChangesMax = 1000
+export const mirrorBytesMax: number = 3 * 1024 * 1024
+export const mirrorOverheadBytes = 64
+
+/** Changes that wait for dkv. Above this limit, further ones wait in etcd. */
+export const mirrorBacklogBytesMax: number = 8 * 1024 * 1024
+
+/** A larger revision of etcd is not kept in memory. The mirror copies the keys again instead. */
+export const mirrorRevisionBytesMax: number = 128 * 1024 * 1024
+
+/** A mirror asks this often for the revisions of both sides and the leases of etcd. It waits as long after a failure. */
+export const mirrorPollMillis = 1000
+
+/** A mirror that is behind, and gets no change for this time, opens its watch again. */
+export const mirrorStallMillis = 30_000
+
+/** Questions about leases that a mirror asks at the same time. */
+export const mirrorLeaseConcurrency = 64
+
+/** A mirror looks this often for leases to renew. It renews each one after this share of its time. */
+export const mirrorRenewalMillis = 250
+export const mirrorRenewalShare: number = 1 / 3
+
+/** The time of a lease that has ended in etcd before its keys were copied. The mirror revokes it when it has caught up. */
+export const mirrorEndedLeaseMillis = 30_000
+
+/** `mirror --finish` goes on until etcd has had no put for this time. */
+export const mirrorQuietMillis = 2000
+
+/** `mirror --compare` looks this often whether the mirror has caught up. */
+export const mirrorWaitMillis = 100
+
+/** A comparison lists so many differences, and counts the others. */
+export const mirrorDifferencesMax = 100
+
+/** A message has so many bytes of a key. */
+export const shownKeyBytesMax = 200

@@ -14,11 +14,11 @@ const firstLine = Effect.gen(function*() {
 })
 
 /** The password of a user who logs in. */
-export const ask = Effect.fnUntraced(function*(user: string) {
+export const ask = Effect.fnUntraced(function*(user: string, variable = "DKVCTL_PASSWORD", flag = "--user") {
   const typed = yield* (yield* Screen).askSecret?.(`Password of ${user}: `) ?? Effect.undefined
   return typed === undefined
     ? yield* new UsageError({
-      message: `the password of ${user} is missing: set DKVCTL_PASSWORD, or write --user ${user}:PASSWORD`
+      message: `the password of ${user} is missing: set ${variable}, or write ${flag} ${user}:PASSWORD`
     })
     : Redacted.make(typed)
 })

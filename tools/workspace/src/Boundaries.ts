@@ -33,7 +33,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
   "apps/node": ["cli", "member", "gossip", "ctl", "telemetry"],
-  "apps/ctl": ["cli", "client", "protocol", "tls", "gossip"]
+  "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip"]
 }
 
 /** Libraries whose only outside package is `effect`. They may not even import Node's modules. */

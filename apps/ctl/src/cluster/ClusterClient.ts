@@ -245,7 +245,7 @@ const ifMet = ({ current, succeeded }: Client.Compared, expected: number): Effec
 }
 
 /** A single write needs no session, since the exit code reports an unknown outcome. */
-const optionsOf = (
+export const optionsOf = (
   { login, plainLogin, timeoutMillis, tls }: Settings,
   endpoints: ReadonlyArray<string>
 ): Client.Options => ({
