@@ -97,7 +97,7 @@ test("an alarm refuses puts with its kind, and the hash follows the revision", a
   assert.notStrictEqual((await client.hash()).hash, hash)
 })
 
-test("a skip raises the revision once, keeps keys and running watches, and drops the history", async (client) => {
+test("a skip raises the revision once, keeps the keys, and ends the history also for watches", async (client) => {
   const { revision } = await client.put("a", "1")
   const changes = client.watch({ key: "a", afterRevision: revision - 1 })[Symbol.asyncIterator]()
   await changes.next()
@@ -108,10 +108,10 @@ test("a skip raises the revision once, keeps keys and running watches, and drops
   assert.deepInclude(await client.get("a"), { modRevision: revision })
   await fails(client.get("a", { revision }), "Compacted")
   assert.strictEqual((await client.put("a", "2")).revision, 1e12 + 1)
-  assert.deepInclude((await changes.next()).value, { revision: 1e12 + 1 })
-  await expect(client.watch({ key: "a", afterRevision: revision })[Symbol.asyncIterator]().next()).rejects.toThrow(
-    /compacted/
-  )
+  const after = (afterRevision: number) => client.watch({ key: "a", afterRevision })[Symbol.asyncIterator]().next()
+  assert.deepInclude((await after(1e12)).value, { revision: 1e12 + 1 })
+  await expect(after(5000)).rejects.toThrow(/compacted/)
+  await expect(changes.next()).rejects.toThrow(/compacted/)
   for (const wrong of [-1, 0.5, 2 ** 52 + 1]) await expect(client.skipTo(wrong)).rejects.toThrow(/not a valid revision/)
   await client.raiseAlarm({ kind: "Corrupt" })
   await expect(client.skipTo(2e12)).rejects.toThrow(/the alarm Corrupt is raised/)

@@ -57,6 +57,7 @@ export interface Base {
 export class Draft implements Unpublished, StoreCommand.Draft {
   revision: number
   compactedRevision: number
+  hasSkipped = false
   history: KeptHistory
   readonly space: Space.Draft
   readonly leases: LeaseDraft

@@ -313,6 +313,8 @@ export class Store {
     this.meta = StoreMeta.after(this.meta, draft, draft.level)
     if (draft.removal === undefined && this.removal === undefined) this.watches.publish(writes, this.meta.revision)
     else this.setRemoval(draft.removal, writes)
+    // The changes in memory must not serve a watch from a skipped revision, which another store has given out.
+    if (draft.hasSkipped && this.removal === undefined) this.watches.replaced(this.meta.revision)
     const metadata: MetadataRows.MetadataRows = { store: this.meta, raft, records: raft?.changes(results) ?? [] }
     let bytes = changed.length * Limits.cacheRowOverheadBytes + MetadataRows.bytes
     for (const result of results) bytes += result.length

@@ -11,6 +11,7 @@ import type { Progress } from "../format/StoreMeta.ts"
 export interface Draft extends Progress {
   revision: number
   compactedRevision: number
+  hasSkipped: boolean
   history: Progress["history"]
   readonly space: Space.Draft
 }
@@ -46,6 +47,7 @@ export const run = (store: Draft, data: Uint8Array): Uint8Array => {
     case tag.skip:
       store.revision += Math.max(0, Math.min(getUint64(data, 1), Limits.skippedRevisionMax - store.revision))
       store.compactedRevision = store.revision
+      store.hasSkipped = true
       space.compacted = space.written
       break
     case tag.limitSpace:

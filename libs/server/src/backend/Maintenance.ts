@@ -87,9 +87,10 @@ const skipTo = Effect.fnUntraced(function*(call: Call, revision: number) {
   }
   const { store } = call.shared
   const within = yield* begin(call)
+  const alarms = yield* within(store.alarms.list)
   const newest = yield* newestRevision(store, within)
   if (newest >= revision) return newest
-  if ((yield* within(store.alarms.list)).some(({ kind }) => kind === "Corrupt")) {
+  if (alarms.some(({ kind }) => kind === "Corrupt")) {
     return yield* refuse("Corrupt", "the alarm Corrupt is raised, and a skip would drop old revisions: disarm it first")
   }
   yield* applied(within((options) => store.skip(revision - newest, options)))
