@@ -11,6 +11,7 @@ import type { Progress } from "../format/StoreMeta.ts"
 export interface Draft extends Progress {
   revision: number
   compactedRevision: number
+  hasSkipped: boolean
   history: Progress["history"]
   readonly space: Space.Draft
 }
@@ -44,8 +45,9 @@ export const run = (store: Draft, data: Uint8Array): Uint8Array => {
       store.history = { millis: getUint64(data, 1), revisions: getUint64(data, 9) }
       break
     case tag.skip:
-      store.revision += getUint64(data, 1)
+      store.revision += Math.max(0, Math.min(getUint64(data, 1), Limits.skippedRevisionMax - store.revision))
       store.compactedRevision = store.revision
+      store.hasSkipped = true
       space.compacted = space.written
       break
     case tag.limitSpace:
