@@ -14,6 +14,8 @@ export interface Watch {
   readonly previous: boolean
   readonly puts: boolean
   readonly deletes: boolean
+  /** A watch from a compacted revision ends even if the member still has its changes in memory. It is for gateways. */
+  readonly isStrict?: boolean
 }
 
 /**

@@ -14,6 +14,7 @@ export interface Script {
 
 export const all: Readonly<Record<string, Script>> = {
   kubernetes: { file: "kubernetes.sh", parts: ["conda", "debian"] },
+  "kubernetes-move": { file: "kubernetes-move.sh", parts: ["conda", "debian"] },
   patroni: { file: "patroni.sh", parts: ["debian"] },
   traefik: { file: "traefik.sh", parts: ["conda", "debian"] },
   prometheus: { file: "prometheus.sh", parts: ["debian"] },

@@ -13,7 +13,9 @@ export const levels = {
   largeRemovals: 3,
   extendedTransactions: 3,
   answerLimits: 3,
-  alarms: 3
+  alarms: 3,
+  /** Members of level 2 know the command, but not the limit that a caller's number needs. */
+  requestedSkip: 3
 } as const
 
 export type Feature = keyof typeof levels

@@ -246,7 +246,7 @@ export const gatedOperations = (
     transact: gated(transactions, levelOfTransaction),
     compact: (revision, options) => compactTo({ revision }, options),
     skip: (revisions, options) =>
-      checked(Checks.revisionFault(revisions), "skip", () => Command.encodeSkip(revisions), options),
+      checked(Checks.revisionFault(revisions), "requestedSkip", () => Command.encodeSkip(revisions), options),
     keepHistory: (history, options) =>
       checked(
         Checks.revisionFault(history.millis) ?? Checks.revisionFault(history.revisions),

@@ -87,6 +87,7 @@ export class WatchStream implements StateWatchStream {
     watches.watches++
     this.behind.add(watch)
     this.tell({ _tag: "Begun", id, revision: from - 1, storeRevision: meta.revision })
+    if (request.isStrict === true && from < meta.compactedRevision) this.endCompacted(watch, meta.compactedRevision)
     return true
   }
 

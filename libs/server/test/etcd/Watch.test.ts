@@ -44,6 +44,8 @@ it.live("requests are answered in their order, and a watcher that is refused doe
 it.live("a watcher from a compacted revision is created and then cancelled", () =>
   Effect.gen(function*() {
     const { put, unary, watch } = yield* member
+    // While a stream is open, the member keeps recent changes in memory.
+    yield* (yield* watch()).ask("createRequest", { key: bytes("other") })
     yield* put("k")
     const revision = yield* put("k")
     yield* unary(KV.method.compact, { revision, physical: true })

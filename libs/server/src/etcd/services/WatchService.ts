@@ -43,6 +43,7 @@ const serve = Effect.fnUntraced(function*(gateway: Gateway, call: Call) {
       key,
       end,
       from: Math.min(Number(startRevision), Number.MAX_SAFE_INTEGER),
+      isStrict: true,
       previous: prevKv,
       puts: !filters.includes(WatchCreateRequest_FilterType.NOPUT),
       deletes: !filters.includes(WatchCreateRequest_FilterType.NODELETE)
