@@ -111,6 +111,7 @@ export class Call<out Peer> implements Listener {
     }
     let sent: number | undefined
     const sending = Stream.runForEach(parts, (part) => {
+      if (part.length === 0 && sent !== undefined) return Effect.void
       const bytes = sent === undefined ? Envelope.begin(size, part) : part
       sent = (sent ?? 0) + part.length
       return this.pause(this.writeBytes(bytes))

@@ -9,6 +9,7 @@ onBothVersions((test) => {
     const { header, ...empty } = await ok("POST /v3/kv/range", { key })
     assert.deepStrictEqual(empty, {})
     assert.sameMembers(Object.keys(header), ["cluster_id", "member_id", "revision", "raft_term"])
+    assert.deepStrictEqual(await ok("POST /v3/kv/range", { key, range_end: btoa("l") }), { header })
     await ok("POST /v3beta/kv/put", { key, unknown: 1 })
     const { count, kvs } = await ok("POST /v3/kv/range", { key, rangeEnd: btoa("l"), sort_order: 2, sortTarget: "MOD" })
     assert.deepStrictEqual([count, kvs], ["1", [{ key, create_revision: "2", mod_revision: "2", version: "1" }]])
