@@ -21,34 +21,38 @@ const install = Effect.fnUntraced(function*(directory: string, part: keyof typeo
   return isInstalled
 })
 
-const command = Command.make("test:etcd-users", {
-  names: Argument.Literals("script", Object.keys(Scripts.all)).pipe(
-    Argument.variadic(),
-    Argument.withDescription("The scripts to run. Default: all")
-  ),
-  dir: Flag.String("dir").pipe(
-    Flag.withDefault(`${modules}/.cache/etcd-users`),
-    Flag.withDescription("Where the programs are installed. As root, choose a folder that the user nobody can read")
-  )
-}, Effect.fnUntraced(function*({ dir, names }) {
-  const directory = resolve(dir)
-  const chosen = Object.entries(Scripts.all).filter(([name]) => names.length === 0 || names.includes(name))
-  const parts = [...new Set(chosen.flatMap(([, script]) => script.parts))]
-  const installed = yield* Effect.filter(parts, (part) => install(directory, part))
-  const path = `${directory}/bin:${modules}/.bin:${yield* Config.String("PATH")}`
-  const verdicts: Array<string> = []
-  for (const [name, script] of chosen) {
-    const missing = script.parts.find((part) => !installed.includes(part))
-    if (missing !== undefined) {
-      verdicts.push(`SKIPPED ${name}: its programs could not be installed from ${sources[missing]}`)
-      continue
+const command = Command.make(
+  "test:etcd-users",
+  {
+    names: Argument.Literals("script", Object.keys(Scripts.all)).pipe(
+      Argument.variadic(),
+      Argument.withDescription("The scripts to run. Default: all")
+    ),
+    dir: Flag.String("dir").pipe(
+      Flag.withDefault(`${modules}/.cache/etcd-users`),
+      Flag.withDescription("Where the programs are installed. As root, choose a folder that the user nobody can read")
+    )
+  },
+  Effect.fnUntraced(function*({ dir, names }) {
+    const directory = resolve(dir)
+    const chosen = Object.entries(Scripts.all).filter(([name]) => names.length === 0 || names.includes(name))
+    const parts = [...new Set(chosen.flatMap(([, script]) => script.parts))]
+    const installed = yield* Effect.filter(parts, (part) => install(directory, part))
+    const path = `${directory}/bin:${modules}/.bin:${yield* Config.String("PATH")}`
+    const verdicts: Array<string> = []
+    for (const [name, script] of chosen) {
+      const missing = script.parts.find((part) => !installed.includes(part))
+      if (missing !== undefined) {
+        verdicts.push(`SKIPPED ${name}: its programs could not be installed from ${sources[missing]}`)
+        continue
+      }
+      yield* Console.log(`\n== ${name}`)
+      const hasPassed = yield* Scripts.run(script, path)
+      verdicts.push(`${hasPassed ? "passed" : "FAILED"} ${name}`)
+      if (!hasPassed) process.exitCode = 1
     }
-    yield* Console.log(`\n== ${name}`)
-    const hasPassed = yield* Scripts.run(script, path)
-    verdicts.push(`${hasPassed ? "passed" : "FAILED"} ${name}`)
-    if (!hasPassed) process.exitCode = 1
-  }
-  yield* Console.log(`\n${verdicts.join("\n")}`)
-}))
+    yield* Console.log(`\n${verdicts.join("\n")}`)
+  })
+)
 
 NodeRuntime.runMain(Effect.provide(Command.run(command, { version: "" }), NodeServices.layer))

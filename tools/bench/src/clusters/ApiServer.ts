@@ -59,7 +59,10 @@ export const start = Effect.fnUntraced(function*(directory: string, endpoints: R
       const fail = (why: string) => resume(Effect.fail(new BenchError({ message: `${method} ${path}: ${why}` })))
       Https.request(`https://${address}${path}`, { agent, method, headers }, (response) => {
         let text = ""
-        response.setEncoding("utf8").on("data", (chunk: string) => text += chunk).on("error", ({ message }) => fail(message))
+        response.setEncoding("utf8").on("data", (chunk: string) => text += chunk).on(
+          "error",
+          ({ message }) => fail(message)
+        )
         response.on("end", () => response.statusCode! < 300 ? resume(Effect.succeed(text)) : fail(text))
       }).on("error", ({ message }) => fail(message)).end(body && JSON.stringify(body))
     })

@@ -48,8 +48,11 @@ export const make = (endpoints: ReadonlyArray<string>): Driver<Operation> => {
   return {
     run: Effect.fnUntraced(function*({ callers, meter, operation }) {
       const { answered, path, request } = kinds[operation]
-      const calls = yield* Effect.forEach(endpoints, (endpoint) =>
-        Effect.map(GrpcClient.make(Address.parse(endpoint)!), (client) => client.prepare(`/etcdserverpb.KV/${path}`)))
+      const calls = yield* Effect.forEach(
+        endpoints,
+        (endpoint) =>
+          Effect.map(GrpcClient.make(Address.parse(endpoint)!), (client) => client.prepare(`/etcdserverpb.KV/${path}`))
+      )
       yield* Effect.callback<void, DriverError>((resume) => {
         const fail = (message: string): void => resume(Effect.fail(new DriverError({ message })))
         const next = (caller: number, key: number): void => {

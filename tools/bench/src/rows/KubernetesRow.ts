@@ -59,6 +59,13 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   return {
     _tag: "Series",
     row: `kube-apiserver creates, updates and lists ${count} objects`,
-    series: [time.dkv, time.etcd, Rounds.ratio(over, time.dkv, time.etcd), ours, theirs, Rounds.ratio(over, ours, theirs)]
+    series: [
+      time.dkv,
+      time.etcd,
+      Rounds.ratio(over, time.dkv, time.etcd),
+      ours,
+      theirs,
+      Rounds.ratio(over, ours, theirs)
+    ]
   } satisfies Row
 }, Effect.scoped)
