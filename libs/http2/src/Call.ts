@@ -51,7 +51,7 @@ export class Call<out Peer> implements Listener {
   private readonly runtime: Runtime
   private body: Collector | undefined
   private inbox: Inbox | undefined
-  private fiber: Fiber.Fiber<void> | undefined
+  private fibers: Array<Fiber.Fiber<void>> | undefined
   private writable: Latch.Latch | undefined
   private heldBytes = 0
   private reservedBytes = 0
@@ -142,7 +142,7 @@ export class Call<out Peer> implements Listener {
     Dialect.finish(this.route.dialect, this.exchange, this.hasBegun, status)
   }
 
-  /** Runs an effect until the call is over. If the effect fails, so does the call. */
+  /** Runs an effect until the call is over. If the effect fails, so does the call. The effect may call `run` again. */
   run(effect: Effect.Effect<unknown, Status.Status>): void {
     const fiber = this.runtime.fork(Effect.catchCause(Effect.asVoid(effect), (cause) => {
       const failure = Cause.findError(cause)
@@ -153,7 +153,7 @@ export class Call<out Peer> implements Listener {
       )
     }))
     if (this.isOver) fiber.interruptUnsafe()
-    else this.fiber = fiber
+    else (this.fibers ??= []).push(fiber)
   }
 
   data(bytes: Buffer, isLast: boolean): void {
@@ -190,7 +190,7 @@ export class Call<out Peer> implements Listener {
     this.reserve(-this.reservedBytes)
     this.isOver = true
     if (this.route.timeoutMillis !== Infinity) this.runtime.deadlines.remove(this)
-    this.fiber?.interruptUnsafe()
+    this.fibers?.forEach((fiber) => fiber.interruptUnsafe())
   }
 
   private start(body: Buffer): void {

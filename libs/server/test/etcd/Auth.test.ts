@@ -1,7 +1,7 @@
-import { Auth, Cluster, KV, Maintenance } from "@dkv/protocol/internal/etcd"
+import { Auth, Cluster, KV, Lease, Lock, Maintenance } from "@dkv/protocol/internal/etcd"
 import { webOf } from "@dkv/testkit/fixtures/Web"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { bytes, errorOf, member } from "./Clients.ts"
 
 const { method } = Auth
@@ -80,6 +80,20 @@ it.live("a watcher outlasts its token, but not its password", () =>
     yield* unary(method.userChangePassword, { name: "app", password: "new" }, root)
     yield* put("app/k", "", root)
     assert.deepInclude(yield* next, { canceled: true, events: [] })
+  }))
+
+it.live("the first call with a token on a connection ends when it is cancelled", () =>
+  Effect.gen(function*() {
+    const { app, root, unary } = yield* secured
+    for (const ID of [1n, 2n]) yield* unary(Lease.method.leaseGrant, { ID, TTL: 600n }, root)
+    const untilQueued = (rivals: bigint) =>
+      Effect.repeat(unary(KV.method.range, own, root), { until: ({ count }) => count === rivals })
+    const name = bytes("app/job")
+    yield* unary(Lock.method.lock, { name, lease: 1n }, root)
+    const waiting = yield* Effect.forkChild(unary(Lock.method.lock, { name, lease: 2n }, app))
+    yield* untilQueued(2n)
+    yield* Fiber.interrupt(waiting)
+    yield* untilQueued(1n)
   }))
 
 it.live("a caller without a login turns authorization on only if root can log in", () =>
