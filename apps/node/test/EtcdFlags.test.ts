@@ -126,6 +126,28 @@ it.effect("the variables of etcd leave a member with settings of dkv alone, and 
     assert.strictEqual(inFile.listenClientAddress, "localhost:3000")
   }))
 
+it.effect("a setting of dkv wins over the variable of etcd for the same thing", () =>
+  Effect.gen(function*() {
+    const variables = {
+      ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:2379",
+      ETCD_ADVERTISE_CLIENT_URLS: "http://c:2379",
+      ETCD_LISTEN_PEER_URLS: "http://0.0.0.0:2380",
+      ETCD_LISTEN_METRICS_URLS: "http://0.0.0.0:2381",
+      ETCD_CORS: "*"
+    }
+    const line = `--name c --listen-client-address c:1 --advertise-nodes c=c:2 --listen-peer-address c:3
+      --listen-health-address c:4 --allow-origin https://app.example`
+    const alone = yield* read(line)
+    assert.deepStrictEqual(yield* read(line, variables), alone)
+    const { clientAddress, listenClientAddress, listenPeerAddress } = alone
+    assert.include(yield* read(line, { ...variables, ...printed }), {
+      clientAddress,
+      listenClientAddress,
+      listenPeerAddress,
+      initialClusterState: "existing"
+    })
+  }))
+
 it.effect.each<[string, RegExp]>([
   ["--listen-client-urls=https://a:1", /needs --cert-file/],
   [`--listen-client-urls=http://a:1 ${clientFiles}`, /only http, so --cert-file would have no effect/],

@@ -5,8 +5,8 @@
 import type { MemberSettings } from "@dkv/member"
 
 export type Rule =
-  /** `EtcdSettings` turns it into settings of dkv. */
-  | { readonly _tag: "Translated" }
+  /** `EtcdSettings` turns it into settings of dkv. `key` is the one that has the same purpose. */
+  | { readonly _tag: "Translated"; readonly key?: MemberSettings.SettingKey }
   /** dkv has the same setting under another name. */
   | { readonly _tag: "Renamed"; readonly key: MemberSettings.SettingKey }
   /** The member starts, and logs that the flag has no effect. */
@@ -30,8 +30,11 @@ export const urlFlags = [
 ] as const
 
 const rules: ReadonlyMap<string, Rule> = new Map([
-  ...rows(urlFlags.join(" "), { _tag: "Translated" }),
-  ...rows("listen-client-http-urls listen-metrics-urls client-cert-auth peer-client-cert-auth", { _tag: "Translated" }),
+  ...rows("listen-client-urls listen-client-http-urls", { _tag: "Translated", key: "listenClientAddress" }),
+  ...rows("advertise-client-urls", { _tag: "Translated", key: "advertiseNodes" }),
+  ...rows("listen-peer-urls", { _tag: "Translated", key: "listenPeerAddress" }),
+  ...rows("listen-metrics-urls", { _tag: "Translated", key: "listenHealthAddress" }),
+  ...rows("initial-advertise-peer-urls client-cert-auth peer-client-cert-auth", { _tag: "Translated" }),
   ...rows("client-crl-file", { _tag: "Renamed", key: "crlFile" }),
   ...rows("cors", { _tag: "Renamed", key: "allowOrigin" }),
   ...rows("peer-cert-allowed-cn peer-cert-allowed-hostname", { _tag: "Renamed", key: "peerCertAllowedNames" }),

@@ -14,8 +14,9 @@ type Translated = Result.Result<Translation, UsageError>
  * A machine may have the variables for a real etcd. So they count only beside a flag of etcd, or if they place the member
  * in a cluster and the settings of dkv do not. Every flag, and every variable of dkv, wins over them.
  */
-export const apply = (own: TypedSettings, flags: Given, variables: Given): Translated =>
+export const apply = (own: TypedSettings, flags: Given, all: Given): Translated =>
   Result.gen(function*() {
+    const variables = new Map([...all].filter(([flag]) => !isOverridden(flag, own)))
     const placing = [...EtcdFlags.urlFlags, "initial-cluster"].flatMap((flag) => variables.get(flag) ?? [])[0]
     const usesVariables = flags.size > 0 || (placing !== undefined && (own.initialCluster ?? own.join) === undefined)
     const given: Given = usesVariables ? new Map([...variables, ...flags]) : flags
@@ -33,6 +34,11 @@ export const apply = (own: TypedSettings, flags: Given, variables: Given): Trans
     }
     return { typed: hasUrls ? withDefaults(typed) : typed, notes }
   })
+
+const isOverridden = (flag: string, own: TypedSettings): boolean => {
+  const rule = EtcdFlags.ruleOf(flag)
+  return rule !== undefined && "key" in rule && own[rule.key] !== undefined
+}
 
 const byDefault = (flag: string, text: string): MemberConfig.Typed => ({ text, from: `the default of --${flag}` })
 
