@@ -1,7 +1,7 @@
 /** Collects changes into transactions of dkv. Of several changes of one key, the last one counts. */
 import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
-import { type Change, nameOf, sizeOf } from "./Entry.ts"
+import { type Change, type Entry, nameOf, sizeOf } from "./Entry.ts"
 import type { MirrorError } from "./Errors.ts"
 import type { Leases } from "./Leases.ts"
 import type { Target } from "./Target.ts"
@@ -16,6 +16,8 @@ export class Batch {
   private readonly leases: Leases
   private readonly changes = new Map<string, Change>()
   private bytes = 0
+  /** The newest put, even if a later change has replaced it. */
+  private lastPut: Entry | undefined
 
   constructor(target: Target, leases: Leases) {
     this.target = target
@@ -31,6 +33,7 @@ export class Batch {
     return Effect.map(this.hasRoom(1, sizeOf(change)) ? Effect.void : this.write(undefined), () => {
       this.changes.set(nameOf(change.key), change)
       this.bytes += sizeOf(change)
+      if ((change.entry?.modRevision ?? 0) > (this.lastPut?.modRevision ?? 0)) this.lastPut = change.entry
     })
   }
 
@@ -40,7 +43,10 @@ export class Batch {
       const changes = [...this.changes.values()]
       this.changes.clear()
       this.bytes = 0
-      return Effect.andThen(this.leases.prepare(changes), this.target.write(changes, revision))
+      return Effect.andThen(
+        this.leases.prepare(changes),
+        this.target.write(changes, revision, { lastPut: this.lastPut })
+      )
     })
   }
 }

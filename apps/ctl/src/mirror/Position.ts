@@ -29,7 +29,7 @@ const Position = Schema.Struct({
   revision: Schema.Int,
   /** Whether dkv has exactly the keys of that revision. Otherwise they have to be copied. */
   isWhole: Schema.Boolean,
-  /** The newest put that was copied. */
+  /** The newest put that the mirror has got. */
   lastPut: Schema.optional(Sample),
   /** The revision of dkv, and the version of `owner`, that the mirror knew before this write. */
   after: Schema.Int,

@@ -15,6 +15,13 @@ import type { Source } from "./Source.ts"
 
 export type Step = Transaction.Step<unknown>
 
+export interface Extras {
+  /** The newest put of etcd that the changes cover. */
+  readonly lastPut?: Entry | undefined
+  /** Further steps of the transaction. */
+  readonly others?: ReadonlyArray<Step>
+}
+
 /** Mutable. Only one of its effects may run at a time. */
 export class Target {
   readonly dkv: Dkv
@@ -43,21 +50,16 @@ export class Target {
     function*(
       changes: ReadonlyArray<Change>,
       revision: number | undefined,
-      others: ReadonlyArray<Step> = []
+      { lastPut, others = [] }: Extras = {}
     ): Effect.fn.Return<void, MirrorError> {
       const { at, owners } = this.stored
       const before = this.position
-      let newest: Entry | undefined
-      for (const { entry } of changes) {
-        if (entry !== undefined && entry.modRevision > (newest?.modRevision ?? before.lastPut?.revision ?? 0)) {
-          newest = entry
-        }
-      }
+      const isNewer = lastPut !== undefined && lastPut.modRevision > (before.lastPut?.revision ?? 0)
       const position: Position.Position = {
         ...before,
         revision: revision ?? before.revision,
         isWhole: revision !== undefined,
-        lastPut: newest === undefined ? before.lastPut : Position.sampleOf(newest),
+        lastPut: isNewer ? Position.sampleOf(lastPut) : before.lastPut,
         after: at,
         owners
       }

@@ -166,6 +166,19 @@ describe.concurrent("a mirror", () => {
   )
 
   test(
+    "notices the put of a key that is deleted at once, so that a program that still runs holds up the finish",
+    Effect.fnUntraced(function*({ dkv, etcd, mirror, running }) {
+      yield* stop(yield* running(), dkv)
+      const { revision } = yield* etcd.put("job", "1")
+      yield* etcd.delete("job")
+      yield* Effect.forkScoped(mirror())
+      const position = Effect.map(Position.load(dkv), (stored) => stored.position!)
+      yield* until(Effect.map(position, (reached) => reached.revision > revision))
+      assert.strictEqual((yield* position).lastPut?.revision, revision)
+    })
+  )
+
+  test(
     "keeps the order of those who wait for a lock",
     Effect.fnUntraced(function*({ dkv, etcd, mirror, running }) {
       const queueUp = (ids: ReadonlyArray<number>) =>
