@@ -35,8 +35,8 @@ const description = `One member of dkv, a distributed key-value store.
   and DKV_CLUSTER=ID@HOST:PORT,...
 
   So do the flags of etcd, such as --listen-client-urls, --advertise-client-urls, --listen-peer-urls,
-  --initial-advertise-peer-urls and --initial-cluster=NAME=URL,..., and its variables ETCD_*. Each of them works, or is
-  logged as having no effect, or is refused.
+  --initial-advertise-peer-urls and --initial-cluster=NAME=URL,... Each of them works, or is logged as having no
+  effect, or is refused. The variables ETCD_* count beside such a flag, or with --etcd-variables.
 
   SIGTERM or Ctrl-C hands leadership over and stops the member; a second one stops it at once. SIGHUP does the same when
   the terminal closes. Without a terminal, as a service, SIGHUP reads DKV_LOG_LEVEL from .env.local and .env again.

@@ -105,7 +105,7 @@ const printed = {
 
 it.effect("the variables that etcdctl member add prints start the new member, and a flag wins over them", () =>
   Effect.gen(function*() {
-    assert.deepInclude(yield* read("", printed), {
+    assert.deepInclude(yield* read("--etcd-variables", printed), {
       name: "c",
       initialClusterState: "existing",
       initialCluster: [{ name: "a", address: "a:2380" }, { name: "c", address: "c:2380" }]
@@ -118,11 +118,11 @@ it.effect("the variables of etcd leave a member with settings of dkv alone, and 
     const settings = yield* read("--name x --initial-cluster x=http://x:1", { ...printed, ETCD_DATA_DIR: "/etcd" })
     assert.include(settings, { name: "x", initialClusterState: "new", dataDirectory: "data" })
     assert.match(settings.notes.join(), /variables of etcd have no effect/)
-    assert.include(yield* read("", { ETCD_NAME: "c", ETCD_DATA_DIR: "/etcd" }), {
+    assert.include(yield* read("", { ...printed, ETCD_DATA_DIR: "/etcd" }), {
       name: "dkv-0",
       dataDirectory: "data"
     })
-    const inFile = yield* read("", {}, "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379")
+    const inFile = yield* read("--etcd-variables", {}, "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379")
     assert.strictEqual(inFile.listenClientAddress, "localhost:3000")
   }))
 
@@ -140,7 +140,7 @@ it.effect("a setting of dkv wins over the variable of etcd for the same thing", 
     const alone = yield* read(line)
     assert.deepStrictEqual(yield* read(line, variables), alone)
     const { clientAddress, listenClientAddress, listenPeerAddress } = alone
-    assert.include(yield* read(line, { ...variables, ...printed }), {
+    assert.include(yield* read(`${line} --etcd-variables`, { ...variables, ...printed }), {
       clientAddress,
       listenClientAddress,
       listenPeerAddress,

@@ -35,6 +35,8 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...rows("listen-peer-urls", { _tag: "Translated", key: "listenPeerAddress" }),
   ...rows("listen-metrics-urls", { _tag: "Translated", key: "listenHealthAddress" }),
   ...rows("initial-advertise-peer-urls client-cert-auth peer-client-cert-auth", { _tag: "Translated" }),
+  // etcd does not have this one. It only makes the variables count, as each of the others does.
+  ...rows("etcd-variables", { _tag: "Translated" }),
   ...rows("client-crl-file", { _tag: "Renamed", key: "crlFile" }),
   ...rows("cors", { _tag: "Renamed", key: "allowOrigin" }),
   ...rows("peer-cert-allowed-cn peer-cert-allowed-hostname", { _tag: "Renamed", key: "peerCertAllowedNames" }),

@@ -11,18 +11,18 @@ type TypedSettings = MemberConfig.TypedSettings
 type Translated = Result.Result<Translation, UsageError>
 
 /**
- * A machine may have the variables for a real etcd. So they count only beside a flag of etcd, or if they place the member
- * in a cluster and the settings of dkv do not. Every flag, and every variable of dkv, wins over them.
+ * A machine may have the variables for a real etcd. So they count only beside a flag of etcd, or with `--etcd-variables`.
+ * Every flag, and every variable of dkv, wins over them.
  */
 export const apply = (own: TypedSettings, flags: Given, all: Given): Translated =>
   Result.gen(function*() {
     const variables = new Map([...all].filter(([flag]) => !isOverridden(flag, own)))
     const placing = [...EtcdFlags.urlFlags, "initial-cluster"].flatMap((flag) => variables.get(flag) ?? [])[0]
-    const usesVariables = flags.size > 0 || (placing !== undefined && (own.initialCluster ?? own.join) === undefined)
+    const usesVariables = flags.size > 0
     const given: Given = usesVariables ? new Map([...variables, ...flags]) : flags
     const notes = usesVariables || placing === undefined
       ? []
-      : [`${placing.from} and the other variables of etcd have no effect, because the member has settings of dkv`]
+      : [`${placing.from} and the other variables of etcd have no effect: give --etcd-variables to use them`]
     if (given.size === 0 && !/=\s*(?:https|ssh):/.test(own.initialCluster?.text ?? "")) return { typed: own, notes }
     let typed = withShared(own, given)
     const hasUrls = EtcdFlags.urlFlags.some((flag) => given.has(flag))

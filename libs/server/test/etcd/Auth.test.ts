@@ -51,6 +51,14 @@ it.live("each kind of caller gets the error of etcd, and sees only its own user"
     assert.lengthOf(whole!.members[0]!.peerURLs, 1)
   }))
 
+it.live("the header token is a login only on the etcd API", () =>
+  Effect.gen(function*() {
+    const { address, root } = yield* secured
+    const web = yield* webOf(address)
+    const headers = { authorization: `Bearer ${root.metadata.token}`, token: "of a proxy" }
+    assert.strictEqual((yield* Effect.promise(() => web.ask("GET /v1/members", undefined, headers))).status, 200)
+  }))
+
 it.live("logins share a token, which a new password ends", () =>
   Effect.gen(function*() {
     const { app, logIn, put, root, unary } = yield* secured
