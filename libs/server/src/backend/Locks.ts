@@ -169,9 +169,12 @@ const untilFirst = Effect.fnUntraced(function*(
     ({ isGone }) => !isGone,
     () => gone
   )
-  let before = yield* look
+  // A call that is cancelled during this read still gets `onWait`, so that it can leave the queue.
+  let before = yield* look.pipe(
+    Effect.tap(({ place }) => Effect.sync(() => place && onWait?.(own))),
+    Effect.uninterruptible
+  )
   if (before.place === undefined) return
-  onWait?.(own)
   const inTime = yield* Effect.gen(function*() {
     for (; before.place !== undefined; before = yield* look) {
       const { place, revision } = before

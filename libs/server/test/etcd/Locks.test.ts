@@ -35,6 +35,20 @@ it.live("a lock excludes that of the REST API, and a cancelled call leaves the q
     assert.strictEqual(text((yield* Fiber.join(patient)).key), "job/2")
   }))
 
+it.live("a call that is cancelled while it looks for its rivals leaves the queue", () =>
+  Effect.gen(function*() {
+    const { put, unary, watch } = yield* rivals
+    yield* unary(Lock.method.lock, { name, lease: 255n })
+    // These keys are no rivals, so the call needs several reads to find the holder.
+    yield* Effect.forEach(Array.from({ length: 3000 }).keys(), (at) => put(`job/other/${at}`), { concurrency: 500 })
+    const { ask, next } = yield* watch()
+    yield* ask("createRequest", { key: bytes("job/1") })
+    const impatient = yield* Effect.forkChild(unary(Lock.method.lock, { name, lease: 1n }))
+    yield* next
+    yield* Fiber.interrupt(impatient)
+    assert.strictEqual((yield* next).events[0]!.kv!.version, 0n)
+  }))
+
 it.live("an observer gets each leader and each value, and only the leader can proclaim", () =>
   Effect.gen(function*() {
     const { streaming, unary, untilQueued } = yield* rivals
