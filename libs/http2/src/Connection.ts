@@ -66,7 +66,7 @@ export abstract class Connection implements Frames {
       // If both sides stopped reading, each would wait for the other.
       if (isServer && this.output.size > Limits.outputBytesMax) socket.pause()
     })
-    socket.on("error", ({ code, message }: NodeJS.ErrnoException) => this.end(message || String(code)))
+    socket.on("error", (error) => this.end(reasonOf(error)))
     socket.once("end", () => this.end("the other side closed the connection"))
     socket.once("close", () => {
       this.end("the connection was closed")
@@ -263,3 +263,7 @@ const checkWindow = (bytes: number): number => {
   if (bytes > int31Max) throw new Violation(ErrorCode.flowControl, "a window is larger than 2^31 - 1")
   return bytes
 }
+
+/** The `message` of an error of OpenSSL has addresses and the names of its source files. Its `reason` has only the fault. */
+const reasonOf = ({ code, message, reason }: NodeJS.ErrnoException & { readonly reason?: string }): string =>
+  reason === undefined ? message || String(code) : `TLS failed: ${reason}`

@@ -43,6 +43,9 @@ export const make = Effect.fnUntraced(
         GrpcClient.make({ ...Address.parse(endpoint)!, tls, messageBytesMax: Limits.mirrorMessageBytesMax }),
         (client): Member => ({ endpoint, client })
       ))
+    const adviceOnTls = tls === undefined
+      ? ". If etcd uses TLS, give --from-cacert"
+      : " and --from-cacert. If etcd asks for a client certificate, also check --from-cert and --from-key"
     const loggingIn = Semaphore.makeUnsafe(1)
     let inUse = 0
     let token: string | undefined
@@ -87,7 +90,8 @@ export const make = Effect.fnUntraced(
         if (refusal !== undefined) return yield* refusal
         reasons.push(`${endpoint}: ${outcome.failure.message}`)
       }
-      return yield* new Setback({ message: `etcd does not answer (${reasons.sort().join("; ")})` })
+      const advice = first === undefined ? `: check --from${adviceOnTls}` : ""
+      return yield* new Setback({ message: `etcd does not answer (${reasons.sort().join("; ")})${advice}` })
     })
 
     return {
@@ -99,8 +103,9 @@ export const make = Effect.fnUntraced(
   }
 )
 
+/** "user name not found" is the answer to a client certificate whose common name is no user. */
 const needsLogin = ({ code, message }: GrpcError): boolean =>
-  code === "Unauthenticated" || /user name is empty|revision of auth store is old/.test(message)
+  code === "Unauthenticated" || /user name is empty|user name not found|revision of auth store is old/.test(message)
 
 /** Undefined if another member, or a later call, may succeed. */
 const refusalOf = (error: GrpcError, hasLogin: boolean): Failure | undefined =>

@@ -5,6 +5,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Option, Schedule, type Scope, Stream } from "effect"
 import * as Fs from "node:fs"
+import * as Http2 from "node:http2"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
 import * as CertFiles from "../../src/cert/CertFiles.ts"
@@ -242,7 +243,7 @@ describe.concurrent("a mirror", () => {
       )
       const [one, other] = [yield* tlsProxy(certs, from), yield* tlsProxy(certs, from)]
       const tls = [`--from=${one.endpoint},${other.endpoint}`, `--from-cacert=${certs}/root/ca.pem`]
-      assert.match(yield* mirror(...tls), /^1: dkvctl: etcd does not answer/)
+      assert.match(yield* mirror(...tls), /^1: dkvctl: etcd does not answer \(.*TLS failed: [\w/ ]+\): .*--from-cert/)
       assert.match(yield* mirror(...tls, "--from-cert=a"), /^2: .*--from-key/)
       tls.push(`--from-cert=${certs}/root/client.pem`, `--from-key=${certs}/root/client.key`)
       const first = yield* running(...tls)
@@ -262,6 +263,34 @@ describe.concurrent("a mirror", () => {
       )
     })
   )
+
+  it.live("logs in if its client certificate names no user of etcd", () =>
+    Effect.gen(function*() {
+      const from = yield* etcdWithoutTheUser
+      const errorOf = (...flags: ReadonlyArray<string>) =>
+        Effect.map(
+          type(new FakeCluster(), ["mirror", `--endpoint=${from}`, `--from=${from}`, "--timeout=1m", ...flags]),
+          ({ error }) => error
+        )
+      assert.match(yield* errorOf(), /etcd refuses the mirror .*--from-user/)
+      assert.match(yield* errorOf("--from-user=ann:wrong"), /etcd refuses the login/)
+    }), 180_000)
+})
+
+/** Answers as etcd does to a wrong password, and to a certificate whose common name is no user. */
+const etcdWithoutTheUser = Effect.gen(function*() {
+  const server = Http2.createServer().on("stream", (stream: Http2.ServerHttp2Stream, headers) => {
+    const [status, text] = headers[":path"]!.endsWith("/Authenticate")
+      ? [3, "authentication failed, invalid user ID or password"]
+      : [9, "user name not found"]
+    stream.resume().respond(
+      { "content-type": "application/grpc", "grpc-status": status, "grpc-message": `etcdserver: ${text}` },
+      { endStream: true }
+    )
+  })
+  yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+  yield* Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void)))
+  return `127.0.0.1:${(server.address() as Net.AddressInfo).port}`
 })
 
 /** An endpoint with TLS before a plain one. It demands a client certificate. */
