@@ -1,7 +1,7 @@
-import { KV } from "@dkv/protocol/internal/etcd"
+import { KV, Watch } from "@dkv/protocol/internal/etcd"
 import type { WatchResponse } from "@dkv/protocol/internal/etcd"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
 import { bytes, member, text } from "./Clients.ts"
 
 const all = { key: bytes("k"), rangeEnd: bytes("l") }
@@ -102,4 +102,28 @@ it.live("a large revision is one response for each watcher, or fragments that fo
       assert.deepStrictEqual(own.map(({ fragment }) => fragment), watchId === 1n ? [false] : [true, true, false])
       assert.isTrue(own.every(({ events }) => events.every(({ prevKv }) => prevKv!.value.length === 120_000)))
     }
+  }))
+
+it.live("revisions that are small alone do not make a response above the 4 MiB that many clients take", () =>
+  Effect.gen(function*() {
+    const { put, unary, watch } = yield* member
+    const keys = Array.from({ length: 6 }, (_, at) => `k${at}`)
+    let revision = 0n
+    for (const key of keys) revision = yield* put(key, "x".repeat(1_000_000))
+    for (const key of keys) yield* unary(KV.method.deleteRange, { key: bytes(key) })
+    const { ask, next } = yield* watch()
+    yield* ask("createRequest", { ...all, prevKv: true, startRevision: revision + 1n })
+    for (const key of keys) assert.deepStrictEqual(keysOf(yield* next), [key])
+  }))
+
+it.live("a stream ends when it has no more requests and no watcher, so closed watchers of jetcd hold no stream", () =>
+  Effect.gen(function*() {
+    const { put, streaming, unary } = yield* member
+    const create = { requestUnion: { case: "createRequest", value: { ...all, startRevision: 1n } } } as const
+    const cancel = { requestUnion: { case: "cancelRequest", value: { watchId: 0n } } } as const
+    const answersTo = (...requests: Array<typeof create | typeof cancel>) =>
+      Stream.runCollect(Stream.map(streaming(Watch.method.watch, Stream.make(...requests)), (each) => each.canceled))
+    assert.deepStrictEqual(yield* answersTo(create, cancel), [false, true])
+    yield* unary(KV.method.compact, { revision: yield* put("other") })
+    assert.deepStrictEqual(yield* answersTo(create), [false, true])
   }))

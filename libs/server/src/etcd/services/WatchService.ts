@@ -3,7 +3,8 @@ import { KeyBounds } from "@dkv/protocol"
 import { Watch, type WatchCreateRequest, WatchCreateRequest_FilterType } from "@dkv/protocol/internal/etcd"
 import { Deferred, Effect, Semaphore, Stream } from "effect"
 import { type Caller, userOf } from "../../auth/Caller.ts"
-import { refuse } from "../../BackendError.ts"
+import type { Staleness } from "../../backend/Watches.ts"
+import { type BackendError, isTemporary, refuse } from "../../BackendError.ts"
 import { type Call, decode, type Gateway, type Method, needsLeader, run, statusOf } from "../Gateway.ts"
 import * as Errors from "../wire/Errors.ts"
 import { reasonOf, Watchers } from "./Watchers.ts"
@@ -14,7 +15,10 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => [
 
 const withoutLogin = refuse("Unauthenticated", "")
 
-/** The watchers go on after the last request, until the client cancels the call. */
+/**
+ * The watchers go on after the last request. The call ends when none is left: jetcd has a stream for each watcher, and never cancels
+ * that stream, so it would use up the streams of its connection.
+ */
 const serve = Effect.fnUntraced(function*(gateway: Gateway, call: Call) {
   // A token that is not valid does not end the stream. Each watcher is refused, and Go's client then logs in again.
   const caller = yield* Effect.catchIf(
@@ -27,6 +31,13 @@ const serve = Effect.fnUntraced(function*(gateway: Gateway, call: Call) {
   const deniedReason = () => reasonOf(userOf(caller) === "" ? statusOf(call, withoutLogin) : Errors.denied)
   const watchers = new Watchers(gateway, call, stream.end, deniedReason)
   const sending = Semaphore.makeUnsafe(1)
+
+  /** Waits for the writes that this member has acknowledged. If the leader is lost meanwhile, the other watchers must go on. */
+  const whenCurrent = (ask: (options: Staleness) => Effect.Effect<void, BackendError>) =>
+    Effect.flatMap(
+      gateway.isCurrent,
+      (stale) => Effect.catchIf(ask({ stale }), (error) => !stale && isTemporary(error), () => ask({ stale: true }))
+    )
 
   /** Waits for the answer, so that answers are in the order of the requests. */
   const create = Effect.fnUntraced(function*(request: WatchCreateRequest) {
@@ -48,7 +59,7 @@ const serve = Effect.fnUntraced(function*(gateway: Gateway, call: Call) {
       puts: !filters.includes(WatchCreateRequest_FilterType.NOPUT),
       deletes: !filters.includes(WatchCreateRequest_FilterType.NODELETE)
     }
-    yield* stream.begin([watch], { stale: yield* gateway.isCurrent })
+    yield* whenCurrent((options) => stream.begin([watch], options))
     yield* Deferred.await(watcher.answered)
   })
 
@@ -58,11 +69,21 @@ const serve = Effect.fnUntraced(function*(gateway: Gateway, call: Call) {
       const { requestUnion: request } = yield* decode(Watch.method.watch.input, bytes)
       if (request.case === "createRequest") yield* create(request.value)
       else if (request.case === "cancelRequest") yield* sending.withPermit(watchers.cancel(request.value.watchId))
-      else if (request.case === "progressRequest") yield* stream.requestProgress({ stale: yield* gateway.isCurrent })
+      else if (request.case === "progressRequest") yield* whenCurrent(stream.requestProgress)
     })
   )
-  const responses = Effect.forever(Effect.flatMap(stream.next, (all) => sending.withPermit(watchers.deliver(all))))
-  return yield* Effect.raceFirst(Effect.andThen(requests, Effect.never), responses)
+  let hasRequests = true
+  const finishIfDone = (): void => {
+    if (!hasRequests && watchers.isEmpty) call.finish()
+  }
+  const afterRequests = sending.withPermit(Effect.sync(() => {
+    hasRequests = false
+    finishIfDone()
+  }))
+  const responses = Effect.forever(
+    Effect.flatMap(stream.next, (all) => sending.withPermit(Effect.map(watchers.deliver(all), finishIfDone)))
+  )
+  return yield* Effect.raceFirst(requests.pipe(Effect.andThen(afterRequests), Effect.andThen(Effect.never)), responses)
 }, Effect.scoped)
 
 const duplicate = "mvcc: duplicate watch ID provided on the WatchStream"

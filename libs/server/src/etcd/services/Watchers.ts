@@ -54,6 +54,8 @@ export class Watchers {
   private nextWatchId = 0n
   /** The memory that the parts of a large revision hold. */
   private reservedBytes = 0
+  /** The memory of all events that wait. */
+  private waitingBytes = 0
   private progressAt: number | undefined
 
   constructor(gateway: Gateway, call: Call, endWatch: (id: number) => void, deniedReason: () => string) {
@@ -61,6 +63,10 @@ export class Watchers {
     this.call = call
     this.endWatch = endWatch
     this.deniedReason = deniedReason
+  }
+
+  get isEmpty(): boolean {
+    return this.byId.size === 0
   }
 
   /** With the id 0 it gets the next free one. Undefined if its id is in use. */
@@ -110,7 +116,8 @@ export class Watchers {
         if (delivery.more && this.reservedBytes === 0) yield* this.flush()
         const bytes = this.collect(delivery)
         if (delivery.more) yield* this.reserve(bytes, delivery.revision)
-        else if (this.reservedBytes > 0) yield* this.flush()
+        // Many clients refuse a message above 4 MiB, so revisions share a response only while it is small.
+        else if (this.reservedBytes > 0 || this.waitingBytes > Limits.etcdEventPartBytes) yield* this.flush()
       }
       if (isWhole) yield* this.flush()
     })
@@ -134,6 +141,7 @@ export class Watchers {
       }
       bytes += (plain?.length ?? 0) + (full?.length ?? 0) + Limits.etcdEventOverheadBytes + 8 * change.ids.length
     }
+    this.waitingBytes += bytes
     return bytes
   }
 
@@ -162,6 +170,7 @@ export class Watchers {
       for (const group of groups) yield* this.send(watcher, group, group !== groups.at(-1))
     }
     this.filled.clear()
+    this.waitingBytes = 0
     if (this.reservedBytes > 0) this.release()
   })
 
