@@ -38,6 +38,7 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => {
       Effect.fnUntraced(function*({ physical, revision }, { maintenance }) {
         if (revision <= 0n) return yield* Effect.fail(Errors.compacted)
         const done = yield* maintenance.compact(Option.some(Math.min(Number(revision), Number.MAX_SAFE_INTEGER)))
+        gateway.acknowledge(done.revision)
         if (physical) yield* maintenance.freeSpace(false)
         return { revision: done.revision }
       })

@@ -6,7 +6,7 @@ import { Lease } from "@dkv/protocol/internal/etcd"
 import { Array, Effect, Option, Stream } from "effect"
 import type { Leases } from "../../backend/Leases.ts"
 import * as Limits from "../../Limits.ts"
-import { type Call, decode, type Fault, type Gateway, type Method, run } from "../Gateway.ts"
+import { type Call, decode, type Fault, type Gateway, type Method, needsLeader, run } from "../Gateway.ts"
 import * as Errors from "../wire/Errors.ts"
 
 const { leaseGrant, leaseKeepAlive, leaseLeases, leaseRevoke, leaseTimeToLive } = Lease.method
@@ -32,7 +32,8 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => [
   ),
   gateway.method(leaseKeepAlive, (call, _, caller) => {
     const { leases } = gateway.callsOf(call, call.peer.lasting(caller))
-    run(call, Effect.map(keepAlive(gateway, call, leases), () => call.finish()))
+    const renewals = Effect.map(keepAlive(gateway, call, leases), () => call.finish())
+    run(call, needsLeader(call) ? Effect.raceFirst(renewals, failWhenCutOff(gateway)) : renewals)
   }),
   gateway.unary(
     leaseTimeToLive,
@@ -79,6 +80,18 @@ const keepAlive = (gateway: Gateway, call: Call, leases: Leases): Effect.Effect<
       }
     })
   )
+
+/** Go's client then renews at another member, and does not lose a part of its time at this one. */
+const failWhenCutOff = ({ backend }: Gateway): Effect.Effect<never, Fault> => {
+  const failure = Stream.fromEffect(Effect.delay(Effect.fail(Errors.noLeader), Limits.etcdNoLeaderMillis))
+  return backend.standing.pipe(
+    Stream.map(({ hasLeader }) => hasLeader),
+    Stream.changes,
+    Stream.switchMap((hasLeader) => hasLeader ? Stream.empty : failure),
+    Stream.runDrain,
+    Effect.andThen(Effect.never)
+  )
+}
 
 const keysOf = Effect.fnUntraced(function*(leases: Leases, id: LeaseId.LeaseId, first: Admin.LeaseView, call: Call) {
   const keys: Array<Uint8Array> = []

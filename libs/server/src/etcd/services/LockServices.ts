@@ -3,12 +3,13 @@ import { Status } from "@dkv/http2"
 import { Bytes, LeaseId } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Election, type LeaderKey, Lock } from "@dkv/protocol/internal/etcd"
-import { Effect, Stream } from "effect"
+import { Deferred, Effect, Exit, Fiber, Stream } from "effect"
 import type { Calls } from "../../backend/Backend.ts"
-import { transactionOf } from "../../backend/Keys.ts"
+import { type Keys, transactionOf } from "../../backend/Keys.ts"
 import type { Held } from "../../backend/Locks.ts"
+import { type BackendError, isTemporary } from "../../BackendError.ts"
 import * as Limits from "../../Limits.ts"
-import { type Call, decode, type Fault, type Gateway, type Method, run } from "../Gateway.ts"
+import { type Call, decode, type Fault, type Gateway, type Method, needsLeader, run } from "../Gateway.ts"
 import * as Responses from "../wire/Responses.ts"
 
 const end = Bytes.empty
@@ -62,18 +63,15 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => {
           call.reply(encodeHolder({ holder, revision: yield* gateway.revision }))
         })
       )),
-    gateway.method(
-      observe,
-      (call, bytes, caller) =>
-        run(
-          call,
-          Effect.flatMap(decode(observe.input, bytes), ({ name }) =>
-            Stream.runForEach(
-              gateway.callsOf(call, call.peer.lasting(caller)).locks.holders(name),
-              (held) => call.send(encodeHolder(held))
-            ))
-        )
-    )
+    gateway.method(observe, (call, bytes, caller) =>
+      run(
+        call,
+        Effect.flatMap(decode(observe.input, bytes), ({ name }) =>
+          Stream.runForEach(
+            holdersOf(gateway.callsOf(call, call.peer.lasting(caller)), call, name),
+            (held) => call.send(encodeHolder(held))
+          ))
+      ))
   ]
 }
 
@@ -84,24 +82,54 @@ const take = Effect.fnUntraced(function*(
   { lease: given, name, value }: { readonly name: Uint8Array; readonly lease: bigint; readonly value: Uint8Array }
 ): Effect.fn.Return<Operation.KeyValue, Fault> {
   const lease = given === 0n ? (yield* leases.grant(Limits.etcdSessionMillis)).id : LeaseId.normal(given)
-  let waiting: Operation.KeyValue | undefined
+  const waiting = Deferred.makeUnsafe<Operation.KeyValue>()
   const onWait = (own: Operation.KeyValue): void => {
-    waiting = own
     call.markLasting()
+    Deferred.doneUnsafe(waiting, Effect.succeed(own))
   }
-  // If the client has repeated the call at another member, the key has a newer revision, and stays.
-  const leave = ({ key, modRevision }: Operation.KeyValue) =>
-    Effect.catch(
-      keys.run({ _tag: "CompareAndDelete", key, expected: modRevision }),
-      ({ message }) => Effect.logWarning(`a cancelled call keeps its place at a lock until its lease ends: ${message}`)
-    )
-  return yield* locks.take({ name, lease, value }, { waitMillis: Infinity, onWait }).pipe(
-    Effect.onInterrupt(() => waiting === undefined ? Effect.void : leave(waiting)),
+  // Both fibers outlast the call, and do not hold up a member that stops.
+  return yield* Effect.acquireUseRelease(
+    Effect.forkDetach(locks.take({ name, lease, value }, { waitMillis: Infinity, onWait })),
+    Fiber.join,
+    (taking, exit) =>
+      Exit.hasInterrupts(exit)
+        ? Effect.forkDetach(leave(keys, taking, waiting), { startImmediately: true })
+        : Effect.void
+  ).pipe(
     Effect.mapError((error): Fault =>
       error.reason === "NotFound" ? Status.make("Unknown", "mutex: session is expired") : error
     )
   )
 })
+
+/** Deletes the key of a cancelled call as soon as it is known. Else it would block the lock for as long as its lease is renewed. */
+const leave = Effect.fnUntraced(
+  function*(
+    keys: Keys,
+    taking: Fiber.Fiber<Operation.KeyValue, BackendError>,
+    waiting: Deferred.Deferred<Operation.KeyValue>
+  ) {
+    const hasWaited = yield* Deferred.isDone(waiting)
+    const { key, modRevision, version } = yield* Effect.raceFirst(Deferred.await(waiting), Fiber.join(taking))
+    yield* Fiber.interrupt(taking)
+    // The key stays if another call with this lease has put it: later, or before a put that was already cancelled.
+    if (hasWaited || version === 1) yield* keys.run({ _tag: "CompareAndDelete", key, expected: modRevision })
+  },
+  Effect.catch(({ message }) =>
+    Effect.logWarning(`a cancelled call may keep its place at a lock until its lease ends: ${message}`)
+  )
+)
+
+/** As in etcd, the stream outlasts a time without a leader, unless the call needs one. */
+const holdersOf = ({ locks }: Calls, call: Call, name: Uint8Array): Stream.Stream<Held, BackendError> => {
+  if (needsLeader(call)) return locks.holders(name)
+  const pause = Stream.fromEffectDrain(Effect.sleep(Limits.lockRetryMillis))
+  return locks.holders(name).pipe(
+    Stream.catchIf((error) => isTemporary(error) && error.reason !== "Witness", () => pause),
+    Stream.forever,
+    Stream.changesWith((one, other) => one.holder.modRevision === other.holder.modRevision)
+  )
+}
 
 /** Changes the key of a leader if it is still the one that has won. */
 const asLeader = (

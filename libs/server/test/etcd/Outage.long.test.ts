@@ -1,0 +1,57 @@
+/** Streams and waiting calls at a member that is cut off from the others. */
+import { Election, Lease, Watch } from "@dkv/protocol/internal/etcd"
+import { start, world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { MemoryNetwork } from "@dkv/transport"
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Queue, Stream } from "effect"
+import { once } from "node:events"
+import * as Net from "node:net"
+import { bytes, connect, errorOf, text } from "./Clients.ts"
+
+const { campaign, observe, proclaim } = Election.method
+const name = bytes("job")
+const needsLeader = { metadata: { hasleader: "true" } }
+
+const freePort = Effect.promise(async () => {
+  const server = Net.createServer().listen(0, "127.0.0.1")
+  await once(server, "listening")
+  const { port } = server.address() as Net.AddressInfo
+  await once(server.close(), "close")
+  return port
+})
+
+it.live("only the streams that need a leader end when the member is cut off", () =>
+  Effect.gen(function*() {
+    const network = yield* MemoryNetwork.MemoryNetwork
+    const port = yield* freePort
+    const [first] = [yield* start("a", ["a", "b"], port), yield* start("b", ["a", "b"])]
+    yield* first.ready
+    const { put, streaming, unary } = yield* connect(`127.0.0.1:${port}`)
+    yield* unary(Lease.method.leaseGrant, { ID: 1n, TTL: 600n })
+    const { leader } = yield* unary(campaign, { name, lease: 1n, value: bytes("one") })
+    const seen = yield* Stream.toQueue(streaming(observe, Stream.make({ name })), { capacity: 16 })
+    const next = Effect.map(Queue.take(seen), ({ kv }) => text(kv!.value))
+    assert.strictEqual(yield* next, "one")
+    const renewal = Stream.concat(Stream.make({ ID: 1n }), Stream.never)
+    const create = { requestUnion: { case: "createRequest", value: { key: name } } } as const
+    const streams = [
+      streaming(Lease.method.leaseKeepAlive, renewal, needsLeader),
+      streaming(observe, Stream.make({ name }), needsLeader),
+      streaming(Watch.method.watch, Stream.make(create), needsLeader)
+    ].map((stream) => Stream.map<unknown, Stream.Error<typeof stream>, never, void>(stream, () => {}))
+    const ends = yield* Effect.forEach(
+      streams,
+      Effect.fnUntraced(function*(stream) {
+        const pull = yield* Stream.toPull(stream)
+        yield* pull
+        return yield* Effect.forkChild(errorOf(Stream.runDrain(Stream.fromPull(Effect.succeed(pull)))))
+      })
+    )
+
+    yield* network.partition(["a:2380"], ["b:2380"])
+    for (const end of ends) assert.strictEqual(yield* Fiber.join(end), "Unavailable etcdserver: no leader")
+    yield* network.heal
+    yield* Effect.eventually(put("healed"))
+    yield* unary(proclaim, { leader, value: bytes("two") })
+    assert.strictEqual(yield* next, "two")
+  }).pipe(Effect.provide(world)), 60_000)
