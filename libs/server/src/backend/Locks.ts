@@ -5,7 +5,7 @@
  */
 import { Bytes, KeyBounds, LockKeys } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { Effect, Option, Stream } from "effect"
+import { Effect, Option, Schedule, Stream } from "effect"
 import { type BackendError, errorOf, isTemporary, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import type { Call } from "./Call.ts"
@@ -177,7 +177,14 @@ const untilFirst = Effect.fnUntraced(function*(
       const { place, revision } = before
       yield* Effect.raceFirst(untilDeleted(watches, place.key, revision), untilDeleted(watches, own.key, revision))
     }
-  }).pipe(Effect.timeoutOption(waitMillis))
+  }).pipe(
+    // A call without a time limit outlasts a time without a leader. It does not put its key again: its client may be gone.
+    Effect.retry({
+      while: (error) => waitMillis === Infinity && isTemporary(error),
+      schedule: Schedule.spaced(Limits.lockRetryMillis)
+    }),
+    Effect.timeoutOption(waitMillis)
+  )
   // The watches are also silent if the cluster has just gone away. Only a read shows that the lock is still taken.
   if (Option.isNone(inTime) && (yield* look).place !== undefined) return yield* stillTaken
 })

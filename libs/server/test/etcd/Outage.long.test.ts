@@ -1,5 +1,5 @@
 /** Streams and waiting calls at a member that is cut off from the others. */
-import { Election, Lease, Watch } from "@dkv/protocol/internal/etcd"
+import { Election, KV, Lease, Watch } from "@dkv/protocol/internal/etcd"
 import { start, world } from "@dkv/testkit/fixtures/MemoryMembers"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, it } from "@effect/vitest"
@@ -8,7 +8,7 @@ import { once } from "node:events"
 import * as Net from "node:net"
 import { bytes, connect, errorOf, text } from "./Clients.ts"
 
-const { campaign, observe, proclaim } = Election.method
+const { campaign, observe, proclaim, resign } = Election.method
 const name = bytes("job")
 const needsLeader = { metadata: { hasleader: "true" } }
 
@@ -27,8 +27,10 @@ it.live("only the streams that need a leader end when the member is cut off", ()
     const [first] = [yield* start("a", ["a", "b"], port), yield* start("b", ["a", "b"])]
     yield* first.ready
     const { put, streaming, unary } = yield* connect(`127.0.0.1:${port}`)
-    yield* unary(Lease.method.leaseGrant, { ID: 1n, TTL: 600n })
+    for (const ID of [1n, 2n]) yield* unary(Lease.method.leaseGrant, { ID, TTL: 600n })
     const { leader } = yield* unary(campaign, { name, lease: 1n, value: bytes("one") })
+    const rival = yield* Effect.forkChild(unary(campaign, { name, lease: 2n }))
+    yield* Effect.repeat(unary(KV.method.range, { key: bytes("job/2") }), { until: ({ count }) => count === 1n })
     const seen = yield* Stream.toQueue(streaming(observe, Stream.make({ name })), { capacity: 16 })
     const next = Effect.map(Queue.take(seen), ({ kv }) => text(kv!.value))
     assert.strictEqual(yield* next, "one")
@@ -54,4 +56,6 @@ it.live("only the streams that need a leader end when the member is cut off", ()
     yield* Effect.eventually(put("healed"))
     yield* unary(proclaim, { leader, value: bytes("two") })
     assert.strictEqual(yield* next, "two")
+    yield* unary(resign, { leader })
+    assert.strictEqual(text((yield* Fiber.join(rival)).leader!.key), "job/2")
   }).pipe(Effect.provide(world)), 60_000)
