@@ -185,8 +185,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly gauges: Effect.Effect<ReadonlyArray<Gauge>>
 
   /**
-   * The leader as far as this member knows: the present one at once, and then each change. A slow reader gets only the
-   * last change.
+   * The leader as far as this member knows: the present one at once, and then each change. A leader that is elected again
+   * is a change too. A slow reader gets only the last change.
    */
   readonly leader: Stream.Stream<Option.Option<MemberId>>
 

@@ -92,6 +92,27 @@ describe("a cluster of members in one program", () => {
       assert.deepStrictEqual(yield* Stream.runHead(other.node.leader), Option.some(Option.some(second.id)))
     }))
 
+  it.effect("a member that has missed the elections reports the same leader in its new term", () =>
+    Effect.gen(function*() {
+      const cluster = yield* Cluster.make([1, 2, 3])
+      const leader = yield* cluster.elected
+      const [other, away] = [...cluster.running.values()].filter((member) => member !== leader)
+      let reported = 0
+      const report = () => Effect.map(away!.node.status, ({ term }) => reported = term)
+      yield* Effect.forkChild(Stream.runForEach(away!.node.leader, report))
+      cluster.network.isolate(away!.id)
+      for (const [from, to] of [[leader, other!], [other!, leader]] as const) {
+        yield* Effect.forkChild(from.node.transferLeadership(Option.some(to.id)))
+        yield* cluster.eventually(
+          Effect.map(to.node.status, ({ role }) => role === "Leader" ? Option.some(role) : Option.none())
+        )
+        yield* TestClock.adjust(10)
+      }
+      cluster.network.heal()
+      yield* TestClock.adjust(1000)
+      assert.strictEqual(reported, (yield* leader.node.status).term)
+    }))
+
   it.effect("leadership moves to the requested member", () =>
     Effect.gen(function*() {
       const cluster = yield* Cluster.make([1, 2, 3])

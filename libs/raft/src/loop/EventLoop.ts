@@ -110,8 +110,8 @@ const carryOut = (member: NodeContext, out: Outputs, time: number): void => {
   const { epoch, leader, term } = core
   const { known } = member
   if (leader !== known.leader || term !== known.term || epoch !== known.epoch) member.known = { leader, term, epoch }
+  if (leader !== known.leader || (leader !== "" && term !== known.term)) member.leaderWakeup.ringUnsafe()
   if (leader !== known.leader) {
-    member.leaderWakeup.ringUnsafe()
     const hasLeader = leader !== ""
     member.proposals.unpark(time, hasLeader)
     readers.unpark(time, hasLeader)
