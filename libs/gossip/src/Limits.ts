@@ -199,3 +199,6 @@ export const probeMillis = 5000
 
 /** The pause of a subscription after all members have failed. */
 export const reconnectMillis = 500
+
+/** The streams of a client on one connection. For more, it opens another. An older member takes only 1000 calls at once. */
+export const connectionStreamsMax = 500

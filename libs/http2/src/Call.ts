@@ -57,6 +57,7 @@ export class Call<out Peer> implements Listener {
   private reservedBytes = 0
   private hasBegun = false
   private isLasting = false
+  private isStopping = false
   private readonly begunAt: number
 
   constructor(exchange: Exchange, peer: Peer, route: Route<Peer>, runtime: Runtime) {
@@ -133,6 +134,7 @@ export class Call<out Peer> implements Listener {
   /** The call may wait for a long time. So it ends at once when the server stops, as a stream does. */
   markLasting(): void {
     this.isLasting = true
+    if (this.isStopping) this.stopping()
   }
 
   /** Ends the call. Without a `status` it is a success. */
@@ -176,6 +178,7 @@ export class Call<out Peer> implements Listener {
   }
 
   stopping(): void {
+    this.isStopping = true
     if (this.route.method.descriptor.methodKind === "unary" && !this.isLasting) return
     this.finish(Status.make("Unavailable", "the server stops: call again, or use another one"))
   }

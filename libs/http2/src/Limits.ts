@@ -3,8 +3,11 @@
 /** Payload of a frame, in both directions. A larger one ends the connection. */
 export const frameBytesMax = 16_384
 
-/** Open streams. Clients wait at this limit. A further stream is refused, and is safe to repeat. */
-export const streamsMax = 1000
+/**
+ * Open streams. Clients wait at this limit. A further stream is refused, and is safe to repeat. Some clients of etcd have a stream
+ * for each watcher.
+ */
+export const streamsMax = 10_000
 
 /** Calls of a client that wait for a stream. A further one fails with `ResourceExhausted`. */
 export const waitingCallsMax = 100_000

@@ -1,6 +1,6 @@
 /** The calls of a member over gRPC. It connects at the first call. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
-import { GrpcClient, type GrpcError, Limits as Http2Limits, type Message } from "@dkv/http2"
+import { GrpcClient, type GrpcError, type Message } from "@dkv/http2"
 import { Effect, Option, Record, Scope, Stream } from "effect"
 import type { Duration } from "effect"
 import { attempt, bufferOf, empty } from "../Bytes.ts"
@@ -160,10 +160,10 @@ const caller = Effect.fnUntraced(function*(options: Options) {
         Effect.flatMap(reading(read))
       )
 
-  // Streams last long, and a connection has room for few. So they take half of it, and further connections.
+  // Streams last long, and a connection has limited room. So they take a part of it, and further connections.
   const lanes = [{ client, count: 0 }]
   const enterLane = Effect.gen(function*() {
-    const lane = lanes.find(({ count }) => count < Http2Limits.streamsMax / 2) ??
+    const lane = lanes.find(({ count }) => count < Limits.connectionStreamsMax) ??
       { client: yield* Scope.provide(GrpcClient.make(options), scope), count: 0 }
     if (!lanes.includes(lane)) lanes.push(lane)
     lane.count++
