@@ -38,18 +38,18 @@ describe("TurnScheduler", () => {
       const later = schedule()
       let isOver = false
       let turns = 0
-      const again = () => {
-        turns++
-        if (!isOver) later(again)
-      }
-      later(again)
-      yield* ended((done) =>
-        void setTimeout(() => {
+      yield* ended((done) => {
+        const end = () => {
           isOver = true
           done()
-        }, 5)
-      )
-      assert.isAbove(turns, 10)
+        }
+        const again = () => {
+          if (++turns === 10) setTimeout(end)
+          if (!isOver) later(again)
+        }
+        later(again)
+      })
+      assert.isAtLeast(turns, 10)
     }))
 
   it.live("does not run a cancelled task", () =>

@@ -69,9 +69,9 @@ describe("HTTP", () => {
   it.live("/version has the fields of etcd", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(JSON.parse((yield* ask(yield* open(), "/version")).body), {
-        etcdserver: "1.2.3",
-        etcdcluster: "1.2.0",
-        storage: "1.2.0",
+        etcdserver: "3.6.6",
+        etcdcluster: "3.6.0",
+        storage: "3.6.0",
         dkv: "1.2.3",
         name: "a"
       })
