@@ -218,7 +218,7 @@ describe("a server", () => {
 
   it("refuses a stream beyond its limit, or beyond its memory", async () => {
     const many = times(Limits.streamsMax + 1, (id) => headers(id, to("/wait")))
-    assert.strictEqual(await (await connected()).send(...many), "reset 2001 error 7")
+    assert.strictEqual(await (await connected()).send(...many), `reset ${2 * Limits.streamsMax + 1} error 7`)
     const peer = await connected()
     peer.account.add(Limits.connectionBytesMax)
     assert.strictEqual(await peer.send(open), "reset 1 error 7")

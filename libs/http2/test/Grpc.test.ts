@@ -72,7 +72,7 @@ describe("the server", () => {
           12,
           8
         ])
-        const texts = Array.from({ length: 2 * Limits.streamsMax }, (_, at) => String(at).repeat(at % 500))
+        const texts = Array.from({ length: Limits.streamsMax + 1000 }, (_, at) => String(at).repeat(at % 500))
         assert.deepStrictEqual(await Promise.all(texts.map((text) => call(text))), texts)
         const both = client.makeBidiStreamRequest("/test.Echo/Each", encode, decode)
         for (const text of ["a", large, ""]) {
