@@ -58,10 +58,10 @@ const inspect = Effect.fnUntraced(function*(path: string) {
     if (names.includes(lockName) && (names.includes("log") || names.includes("state"))) {
       return yield* foreign(path, `${path}/${formatName} is missing, although the directory has data: ${restoreFormat}`)
     }
-    return yield* foreign(
-      path,
-      `${path} is not a dkv data directory, it contains ${other}: choose another directory, or an empty one`
-    )
+    const advice = names.includes("member")
+      ? "if that is the data of etcd, choose an empty directory, and copy the keys with dkvctl mirror"
+      : "choose another directory, or an empty one"
+    return yield* foreign(path, `${path} is not a dkv data directory, it contains ${other}: ${advice}`)
   }
   const text = new TextDecoder().decode(yield* Effect.mapError(AtomicFile.read(`${path}/${formatName}`, 256), fromDisk))
   const version = /^dkv data directory\nversion (\d{1,9})\n$/.exec(text)?.[1]

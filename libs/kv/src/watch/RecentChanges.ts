@@ -26,10 +26,12 @@ interface Kept {
   readonly end: number
 }
 
+export const makeBlock = (): Buffer => Buffer.allocUnsafeSlow(Limits.recentChangesBytesMax)
+
 export class RecentChanges {
   /** All changes from this revision on are here. */
   first: number
-  private readonly block = Buffer.allocUnsafeSlow(Limits.recentChangesBytesMax)
+  private readonly block: Buffer
   /** Where the next row begins. */
   private offset = 0
   /** The rows from `left` on. Those before have left, and are removed together. */
@@ -41,7 +43,8 @@ export class RecentChanges {
   private readonly decoded = new Map<number, ReadonlyArray<Changes.Change>>()
 
   /** `revision` is that of the store. */
-  constructor(revision: number) {
+  constructor(revision: number, block: Buffer = makeBlock()) {
+    this.block = block
     this.first = revision + 1
   }
 

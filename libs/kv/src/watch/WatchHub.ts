@@ -16,13 +16,15 @@ import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import { Outline } from "./Outline.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
-import { RecentChanges } from "./RecentChanges.ts"
+import { makeBlock, RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
 import type { WatchStream } from "./WatchStream.ts"
 
 export class WatchHub {
   /** What was given to the live watches. Undefined while there are no clients with watches. */
   recent: RecentChanges | undefined
+  /** It outlasts the watches. A new one for each short watch would keep the garbage collector busy. */
+  private block: Buffer | undefined
   readonly streams = new Set<WatchStream>()
   /** The number of watches of all streams. */
   watches = 0
@@ -117,7 +119,7 @@ export class WatchHub {
   }
 
   private restart(revision: number): void {
-    this.recent = new RecentChanges(revision)
+    this.recent = new RecentChanges(revision, this.block ??= makeBlock())
     this.outlines.clear()
     this.done = this.begun = this.last = revision
     this.clear()
