@@ -30,6 +30,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/client": ["protocol", "tls", "telemetry"],
   "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "telemetry"],
+  "libs/actors": ["client", "protocol", "tls", "member"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
   "apps/node": ["cli", "member", "gossip", "ctl", "telemetry"],

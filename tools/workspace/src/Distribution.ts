@@ -15,7 +15,7 @@ import type { Manifest, Project } from "./Project.ts"
 const internal: ReadonlyArray<string> = ["telemetry"]
 
 /** Returns the libraries of a package: `top` and all its dependencies. */
-export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/member"): ReadonlyArray<Project> => {
+export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/actors"): ReadonlyArray<Project> => {
   const byName = new Map(projects.map((project) => [project.manifest.name, project]))
   const found = new Set<Project>()
   const visit = (name: string): void => {

@@ -1,0 +1,38 @@
+/**
+ * Effect's workflow engine. It tells a caller that a suspended workflow has ended only on the runner that owns it. Callers
+ * elsewhere would ask again, with pauses of up to 30 s. So the engine gets a view in which every caller can wait for the reply.
+ */
+import { Context, Effect, Equal, Layer } from "effect"
+import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
+import type { WorkflowEngine } from "effect/workflow"
+import type { Subscribe } from "./messages/Waiting.ts"
+import { persistently } from "./store/Store.ts"
+import * as Workflows from "./messages/Workflows.ts"
+
+export const layer = (
+  sharding: Sharding.Sharding["Service"],
+  storage: MessageStorage.MessageStorage["Service"],
+  subscribe: Subscribe
+): Layer.Layer<WorkflowEngine.WorkflowEngine> => {
+  const untilEnded = Effect.fnUntraced(
+    function*(requestId: string) {
+      const { next, read } = yield* subscribe(requestId)
+      yield* read
+      yield* Effect.repeat(next, { until: Workflows.hasEnded })
+    },
+    Effect.scoped,
+    persistently("wait for a workflow")
+  )
+
+  const registerReplyHandler: typeof storage.registerReplyHandler = (message) =>
+    Effect.withFiber(({ context }) => {
+      const { address, requestId } = message.envelope
+      const isInside = Equal.equals(Context.getOrUndefined(context, Entity.CurrentAddress), address)
+      return isInside ? storage.registerReplyHandler(message) : untilEnded(String(requestId))
+    })
+
+  return Layer.provide(ClusterWorkflowEngine.layer, [
+    Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true }),
+    Layer.succeed(MessageStorage.MessageStorage, { ...storage, registerReplyHandler })
+  ])
+}

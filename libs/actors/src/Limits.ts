@@ -1,0 +1,112 @@
+/** All limits of actors, with what happens at each. */
+
+/** The JSON of a persisted message, of a reply, and of an actor's state. A larger one is a defect of its sender. */
+export const recordBytesMax: number = 1024 * 1024
+
+/** The writes of one commit, and their bytes. A message takes two writes, and twice its size. More are a defect of the handler. */
+export const commitWritesMax = 1000
+export const commitBytesMax: number = 3.5 * 1024 * 1024
+
+/** A longer type, id, tag or primary key is replaced by its hash in keys. */
+export const namePartLengthMax = 512
+
+/** Processes that use one prefix. An id of a message has 10 bits for its process. A further process does not start. */
+export const machinesMax = 1024
+
+/** The shards of all groups. Each has a lock, and a watch at its owner. More are refused. */
+export const shardsMax = 4096
+
+/** The default time of a process's lease. The shards of a killed runner move after it. */
+export const leaseMillis = 3000
+
+/** A renewal that has no answer in this time is repeated, after this pause. */
+export const renewalMillis = 500
+export const renewalRetryMillis = 100
+
+/** A runner that cannot renew its lease keeps its entities this much longer, because the cluster may only lack a leader. */
+export const doubtMillis = 10_000
+
+/** A process waits this long for the cluster when it starts. Then its layer fails. */
+export const startMillis = 60_000
+
+/** The pause before a background task tries again after a failure of the store. */
+export const retryMillis = 250
+
+/** `Sharding` looks at the runners and at its locks so often. Both are in memory. */
+export const assignmentsMillis = 100
+export const lockCheckMillis = 400
+
+/** A runner that has some of its new shards waits this long for the others, and then begins without them. */
+export const lockPatienceMillis = 200
+
+/** Locks that `Sharding` has asked for, and has not come back for in this time, are released. */
+export const lockWishMillis = 3000
+
+/** Locks, timers or finished messages that one commit handles. */
+export const batchMax = 128
+
+/**
+ * The memory for the messages of a runner, of which each counts with the overhead. Above the first limit, an entity gets only
+ * `mailboxFloor` unfinished messages at a time. The second is for messages that `Sharding` has not taken yet: above it, those for
+ * further entities stay in the store.
+ */
+export const heldBytesMax: number = 64 * 1024 * 1024
+export const waitingBytesMax: number = 16 * 1024 * 1024
+export const messageOverheadBytes = 2048
+
+/** The unfinished messages of one entity in memory. Further ones are read when `refillMin` have room. */
+export const mailboxMax = 4096
+export const mailboxFloor = 32
+export const refillMin = 16
+
+/** Messages in one read of the store, and reads at the same time. */
+export const pageMax = 256
+export const readsMax = 16
+
+/** A message that `Sharding` has handed back is offered again after this time. */
+export const redeliveryMillis = 10
+
+/** A runner remembers so many replies whose commit has failed, until Effect repeats it. It forgets the oldest. */
+export const doubtfulRepliesMax = 10_000
+
+/** A long sleep looks at the wall clock again after this time, because the clock may be set. */
+export const sleepMillisMax = 60_000
+
+/** The watch for replies stays open this long without a waiting call. */
+export const replyWatchIdleMillis = 30_000
+
+/** After a repeated call was interrupted, its id is mapped to the first one for this time. */
+export const rewriteMillis = 60_000
+
+/** How long finished messages are kept by default, by kind. */
+export const retentionMillis = {
+  replies: 10 * 60_000,
+  idempotencyKeys: 24 * 3_600_000,
+  workflows: 7 * 24 * 3_600_000,
+  failed: 30 * 24 * 3_600_000
+} as const
+
+/** The least time between two rounds of removal, so that each has a batch, and the most. */
+export const sweepMillisMin = 1000
+export const sweepMillisMax = 3_600_000
+
+/** A connection between runners is closed if it has not shown the secret in this time. */
+export const handshakeMillis = 5000
+
+/** A connection between runners is closed if a ping has no answer in this time. Its calls are sent again. */
+export const pingMillis = 5000
+
+/** The default deadline of a call of an actor. */
+export const callMillis = 30_000
+
+/** By default, a message for an actor is set aside when its handler has died so often. The pause doubles after each attempt. */
+export const attemptsMax = 5
+export const attemptPauseMillis = 100
+export const attemptPauseMillisMax = 10_000
+
+/** The pause before a call of an actor, or a commit that has met a conflict, is repeated. It doubles up to the second time. */
+export const repeatMillis = 10
+export const repeatMillisMax = 1000
+
+/** A process remembers so many actors that it has sent to, so that its next call does not overtake. It forgets the oldest. */
+export const sentActorsMax = 100_000

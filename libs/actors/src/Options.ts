@@ -1,0 +1,163 @@
+/** The options of a runner or a caller, their checks, and their variables. */
+import type { Client } from "@dkv/client"
+import { Address, TimeText } from "@dkv/protocol"
+import { Config, Duration, Option, Result } from "effect"
+import { RunnerAddress, ShardingConfig } from "effect/cluster"
+import { ActorsError } from "./ActorsError.ts"
+import * as Limits from "./Limits.ts"
+import * as Retention from "./messages/Retention.ts"
+
+type Sharding = ShardingConfig.ShardingConfig["Service"]
+
+export interface CallerOptions {
+  /** All keys begin with it. Processes with the same prefix are one application. Default `actors/`. */
+  readonly prefix?: string | undefined
+  /**
+   * Mutual TLS between the processes. The certificate of a runner must name its host, and be for servers and clients, as
+   * `peer.pem` of `dkvctl certs` is.
+   */
+  readonly tls?: Client.TlsFiles | undefined
+  /** The shards of a runner move when it was silent for this time. At least 2 seconds. Default 3 seconds. */
+  readonly leaseTtl?: Duration.Input | undefined
+  /** Settings of Effect's `Sharding`, such as `shardsPerGroup` and `maxResidentEntities`. */
+  readonly sharding?: Partial<Omit<Sharding, Fixed>> | undefined
+}
+
+/** dkv sets these. */
+type Fixed =
+  | "runnerAddress"
+  | "runnerListenAddress"
+  | "shardLockRefreshInterval"
+  | "shardLockExpiration"
+  | "shardLockDisableAdvisory"
+  | "refreshAssignmentsInterval"
+
+export interface Options extends CallerOptions {
+  /** `host:port`, at which the other processes reach this runner. */
+  readonly address: string
+  /** Where it listens, if that differs, such as `0.0.0.0:4000`. */
+  readonly listenAddress?: string | undefined
+  /** How long finished work is kept. `Infinity` keeps it for good. Give all runners the same times. */
+  readonly retention?: {
+    /** Messages without a primary key, and their replies. Default 10 minutes. */
+    readonly replies?: Duration.Input | undefined
+    /** Messages with a primary key or an idempotency key. After it, the same key is a new message. Default 1 day. */
+    readonly idempotencyKeys?: Duration.Input | undefined
+    /** Workflows with all their steps. Default 7 days. */
+    readonly workflows?: Duration.Input | undefined
+    /** Messages that have ended with a defect. Default 30 days. */
+    readonly failed?: Duration.Input | undefined
+  } | undefined
+}
+
+export interface Checked {
+  readonly prefix: string
+  readonly leaseMillis: number
+  readonly sharding: Sharding
+  /** Undefined for a process that only calls. */
+  readonly runner: {
+    readonly address: Address.Address
+    readonly listen: Address.Address
+    readonly retention: Retention.Times
+  } | undefined
+}
+
+export const check = (options: CallerOptions | Options, isRunner: boolean): Result.Result<Checked, ActorsError> =>
+  Result.gen(function*() {
+    const { prefix = "actors/", sharding = {} } = options
+    if (prefix === "" || !prefix.isWellFormed() || prefix.length > Limits.namePartLengthMax) {
+      return yield* wrong(`the prefix must be a text of 1 to ${Limits.namePartLengthMax} characters, such as "shop/"`)
+    }
+    const leaseMillis = yield* millisOf("leaseTtl", options.leaseTtl ?? Limits.leaseMillis)
+    if (leaseMillis < 2000 || leaseMillis === Infinity) {
+      return yield* wrong("leaseTtl must be at least 2 seconds, and finite")
+    }
+    const runner = isRunner ? yield* runnerOf(options as Options) : undefined
+    const given = Object.entries(sharding).filter(([, value]) => value !== undefined)
+    const config: Sharding = {
+      ...ShardingConfig.defaults,
+      ...Object.fromEntries(given),
+      runnerAddress: Option.fromUndefinedOr(runner && RunnerAddress.make(runner.address.host, runner.address.port)),
+      shardLockRefreshInterval: Limits.lockCheckMillis,
+      shardLockExpiration: ShardingConfig.defaults.shardLockExpiration,
+      refreshAssignmentsInterval: Limits.assignmentsMillis
+    }
+    const { shardsPerGroup } = config
+    if (
+      !Number.isInteger(shardsPerGroup) || shardsPerGroup < 1 ||
+      shardsPerGroup * config.availableShardGroups.length > Limits.shardsMax
+    ) {
+      return yield* wrong(
+        `shardsPerGroup must be an integer from 1, and all groups may have ${Limits.shardsMax} shards together`
+      )
+    }
+    return { prefix: prefix.endsWith("/") ? prefix : `${prefix}/`, leaseMillis, sharding: config, runner }
+  })
+
+const runnerOf = (options: Options): Result.Result<Checked["runner"], ActorsError> =>
+  Result.gen(function*() {
+    const address = yield* addressOf("address", options.address)
+    if (["", "0.0.0.0", "::"].includes(address.host)) {
+      return yield* wrong(
+        `others cannot reach the address "${options.address}": give a host, and this one as listenAddress`
+      )
+    }
+    const listen = yield* addressOf("listenAddress", options.listenAddress ?? options.address)
+    const retention: Record<string, number> = {}
+    for (const kind of Retention.kinds) {
+      retention[kind] = yield* millisOf(`retention.${kind}`, options.retention?.[kind] ?? Limits.retentionMillis[kind])
+    }
+    return { address, listen, retention: retention as Retention.Times }
+  })
+
+const wrong = (message: string): Result.Result<never, ActorsError> => Result.fail(new ActorsError({ message }))
+
+const addressOf = (name: string, text: string): Result.Result<Address.Address, ActorsError> => {
+  const address = Address.parse(String(text).trim())
+  return address === undefined || address.port === 0
+    ? wrong(`${name} "${text}" is not valid: write host:port, such as localhost:4000`)
+    : Result.succeed(address)
+}
+
+/** `"30s"` works as in `dkvctl`. */
+export const millisOf = (name: string, input: Duration.Input | string): Result.Result<number, ActorsError> => {
+  const short = typeof input === "string" ? TimeText.parse(input) : undefined
+  const millis = short?.hasUnit === true
+    ? short.millis
+    : Option.getOrElse(Option.map(Duration.fromInput(input as Duration.Input), Duration.toMillis), () => NaN)
+  return millis >= 0
+    ? Result.succeed(millis)
+    : wrong(`${name} "${String(input)}" is no time: write for example "30 seconds"`)
+}
+
+const optional = (name: string): Config.Config<string | undefined> =>
+  Config.map(
+    Config.option(Config.String(`DKV_ACTORS_${name}`)),
+    (text) => Option.getOrUndefined(text)?.trim() || undefined
+  )
+
+const time = (name: string) => optional(name) as Config.Config<Duration.Input | undefined>
+
+/** Without `DKV_ACTORS_ADDRESS`, the options are those of a caller. */
+export const config: Config.Config<CallerOptions & Partial<Options>> = Config.all({
+  address: optional("ADDRESS"),
+  listenAddress: optional("LISTEN_ADDRESS"),
+  prefix: optional("PREFIX"),
+  leaseTtl: time("LEASE_TTL"),
+  retention: Config.all({
+    replies: time("RETAIN_REPLIES"),
+    idempotencyKeys: time("RETAIN_IDEMPOTENCY_KEYS"),
+    workflows: time("RETAIN_WORKFLOWS"),
+    failed: time("RETAIN_FAILED")
+  }),
+  tls: Config.all({
+    caFile: optional("CA_FILE"),
+    certFile: optional("CERT_FILE"),
+    keyFile: optional("KEY_FILE"),
+    crlFile: optional("CRL_FILE")
+  })
+}).pipe(Config.map(({ address, tls, ...others }) => ({
+  ...others,
+  ...address !== undefined && { address },
+  ...Object.values(tls).some((path) => path !== undefined) && { tls }
+})))

@@ -1,0 +1,121 @@
+/** Puts a runner, or a process that only calls, together from its parts. */
+import { Client, type ClientError } from "@dkv/client"
+import { Address } from "@dkv/protocol"
+import { Context, Effect, Exit, Layer, Schedule, Scope } from "effect"
+import {
+  MessageStorage,
+  RunnerHealth,
+  Runners,
+  RunnerStorage,
+  Sharding,
+  ShardingConfig,
+  Snowflake
+} from "effect/cluster"
+import type { WorkflowEngine } from "effect/workflow"
+import { ActorsError } from "./ActorsError.ts"
+import * as Inbox from "./inbox/Inbox.ts"
+import * as Limits from "./Limits.ts"
+import * as Retention from "./messages/Retention.ts"
+import * as Storage from "./messages/Storage.ts"
+import * as Waiting from "./messages/Waiting.ts"
+import * as Routing from "./network/Routing.ts"
+import * as Rpc from "./network/Rpc.ts"
+import type { Transport } from "./network/Transport.ts"
+import type { Checked } from "./Options.ts"
+import * as Registry from "./runners/Registry.ts"
+import * as Session from "./runners/Session.ts"
+import * as ShardLocks from "./runners/ShardLocks.ts"
+import * as Commits from "./store/Commits.ts"
+import { Layout } from "./store/Layout.ts"
+import * as Settings from "./store/Settings.ts"
+import { isTemporary, type Store } from "./store/Store.ts"
+import * as Engine from "./Engine.ts"
+
+/** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
+export class Actors extends Context.Service<Actors, {
+  readonly store: Store
+  readonly commits: Commits.Commits
+  readonly inbox: Inbox.Inbox
+  readonly sharding: Sharding.Sharding["Service"]
+  /** The actors that this process has sent to since its last call, each with a token of the last send. */
+  readonly sentTo: Map<string, object>
+}>()("@dkv/actors/Actors") {}
+
+export type Services =
+  | Actors
+  | Sharding.Sharding
+  | WorkflowEngine.WorkflowEngine
+  | MessageStorage.MessageStorage
+  | Runners.Runners
+
+/** Effect's two stores, without `Sharding`. */
+export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, runner, sharding }: Checked) {
+  const store: Store = { client: yield* Client.Client, layout: new Layout(prefix) }
+  const generator = yield* Snowflake.Generator
+  const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
+  const session = yield* starting(Session.make(store, leaseMillis, generator))
+  const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
+  const commits = Commits.make(store, locks ?? ShardLocks.none)
+  const inbox = yield* Inbox.make(store, commits, locks ?? ShardLocks.none)
+  const runners = yield* Registry.make(store, session, locks, inbox.open)
+  return { store, secret, session, commits, inbox, runners, messages: yield* Storage.make(store, commits, inbox) }
+})
+
+export const make = Effect.fnUntraced(function*(
+  options: Checked,
+  transport: Transport
+): Effect.fn.Return<Context.Context<Services>, ActorsError, Client.Client | Scope.Scope> {
+  // `Sharding` gets its generator of ids from a layer. With a map of its own, it shares that with this runner and no other.
+  const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
+  const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
+  const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
+  const { commits, inbox, messages, runners, secret, session, store } = yield* Effect.provideContext(
+    makeStores(options),
+    base
+  )
+  const subscribe = yield* Waiting.make(store)
+  const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret))
+  const routing = yield* Effect.provideContext(
+    Routing.make(messages, subscribe),
+    Context.add(base, Runners.RpcClientProtocol, Rpc.clientProtocol(transport, secret))
+  )
+  const shared = Context.add(Context.make(MessageStorage.MessageStorage, messages), Runners.Runners, routing)
+  const below = Context.add(Context.merge(base, shared), RunnerStorage.RunnerStorage, runners)
+  // A runner without a lease is not listed, so each listed one is alive.
+  const built = yield* build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
+  const own = Context.get(built, Sharding.Sharding)
+  const sharding = Sharding.Sharding.of({
+    ...own,
+    registerSingleton: (name, run, more) => own.registerSingleton(name, session.whileCertain(run), more)
+  })
+  if (options.runner !== undefined) {
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
+    yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
+    const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
+    yield* sharding.registerSingleton("dkv/retention", Retention.run(store, commits, options.runner.retention), {
+      shardGroup
+    })
+  }
+  return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe))).pipe(
+    Context.add(Sharding.Sharding, sharding),
+    Context.add(Actors, { store, commits, inbox, sharding, sentTo: new Map() })
+  )
+})
+
+/** Repeats a step while the cluster does not answer. Each attempt that fails releases what it has taken. */
+const starting = <A>(
+  step: Effect.Effect<A, ActorsError | ClientError, Scope.Scope>
+): Effect.Effect<A, ActorsError, Scope.Scope> =>
+  Effect.flatMap(
+    Effect.flatMap(Effect.scope, Scope.fork),
+    (scope) => Effect.onError(Scope.provide(step, scope), () => Scope.close(scope, Exit.void))
+  ).pipe(
+    Effect.retry({
+      while: (error) => error._tag === "ClientError" && isTemporary(error),
+      schedule: Schedule.upTo(Schedule.spaced(Limits.retryMillis), { duration: Limits.startMillis })
+    }),
+    Effect.catchTag(
+      "ClientError",
+      (cause) => new ActorsError({ message: `actors cannot start on this cluster: ${cause.message}`, cause })
+    )
+  )

@@ -1,0 +1,10 @@
+import { Schema } from "effect"
+
+/**
+ * A call or a send has had no answer in time, or the cluster has refused it. **It may have taken effect.** With an idempotency key
+ * it is safe to repeat.
+ */
+export class ActorError extends Schema.TaggedError<ActorError>()("ActorError", {
+  message: Schema.String,
+  cause: Schema.optional(Schema.Defect())
+}) {}

@@ -1,0 +1,176 @@
+/**
+ * Keeps the mailboxes of one shard in step with the store: by a watch, and by reads for what the watch had no room for.
+ *
+ * Reads and events take turns. So a read is never older than an event that was applied, and cannot bring a finished message back.
+ */
+import { Client, type ClientError, type Watch } from "@dkv/client"
+import { KeyBounds } from "@dkv/protocol"
+import { Array as Arr, Effect, Option, Semaphore, Stream } from "effect"
+import * as Limits from "../Limits.ts"
+import type { Lock } from "../store/Commits.ts"
+import * as Layout from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import { inOrder, type Mailbox, type Mailboxes, type Shard, type Stored } from "./Mailboxes.ts"
+import { Timers } from "./Timers.ts"
+
+/** Mutable. */
+export class Feed implements Shard {
+  readonly name: string
+  readonly mailboxes: Map<string, Mailbox> = new Map()
+  readonly lock: Lock
+  readonly timers: Timers = new Timers()
+  private readonly store: Store
+  private readonly all: Mailboxes
+  private readonly prefix: string
+  private readonly bounds: KeyBounds.Bounds
+  private readonly turn = Semaphore.makeUnsafe(1)
+  /** From this key on, entities without a mailbox may have messages. */
+  private cursor: Uint8Array | undefined
+  /** So may those before the cursor. */
+  private needsAnotherScan = false
+  private isOpen = true
+  /** Keys in the inbox that are no requests. */
+  private readonly foreign: Array<string> = []
+
+  constructor(store: Store, all: Mailboxes, lock: Lock) {
+    this.name = lock.shard
+    this.lock = lock
+    this.store = store
+    this.all = all
+    this.prefix = store.layout.inbox(lock.shard)
+    this.bounds = KeyBounds.ofPrefix(Buffer.from(this.prefix))
+    this.cursor = this.bounds.key
+  }
+
+  get needsScan(): boolean {
+    return this.cursor !== undefined
+  }
+
+  /** Runs `changed` after each batch of events. */
+  watch(changed: Effect.Effect<void>): Effect.Effect<void, ClientError | Watch.Compacted> {
+    const { client, layout } = this.store
+    return Stream.runForEachArray(
+      client.watch({ prefix: layout.shard(this.name), afterRevision: this.lock.revision }),
+      (revisions) =>
+        Effect.andThen(this.inTurn(Effect.sync(() => revisions.forEach((one) => this.apply(one)))), changed)
+    )
+  }
+
+  /** Gives mailboxes to the next entities that have messages. */
+  readonly scan: Effect.Effect<void, ClientError> = Effect.suspend(() =>
+    this.inTurn(Effect.gen({ self: this }, function*() {
+      if (this.cursor === undefined || !this.all.mayOpen) return
+      const { kvs, more } = yield* this.store.client.page({
+        from: this.cursor,
+        to: this.bounds.end,
+        limit: this.all.budget.pageMax
+      })
+      const isNew = (key: string): boolean => !this.mailboxes.has(Layout.mailboxOf(key))
+      const cut = more ? Layout.mailboxOf(Client.keyText(kvs.at(-1)!.key)) : undefined
+      const found = yield* this.withChunks(kvs, (key) => isNew(key) && Layout.mailboxOf(key) !== cut)
+      if (!this.isOpen) return
+      for (const stored of found) this.all.put(this.mailboxFor(stored.key), stored)
+      if (cut !== undefined && !this.mailboxes.has(cut)) this.all.setBehind(this.all.open(this, cut), 0)
+      this.cursor = cut !== undefined
+        ? KeyBounds.ofPrefix(Buffer.from(cut)).end
+        : this.needsAnotherScan
+        ? this.bounds.key
+        : undefined
+      if (cut === undefined) this.needsAnotherScan = false
+    }))
+  )
+
+  /** Reads the next messages of a mailbox that is behind. */
+  refill(mailbox: Mailbox): Effect.Effect<void, ClientError> {
+    return this.inTurn(Effect.gen({ self: this }, function*() {
+      const [from, room] = [mailbox.behindFrom, this.all.roomOf(mailbox)]
+      if (from === undefined || room < this.all.budget.refillMin) return
+      const known = [...mailbox.entries.values()].filter(({ created }) => created === from).length
+      const { kvs, more } = yield* this.store.client.page({
+        prefix: mailbox.prefix,
+        sortBy: "createRevision",
+        minCreateRevision: from,
+        limit: known + Math.min(room, this.all.budget.pageMax)
+      })
+      const found = yield* this.withChunks(kvs, () => true)
+      if (!this.isOpen) return
+      for (const stored of found) this.all.put(mailbox, stored)
+      this.all.setBehind(mailbox, more ? kvs.at(-1)!.createRevision : undefined)
+    }))
+  }
+
+  close(): void {
+    this.isOpen = false
+    this.all.close(this)
+  }
+
+  private inTurn<E>(effect: Effect.Effect<void, E>): Effect.Effect<void, E> {
+    return Effect.flatMap(this.turn.withPermit(effect), () =>
+      this.foreign.length === 0
+        ? Effect.void
+        : Effect.logWarning(`these keys are no messages, and are ignored: ${this.foreign.splice(0).join(" ")}`))
+  }
+
+  private apply({ changes, revision }: Watch.Changes): void {
+    const added: Array<Stored> = []
+    for (const change of changes) {
+      const key = Client.keyText(change.key)
+      if (!key.startsWith(this.prefix)) {
+        if (change._tag === "Put") this.timers.add(Layout.timeOf(key))
+      } else if (change._tag === "Delete") this.all.remove(this, key, revision)
+      else if (this.admits(key, change)) added.push(...this.decode(key, change))
+    }
+    for (const stored of added.sort(inOrder)) this.all.put(this.mailboxFor(stored.key), stored)
+  }
+
+  /** Whether a message goes into memory now. If not, a later read will find it. */
+  private admits(key: string, { createRevision, key: bytes }: Client.KeyValue): boolean {
+    const mailbox = this.mailboxes.get(Layout.mailboxOf(key))
+    if (mailbox === undefined) {
+      if (this.cursor !== undefined && KeyBounds.compare(bytes, this.cursor) >= 0) return false
+      if (!this.needsAnotherScan && this.all.mayOpen) return true
+      if (this.cursor === undefined) this.cursor = this.bounds.key
+      else this.needsAnotherScan = true
+      return false
+    }
+    if (mailbox.entries.has(key)) return true
+    if (mailbox.behindFrom === undefined && this.all.roomOf(mailbox) <= 0) this.all.setBehind(mailbox, createRevision)
+    return mailbox.behindFrom === undefined
+  }
+
+  private mailboxFor(key: string): Mailbox {
+    const prefix = Layout.mailboxOf(key)
+    return this.mailboxes.get(prefix) ?? this.all.open(this, prefix)
+  }
+
+  private decode(key: string, stored: Client.KeyValue): Array<Stored> {
+    const record = Records.decodePending(stored)
+    if (record === undefined) this.foreign.push(key)
+    const bytes = stored.value.length + Limits.messageOverheadBytes
+    const revisions = { created: stored.createRevision, modified: stored.modRevision }
+    return record === undefined ? [] : [{ key, record, ...revisions, bytes, chunks: [] }]
+  }
+
+  /** A message that was read, unlike one of the watch, may have chunks from an earlier owner. */
+  private withChunks(
+    kvs: ReadonlyArray<Client.KeyValue>,
+    isWanted: (key: string) => boolean
+  ): Effect.Effect<Array<Stored>, ClientError> {
+    const found = kvs.flatMap((stored) => {
+      const key = Client.keyText(stored.key)
+      return isWanted(key) ? this.decode(key, stored) : []
+    }).sort(inOrder)
+    if (found.length === 0) return Effect.succeed(found)
+    const { client, layout } = this.store
+    return Effect.map(
+      client.getMany(found.map(({ record }) => layout.replies(record.envelope.requestId))),
+      ({ kvs }) =>
+        Arr.zipWith(found, kvs, (stored, replies) =>
+          Option.isNone(replies) ? stored : {
+            ...stored,
+            chunks: Records.decode<Records.Replies>(replies.value).replies.filter((reply) => reply._tag === "Chunk")
+          })
+    )
+  }
+}

@@ -1,0 +1,44 @@
+/** Effect's `MessageStorage`, put together from its parts. */
+import { Effect, Option, Stream } from "effect"
+import { MessageStorage, Snowflake } from "effect/cluster"
+import type { Inbox } from "../inbox/Inbox.ts"
+import { type Commits, orPersistenceError } from "../store/Commits.ts"
+import type { Store } from "../store/Store.ts"
+import * as Replying from "./Replying.ts"
+import * as Retention from "./Retention.ts"
+import * as Sending from "./Sending.ts"
+import * as Stored from "./Stored.ts"
+
+export const make = Effect.fnUntraced(function*(
+  store: Store,
+  commits: Commits,
+  inbox: Inbox
+): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator> {
+  const storage = yield* MessageStorage.makeEncoded({
+    ...inbox.claims,
+    ...Replying.make(store, commits, inbox),
+    saveEnvelope: Sending.make(store, commits),
+    repliesFor: (ids) => orPersistenceError(Stored.unacknowledged(store, ids)),
+    repliesForUnfiltered: (ids) =>
+      Effect.map(orPersistenceError(Stored.replies(store, ids)), (all) => all.flatMap(({ replies }) => replies)),
+    clearReplies: (id, options) =>
+      Effect.asVoid(Stored.reset(store, commits, String(id), options?.expectedReplyId?.toString())),
+    requestIdForPrimaryKey: () => Effect.die(new Error("a primary key is looked up by its parts")),
+    requestsForAddress: ({ address, tag }) =>
+      orPersistenceError(
+        Stream.runCollect(Stream.map(Stored.requests(store, address, tag), ({ envelope }) => envelope))
+      ),
+    clearAddress: (address) => Stored.clear(store, commits, address),
+    deleteProcessed: ({ completedBefore, entityType, limit }) =>
+      Retention.removeOfType(store, entityType, completedBefore, limit)
+  })
+  return {
+    ...storage,
+    // Effect joins the parts with slashes, and they may have slashes of their own.
+    requestIdForPrimaryKey: ({ address, id, tag }) =>
+      Effect.map(
+        orPersistenceError(Stored.request(store, address, tag, id)),
+        Option.map(({ envelope }) => Snowflake.Snowflake(envelope.requestId))
+      )
+  }
+})

@@ -1,0 +1,145 @@
+/**
+ * Effect's `Runners`. A persisted message travels through the store alone: its caller writes it, the watch of the owner delivers
+ * it, and the watch of the caller brings the reply. Volatile messages use Effect's RPC between runners.
+ */
+import { Context, Effect, Exit, Option, Schema } from "effect"
+import type { Scope } from "effect"
+import { ClusterSchema, Entity, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
+import type { ClusterError, ShardingConfig } from "effect/cluster"
+import type { Rpc, RpcSerialization } from "effect/rpc"
+import * as Limits from "../Limits.ts"
+import type { Subscribe } from "../messages/Waiting.ts"
+import * as Changes from "../store/Changes.ts"
+import { orPersistenceError } from "../store/Commits.ts"
+
+type Request = Message.OutgoingRequest<Rpc.Any>
+type Sent = Effect.Effect<void, ClusterError.PersistenceError>
+
+export const make = Effect.fnUntraced(function*(
+  storage: MessageStorage.MessageStorage["Service"],
+  subscribe: Subscribe
+): Effect.fn.Return<
+  Runners.Runners["Service"],
+  never,
+  Scope.Scope | Runners.RpcClientProtocol | Snowflake.Generator | ShardingConfig.ShardingConfig
+> {
+  const scope = yield* Effect.scope
+  const volatile = yield* Effect.provideService(Runners.makeRpc, MessageStorage.MessageStorage, MessageStorage.noop)
+  /** The id of the first request, by that of a duplicate. The signals of the duplicate's caller go to the first. */
+  const originals = new Map<Snowflake.Snowflake, Snowflake.Snowflake>()
+  const save = (message: Request) => Effect.catchTag(storage.saveRequest(message), "MalformedMessage", Effect.die)
+
+  const signal = (message: Message.OutgoingEnvelope): Sent => {
+    const original = originals.get(message.envelope.requestId)
+    const envelope = original === undefined ? message.envelope : message.envelope.withRequestId(original)
+    return Effect.catchTag(
+      storage.saveEnvelope(new Message.OutgoingEnvelope({ ...message, envelope })),
+      "MalformedMessage",
+      Effect.die
+    )
+  }
+
+  /** Passes on the replies after the chunk with this number, up to the final one. */
+  const receive = Effect.fnUntraced(
+    function*(
+      message: Request,
+      next: Effect.Effect<{ readonly replies: ReadonlyArray<Reply.Encoded> }>,
+      after: number
+    ) {
+      for (let sequence = after;;) {
+        for (const encoded of (yield* next).replies) {
+          if (encoded._tag === "Chunk" && encoded.sequence <= sequence) continue
+          const reply = yield* decode(message, encoded)
+          yield* message.respond(reply)
+          if (reply._tag === "WithExit") return
+          sequence = reply.sequence
+        }
+      }
+    }
+  )
+
+  const call = Effect.fnUntraced(
+    function*(message: Request) {
+      if ((yield* Changes.current) !== undefined) return yield* Effect.die(waitsInTransaction(message))
+      const { requestId } = message.envelope
+      const own = yield* subscribe(String(requestId))
+      const saved = yield* save(message)
+      if (saved._tag === "Success") return yield* receive(message, own.next, -1)
+      const last = Option.getOrUndefined(saved.lastReceivedReply)
+      if (last?._tag === "WithExit") return yield* message.respond(last.withRequestId(requestId))
+      originals.set(requestId, saved.originalId)
+      // The interrupt of a caller comes after this fiber has ended.
+      const forget = Effect.sync(() => originals.delete(requestId))
+      yield* Effect.addFinalizer((exit) =>
+        Exit.isSuccess(exit) ? forget : Effect.forkIn(Effect.delay(forget, Limits.rewriteMillis), scope)
+      )
+      const first = yield* subscribe(String(saved.originalId))
+      yield* first.read
+      const original = new Message.OutgoingRequest({
+        ...message,
+        envelope: { ...message.envelope, requestId: saved.originalId }
+      })
+      const open = last === undefined
+        ? []
+        : yield* Effect.catchTag(storage.repliesFor([original]), "MalformedMessage", Effect.die)
+      const isLastAcknowledged = last !== undefined && !open.some(({ id }) => id === last.id)
+      yield* receive(message, first.next, isLastAcknowledged ? last.sequence : -1)
+    },
+    Effect.scoped,
+    orPersistenceError
+  )
+
+  const send = (message: Message.Outgoing<Rpc.Any>, discard: boolean): Sent =>
+    message._tag === "OutgoingEnvelope" ? signal(message) : discard ? Effect.asVoid(save(message)) : call(message)
+
+  /** A runner that stops interrupts its own callers through their reply handlers, so that its entities can end. */
+  const untilAbandoned = (message: Request): Effect.Effect<never> =>
+    storage.registerReplyHandler(new Message.OutgoingRequest({ ...message, respond: () => Effect.void })).pipe(
+      Effect.catch(() => Effect.void),
+      Effect.andThen(Effect.never)
+    )
+
+  return Runners.Runners.of({
+    ...volatile,
+    // The handler gets the context of a local sender. It must have neither its fence nor its transaction.
+    sendLocal: (options) => Effect.updateContext(volatile.sendLocal(options), withoutSender),
+    notify: (options) => {
+      const message = options.message as Message.Outgoing<Rpc.Any>
+      const { annotations } = message._tag === "OutgoingRequest" ? message : message.rpc
+      return Context.get(annotations, ClusterSchema.Persisted)
+        ? send(message, options.discard)
+        : volatile.notify(options)
+    },
+    notifyLocal: ({ discard, ...options }) => {
+      const message = options.message as Message.Outgoing<Rpc.Any>
+      return discard || message._tag === "OutgoingEnvelope"
+        ? send(message, discard)
+        : Effect.raceFirst(call(message), untilAbandoned(message))
+    }
+  })
+})
+
+const withoutSender = (context: Context.Context<never>): Context.Context<never> =>
+  Context.omit(Entity.CurrentAddress, Changes.Current)(context as Context.Context<unknown>)
+
+const codecFor = Schema.toCodecJson as RpcSerialization.CodecFor
+
+/** A reply that does not decode ends its call with a defect. */
+const decode = (
+  { context, envelope: { requestId }, rpc }: Request,
+  encoded: Reply.Encoded
+): Effect.Effect<Reply.Reply<Rpc.Any>> =>
+  Schema.decodeEffect(Reply.Reply(rpc, codecFor))({ ...encoded, requestId: String(requestId) }).pipe(
+    Effect.provideContext(context),
+    Effect.catch((error) =>
+      Effect.succeed(
+        new Reply.WithExit<Rpc.Any>({ id: Snowflake.Snowflake(encoded.id), requestId, exit: Exit.die(error) })
+      )
+    )
+  )
+
+const waitsInTransaction = ({ envelope: { address, tag } }: Request): Error =>
+  new Error(
+    `a handler with a transaction waits for the reply to ${tag} of ${address.entityType}, but that message is saved only ` +
+      "after the handler has ended: send it with { discard: true }"
+  )

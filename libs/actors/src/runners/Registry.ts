@@ -1,0 +1,81 @@
+/** Effect's `RunnerStorage`. A runner is a key on its lease. The list of runners and the state of the locks are in memory. */
+import { Transaction } from "@dkv/client"
+import { Effect } from "effect"
+import type { Scope } from "effect"
+import { RunnerStorage } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import { orPersistenceError } from "../store/Commits.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import type { Session } from "./Session.ts"
+import type { HeldLock, ShardLocks } from "./ShardLocks.ts"
+import * as View from "./View.ts"
+
+export interface Entry {
+  /** Effect's `Runner`, as JSON. */
+  readonly runner: string
+  readonly isHealthy: boolean
+}
+
+/** `open` gets each lock that `Sharding` has acquired. A process that only calls has no `locks`. */
+export const make = Effect.fnUntraced(function*(
+  store: Store,
+  session: Session,
+  locks: ShardLocks | undefined,
+  open: (lock: HeldLock) => Effect.Effect<void>
+): Effect.fn.Return<RunnerStorage.RunnerStorage["Service"], never, Scope.Scope> {
+  const { client, layout } = store
+  const view = yield* View.make(store, layout.runners)
+
+  const register = Effect.fnUntraced(function*(address: string, runner: string, isHealthy: boolean) {
+    const key = layout.runners + address
+    const warning = Effect.logWarning(
+      `another process is the runner ${address} of ${layout.prefix}: this one waits until that has ended, or needs its own address`
+    )
+    while (true) {
+      const { lease, machine } = yield* session.tenure
+      const { succeeded } = yield* client.transact({
+        if: [Transaction.isMissing(key)],
+        then: { put: Transaction.put(key, Records.encode({ runner, isHealthy } satisfies Entry), { lease }) }
+      })
+      const isOwn = (keys: View.Keys): boolean => keys.get(key)?.lease === lease
+      // `Sharding` registers again without a pause while the list does not have it.
+      const shown = view.until((keys) => isOwn(keys) || (!succeeded && !keys.has(key)))
+      yield* Effect.raceFirst(shown, Effect.andThen(Effect.delay(warning, 1.5 * Limits.leaseMillis), Effect.never))
+      if (isOwn(yield* view.keys)) return machine
+    }
+  }, orPersistenceError)
+
+  const unregister = Effect.fnUntraced(function*(address: string) {
+    const key = layout.runners + address
+    const { lease } = yield* session.tenure
+    yield* client.transact({ if: [Transaction.lease(key, "=", lease)], then: { remove: Transaction.remove(key) } })
+  }, orPersistenceError)
+
+  const setRunnerHealth = Effect.fnUntraced(function*(address: string, isHealthy: boolean) {
+    const key = layout.runners + address
+    const stored = (yield* view.keys).get(key)
+    if (stored === undefined) return
+    const value = Records.encode({ ...Records.decode<Entry>(stored), isHealthy })
+    yield* client.compareAndSwap(key, stored.modRevision, value, { keepLease: true })
+  }, orPersistenceError)
+
+  return RunnerStorage.makeEncoded({
+    register,
+    // Without a lease, the entry ends by itself.
+    unregister: (address) => Effect.asVoid(Effect.timeoutOption(unregister(address), Limits.leaseMillis)),
+    setRunnerHealth,
+    getRunners: Effect.map(
+      view.keys,
+      (keys) => Array.from(keys.values(), Records.decode<Entry>).map(({ isHealthy, runner }) => [runner, isHealthy])
+    ),
+    acquire: (_, shards) =>
+      Effect.flatMap(
+        locks?.acquire(shards) ?? Effect.succeed([]),
+        (acquired) => Effect.forEach(acquired, (lock) => Effect.as(open(lock), lock.shard))
+      ),
+    refresh: (_, shards) => Effect.sync(() => shards.filter((shard) => locks?.held(shard) !== undefined)),
+    release: (_, shard) => locks?.release(shard) ?? Effect.void,
+    releaseAll: () => locks?.releaseAll ?? Effect.void
+  })
+})

@@ -1,0 +1,129 @@
+/**
+ * The one lease of a process, with the machine id for its message ids. When the lease ends, the session takes a new one.
+ *
+ * A lease that could not be renewed in time is in doubt: the cluster may only lack a leader. Entities go on then, because their
+ * commits are fenced. What is not fenced must stop (`whileCertain`).
+ */
+import { Client, type ClientError, Transaction } from "@dkv/client"
+import { Monotonic } from "@dkv/protocol"
+import { Deferred, Effect, FiberHandle, Latch, Random } from "effect"
+import type { Scope } from "effect"
+import { MachineId, type Snowflake } from "effect/cluster"
+import { ActorsError } from "../ActorsError.ts"
+import * as Limits from "../Limits.ts"
+import { persistently, type Store } from "../store/Store.ts"
+
+export interface Tenure {
+  readonly lease: number
+  readonly machine: number
+  /** Closes when the lease has ended or is given up. */
+  readonly scope: Scope.Scope
+}
+
+export interface Session {
+  /** Waits while there is no lease. */
+  readonly tenure: Effect.Effect<Tenure>
+  /** Runs an effect while the lease is certain: interrupts it at a doubt, and starts it again afterwards. */
+  readonly whileCertain: <E, R>(
+    effect: Effect.Effect<void, E, R>
+  ) => Effect.Effect<never, E, Exclude<R, Scope.Scope>>
+}
+
+/** Fails if the first lease cannot be had. */
+export const make = Effect.fnUntraced(function*(
+  store: Store,
+  ttlMillis: number,
+  generator: Snowflake.Snowflake.Generator
+): Effect.fn.Return<Session, ActorsError | ClientError, Scope.Scope> {
+  const { client } = store
+  const now = yield* Monotonic.reader
+  const [certain, doubtful] = [Latch.makeUnsafe(false), Latch.makeUnsafe(true)]
+  const doubt = Effect.andThen(certain.close, doubtful.open)
+  let next = Deferred.makeUnsafe<Tenure>()
+
+  /** Returns why the lease is over. */
+  const renew = Effect.fnUntraced(function*(lease: number, grantedAt: number, ttlMillis: number) {
+    const deadline = yield* FiberHandle.make()
+    yield* Effect.addFinalizer(() => doubt)
+    // The cluster counts from a later time, so the lease never ends there first.
+    for (let since = grantedAt;;) {
+      const left = since + ttlMillis - now()
+      yield* FiberHandle.run(deadline, Effect.delay(doubt, Math.max(0, left)))
+      if (left > 0) yield* Effect.andThen(doubtful.close, certain.open)
+      yield* Effect.sleep(Math.max(0, since + ttlMillis / 3 - now()))
+      while (true) {
+        const askedAt = now()
+        const timeout = Math.ceil(Math.max(Limits.renewalMillis, ttlMillis / 6))
+        const renewed = yield* Effect.result(client.renewLease(lease, { timeout }))
+        if (renewed._tag === "Success") {
+          if (renewed.success === 0) return "it has ended"
+          since = askedAt
+          break
+        }
+        if (now() > since + ttlMillis + Limits.doubtMillis) return renewed.failure.message
+        yield* Effect.sleep(Limits.renewalRetryMillis)
+      }
+    }
+  }, Effect.scoped)
+
+  const hold = Effect.gen(function*() {
+    const grantedAt = now()
+    const granted = yield* Effect.acquireRelease(
+      client.grantLease(ttlMillis),
+      // Without an answer it ends by itself.
+      ({ id }) => Effect.ignore(client.revokeLease(id, { timeout: ttlMillis })),
+      { interruptible: true }
+    )
+    const begin = Effect.gen(function*() {
+      const machine = yield* claimMachine(store, granted.id)
+      yield* generator.setMachineId(MachineId.make(machine))
+      const scope = yield* Effect.scope
+      yield* Effect.addFinalizer(() => Effect.sync(() => next = Deferred.makeUnsafe()))
+      yield* Deferred.succeed(next, { lease: granted.id, machine, scope })
+      return yield* Effect.never
+    })
+    const why = yield* Effect.raceFirst(renew(granted.id, grantedAt, granted.ttlMillis), Effect.scoped(begin))
+    yield* Effect.logWarning(`this process has lost its lease and its shards, and takes a new lease: ${why}`)
+  }).pipe(Effect.scoped)
+
+  const failed = yield* Deferred.make<never, ActorsError | ClientError>()
+  const first = next
+  yield* hold.pipe(
+    Effect.catch((error) => Deferred.fail(failed, error)),
+    Effect.flatMap((hasFailed) => hasFailed ? Effect.void : Effect.forever(persistently("take a lease")(hold))),
+    Effect.forkScoped
+  )
+  yield* Effect.raceFirst(Deferred.await(first), Deferred.await(failed))
+  return {
+    tenure: Effect.suspend(() => Deferred.await(next)),
+    whileCertain: (effect) =>
+      Effect.forever(
+        Effect.andThen(
+          certain.await,
+          Effect.raceFirst(Effect.scoped(Effect.andThen(effect, Effect.never)), doubtful.await)
+        )
+      )
+  }
+})
+
+/** Chooses at random, so that the id of a process that was only paused is hardly ever taken. */
+const claimMachine = Effect.fnUntraced(function*({ client, layout }: Store, lease: number) {
+  while (true) {
+    const { kvs } = yield* client.page({ prefix: layout.machines, keysOnly: true })
+    const taken = new Set(kvs.map(({ key }) => Number(Client.text(key).slice(layout.machines.length))))
+    const free = Array.from({ length: Limits.machinesMax }, (_, id) => id).filter((id) => !taken.has(id))
+    if (free.length === 0) {
+      return yield* new ActorsError({
+        message:
+          `${Limits.machinesMax} processes use the prefix ${layout.prefix}, which is the limit: stop some of them`
+      })
+    }
+    const machine = free[yield* Random.nextIntBetween(0, free.length - 1)]!
+    const key = layout.machines + machine
+    const { succeeded } = yield* client.transact({
+      if: [Transaction.isMissing(key)],
+      then: { put: Transaction.put(key, "", { lease }) }
+    })
+    if (succeeded) return machine
+  }
+})

@@ -1,0 +1,117 @@
+/** The reads and writes of one commit, while they are collected. */
+import { Transaction } from "@dkv/client"
+import { Context, Effect, Exit } from "effect"
+import type { Reply } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+
+/** A request that is written unless its primary key exists at the commit. */
+export interface Keyed {
+  readonly requestId: string
+  readonly keys: ReadonlyArray<string>
+  readonly value: Uint8Array
+}
+
+/** Mutable. */
+export class Changes {
+  readonly parent: Changes | undefined
+  /** The mod revisions that keys must have, or 0 for a missing key. A rollback keeps them: its reason may depend on them. */
+  readonly expected: Map<string, number>
+  /** The create revisions that keys must have. */
+  readonly created: Map<string, number> = new Map()
+  /** Undefined deletes the key. */
+  readonly writes: Map<string, Uint8Array | undefined> = new Map()
+  /** By the key that must be missing. */
+  readonly keyed: Map<string, Keyed> = new Map()
+  /** Final replies. They become writes at the commit. */
+  readonly replies: Array<Reply.WithExitEncoded> = []
+  readonly onCommit: Array<(revision: number) => void> = []
+  isOpen = true
+
+  constructor(parent?: Changes) {
+    this.parent = parent
+    this.expected = parent?.expected ?? new Map()
+  }
+
+  get hasWrites(): boolean {
+    return this.writes.size + this.keyed.size > 0
+  }
+
+  /** These changes, and those around them. */
+  get chain(): ReadonlyArray<Changes> {
+    return this.parent === undefined ? [this] : [this, ...this.parent.chain]
+  }
+
+  /** Why the store would refuse them, if it would. */
+  get excess(): string | undefined {
+    const keyed = [...this.keyed.values()].flatMap(({ keys, value }) => keys.map((key) => [key, value] as const))
+    let bytes = 0
+    for (const [key, value] of [...this.writes, ...keyed]) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
+    for (const key of this.expected.keys()) bytes += Buffer.byteLength(key)
+    const parts = Math.max(this.writes.size + keyed.length, this.expected.size + this.keyed.size)
+    return parts > Limits.commitWritesMax
+      ? `a commit has ${parts} reads or writes, and the limit is ${Limits.commitWritesMax}: divide the work among messages`
+      : bytes > Limits.commitBytesMax
+      ? `a commit has ${bytes} bytes, and the limit is ${Limits.commitBytesMax}: divide the work among messages`
+      : undefined
+  }
+
+  toTransaction(fence: ReadonlyArray<Transaction.Condition>): Transaction.Transaction<Transaction.Steps, {}> {
+    const conditions = [...fence]
+    for (const [key, revision] of this.expected) conditions.push(Transaction.modRevision(key, "=", revision))
+    for (const [key, revision] of this.created) conditions.push(Transaction.createRevision(key, "=", revision))
+    const steps: Array<Transaction.Step<unknown>> = []
+    for (const [key, value] of this.writes) {
+      steps.push(value === undefined ? Transaction.remove(key) : Transaction.put(key, value))
+    }
+    for (const [missing, { keys, value }] of this.keyed) {
+      const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
+      steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then }))
+    }
+    return { if: conditions, then: stepsOf(steps) }
+  }
+
+  moveTo(parent: Changes): void {
+    for (const [key, value] of this.writes) parent.writes.set(key, value)
+    for (const [key, keyed] of this.keyed) parent.keyed.set(key, keyed)
+    parent.replies.push(...this.replies)
+    parent.onCommit.push(...this.onCommit)
+  }
+}
+
+export const stepsOf = <A>(steps: ReadonlyArray<Transaction.Step<A>>): Record<string, Transaction.Step<A>> =>
+  Object.fromEntries(steps.entries())
+
+export const Current: Context.Reference<Changes | undefined> = Context.Reference<Changes | undefined>(
+  "@dkv/actors/Changes",
+  { defaultValue: () => undefined }
+)
+
+/** The transaction of this fiber. A fiber that has outlasted its transaction has none. */
+export const current: Effect.Effect<Changes | undefined> = Effect.withFiber((fiber) => {
+  const changes = fiber.getRef(Current)
+  return Effect.succeed(changes?.isOpen === true ? changes : undefined)
+})
+
+/**
+ * Collects the changes of an effect. If it succeeds, they join the transaction around it, or else go to `commit`. If it fails, they
+ * are dropped.
+ */
+export const collect = <A, E, R, E2>(
+  effect: Effect.Effect<A, E, R>,
+  commit: (changes: Changes) => Effect.Effect<void, E2>
+): Effect.Effect<A, E | E2, R> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(current, (parent) => {
+      const changes = new Changes(parent)
+      return Effect.flatMap(
+        Effect.exit(restore(Effect.provideService(effect, Current, changes))),
+        (exit): Effect.Effect<A, E | E2> => {
+          changes.isOpen = false
+          if (Exit.isFailure(exit)) return exit
+          if (parent === undefined) return Effect.andThen(commit(changes), exit)
+          changes.moveTo(parent)
+          return exit
+        }
+      )
+    })
+  )

@@ -1,0 +1,120 @@
+/**
+ * Writes `Changes` to the store. The commit of an owner has the condition that the lock of its shard still has the create revision
+ * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
+ */
+import { type ClientError, Transaction } from "@dkv/client"
+import { Context, Data, Effect, Option } from "effect"
+import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import * as Changes from "./Changes.ts"
+import * as Layout from "./Layout.ts"
+import type { Store } from "./Store.ts"
+
+/** Nothing was written. */
+export class NotCommitted extends Data.TaggedError("NotCommitted")<{
+  readonly reason: "Conflict" | "Fenced" | "TooLarge"
+  readonly message: string
+}> {}
+
+export interface Lock {
+  readonly shard: string
+  readonly key: string
+  /** The create revision of the key. */
+  readonly revision: number
+}
+
+export interface Fences {
+  readonly held: (shard: string) => Lock | undefined
+  readonly lose: (lock: Lock) => Effect.Effect<void>
+}
+
+export type Failure = NotCommitted | ClientError
+
+export interface Commits {
+  /** Without `shard`, a commit in a handler is fenced by the shard of its entity. */
+  readonly commit: (changes: Changes.Changes, shard?: string) => Effect.Effect<void, Failure>
+  /** Commits what `fill` adds, at once. Returns false at a conflict. */
+  readonly attempt: (
+    fill: (changes: Changes.Changes) => void
+  ) => Effect.Effect<boolean, ClusterError.PersistenceError>
+}
+
+export const make = ({ client }: Store, fences: Fences): Commits => {
+  const commitFenced = (changes: Changes.Changes, shard: string | undefined): Effect.Effect<void, Failure> => {
+    const lock = shard === undefined ? undefined : fences.held(shard)
+    if (shard !== undefined && lock === undefined) return Effect.fail(fenced(shard))
+    const { excess } = changes
+    if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
+    const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
+    return Effect.flatMap(client.transact(changes.toTransaction(fence)), ({ revision, succeeded }) => {
+      if (!succeeded) return lock === undefined ? Effect.fail(conflict) : explain(lock)
+      for (const committed of changes.onCommit) committed(revision)
+      return Effect.void
+    })
+  }
+
+  const explain = (lock: Lock): Effect.Effect<never, Failure> =>
+    Effect.flatMap(
+      client.get(lock.key),
+      (found) =>
+        Option.exists(found, ({ createRevision }) => createRevision === lock.revision)
+          ? Effect.fail(conflict)
+          : Effect.andThen(fences.lose(lock), Effect.fail(fenced(lock.shard)))
+    )
+
+  const commit: Commits["commit"] = (changes, shard) =>
+    Effect.withFiber(({ context }) => {
+      const address = Context.getOrUndefined(context, Entity.CurrentAddress)
+      return commitFenced(changes, shard ?? (address && Layout.shardOf(address)))
+    })
+
+  const attempt: Commits["attempt"] = (fill) =>
+    Effect.suspend(() => {
+      const changes = new Changes.Changes()
+      fill(changes)
+      return Effect.matchEffect(commit(changes), {
+        onSuccess: () => Effect.succeed(true),
+        onFailure: (error) =>
+          error.reason === "Conflict"
+            ? Effect.succeed(false)
+            : error.reason === "Fenced"
+            ? abandon
+            : Effect.fail(persistenceError(error))
+      })
+    })
+
+  return { commit, attempt }
+}
+
+const conflict = new NotCommitted({ reason: "Conflict", message: "a key has changed since the handler read it" })
+
+export const replyTooLarge = (bytes: number): NotCommitted =>
+  new NotCommitted({
+    reason: "TooLarge",
+    message: `the reply has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: return less, or a stream`
+  })
+
+const fenced = (shard: string): NotCommitted =>
+  new NotCommitted({ reason: "Fenced", message: `this runner does not own the shard ${shard} any more` })
+
+/**
+ * Interrupts a handler so that Effect leaves its message for the next owner. An error would not do: the workflow engine repeats
+ * what fails, also where it cannot be interrupted. The pause lets `Sharding` notice the loss first.
+ */
+const abandon: Effect.Effect<never> = Effect.andThen(
+  Effect.sleep(Limits.lockCheckMillis),
+  Effect.withFiber((fiber) => {
+    fiber.interruptUnsafe(fiber.id, ClusterSchema.Abandon.annotation)
+    return Effect.interruptible(Effect.never)
+  })
+)
+
+/** Effect's error has no message of its own. */
+export const persistenceError = (cause: { readonly message: string }): ClusterError.PersistenceError =>
+  Object.assign(new ClusterError.PersistenceError({ cause }), { message: cause.message })
+
+export const orPersistenceError: <A, R>(
+  effect: Effect.Effect<A, Failure | ClusterError.PersistenceError, R>
+) => Effect.Effect<A, ClusterError.PersistenceError, R> = Effect.mapError((error) =>
+  error._tag === "PersistenceError" ? error : persistenceError(error)
+)

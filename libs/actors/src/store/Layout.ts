@@ -1,0 +1,129 @@
+/** The keys of actors below their prefix. `docs/formats.md` describes them. */
+import { createHash } from "node:crypto"
+import * as Limits from "../Limits.ts"
+
+export interface Entity {
+  readonly entityType: string
+  readonly entityId: string
+}
+
+export interface Address extends Entity {
+  readonly shardId: { readonly group: string; readonly id: number }
+}
+
+/** All that the keys of a request are made from. */
+export interface Name {
+  readonly requestId: string
+  readonly address: Address
+  readonly tag: string
+  /** The primary key, without the address and the tag. */
+  readonly key?: string | undefined
+}
+
+export type Kind = keyof typeof Limits.retentionMillis
+
+/** The length of an id, and of a time, in a key. */
+const width = 16
+
+export class Layout {
+  readonly prefix: string
+  readonly settings: string
+  readonly runners: string
+  readonly machines: string
+  readonly locks: string
+
+  constructor(prefix: string) {
+    this.prefix = prefix
+    this.settings = `${prefix}settings`
+    this.runners = `${prefix}runner/`
+    this.machines = `${prefix}machine/`
+    this.locks = `${prefix}lock/`
+  }
+
+  /** All that the owner of a shard watches. */
+  shard(shard: string): string {
+    return `${this.prefix}shard/${part(shard)}/`
+  }
+
+  inbox(shard: string): string {
+    return `${this.shard(shard)}inbox/`
+  }
+
+  mailbox(address: Address): string {
+    return `${this.inbox(shardOf(address))}${entityPart(address)}`
+  }
+
+  pending({ address, requestId }: Pick<Name, "address" | "requestId">): string {
+    return this.mailbox(address) + idPart(requestId)
+  }
+
+  timers(shard: string): string {
+    return `${this.shard(shard)}timer/`
+  }
+
+  timer({ address, requestId }: Name, deliverAt: number): string {
+    return `${this.timers(shardOf(address))}${timePart(deliverAt)}/${idPart(requestId)}`
+  }
+
+  requestsOfType(entityType: string): string {
+    return `${this.prefix}request/${part(entityType)}/`
+  }
+
+  requests(entity: Entity, tag?: string): string {
+    return `${this.prefix}request/${entityPart(entity)}${tag === undefined ? "" : `${part(tag)}/`}`
+  }
+
+  keyed(entity: Entity, tag: string, key: string): string {
+    return `${this.requests(entity, tag)}=${part(key)}`
+  }
+
+  request({ address, key, requestId, tag }: Name): string {
+    return key === undefined ? `${this.requests(address, tag)}#${idPart(requestId)}` : this.keyed(address, tag, key)
+  }
+
+  /** The replies to all requests of the process that has made this one. */
+  repliesOfSender(requestId: string): string {
+    return `${this.prefix}reply/${BigInt.asUintN(10, BigInt(requestId) >> 12n)}/`
+  }
+
+  replies(requestId: string): string {
+    return this.repliesOfSender(requestId) + idPart(requestId)
+  }
+
+  allFinished(kind: Kind): string {
+    return `${this.prefix}finished/${kind}/`
+  }
+
+  finished(kind: Kind, millis: number, id: string): string {
+    return `${this.allFinished(kind)}${timePart(millis)}/${idPart(id)}`
+  }
+
+  state(entity: Entity): string {
+    return `${this.prefix}state/${entityPart(entity).slice(0, -1)}`
+  }
+
+  result(entity: Entity, key: string): string {
+    return `${this.prefix}result/${entityPart(entity)}${part(key)}`
+  }
+}
+
+export const shardOf = ({ shardId }: Address): string => `${shardId.group}:${shardId.id}`
+
+/** The mailbox of a key in an inbox. */
+export const mailboxOf = (key: string): string => key.slice(0, -width)
+
+/** The time in the key of a timer, or of a finished message. */
+export const timeOf = (key: string): number => Number(key.slice(-2 * width - 1, -width - 1))
+
+export const timePart = (millis: number): string =>
+  String(Math.min(Math.max(Math.ceil(millis), 0), Number.MAX_SAFE_INTEGER)).padStart(width, "0")
+
+const idPart = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(width, "0")
+
+const entityPart = ({ entityId, entityType }: Entity): string => `${part(entityType)}/${part(entityId)}/`
+
+/** Different texts give different parts, and no part has a slash. */
+export const part = (text: string): string =>
+  text.length > Limits.namePartLengthMax || !text.isWellFormed()
+    ? `%%${createHash("sha256").update(text, "utf16le").digest("hex")}`
+    : text.replace(/[%/]/g, (character) => character === "%" ? "%25" : "%2F")

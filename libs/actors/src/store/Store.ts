@@ -1,0 +1,27 @@
+/** The keys of one application in one cluster, and how to treat the failures of that cluster. */
+import type { Client, ClientError } from "@dkv/client"
+import { Effect, Schedule } from "effect"
+import * as Limits from "../Limits.ts"
+import type { Layout } from "./Layout.ts"
+
+export interface Store {
+  readonly client: Client.Client["Service"]
+  readonly layout: Layout
+}
+
+export const isTemporary = ({ reason }: ClientError): boolean =>
+  reason === "Unavailable" || reason === "Unknown" || reason === "Busy"
+
+/** Repeats a read until the cluster answers. Any other failure is a defect. */
+export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect<A> =>
+  Effect.orDie(Effect.retry(read, { while: isTemporary, schedule: Schedule.spaced(Limits.retryMillis) }))
+
+/** Repeats a step of a background task until it succeeds. It logs the first failure. */
+export const persistently =
+  (task: string) =>
+  <A, E extends { readonly message: string }, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> =>
+    Effect.catch(step, ({ message }) =>
+      Effect.andThen(
+        Effect.logWarning(`could not ${task}, and tries again: ${message}`),
+        Effect.eventually(Effect.delay(step, Limits.retryMillis))
+      ))

@@ -1,0 +1,61 @@
+/** Runners in this process on one member in memory, in virtual time. */
+import { Client } from "@dkv/client"
+import { Loopback } from "@dkv/protocol"
+import { connect, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { Context, Effect, Exit, Layer, Schedule, Scope, Stream } from "effect"
+import type { Actors } from "../src/index.ts"
+import { Options, Runtime, Transport } from "../src/internal.ts"
+
+export const make = Effect.gen(function*() {
+  const { client } = yield* (yield* start("a")).ready
+  const transport = Transport.ofLoopback(yield* Loopback.Loopback)
+  let ports = 4000
+
+  /** Starts a runner with these entities. Without any, it only calls. */
+  const process = Effect.fnUntraced(function*<E>(
+    entities?: Layer.Layer<never, E, Actors.Services>,
+    options: Partial<Actors.Options> = {}
+  ) {
+    const connected = yield* connect({ endpoints: ["a"] })
+    const given = { address: `localhost:${ports++}`, ...options, sharding: { shardsPerGroup: 12, ...options.sharding } }
+    const checked = yield* Effect.fromResult(Options.check(given, entities !== undefined))
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const layer = Layer.provideMerge(entities ?? Layer.empty, Layer.effectContext(Runtime.make(checked, transport)))
+    const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
+      Effect.provideService(Client.Client, connected.client)
+    )
+    return {
+      address: given.address,
+      actors: Context.get(context, Runtime.Actors),
+      run: <A, E2>(effect: Effect.Effect<A, E2, Actors.Services | Scope.Scope>) =>
+        Effect.provideContext(Effect.scoped(effect), context),
+      stop: Scope.close(scope, Exit.void),
+      /** From now on it reaches no member, or it does again. */
+      setCut: (isCut: boolean) =>
+        Effect.sync(() => {
+          for (const kind of ["batch", "rpc", "watch"] as const) connected.refused[isCut ? "add" : "delete"](kind)
+          if (isCut) { for (const line of connected.open()) line.cut() }
+        })
+    }
+  })
+
+  /** The keys below a prefix of the layout, without it. */
+  const keys = (prefix: string) =>
+    Stream.runCollect(
+      Stream.map(
+        client.stream({ prefix: `actors/${prefix}` }),
+        ({ key }) => Client.text(key).slice(`actors/${prefix}`.length)
+      )
+    )
+
+  /** The number of shards that each runner has, once all are taken. */
+  const owners = Stream.runCollect(client.stream({ prefix: "actors/lock/" })).pipe(
+    Effect.repeat({ until: (locks) => locks.length === 12, schedule: Schedule.spaced(50) }),
+    Effect.map((locks) => new Set(locks.map(({ value }) => Client.text(value))))
+  )
+
+  return { client, process, keys, owners }
+})
+
+export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean): Effect.Effect<A, E, R> =>
+  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) })
