@@ -8,6 +8,7 @@ import * as Machine from "./Machine.ts"
 import type { Options, RowName } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import type { Report, Row } from "./Report.ts"
+import * as ActorsRow from "./rows/ActorsRow.ts"
 import * as ClusterRow from "./rows/ClusterRow.ts"
 import * as ClusterSummary from "./rows/ClusterSummary.ts"
 import * as CoreRow from "./rows/CoreRow.ts"
@@ -69,6 +70,12 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return EtcdApiRow.run(options)
     case "kubernetes":
       return KubernetesRow.run(options)
+    case "actors":
+      return ActorsRow.run(options)
+    case "actor-failover":
+      return ActorsRow.failover(options)
+    case "actor-memory":
+      return ActorsRow.memory(options)
     case "leased-puts":
       return LeasedPutsRow.run(options)
     case "security":

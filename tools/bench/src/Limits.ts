@@ -177,3 +177,15 @@ export const objectBytes = 2000
 export const kubernetesObjects = 5000
 export const kubernetesCallers = 50
 export const apiServerStartMillis = 120_000
+
+/** The rows of actors: entities, callers, the load before a kind of call is measured, and the time until all runners have shards. */
+export const actorEntities = 1000
+export const actorCallers = 100
+export const actorWarmupMillis = 8000
+export const actorStartMillis = 120_000
+
+/** The durable sleep whose lateness is measured. */
+export const sleepMillis = 1000
+
+/** The actors in the store, each with a timer, in the row actor-memory. */
+export const storedActors = 1_000_000

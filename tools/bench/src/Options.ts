@@ -48,6 +48,9 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `leased-puts`: what a put with a large lease costs for a user who is not root.
  * - `etcd-api`: puts, ranges and transactions through the etcd API of dkv, beside etcd.
  * - `kubernetes`: a real `kube-apiserver` on dkv and on etcd.
+ * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
+ * - `actor-failover`: the time until the entities of a killed runner answer, for both.
+ * - `actor-memory`: the memory of a runner with a million stored actors and timers.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
@@ -72,6 +75,9 @@ export const rowNames = [
   "leased-puts",
   "etcd-api",
   "kubernetes",
+  "actors",
+  "actor-failover",
+  "actor-memory",
   "security",
   "grpc",
   "idle-watches",
