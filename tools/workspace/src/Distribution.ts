@@ -12,7 +12,7 @@ import { packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
 
 /** Libraries that the package holds only for the others. They are no entry points, and neither is `./internal` of any library. */
-const internal: ReadonlyArray<string> = ["telemetry"]
+const internal: ReadonlyArray<string> = ["telemetry", "world"]
 
 /** Returns the libraries of a package: `top` and all its dependencies. */
 export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/actors"): ReadonlyArray<Project> => {

@@ -1,5 +1,6 @@
 /** Lists the names that the projects export, values and types, by entry point and namespace. */
 import { readdirSync, readFileSync } from "node:fs"
+import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import * as Project from "./Project.ts"
 
@@ -42,7 +43,7 @@ const namesOf = (file: string): ReadonlyMap<string, string | undefined> => {
   const declared = /^export (?:declare |abstract )?(?:const|let|class|interface|type|namespace|function\*?) (\w+)/gm
   for (const [, name] of text.matchAll(declared)) found.set(name!, undefined)
   for (const [, name, path] of text.matchAll(/^export (?:type )?\* as (\w+) from "([^"]+)"/gm)) {
-    found.set(name!, path!.startsWith(".") ? join(dirname(file), path!) : undefined)
+    found.set(name!, /^(?:\.|@dkv\/)/.test(path!) ? createRequire(file).resolve(path!) : undefined)
   }
   for (const [, names] of text.matchAll(/^export (?:type |const )?\{([^}]*)\}/gm)) {
     for (const [, name] of names!.replace(/\/\*.*?\*\//gs, "").matchAll(/(\w+)\s*(?:,|$)/g)) found.set(name!, undefined)

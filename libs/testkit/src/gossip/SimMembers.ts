@@ -1,7 +1,7 @@
 /** A simulated cluster that runs only the wire and the failure detector. Its methods advance the world. */
 import { KeyRing, Members, SealedWire, Swim, Wire } from "@dkv/gossip"
 import { Cause, Context, Effect, Exit, Layer, Scope, Stream } from "effect"
-import { type Machine, type MachineOptions, World } from "../simulator/World.ts"
+import { type Machine, type MachineOptions, World } from "@dkv/world/World"
 import { type Options, SimNetwork } from "./SimNetwork.ts"
 
 export interface NodeOptions extends MachineOptions {

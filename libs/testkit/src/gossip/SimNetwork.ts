@@ -5,8 +5,8 @@
  */
 import { Inbox, Network, Wire } from "@dkv/gossip"
 import { Effect, FiberSet, Layer } from "effect"
-import type { Prng } from "../simulator/Prng.ts"
-import type { Machine, World } from "../simulator/World.ts"
+import type { Prng } from "@dkv/world/Prng"
+import type { Machine, World } from "@dkv/world/World"
 
 export interface Options {
   /** The probabilities for each packet. The defaults are 0. */

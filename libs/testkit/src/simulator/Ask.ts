@@ -1,9 +1,9 @@
 /** A remote call to a member. The call and its reply take time, and either may be lost. */
 import type { RaftNode } from "@dkv/raft"
 import type { Context, Effect, Exit } from "effect"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { SimMember } from "./SimMember.ts"
-import type { World } from "./World.ts"
+import type { World } from "@dkv/world/World"
 
 /** The timeout of a call. */
 const patienceMillis = 7000

@@ -1,6 +1,6 @@
 /** Faults of clients, and of the links between clients and members. */
 import type { FaultKind } from "./Options.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { SimClient } from "./SimClient.ts"
 import type { SimCluster } from "./SimCluster.ts"
 

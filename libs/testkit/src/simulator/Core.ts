@@ -6,7 +6,7 @@
  */
 import { Configuration } from "@dkv/raft"
 import type { MemberId } from "@dkv/raft"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 
 /** Returns whether these members can elect a leader and commit. */
 export const isEnough = (configuration: Configuration.Configuration, core: ReadonlySet<MemberId>): boolean =>

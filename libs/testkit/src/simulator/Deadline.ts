@@ -1,5 +1,5 @@
 /** Checks that a machine answers in time, and allows for pauses of the machine. */
-import type { Machine, World } from "./World.ts"
+import type { Machine, World } from "@dkv/world/World"
 
 /**
  * Calls `onLate` if the returned function was not called within `limitMillis`. After a pause of the machine, the limit

@@ -20,13 +20,13 @@ import type * as Socket from "effect/socket/Socket"
 import * as SocketServer from "effect/socket/SocketServer"
 import { idOf } from "./Names.ts"
 import type { Options } from "./Options.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import { SimDisk } from "./SimDisk.ts"
 import { SimStorage } from "./SimStorage.ts"
-import type { SimSockets } from "./SimSockets.ts"
+import type { SimSockets } from "@dkv/world/SimSockets"
 import * as StoreOptions from "./StoreOptions.ts"
 import type { Watch } from "./Watch.ts"
-import type { Machine, World } from "./World.ts"
+import type { Machine, World } from "@dkv/world/World"
 
 export interface Surroundings {
   readonly world: World

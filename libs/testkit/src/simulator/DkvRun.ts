@@ -12,15 +12,15 @@ import { DkvMember } from "./DkvMember.ts"
 import type { Surroundings } from "./DkvMember.ts"
 import * as LoyalWatch from "./LoyalWatch.ts"
 import * as Options from "./Options.ts"
-import { Prng } from "./Prng.ts"
+import { Prng } from "@dkv/world/Prng"
 import type { Rules } from "./Rules.ts"
 import type { Report, RunOptions } from "./Run.ts"
 import type { SimClient } from "./SimClient.ts"
-import { SimSockets } from "./SimSockets.ts"
+import { SimSockets } from "@dkv/world/SimSockets"
 import { Watch } from "./Watch.ts"
 import { Workload } from "./Workload.ts"
 import type { Served } from "./Workload.ts"
-import { World } from "./World.ts"
+import { World } from "@dkv/world/World"
 
 /** One seed in 20 is such a run. */
 const share = 20

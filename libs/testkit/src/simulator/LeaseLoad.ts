@@ -11,7 +11,7 @@ import type { Effect } from "effect"
 import { againMillis, ClientLoad } from "./ClientLoad.ts"
 import { name } from "./Names.ts"
 import { type Options, withDeposedLeaders } from "./Options.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { SimClient } from "./SimClient.ts"
 import type { SimCluster } from "./SimCluster.ts"
 

@@ -4,7 +4,7 @@ import type { RaftError } from "@dkv/raft"
 import { Context, type Effect, Exit } from "effect"
 import { ask } from "./Ask.ts"
 import { name } from "./Names.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { Served } from "./Workload.ts"
 
 type Member = Served["members"][number]

@@ -5,9 +5,9 @@
 import { ClusterLevel } from "@dkv/raft"
 import type { ClusterSettings, RaftNode } from "@dkv/raft"
 import { clockDriftMax } from "@dkv/raft/core/Lease"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { NetworkOptions } from "./SimNetwork.ts"
-import type { SocketOptions } from "./SimSockets.ts"
+import type { SocketOptions } from "@dkv/world/SimSockets"
 
 export interface Options {
   readonly members: number

@@ -1,7 +1,7 @@
 /** Random ranges and transactions. They look at the model, so that most of them find keys, leases and revisions. */
 import { Limits } from "@dkv/kv"
 import { Operation } from "@dkv/protocol"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import { bytes } from "./model/Keys.ts"
 import type { StoreModel } from "./model/StoreModel.ts"
 

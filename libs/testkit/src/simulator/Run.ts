@@ -11,7 +11,7 @@ import { Healing } from "./Healing.ts"
 import type { Load } from "./Load.ts"
 import type { FaultKind, MemberFaultKind, Options, Part } from "./Options.ts"
 import { draw, without } from "./Options.ts"
-import { Prng } from "./Prng.ts"
+import { Prng } from "@dkv/world/Prng"
 import { SimCluster } from "./SimCluster.ts"
 import * as Stack from "./Stack.ts"
 

@@ -4,7 +4,7 @@
  */
 import type { MemberId } from "@dkv/raft"
 import type { FaultKind, Options } from "./Options.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import type { SimCluster } from "./SimCluster.ts"
 import type { SimMember } from "./SimMember.ts"
 

@@ -6,8 +6,8 @@ import { Client } from "@dkv/client"
 import type { LoginOptions } from "@dkv/client"
 import { Context, Effect, Fiber, Layer } from "effect"
 import type { Exit } from "effect"
-import type { SimSockets } from "./SimSockets.ts"
-import type { Machine, World } from "./World.ts"
+import type { SimSockets } from "@dkv/world/SimSockets"
+import type { Machine, World } from "@dkv/world/World"
 
 export interface ClientOptions {
   readonly name: string

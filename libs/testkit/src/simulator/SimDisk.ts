@@ -11,7 +11,7 @@
  */
 import { Disk, MemoryDisk } from "@dkv/storage"
 import { Effect, Exit, Layer } from "effect"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 
 /** Called when a fault takes effect for the first time. */
 type Hit = () => void

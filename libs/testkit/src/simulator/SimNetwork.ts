@@ -6,8 +6,8 @@
 import { ClusterLevel, Transport } from "@dkv/raft"
 import type { MemberId } from "@dkv/raft"
 import { Effect, Layer } from "effect"
-import type { Prng } from "./Prng.ts"
-import type { Machine, World } from "./World.ts"
+import type { Prng } from "@dkv/world/Prng"
+import type { Machine, World } from "@dkv/world/World"
 
 export interface NetworkOptions {
   /** One-way delay. */

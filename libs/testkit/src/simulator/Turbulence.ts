@@ -5,7 +5,7 @@
 import type { MemberId, Term } from "@dkv/raft"
 import { name } from "./Names.ts"
 import type { FollowUp } from "./Options.ts"
-import type { Prng } from "./Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 import { pairs } from "./Scene.ts"
 import type { Scene } from "./Scene.ts"
 import type { SimMember } from "./SimMember.ts"

@@ -2,7 +2,7 @@
 import { Configuration } from "@dkv/raft"
 import { assert, describe, it } from "vitest"
 import * as Core from "../../src/simulator/Core.ts"
-import { Prng } from "../../src/simulator/Prng.ts"
+import { Prng } from "@dkv/world/Prng"
 
 const idOf = (number: number) => number.toString(16).padStart(16, "0")
 

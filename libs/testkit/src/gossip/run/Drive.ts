@@ -1,7 +1,7 @@
 /** The storage of a member. Each operation takes time, and a crash can lose what was not synced. */
 import { MemoryStorage, Storage } from "@dkv/storage"
 import { Context, Effect, Layer, Random } from "effect"
-import type { Prng } from "../../simulator/Prng.ts"
+import type { Prng } from "@dkv/world/Prng"
 
 /** The checks read without a delay. */
 export const IsInstant: Context.Reference<boolean> = Context.Reference("@dkv/testkit/gossip/IsInstant", {

@@ -1,5 +1,5 @@
 /** What a run has done and checked, and the first rule that was broken. */
-import type { World } from "../../simulator/World.ts"
+import type { World } from "@dkv/world/World"
 
 export const rules = {
   forged: "nothing forged is stored or visible",

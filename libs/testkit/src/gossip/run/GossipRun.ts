@@ -3,7 +3,7 @@
  * the faults strike. Then the accidents end, and the cluster must recover.
  */
 import { Effect, Stream } from "effect"
-import { Prng } from "../../simulator/Prng.ts"
+import { Prng } from "@dkv/world/Prng"
 import * as Accidents from "./Accidents.ts"
 import { Auditor } from "./Auditor.ts"
 import { accidents, type Findings, lies, manners } from "./Findings.ts"

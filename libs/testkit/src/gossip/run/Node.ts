@@ -1,7 +1,7 @@
 /** An honest member: the real `Gossip.layer`, with a drive and a clock that outlive its restarts. */
 import { Calls, Gossip, GossipClient, Members, Replica } from "@dkv/gossip"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import type { Machine } from "../../simulator/World.ts"
+import type { Machine } from "@dkv/world/World"
 import { Drive, IsInstant } from "./Drive.ts"
 import { addressOf, epochMillis, type Scene, seeds } from "./Scene.ts"
 

@@ -1,8 +1,8 @@
 /** What all members of a simulated cluster share. */
 import { Bytes, type Entity, KeyRing, type Network, Signatures } from "@dkv/gossip"
 import { Cause, Effect, Exit, Layer } from "effect"
-import type { Prng } from "../../simulator/Prng.ts"
-import { type Machine, World } from "../../simulator/World.ts"
+import type { Prng } from "@dkv/world/Prng"
+import { type Machine, World } from "@dkv/world/World"
 import { type Options, SimNetwork } from "../SimNetwork.ts"
 import { Findings } from "./Findings.ts"
 import { Ledger } from "./Ledger.ts"

@@ -1,7 +1,7 @@
 /** Measures how the tree spreads, in simulated time. Values have 256 bytes and a chain of two grants. */
 import { Limits, Messages, Value } from "@dkv/gossip"
 import { Array as Arrays, Effect } from "effect"
-import type { Machine } from "../../simulator/World.ts"
+import type { Machine } from "@dkv/world/World"
 import { Node } from "./Node.ts"
 import { Scene } from "./Scene.ts"
 
