@@ -110,3 +110,9 @@ export const repeatMillisMax = 1000
 
 /** A process remembers so many actors that it has sent to, so that its next call does not overtake. It forgets the oldest. */
 export const sentActorsMax = 100_000
+
+/** In a simulation, the processes have this much virtual time to start, and a run to settle after its faults. Then the seed fails. */
+export const simulatedSettleMillis = 120_000
+
+/** The error of a simulation shows so many of the last events. */
+export const simulatedEventsShown = 20

@@ -238,7 +238,9 @@ export class End {
     const { receivedBytes } = this
     const whole = this.links.prng.chance(0.5) ? [join(this.received)] : this.received
     this.discard()
-    this.wire.send(() => this.peer.learn(() => this.peer.outstandingBytes -= receivedBytes))
+    if (this.links.windowBytes < Infinity) {
+      this.wire.send(() => this.peer.learn(() => this.peer.outstandingBytes -= receivedBytes))
+    }
     return whole as unknown as NonEmptyReadonlyArray<Uint8Array>
   }
 

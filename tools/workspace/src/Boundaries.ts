@@ -30,7 +30,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/client": ["protocol", "tls", "telemetry"],
   "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "telemetry"],
-  "libs/world": ["raft", "storage", "transport", "kv", "protocol", "server", "member"],
+  "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
   "libs/actors": ["client", "protocol", "tls", "member", "world"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.

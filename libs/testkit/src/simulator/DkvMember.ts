@@ -13,11 +13,9 @@ import * as MetaCodec from "@dkv/raft/codec/MetaCodec"
 import { ClientPort } from "@dkv/server"
 import type { Disk } from "@dkv/storage"
 import { LogRepair, MemorySnapshot, MemoryStorage, Quarantine, SegmentLog } from "@dkv/storage"
-import { Checksum, PeerPort } from "@dkv/transport"
+import { PeerPort } from "@dkv/transport"
+import { SimPeerPort } from "@dkv/world"
 import { Cause, Context, Effect, Exit, Layer, Option, Random } from "effect"
-import * as NetAddress from "effect/net/NetAddress"
-import type * as Socket from "effect/socket/Socket"
-import * as SocketServer from "effect/socket/SocketServer"
 import { idOf } from "./Names.ts"
 import type { Options } from "./Options.ts"
 import type { Prng } from "@dkv/world/Prng"
@@ -266,7 +264,7 @@ export class DkvMember {
         load: Effect.sync(() => medium.record),
         save: (record) => Effect.sync(() => void (medium.record = Option.some(record)))
       }),
-      peerPort: Layer.effect(PeerPort.PeerPort, listen(peerLoopback, this.peerAddress)),
+      peerPort: Layer.effect(PeerPort.PeerPort, SimPeerPort.make(peerLoopback, this.peerAddress)),
       log: (record) =>
         this.watchedLog(
           SegmentLog.layer({ ...logOptions, mustExist: record.hasLog }).pipe(
@@ -348,22 +346,3 @@ const emptyMedium = (syncMillis: number): Medium => ({
   rows: MemoryStorage.makeMedium({ crashes: true }),
   marks: []
 })
-
-const listen = (loopback: Loopback.Loopback["Service"], address: string) =>
-  PeerPort.make({
-    addresses: [address],
-    servers: [SocketServer.SocketServer.of({
-      address: NetAddress.unixPathAddress(address),
-      run: <R, E, A>(handler: (socket: Socket.Socket) => Effect.Effect<A, E, R>) =>
-        Effect.scoped(Effect.gen(function*() {
-          const context = yield* Effect.context<R>()
-          yield* loopback.serve(
-            address,
-            (socket) => Effect.ignoreCause(Effect.provideContext(handler(socket), context))
-          )
-          return yield* Effect.never
-        }))
-    })],
-    dial: (to) => Effect.succeed(loopback.connect(to)),
-    checksum: Checksum.crc32c
-  })

@@ -1,0 +1,118 @@
+/** A runner or a caller on a simulated machine: the real client and runtime, on simulated sockets. */
+import { Client } from "@dkv/client"
+import { Loopback } from "@dkv/protocol"
+import type { Machine } from "@dkv/world/World"
+import { Cause, Context, Effect, Exit, type Fiber, Layer, Logger, type Scope } from "effect"
+import { WebCrypto } from "effect/crypto"
+import * as Transport from "../network/Transport.ts"
+import type { Checked } from "../Options.ts"
+import * as Runtime from "../Runtime.ts"
+import type { Scenario, Services } from "./Scenario.ts"
+import type { Stage } from "./Stage.ts"
+
+export interface Program {
+  readonly options: Checked
+  readonly endpoints: ReadonlyArray<string>
+  readonly actors?: Scenario["actors"]
+  /** Services for all its fibers. */
+  readonly context: Context.Context<never>
+}
+
+interface Boot {
+  readonly machine: Machine
+  readonly fiber: Fiber.Fiber<never, unknown>
+}
+
+/** The wall clocks begin here, and each is wrong by up to the second time. */
+const startMillis = Date.UTC(2030, 0, 1)
+const skewMillisMax = 100
+
+/** Mutable. */
+export class Process {
+  /** Its address, and its name in the trace. */
+  readonly place: string
+  /** Undefined while it is down. */
+  private current: Boot | undefined
+  private services: Context.Context<Services> | undefined
+  private readonly boots: Array<Boot> = []
+  private readonly stage: Stage
+  private readonly program: Program
+
+  constructor(stage: Stage, place: string, program: Program) {
+    this.stage = stage
+    this.place = place
+    this.program = program
+  }
+
+  get machine(): Machine | undefined {
+    return this.current?.machine
+  }
+
+  get isReady(): boolean {
+    return this.services !== undefined
+  }
+
+  get hasEnded(): boolean {
+    return this.boots.every(({ fiber }) => fiber.pollUnsafe() !== undefined)
+  }
+
+  boot(): void {
+    const { place, program: { actors = Layer.empty, context, endpoints, options }, stage } = this
+    const { prng } = stage.world
+    const machine = stage.world.machine({ wallMillis: startMillis + prng.between(-skewMillisMax, skewMillisMax) })
+    const runtime = Effect.flatMap(Loopback.Loopback, (sockets) => Runtime.make(options, Transport.ofLoopback(sockets)))
+    const layer = actors.pipe(
+      Layer.provideMerge(Layer.effectContext(runtime)),
+      Layer.provideMerge(Client.layerLoopback({ endpoints: prng.shuffled(endpoints) })),
+      Layer.provide(stage.sockets.layer(place, machine))
+    )
+    const logger = Logger.make(({ cause, message }) =>
+      stage.say(`${place} logs: ${String(message)}`, cause.reasons.length === 0 ? "" : Cause.pretty(cause))
+    )
+    const own = context.pipe(
+      Context.add(Logger.CurrentLoggers, new Set([logger])),
+      Context.add(WebCrypto.WebCrypto, stage.cryptoOf(machine))
+    )
+    const live = Effect.flatMap(Layer.build(layer), (services) => {
+      if (this.machine === machine) this.services = Context.merge(own, services)
+      return Effect.never
+    })
+    const boot = this.current = { machine, fiber: machine.fork(Effect.provideContext(Effect.scoped(live), own)) }
+    this.boots.push(boot)
+    boot.fiber.addObserver((exit) => {
+      if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return
+      stage.fail(`a process has failed: ${place}: ${Cause.pretty(exit.cause)}`)
+    })
+  }
+
+  /** Call it only while `isReady`. */
+  fork<A, E>(effect: Effect.Effect<A, E, Services | Scope.Scope>): Fiber.Fiber<A, E> {
+    return this.machine!.fork(Effect.provideContext(Effect.scoped(effect), this.services!))
+  }
+
+  /** Its fibers stop where they are. After `kill` its connections are closed, and after `vanish` they get no answer. */
+  halt(how: "kill" | "vanish"): void {
+    this.machine?.pause()
+    this.current = this.services = undefined
+    this.stage.sockets[how](this.place)
+  }
+
+  /** Stops it in order. */
+  stop(onEnd: () => void): void {
+    const { fiber, machine } = this.current!
+    this.services = undefined
+    fiber.addObserver(() => this.machine === machine && onEnd())
+    this.stage.world.schedule(() => fiber.interruptUnsafe(), machine)
+  }
+
+  /**
+   * Ends the fibers of all its boots, after the seed is over. Effect keeps the entities that are closing in a table of the whole
+   * program. Those of a killed runner would stay in it, and change the next seed.
+   */
+  dispose(): void {
+    for (const { fiber, machine } of this.boots) {
+      machine.resume()
+      this.stage.world.schedule(() => fiber.interruptUnsafe(), machine)
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/** The time, the network and the history of one seed. */
+import { SimSockets } from "@dkv/world/SimSockets"
+import { type Machine, World } from "@dkv/world/World"
+import { Effect } from "effect"
+import { createHash } from "node:crypto"
+import { setImmediate } from "node:timers/promises"
+import * as Limits from "../Limits.ts"
+
+/** Mutable. */
+export class Stage {
+  readonly world: World
+  readonly sockets: SimSockets
+  /** The first thing that was broken. */
+  failure: string | undefined
+  /** The world's own hash has the lengths of messages. These have ids of fibers, which differ from run to run. */
+  hash = 0
+  /** The last events, without commits. */
+  readonly events: Array<string> = []
+  /** Nothing is recorded any more. */
+  isOver = false
+  private hasResolved = false
+  private readonly trace: ((line: string) => void) | undefined
+
+  constructor(seed: number, trace: ((line: string) => void) | undefined) {
+    this.trace = trace
+    this.world = new World(seed, { shuffle: false })
+    this.sockets = new SimSockets(this.world, {
+      delayMinMillis: 0.1,
+      delayMeanMillis: this.world.prng.pick([0.5, 2, 10]),
+      segmentBytesMax: Number.MAX_SAFE_INTEGER,
+      windowBytes: Infinity
+    })
+  }
+
+  /** Adds an event to the hash, and to the trace. */
+  record(text: string): void {
+    if (this.isOver) return
+    for (const character of `${this.world.now} ${text}`) {
+      this.hash = Math.imul(this.hash ^ character.charCodeAt(0), 0x01000193) >>> 0
+    }
+    this.trace?.(this.stamped(text))
+  }
+
+  /** An event that an error shows. Its detail is not in the hash. */
+  say(text: string, detail = ""): void {
+    if (this.isOver) return
+    this.record(text)
+    if (detail !== "") this.trace?.(detail.replace(/^/gm, " ".repeat(11)))
+    if (this.events.push(this.stamped(text)) > Limits.simulatedEventsShown) this.events.shift()
+  }
+
+  fail(failure: string): void {
+    if (this.isOver) return
+    this.failure = failure
+    this.say(failure.split("\n")[0]!)
+    this.isOver = true
+  }
+
+  /** Lets time pass until `isDone`. Returns false if that takes longer than `millis`. */
+  until(isDone: () => boolean, millis: number): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function*() {
+      const end = this.world.now + millis
+      while (!isDone()) {
+        if (this.world.now > end || !this.world.step()) return false
+        if (!this.hasResolved) continue
+        this.hasResolved = false
+        yield* Effect.promise(() => setImmediate())
+      }
+      return true
+    })
+  }
+
+  /** Effect makes the ids of workflows with Web Crypto, which answers from another thread. This one answers at a fixed step. */
+  cryptoOf(machine: Machine): typeof globalThis.crypto {
+    const digest = (algorithm: string, data: Uint8Array): Promise<ArrayBuffer> => {
+      const { buffer } = Uint8Array.from(createHash(algorithm).update(data).digest())
+      const { promise, resolve } = Promise.withResolvers<ArrayBuffer>()
+      this.world.after(0, () => {
+        this.hasResolved = true
+        resolve(buffer)
+      }, machine)
+      return promise
+    }
+    const getRandomValues = (array: Uint8Array): Uint8Array => {
+      new Uint8Array(array.buffer, array.byteOffset, array.byteLength).forEach((_, at, bytes) =>
+        bytes[at] = this.world.prng.below(256)
+      )
+      return array
+    }
+    return { subtle: { digest }, getRandomValues } as unknown as typeof globalThis.crypto
+  }
+
+  private stamped(text: string): string {
+    return `${(this.world.now / 1000).toFixed(3).padStart(8)} ${text}`
+  }
+}
