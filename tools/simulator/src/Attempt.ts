@@ -4,7 +4,7 @@
  */
 import { GossipRun } from "@dkv/testkit/gossip-run"
 import { Run } from "@dkv/testkit/simulator"
-import { Effect } from "effect"
+import { Cause, Effect } from "effect"
 import * as Protocol from "./Protocol.ts"
 
 /** Returns the report, or fails with what was thrown. */
@@ -16,6 +16,13 @@ export const make = (
 
 export const gossip = (seed: number, trace?: (line: string) => void): Effect.Effect<GossipRun.Report, string> =>
   caught(() => GossipRun.run(seed, trace))
+
+/** Loads the actors only for their own runs. */
+export const actors = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome, string> =>
+  Effect.promise(() => import("./actors/ActorRun.ts")).pipe(
+    Effect.flatMap(({ run }) => run(seed, trace)),
+    Effect.catchCause((cause) => Effect.fail(Cause.pretty(cause)))
+  )
 
 const caught = <A>(run: () => A): Effect.Effect<A, string> =>
   Effect.try({

@@ -26,7 +26,7 @@ type Outcomes = Stream.Stream<
 >
 
 /** Returns one outcome per seed, in the order in which they finish. Closing the scope stops the workers. */
-export const run = ({ count, from, gossip, without, worker = ownWorker, workers }: Request): Outcomes =>
+export const run = ({ count, from, subject, without, worker = ownWorker, workers }: Request): Outcomes =>
   Stream.mergeAll(
     Array.from({ length: Math.min(workers, count) }, (_, number) =>
       work(worker, {
@@ -34,7 +34,7 @@ export const run = ({ count, from, gossip, without, worker = ownWorker, workers 
         step: workers,
         count: Math.ceil((count - number) / workers),
         without,
-        gossip
+        subject
       })),
     { concurrency: "unbounded" }
   )

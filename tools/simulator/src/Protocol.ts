@@ -8,8 +8,8 @@ export const Job = Schema.Struct({
   step: Schema.Int,
   count: Schema.Int,
   without: Schema.Array(Schema.Literals(Options.parts)),
-  /** Runs gossip members instead of Raft members. */
-  gossip: Schema.optional(Schema.Boolean)
+  /** What is simulated. Default: Raft members. */
+  subject: Schema.optional(Schema.Literals(["gossip", "actors"]))
 })
 export type Job = typeof Job.Type
 

@@ -1,6 +1,9 @@
 /** The totals of many runs: failures, the number of each fault and of the checks of each rule, and the speed. */
+import { Simulation } from "@dkv/actors/simulation"
 import { Findings } from "@dkv/testkit/gossip-run"
 import { Events, Options, Rules } from "@dkv/testkit/simulator"
+import * as ActorRun from "./actors/ActorRun.ts"
+import * as Ledger from "./actors/Ledger.ts"
 import type { Outcome } from "./Protocol.ts"
 
 /** All that a simulation can count. */
@@ -19,6 +22,13 @@ export const gossipNames: Names = {
   faults: Findings.faults,
   events: Findings.events,
   rules: Object.values(Findings.rules),
+  hasHistories: false
+}
+
+export const actorNames: Names = {
+  faults: Simulation.faults,
+  events: ActorRun.events,
+  rules: Object.values(Ledger.rules),
   hasHistories: false
 }
 

@@ -4,6 +4,7 @@ import { Options, type Run } from "@dkv/testkit/simulator"
 import { Clock, Console, Effect, Option, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Os from "node:os"
+import * as ActorsPlanted from "./ActorsPlanted.ts"
 import * as Attempt from "./Attempt.ts"
 import * as Copy from "./Copy.ts"
 import * as GossipPlanted from "./GossipPlanted.ts"
@@ -12,14 +13,22 @@ import * as Pool from "./Pool.ts"
 import * as Protocol from "./Protocol.ts"
 import * as Search from "./Search.ts"
 import * as Shrink from "./Shrink.ts"
-import { gossipNames, raftNames, Summary } from "./Summary.ts"
+import { actorNames, gossipNames, raftNames, Summary } from "./Summary.ts"
 
-type Ending = Pick<Run.Report, "failure" | "hash" | "picture" | "steps" | "virtualMillis">
+type Subject = Protocol.Job["subject"]
+
+type Ending = Pick<Run.Report, "failure" | "hash" | "picture" | "virtualMillis"> & { readonly steps?: number }
+
+const subjects = {
+  raft: { names: raftNames, planted: Planted.planted },
+  gossip: { names: gossipNames, planted: GossipPlanted.planted },
+  actors: { names: actorNames, planted: ActorsPlanted.planted }
+}
 
 const isPart = (text: string): text is Options.Part => Options.parts.some((part) => part === text)
 
-const replayOf = (seed: number, without: ReadonlyArray<Options.Part>, gossip = false): string =>
-  `npm run sim -- ${gossip ? "--gossip " : ""}--seed ${seed}${
+const replayOf = (seed: number, without: ReadonlyArray<Options.Part>, subject?: Subject): string =>
+  `npm run sim -- ${subject === undefined ? "" : `--${subject} `}--seed ${seed}${
     without.length === 0 ? "" : ` --without ${without.join(",")}`
   }`
 
@@ -33,16 +42,22 @@ const fail = Effect.sync(() => {
 })
 
 /** Writes each line at once, so that the trace is there even if the run never ends, or ends the process. */
-const one = Effect.fnUntraced(function*(seed: number, without: ReadonlyArray<Options.Part>, gossip: boolean) {
+const one = Effect.fnUntraced(function*(seed: number, without: ReadonlyArray<Options.Part>, subject: Subject) {
   const trace = (line: string) => void process.stdout.write(`${line}\n`)
-  const attempt: Effect.Effect<Ending, string> = gossip
+  const attempt: Effect.Effect<Ending, string> = subject === "actors"
+    ? Effect.map(Attempt.actors(seed, trace), (outcome) => ({
+      ...outcome,
+      failure: outcome.failure ?? undefined,
+      picture: undefined
+    }))
+    : subject === "gossip"
     ? Effect.map(Attempt.gossip(seed, trace), (report) => ({ ...report, picture: undefined }))
     : Attempt.make(seed, { without, trace })
   const said = yield* Effect.match(attempt, {
     onFailure: (how) => ({ failed: true, text: Protocol.crash(how), picture: undefined }),
     onSuccess: ({ failure, hash, picture, steps, virtualMillis }) => ({
       failed: failure !== undefined,
-      text: `${failure ?? "nothing wrong"} (${steps} steps in ${
+      text: `${failure ?? "nothing wrong"} (${steps === undefined ? "" : `${steps} steps in `}${
         (virtualMillis / 1000).toFixed(1)
       } virtual seconds, trace ${hash.toString(16)})`,
       picture
@@ -65,7 +80,7 @@ const shrink = Effect.fnUntraced(function*(seed: number, given: ReadonlyArray<Op
 })
 
 const many = Effect.fnUntraced(function*(request: Pool.Request) {
-  const summary = new Summary(request.gossip === true ? gossipNames : raftNames)
+  const summary = new Summary(subjects[request.subject ?? "raft"].names)
   const startedAt = yield* Clock.currentTimeMillis
   let saidAt = startedAt
   yield* Pool.run(request).pipe(
@@ -74,7 +89,7 @@ const many = Effect.fnUntraced(function*(request: Pool.Request) {
       if (outcome.failure !== null) {
         yield* Console.log(
           `seed ${outcome.seed}: ${outcome.failure.slice(0, 600)}\n  ${
-            replayOf(outcome.seed, request.without, request.gossip)
+            replayOf(outcome.seed, request.without, request.subject)
           }`
         )
       }
@@ -105,7 +120,7 @@ const many = Effect.fnUntraced(function*(request: Pool.Request) {
  * at a time, so that the seeds of a bug run in order.
  */
 const plantedBugs = Effect.fnUntraced(function*(request: Pool.Request, only: string) {
-  const { planted } = request.gossip === true ? GossipPlanted : Planted
+  const { planted } = subjects[request.subject ?? "raft"]
   const bugs = planted.filter(({ name }) => name.includes(only))
   if (bugs.length === 0) {
     yield* Console.error(`no planted bug has "${only}" in its name:\n  ${planted.map(({ name }) => name).join("\n  ")}`)
@@ -144,6 +159,10 @@ const sim = Command.make(
       Flag.withDescription("Simulate gossip and grants instead of Raft"),
       Flag.withDefault(false)
     ),
+    actors: Flag.Boolean("actors").pipe(
+      Flag.withDescription("Simulate actors, entities and workflows on runners"),
+      Flag.withDefault(false)
+    ),
     shrink: Flag.Boolean("shrink").pipe(
       Flag.withDescription("With --seed: find the faults that the failure needs"),
       Flag.withDefault(false)
@@ -176,9 +195,14 @@ const sim = Command.make(
     )
   },
   Effect.fnUntraced(function*(options) {
-    const { from, gossip, seed, seeds, without, workers } = options
-    if (gossip && (options.shrink || without.length > 0)) {
-      yield* Console.error("--shrink and --without are only for Raft: use --gossip --seed N for a trace")
+    const { actors, from, gossip, seed, seeds, without, workers } = options
+    if (actors && gossip) {
+      yield* Console.error("--actors and --gossip are different simulations: give one of them")
+      return yield* fail
+    }
+    const subject: Subject = actors ? "actors" : gossip ? "gossip" : undefined
+    if (subject !== undefined && (options.shrink || without.length > 0)) {
+      yield* Console.error(`--shrink and --without are only for Raft: use --${subject} --seed N for a trace`)
       return yield* fail
     }
     if (options.shrink && Option.isNone(seed)) {
@@ -196,7 +220,7 @@ const sim = Command.make(
         )
         return yield* fail
       }
-      return yield* plantedBugs({ from, count: plantedSeedsMax, without, workers, gossip }, options.only)
+      return yield* plantedBugs({ from, count: plantedSeedsMax, without, workers, subject }, options.only)
     }
     if (Option.isNone(seed)) {
       return yield* many({
@@ -204,10 +228,10 @@ const sim = Command.make(
         count: Option.getOrElse(seeds, () => seedsDefault),
         without,
         workers,
-        gossip
+        subject
       })
     }
-    return yield* options.shrink ? shrink(seed.value, without) : one(seed.value, without, gossip)
+    return yield* options.shrink ? shrink(seed.value, without) : one(seed.value, without, subject)
   })
 ).pipe(
   Command.withDescription("Runs whole clusters in virtual time, with faults, each from one seed"),
@@ -216,6 +240,7 @@ const sim = Command.make(
     { command: "sim --seed 42", description: "One seed again, with its trace" },
     { command: "sim --planted", description: "Test the simulator with bugs that it has to find" },
     { command: "sim --gossip --seeds 50", description: "Gossip, with dishonest members" },
+    { command: "sim --actors --seeds 50", description: "Actors and workflows, with faults of runners" },
     { command: "sim --seed 42 --shrink", description: "The faults that its failure needs" }
   ])
 )

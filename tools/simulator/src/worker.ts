@@ -18,10 +18,12 @@ const outcomeOf = (report: Run.Report): Protocol.Outcome => ({
 })
 
 const program = Effect.gen(function*() {
-  const { count, from, gossip, step, without } = yield* Schema.decodeEffect(Protocol.JobLine)(process.argv[2] ?? "")
+  const { count, from, step, subject, without } = yield* Schema.decodeEffect(Protocol.JobLine)(process.argv[2] ?? "")
   for (let done = 0; done < count; done++) {
     const seed = from + done * step
-    const attempt: Effect.Effect<Protocol.Outcome, string> = gossip === true
+    const attempt: Effect.Effect<Protocol.Outcome, string> = subject === "actors"
+      ? Attempt.actors(seed)
+      : subject === "gossip"
       ? Effect.map(Attempt.gossip(seed), (report) => ({
         ...report,
         failure: report.failure ?? null,

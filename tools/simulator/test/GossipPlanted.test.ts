@@ -11,7 +11,14 @@ describe("planted bugs of gossip", () => {
     it.live(`"${bug.name}" is found`, () =>
       Effect.gen(function*() {
         const worker = yield* Copy.worker(bug)
-        const result = yield* Search.search(bug, { from: 2, count: 24, without: [], workers: 1, worker, gossip: true })
+        const result = yield* Search.search(bug, {
+          from: 2,
+          count: 24,
+          without: [],
+          workers: 1,
+          worker,
+          subject: "gossip"
+        })
         assert.isTrue(Option.isSome(result.found))
         assert.deepStrictEqual(result.others, [])
       }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)), 120_000)

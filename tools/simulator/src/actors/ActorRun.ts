@@ -1,0 +1,101 @@
+/** One seed of dkv's own actors in the simulation that users have. The seed also chooses the load and the limits. */
+import { Budget } from "@dkv/actors/internal"
+import { Simulation } from "@dkv/actors/simulation"
+import { Client } from "@dkv/client"
+import { Prng } from "@dkv/world/Prng"
+import { Effect, Option, Random } from "effect"
+import * as Protocol from "../Protocol.ts"
+import { Ledger, rules } from "./Ledger.ts"
+import * as Load from "./Load.ts"
+import * as Program from "./Program.ts"
+
+export const events = ["runs with tiny mailboxes", "runs until all is removed"] as const
+
+/** With these, a few messages make a runner read its inboxes in pages. */
+const tiny: Budget = {
+  heldBytesMax: 30_000,
+  waitingBytesMax: 3000,
+  mailboxMax: 8,
+  mailboxFloor: 6,
+  refillMin: 1,
+  pageMax: 2
+}
+
+const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000, failed: 60_000 }
+
+export const run = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome> =>
+  Effect.suspend(() => {
+    const prng = new Prng(seed)
+    const [isTiny, isRemoved, shardsPerGroup] = [seed % 3 === 0, seed % 10 === 0, prng.pick([2, 6, 12])]
+    const kinds = prng.shuffled(Load.kinds).slice(0, prng.pick([2, 4, Load.kinds.length]))
+    let ledger: Ledger
+    const scenario = (): Simulation.Scenario => {
+      ledger = new Ledger(shardsPerGroup)
+      return scenarioOf(ledger, kinds, isRemoved)
+    }
+    const runner = { sharding: { shardsPerGroup }, ...isRemoved && { retention: shortRetention } }
+    const simulation = Simulation.run(scenario, {
+      seed,
+      runners: prng.pick([1, 2, 3, 3]),
+      callers: 2,
+      concurrency: 6,
+      duration: 12_000,
+      runner,
+      trace
+    })
+    return (isTiny ? Effect.provideService(simulation, Budget, tiny) : simulation).pipe(
+      Effect.map(([report]): Protocol.Outcome => ({
+        ...report!,
+        failure: null,
+        rules: ledger.checks,
+        calls: {
+          "steps that succeeded": report!.succeeded,
+          "steps that failed": report!.failed,
+          commits: report!.commits
+        },
+        events: { [events[0]]: Number(isTiny), [events[1]]: Number(isRemoved) },
+        proven: "nothing"
+      })),
+      Effect.catchTag("SimulationError", ({ failure, message }) => {
+        const rule = Object.values(rules).find((text) => failure.includes(text))
+        const text = rule === undefined ? failure : failure.slice(failure.indexOf(rule)).split("\n")[0]!
+        trace?.(message)
+        return Effect.succeed({ ...Protocol.crashed(seed, ""), failure: text })
+      }),
+      Effect.orDie
+    )
+  })
+
+const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: boolean): Simulation.Scenario => {
+  const steps = Load.steps(ledger)
+  let lanes = 0
+  const isEmpty = Effect.fnUntraced(function*(rule: "drained" | "removed", folder: string) {
+    const { kvs } = yield* (yield* Client.Client).page({ prefix: `actors/${folder}/`, limit: 1, keysOnly: true })
+    ledger.check(rule, kvs.length === 0, () => Client.text(kvs[0]!.key))
+  })
+  return {
+    actors: Program.layer,
+    load: Effect.fnUntraced(function*() {
+      yield* Effect.sleep(yield* Random.nextBetween(0, 2000))
+      const kind = kinds[yield* Random.nextIntBetween(0, kinds.length - 1)]!
+      yield* steps[kind](`${kind}${++lanes}`)
+    }),
+    always: ledger.always,
+    eventually: Effect.gen(function*() {
+      for (const id of [...ledger.orders]) {
+        const result = Option.getOrUndefined(yield* Program.Order.poll(yield* Program.Order.executionId({ id })))
+        const exit = result?._tag === "Complete" ? result.exit : undefined
+        const hasEnded = exit?._tag === "Success" && exit.value === `${id} approved`
+        ledger.check("workflow", hasEnded, () => `${id} is ${JSON.stringify(result ?? "running")}`)
+        ledger.orders.delete(id)
+      }
+      yield* ledger.isComplete
+      yield* isEmpty("drained", "shard")
+      if (isRemoved) {
+        for (const folder of ["request", "reply", "result", "finished"]) {
+          yield* isEmpty("removed", folder)
+        }
+      }
+    })
+  }
+}

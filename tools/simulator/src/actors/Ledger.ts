@@ -1,0 +1,84 @@
+/** What the callers of one run were promised, and the rules that compare it with the store. */
+import { Actors, Commit } from "@dkv/actors"
+import { Client } from "@dkv/client"
+import { Effect, Option } from "effect"
+import * as Program from "./Program.ts"
+
+export const rules = {
+  lost: "no message is lost",
+  twice: "no message is applied twice",
+  order: "the messages of a sender keep their order",
+  refused: "a call that was refused has no effect",
+  answer: "a caller gets the answer to its own message",
+  fence: "an old owner commits nothing",
+  isolated: "no transaction overwrites another",
+  workflow: "every workflow ends",
+  drained: "no message stays in an inbox",
+  removed: "finished work is removed"
+} as const
+
+/** Mutable. */
+export class Ledger {
+  /** By lane, the number of entries that it must get. */
+  readonly promised: Map<string, number> = new Map()
+  readonly refused: Set<string> = new Set()
+  /** Workflows that were started, and are not known to have ended. */
+  readonly orders: Set<string> = new Set()
+  readonly checks: Record<string, number> = {}
+  /** By lane, the number of its entries. */
+  private readonly applied = new Map<string, number>()
+  /** By journal, the length that was checked. */
+  private readonly lengths = new Map<string, number>()
+  /** By shard, the revision of its last signature. */
+  private readonly signed = new Map<string, number>()
+  private readonly shards: ReadonlyArray<string>
+
+  constructor(shardCount: number) {
+    this.shards = Array.from({ length: shardCount }, (_, at) => `default:${at + 1}`)
+  }
+
+  /** Throws if the rule is broken. */
+  check(rule: keyof typeof rules, holds: boolean, complaint: () => string): void {
+    this.checks[rules[rule]] = (this.checks[rules[rule]] ?? 0) + 1
+    if (!holds) throw new Error(`${rules[rule]}: ${complaint()}`)
+  }
+
+  readonly always: Effect.Effect<void, unknown, Actors.Actors> = Effect.gen({ self: this }, function*() {
+    const { client, layout } = (yield* Actors.Actors).store
+    for (const shard of this.shards) {
+      const signature = Option.getOrUndefined(yield* client.get(Program.signatureKey(shard)))
+      if (signature === undefined || signature.modRevision === this.signed.get(shard)) continue
+      this.signed.set(shard, signature.modRevision)
+      const owner = Option.getOrElse(yield* Commit.getString(layout.locks + shard), () => "no runner")
+      const writer = Client.text(signature.value)
+      this.check("fence", writer === owner, () => `${writer} has written for ${shard}, which ${owner} owns`)
+    }
+    for (const id of Program.journals) {
+      const text = yield* Program.Journal.state(id)
+      const before = this.lengths.get(id) ?? 0
+      this.check("lost", text.length >= before, () => `the journal ${id} has become shorter`)
+      this.lengths.set(id, text.length)
+      for (const entry of text.slice(before).split(" ").slice(1)) this.apply(entry)
+    }
+  })
+
+  /** All that was promised is there. */
+  readonly isComplete: Effect.Effect<void, unknown, Actors.Actors> = Effect.gen({ self: this }, function*() {
+    for (const [lane, count] of this.promised) {
+      const applied = this.applied.get(lane) ?? 0
+      this.check("lost", applied >= count, () => `${lane} has ${applied} of ${count} entries`)
+    }
+    for (const lane of this.refused) this.check("refused", !this.applied.has(lane), () => `${lane} has an entry`)
+    const counts = [...this.applied.keys()].filter((lane) => lane.startsWith("count")).length
+    const counter = Number(Option.getOrElse(yield* Commit.getString(Program.counterKey), () => "0"))
+    this.check("isolated", counter === counts, () => `the counter is ${counter} after ${counts} additions`)
+  })
+
+  private apply(entry: string): void {
+    const [lane, number] = entry.split("=") as [string, string]
+    const last = this.applied.get(lane) ?? 0
+    this.check("twice", Number(number) > last, () => `${entry} comes after ${last}`)
+    this.check("order", Number(number) === last + 1, () => `${entry} comes after ${last}`)
+    this.applied.set(lane, last + 1)
+  }
+}
