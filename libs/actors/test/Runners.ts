@@ -1,10 +1,17 @@
 /** Runners in this process on one member in memory, in virtual time. */
-import { Client } from "@dkv/client"
+import { Client, type ClientError } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
 import { connect, start } from "@dkv/testkit/fixtures/MemoryMembers"
 import { Context, Effect, Exit, Layer, Schedule, Scope, Stream } from "effect"
 import type { Actors } from "../src/index.ts"
 import { Options, Runtime, Transport } from "../src/internal.ts"
+
+/** Faults of one process. */
+export interface Faulty {
+  /** Wraps each transaction. */
+  readonly around?: <A>(commit: Effect.Effect<A, ClientError>) => Effect.Effect<A, ClientError>
+  readonly transport?: (sound: Transport.Transport) => Transport.Transport
+}
 
 export const make = Effect.gen(function*() {
   const { client } = yield* (yield* start("a")).ready
@@ -14,15 +21,23 @@ export const make = Effect.gen(function*() {
   /** Starts a runner with these entities. Without any, it only calls. */
   const process = Effect.fnUntraced(function*<E>(
     entities?: Layer.Layer<never, E, Actors.Services>,
-    options: Partial<Actors.Options> = {}
+    options: Partial<Actors.Options> = {},
+    faulty: Faulty = {}
   ) {
     const connected = yield* connect({ endpoints: ["a"] })
     const given = { address: `localhost:${ports++}`, ...options, sharding: { shardsPerGroup: 12, ...options.sharding } }
     const checked = yield* Effect.fromResult(Options.check(given, entities !== undefined))
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const layer = Layer.provideMerge(entities ?? Layer.empty, Layer.effectContext(Runtime.make(checked, transport)))
+    const layer = Layer.provideMerge(
+      entities ?? Layer.empty,
+      Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
+    )
+    const { around = (commit) => commit } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
-      Effect.provideService(Client.Client, connected.client)
+      Effect.provideService(Client.Client, {
+        ...connected.client,
+        transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions))
+      })
     )
     return {
       address: given.address,

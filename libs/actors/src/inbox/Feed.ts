@@ -113,12 +113,13 @@ export class Feed implements Shard {
   }
 
   private apply({ changes, revision }: Watch.Changes): void {
+    // A delete may close a mailbox. If that came between two puts, the first would open it again without the second.
+    for (const { _tag, key } of changes) if (_tag === "Delete") this.all.remove(this, Client.keyText(key), revision)
     const added: Array<Stored> = []
     for (const change of changes) {
+      if (change._tag === "Delete") continue
       const key = Client.keyText(change.key)
-      if (!key.startsWith(this.prefix)) {
-        if (change._tag === "Put") this.timers.add(Layout.timeOf(key))
-      } else if (change._tag === "Delete") this.all.remove(this, key, revision)
+      if (!key.startsWith(this.prefix)) this.timers.add(Layout.timeOf(key))
       else if (this.admits(key, change)) added.push(...this.decode(key, change))
     }
     for (const stored of added.sort(inOrder)) this.all.put(this.mailboxFor(stored.key), stored)

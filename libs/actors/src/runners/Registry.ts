@@ -73,6 +73,9 @@ export const make = Effect.fnUntraced(function*(
       Effect.flatMap(
         locks?.acquire(shards) ?? Effect.succeed([]),
         (acquired) => Effect.forEach(acquired, (lock) => Effect.as(open(lock), lock.shard))
+      ).pipe(
+        // After its timeout, `Sharding` does not know of these locks, and may never ask for them again.
+        Effect.onInterrupt(() => Effect.forEach(shards, (shard) => locks?.release(shard) ?? Effect.void))
       ),
     refresh: (_, shards) => Effect.sync(() => shards.filter((shard) => locks?.held(shard) !== undefined)),
     release: (_, shard) => locks?.release(shard) ?? Effect.void,

@@ -5,7 +5,7 @@
  * hold. So a call that has timed out, or whose outcome is unknown, leaves no lock behind.
  */
 import { Transaction } from "@dkv/client"
-import { Array as Arr, Deferred, Effect, Exit, FiberHandle, Latch, Scope } from "effect"
+import { Array as Arr, Deferred, Effect, Exit, Fiber, FiberHandle, Latch, Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { stepsOf } from "../store/Changes.ts"
 import type { Fences, Lock } from "../store/Commits.ts"
@@ -118,7 +118,13 @@ export const make = Effect.fnUntraced(function*(
       Effect.suspend(() => Effect.forEach([...held.values()], drop, { discard: true }))
     ),
     held: (shard) => held.get(shard),
-    lose: (lock) => Effect.suspend(() => held.get(lock.shard) === lock ? release(lock.shard) : Effect.void)
+    // A scope does not interrupt the fiber that closes it, and that may be one of the lock's own.
+    lose: (lock) =>
+      Effect.suspend(() =>
+        held.get(lock.shard) === lock
+          ? Effect.flatMap(Effect.forkDetach(release(lock.shard), { startImmediately: true }), Fiber.join)
+          : Effect.void
+      )
   }
 })
 

@@ -1,0 +1,65 @@
+/** The locks and the inboxes of an owner, without `Sharding`. */
+import { Transaction } from "@dkv/client"
+import { inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"
+import { Feed } from "../src/inbox/Feed.ts"
+import { Mailboxes } from "../src/inbox/Mailboxes.ts"
+import { Limits } from "../src/index.ts"
+import { Layout, Records } from "../src/internal.ts"
+import * as Registry from "../src/runners/Registry.ts"
+import * as Session from "../src/runners/Session.ts"
+import * as ShardLocks from "../src/runners/ShardLocks.ts"
+import * as Runners from "./Runners.ts"
+
+const open = Effect.gen(function*() {
+  const { client } = yield* (yield* start("a")).ready
+  return { client, layout: new Layout.Layout("actors/") }
+})
+
+it.effect("an owner without room keeps all messages of a commit that also empties their mailbox", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const store = yield* open
+      const { client, layout } = store
+      const envelope = (entityId: string, requestId: string) => ({
+        address: { entityType: "Worker", entityId, shardId: { group: "default", id: 1 } },
+        requestId,
+        tag: "Work"
+      })
+      const keyOf = (id: string, requestId: string) => layout.pending(envelope(id, requestId))
+      const put = (id: string, requestId: string) =>
+        Transaction.put(keyOf(id, requestId), Records.encode({ envelope: envelope(id, requestId) }))
+      const { revision } = yield* client.transact({ then: { other: put("other", "1"), first: put("one", "2") } })
+      const mailboxes = new Mailboxes({ ...Limits, waitingBytesMax: 1 })
+      const feed = new Feed(store, mailboxes, { shard: "default:1", key: "", revision })
+      yield* feed.scan
+      yield* Effect.forkScoped(feed.watch(Effect.void))
+      yield* client.transact({
+        then: { second: put("one", "3"), first: Transaction.remove(keyOf("one", "2")), third: put("one", "4") }
+      })
+      yield* Runners.until(Effect.sync(() => mailboxes.get("2")), (entry) => entry === undefined)
+      const claim = () => mailboxes.claim(Infinity, () => true).map(({ envelope }) => envelope.requestId)
+      const claimed = claim()
+      yield* feed.scan
+      assert.deepStrictEqual([...claimed, ...claim()], ["1", "3", "4"])
+    }),
+    20
+  ))
+
+it.effect("a lock is released if the call that has taken it times out before it returns", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const store = yield* open
+      const session = yield* Session.make(store, Limits.leaseMillis, yield* Snowflake.makeGenerator)
+      const locks = yield* ShardLocks.make(store, session, "a:1")
+      const storage = yield* Registry.make(store, session, locks, () => Effect.never)
+      const count = Effect.map(store.client.page({ prefix: store.layout.locks }), ({ kvs }) => kvs.length)
+      const acquiring = storage.acquire(RunnerAddress.make("a", 1), [ShardId.make("default", 1)])
+      yield* Effect.race(acquiring, Runners.until(Effect.sync(() => locks.held("default:1")), Boolean))
+      yield* Effect.sleep(Limits.lockWishMillis + 1000)
+      assert.strictEqual(yield* count, 0)
+    }),
+    20
+  ))
