@@ -66,8 +66,8 @@ export const readsMax = 16
 /** A message that `Sharding` has handed back is offered again after this time. */
 export const redeliveryMillis = 10
 
-/** A runner remembers so many replies whose commit has failed, until Effect repeats it. It forgets the oldest. */
-export const doubtfulRepliesMax = 10_000
+/** In an outage, the interrupt of a caller is repeated for this time. Then its handler goes on. */
+export const interruptMillis = 10 * 60_000
 
 /** A long sleep looks at the wall clock again after this time, because the clock may be set. */
 export const sleepMillisMax = 60_000

@@ -59,15 +59,21 @@ export class Activation<A> {
 
   /**
    * A call that came straight from its caller, who repeats it with the same id if no answer arrives. Its result is stored with its
-   * writes. A first attempt does not look for that result, but has the condition that there is none.
+   * writes. A first attempt does not look for that result, but has the condition that there is none. A repeat stores its result
+   * also without writes, because an earlier attempt may still arrive.
    */
-  call(message: Wire.Message, id: string, isFirst = true): Effect.Effect<Wire.Outcome, Wire.Repeat, Actors> {
-    const handled = this.once(message, id, isFirst && message.key === undefined)
+  call(
+    message: Wire.Message,
+    id: string,
+    isRepeat: boolean,
+    isFirst = true
+  ): Effect.Effect<Wire.Outcome, Wire.Repeat, Actors> {
+    const handled = this.once(message, id, isRepeat || message.key !== undefined, isFirst)
     return this.inOrder().pipe(
       Effect.andThen(Changes.collect(handled, this.actors.commits.commit)),
       Effect.catch((error) => {
         this.known = undefined
-        if (error.reason === "Conflict" && isFirst) return this.call(message, id, false)
+        if (error.reason === "Conflict" && isFirst) return this.call(message, id, isRepeat, false)
         const isFinal = error._tag === "NotCommitted"
           ? error.reason === "TooLarge"
           : error.detail === "PermissionDenied"
@@ -82,7 +88,7 @@ export class Activation<A> {
       yield* this.inOrder()
       this.unconfirmed = requestId
       ;(yield* Changes.current)!.onCommit.push(() => this.unconfirmed = undefined)
-      const handled = message.key === undefined ? this.handle(message) : this.once(message, requestId, false)
+      const handled = message.key === undefined ? this.handle(message) : this.once(message, requestId, true)
       return yield* savepoint(handled).pipe(
         Effect.sandbox,
         Effect.tapError((cause) =>
@@ -119,17 +125,23 @@ export class Activation<A> {
     })
   }
 
-  /** Handles a message unless its result is stored. */
-  private once(message: Wire.Message, id: string, isBlind: boolean): Effect.Effect<Wire.Outcome, never, Actors> {
+  /** Handles a message unless its result is stored. With `isKept`, the result is stored also if nothing else is written. */
+  private once(
+    message: Wire.Message,
+    id: string,
+    isKept: boolean,
+    isFirst = false
+  ): Effect.Effect<Wire.Outcome, never, Actors> {
     return Effect.gen({ self: this }, function*() {
       const { layout } = this.actors.store
       const changes = (yield* Changes.current)!
       const key = layout.result(this.address, message.key === undefined ? `#${id}` : `=${message.key}`)
+      const isBlind = isFirst && !isKept
       if (isBlind) changes.expected.set(key, 0)
       const stored = isBlind ? Option.none() : yield* Commit.get(key)
       if (Option.isSome(stored)) return Records.decode<Wire.Outcome>(stored)
       const outcome = yield* this.handle(message)
-      if (message.key === undefined && !changes.hasWrites) return outcome
+      if (!isKept && !changes.hasWrites) return outcome
       const value = Records.encode(outcome)
       if (value.length > Limits.recordBytesMax) return yield* Effect.die(replyTooLarge(value.length))
       const finished = layout.finished(

@@ -30,6 +30,7 @@ import type { Duration, Layer, Schema, Scope } from "effect"
 import { Entity, type Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
 import * as Limits from "../Limits.ts"
+import { repeatHeader } from "../network/Routing.ts"
 import { Actors } from "../Runtime.ts"
 import { Activation, type Handlers as AnyHandlers } from "./Activation.ts"
 import type { ActorError } from "./ActorError.ts"
@@ -168,7 +169,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         const activation = new Activation(yield* Actors, behaviour, address)
         activation.handlers = build(selfOf(address.entityId, activation)) as unknown as AnyHandlers
         return {
-          call: ({ payload }) => activation.call(payload, payload.id),
+          call: ({ headers, payload }) => activation.call(payload, payload.id, repeatHeader in headers),
           send: ({ payload, requestId }) => activation.send(payload, String(requestId))
         }
       }),

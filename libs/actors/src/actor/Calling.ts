@@ -2,6 +2,7 @@
 import { Cause, Clock, Effect, Schedule } from "effect"
 import type { Duration } from "effect"
 import * as Limits from "../Limits.ts"
+import { repeatHeader } from "../network/Routing.ts"
 import { millisOf } from "../Options.ts"
 import { Actors } from "../Runtime.ts"
 import * as Changes from "../store/Changes.ts"
@@ -31,6 +32,8 @@ export const repeats: Schedule.Schedule<unknown> = Schedule.min([
   Schedule.spaced(Limits.repeatMillisMax)
 ]).pipe(Schedule.jittered)
 
+const asRepeat = { headers: { [repeatHeader]: "true" } }
+
 export const call = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions = {}) {
   const { sentTo, sharding } = yield* Actors
   const timeoutMillis = yield* millis("timeout", options.timeout ?? Limits.callMillis)
@@ -38,11 +41,12 @@ export const call = Effect.fnUntraced(function*(target: Target, payload: unknown
   const message = yield* messageOf(target, payload, options)
   const name = nameOf(target)
   const lastSend = (yield* Changes.current) === undefined ? sentTo.get(name) : undefined
-  let trouble = "no runner has answered"
+  const id = String(yield* sharding.getSnowflake)
+  let trouble: string | undefined
   // After a send, the call takes the same way, so that it does not overtake.
   const answered: Effect.Effect<Wire.Outcome, ActorError> = lastSend !== undefined
     ? Effect.mapError(client.send(message), (cause) => failure(target, cause))
-    : client.call({ ...message, id: String(yield* sharding.getSnowflake) }).pipe(
+    : Effect.suspend(() => client.call({ ...message, id }, trouble === undefined ? undefined : asRepeat)).pipe(
       // A runner that stops interrupts its handlers.
       Effect.catchCauseIf(Cause.hasInterruptsOnly, () => new Wire.Repeat({ message: "the actor has moved" })),
       Effect.tapError((error) => Effect.sync(() => trouble = error.message || error._tag)),
@@ -51,7 +55,8 @@ export const call = Effect.fnUntraced(function*(target: Target, payload: unknown
     )
   const { isError, output } = yield* Effect.timeoutOrElse(answered, {
     duration: timeoutMillis,
-    orElse: () => Effect.fail(failure(target, new Error(`${trouble} within ${timeoutMillis} ms`)))
+    orElse: () =>
+      Effect.fail(failure(target, new Error(`${trouble ?? "no runner has answered"} within ${timeoutMillis} ms`)))
   })
   if (lastSend !== undefined && sentTo.get(name) === lastSend) sentTo.delete(name)
   const { error, success } = target.codecs

@@ -8,7 +8,7 @@ import * as Changes from "../store/Changes.ts"
 import { type Commits, type Failure, orPersistenceError, replyTooLarge } from "../store/Commits.ts"
 import type { Kind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import type { Store } from "../store/Store.ts"
+import { type Store, untilAnswered } from "../store/Store.ts"
 import * as Workflows from "./Workflows.ts"
 
 export const make = (
@@ -16,9 +16,6 @@ export const make = (
   commits: Commits,
   { arrived, mailboxes }: Inbox
 ): Pick<MessageStorage.Encoded, "saveReply" | "withTransaction"> => {
-  /** Effect saves a reply again if the outcome was unknown. If the request was reset since, it must not get that old reply. */
-  const attempted = new Map<string, Entry>()
-
   /** Returns the size of the replies. */
   const addReply = (changes: Changes.Changes, entry: Entry, reply: Reply.Encoded): number => {
     const name = Records.nameOf(entry.record)
@@ -45,30 +42,29 @@ export const make = (
     return value.length
   }
 
-  /** Commits replies with the changes of their handler. If a request is gone, nothing is written, and that is no failure. */
+  /**
+   * Commits replies with the changes of their handler. If a request is gone, nothing is written, and that is no failure.
+   *
+   * In an outage, the same commit is repeated until the lock is lost. Its condition on the request makes that safe. Effect would
+   * repeat a reply with a new id, which the acknowledgement of a chunk does not match, and would run later messages first.
+   */
   const commit = (changes: Changes.Changes, replies: ReadonlyArray<Reply.Encoded>): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
-      const entries = replies.flatMap(({ id, requestId }) => attempted.get(id) ?? mailboxes.get(requestId) ?? [])
+      const entries = replies.flatMap(({ requestId }) => mailboxes.get(requestId) ?? [])
       if (entries.length < replies.length) return Effect.void
       const bytes = Math.max(0, ...replies.map((reply, at) => addReply(changes, entries[at]!, reply)))
-      const committed = bytes > Limits.recordBytesMax
-        ? Effect.fail(replyTooLarge(bytes))
-        : commits.commit(changes, entries[0]?.mailbox.shard.name)
-      return Effect.catch(committed, (error) => {
-        if (entries.length === 0) return Effect.fail(error)
+      if (entries.length === 0) return commits.commit(changes)
+      const committed = Effect.suspend(() =>
+        bytes > Limits.recordBytesMax
+          ? Effect.fail(replyTooLarge(bytes))
+          : commits.commit(changes, entries[0]!.mailbox.shard.name)
+      )
+      return untilAnswered(Effect.catch(committed, (error) => {
         if (error.reason === "TooLarge") return refuse(entries, replies, error)
-        if (error.reason === "Conflict") {
-          return Effect.flatMap(isGone(entries), (is) => is ? Effect.void : Effect.fail(error))
-        }
-        replies.forEach(({ id }, at) => remember(id, entries[at]!))
-        return Effect.fail(error)
-      })
+        if (error.reason !== "Conflict") return Effect.fail(error)
+        return Effect.flatMap(isGone(entries), (is) => is ? Effect.void : Effect.fail(error))
+      }))
     })
-
-  const remember = (replyId: string, entry: Entry): void => {
-    attempted.set(replyId, entry)
-    if (attempted.size > Limits.doubtfulRepliesMax) attempted.delete(attempted.keys().next().value!)
-  }
 
   const isGone = (entries: ReadonlyArray<Entry>): Effect.Effect<boolean, Failure> =>
     Effect.map(

@@ -6,14 +6,19 @@ import { Context, Effect, Exit, Option, Schema } from "effect"
 import type { Scope } from "effect"
 import { ClusterSchema, Entity, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
 import type { ClusterError, ShardingConfig } from "effect/cluster"
+import { Headers } from "effect/http"
 import type { Rpc, RpcSerialization } from "effect/rpc"
 import * as Limits from "../Limits.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
 import * as Changes from "../store/Changes.ts"
 import { orPersistenceError } from "../store/Commits.ts"
+import { isOutage, untilAnswered } from "../store/Store.ts"
 
 type Request = Message.OutgoingRequest<Rpc.Any>
 type Sent = Effect.Effect<void, ClusterError.PersistenceError>
+
+/** A volatile request has this header if it was sent before. */
+export const repeatHeader = "dkv-repeat"
 
 export const make = Effect.fnUntraced(function*(
   storage: MessageStorage.MessageStorage["Service"],
@@ -29,14 +34,32 @@ export const make = Effect.fnUntraced(function*(
   const originals = new Map<Snowflake.Snowflake, Snowflake.Snowflake>()
   const save = (message: Request) => Effect.catchTag(storage.saveRequest(message), "MalformedMessage", Effect.die)
 
+  /** Volatile messages that `Sharding` sends again. Their earlier attempts may still arrive. */
+  const unanswered = new WeakSet<object>()
+  const marked = <R extends Rpc.Any>(message: Message.Outgoing<R>): Message.Outgoing<R> => {
+    if (message._tag !== "OutgoingRequest" || !unanswered.has(message)) return message
+    const { annotations, context, envelope, lastReceivedReply, respond, rpc } = message
+    const again = { ...envelope, headers: Headers.set(envelope.headers, repeatHeader, "true") }
+    return new Message.OutgoingRequest({ annotations, context, envelope: again, lastReceivedReply, respond, rpc })
+  }
+
   const signal = (message: Message.OutgoingEnvelope): Sent => {
     const original = originals.get(message.envelope.requestId)
     const envelope = original === undefined ? message.envelope : message.envelope.withRequestId(original)
-    return Effect.catchTag(
+    const saved = Effect.catchTag(
       storage.saveEnvelope(new Message.OutgoingEnvelope({ ...message, envelope })),
       "MalformedMessage",
       Effect.die
     )
+    // Without its signal, a handler may wait for ever, and block its entity.
+    if (envelope._tag === "AckChunk") return untilAnswered(saved)
+    const repeated = untilAnswered(saved).pipe(
+      Effect.timeout(Limits.interruptMillis),
+      Effect.catch(({ message }) =>
+        Effect.logWarning(`could not interrupt the request ${envelope.requestId}: ${message}`)
+      )
+    )
+    return Effect.catchIf(saved, isOutage, () => Effect.asVoid(Effect.forkIn(repeated, scope)))
   }
 
   /** Passes on the replies after the chunk with this number, up to the final one. */
@@ -102,7 +125,14 @@ export const make = Effect.fnUntraced(function*(
   return Runners.Runners.of({
     ...volatile,
     // The handler gets the context of a local sender. It must have neither its fence nor its transaction.
-    sendLocal: (options) => Effect.updateContext(volatile.sendLocal(options), withoutSender),
+    sendLocal: (options) =>
+      Effect.updateContext(volatile.sendLocal({ ...options, message: marked(options.message) }), withoutSender),
+    send: (options) =>
+      Effect.tapErrorTag(
+        volatile.send({ ...options, message: marked(options.message) }),
+        "RunnerUnavailable",
+        () => Effect.sync(() => unanswered.add(options.message))
+      ),
     notify: (options) => {
       const message = options.message as Message.Outgoing<Rpc.Any>
       const { annotations } = message._tag === "OutgoingRequest" ? message : message.rpc

@@ -1,6 +1,6 @@
 /** The keys of one application in one cluster, and how to treat the failures of that cluster. */
-import type { Client, ClientError } from "@dkv/client"
-import { Effect, Schedule } from "effect"
+import { type Client, ClientError } from "@dkv/client"
+import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Layout } from "./Layout.ts"
 
@@ -12,9 +12,16 @@ export interface Store {
 export const isTemporary = ({ reason }: ClientError): boolean =>
   reason === "Unavailable" || reason === "Unknown" || reason === "Busy"
 
-/** Repeats a read until the cluster answers. Any other failure is a defect. */
-export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect<A> =>
-  Effect.orDie(Effect.retry(read, { while: isTemporary, schedule: Schedule.spaced(Limits.retryMillis) }))
+/** Whether an error, or its cause, is that the cluster has not answered. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof ClientError ? isTemporary(error) : error instanceof Error && isOutage(error.cause)
+
+/** Repeats a step until the cluster answers. */
+export const untilAnswered = <A, E, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchIf(step, isOutage, () => Effect.delay(untilAnswered(step), Limits.retryMillis))
+
+/** The same for a read. Any other failure is a defect. */
+export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect<A> => Effect.orDie(untilAnswered(read))
 
 /** Repeats a step of a background task until it succeeds. It logs the first failure. */
 export const persistently =

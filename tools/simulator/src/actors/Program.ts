@@ -72,7 +72,11 @@ const append = (lane: string, number = 1) => Effect.orDie(Journal.send(journalOf
 const JournalLive = Journal.toLayer((self) => {
   const add = (entry: string) => Effect.suspend(() => Effect.as(self.set(`${self.state} ${entry}`), entry))
   return {
-    Append: ({ lane, number }) => Effect.tap(add(`${lane}=${number}`), work),
+    Append: Effect.fnUntraced(function*({ lane, number }) {
+      // Other handlers change this key, so some commits conflict.
+      if ((yield* Random.next) < 0.2) yield* Commit.get(signatureKey("default:1"))
+      return yield* Effect.tap(add(`${lane}=${number}`), work)
+    }),
     Try: Effect.fnUntraced(function*({ lane }) {
       yield* add(`${lane}=1`)
       yield* work

@@ -1,0 +1,169 @@
+/** Commits and calls that fail, or arrive late, at a chosen moment. */
+import { ClientError } from "@dkv/client"
+import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
+import { assert, it } from "@effect/vitest"
+import { Deferred, Effect, Fiber, Option, Schema, Stream } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
+import { Socket } from "effect/socket"
+import { Actor, Commit } from "../src/index.ts"
+import type { Transport } from "../src/internal.ts"
+import * as Runners from "./Runners.ts"
+
+const { Persisted, WithTransaction } = ClusterSchema
+
+const Worker = Entity.make("Worker", [
+  Rpc.make("Numbers", { success: Schema.Int, stream: true }).annotate(Persisted, true),
+  Rpc.make("Hang").annotate(Persisted, true),
+  Rpc.make("Append", { payload: { text: Schema.String } }).annotate(Persisted, true).annotate(WithTransaction, true)
+])
+
+/** `onEvent` gets what the handlers do. */
+const workers = (onEvent: (event: string) => void = () => {}) => {
+  const note = (event: string) => Effect.sync(() => onEvent(event))
+  return Worker.toLayer({
+    Numbers: () => Stream.tap(Stream.rechunk(Stream.range(1, 3), 1), (number) => note(`chunk ${number}`)),
+    Hang: () => Effect.onInterrupt(Effect.andThen(note("begun"), Effect.never), () => note("interrupted")),
+    Append: Effect.fnUntraced(function*({ payload: { text } }) {
+      if (text === "a") yield* Effect.sleep(500)
+      yield* Commit.put("text", Option.getOrElse(yield* Commit.getString("text"), () => "") + text)
+      yield* note(text)
+    })
+  })
+}
+
+const worker = Effect.map(Worker.client, (make) => make("one"))
+
+/** The next `count` commits fail. With `Unknown`, they have taken effect. */
+const outage = (reason: "Unavailable" | "Unknown") => {
+  const state = { count: 0 }
+  const failure = Effect.delay(Effect.fail(new ClientError({ reason, message: "no answer" })), 500)
+  const around: Runners.Faulty["around"] = (commit) =>
+    Effect.suspend(() => {
+      if (state.count === 0) return commit
+      state.count--
+      return reason === "Unknown" ? Effect.andThen(commit, failure) : failure
+    })
+  return { state, around }
+}
+
+const secondsMax = 20
+
+it.effect("a stream goes on after a chunk whose commit had no answer", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { process } = yield* Runners.make
+      const { around, state } = outage("Unknown")
+      yield* process(workers((event) => state.count = Number(event === "chunk 2")), {}, { around })
+      const client = yield* (yield* process(undefined, {}, { around: Effect.delay(1000) })).run(worker)
+      assert.deepStrictEqual(yield* Stream.runCollect(client.Numbers()), [1, 2, 3])
+    }),
+    secondsMax
+  ))
+
+it.effect("an acknowledgement and an interrupt outlast an outage, so that the entity does not wait for ever", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { process } = yield* Runners.make
+      const { around, state } = outage("Unavailable")
+      const seen: Array<string> = []
+      const sees = (event: string) => Runners.until(Effect.sync(() => seen.includes(event)), Boolean)
+      yield* process(workers((event) => {
+        seen.push(event)
+        if (event === "chunk 2" || event === "begun") state.count = 3
+      }))
+      const client = yield* (yield* process(undefined, {}, { around })).run(worker)
+      assert.deepStrictEqual(yield* Stream.runCollect(client.Numbers()), [1, 2, 3])
+      yield* Effect.race(client.Hang(), sees("begun"))
+      yield* sees("interrupted")
+    }),
+    secondsMax
+  ))
+
+it.effect("the transactions of an entity keep their order in an outage", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { client: store, process } = yield* Runners.make
+      const { around, state } = outage("Unavailable")
+      let commits = 0
+      yield* process(workers(() => state.count = Number(++commits === 1)), {}, { around })
+      const client = yield* (yield* process()).run(worker)
+      yield* client.Append({ text: "a" }, { discard: true })
+      yield* client.Append({ text: "b" })
+      assert.deepStrictEqual(yield* store.getString("text"), Option.some("ab"))
+    }),
+    secondsMax
+  ))
+
+class Empty extends Schema.TaggedError<Empty>()("Empty", {}) {}
+
+const Jar = Actor.make("Jar", {
+  state: Schema.Int,
+  initial: 0,
+  calls: [Rpc.make("Fill"), Rpc.make("Take", { error: Empty })]
+})
+
+const jars = Jar.toLayer((self) => ({
+  Fill: () => self.set(self.state + 1),
+  Take: () => self.state === 0 ? Effect.fail(new Empty()) : self.set(self.state - 1)
+}))
+
+it.effect("a call that was refused has no effect when its first attempt arrives late", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { process } = yield* Runners.make
+      yield* process(jars)
+      const late = yield* Deferred.make<Effect.Effect<void, Socket.SocketError>>()
+      const broken = new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1006 }) })
+      // The first request stays in the network, and its connection breaks.
+      const transport = (sound: Transport.Transport): Transport.Transport => ({
+        ...sound,
+        connect: (address, secret) =>
+          Effect.map(sound.connect(address, secret), (socket) => {
+            const deliver = Effect.fnUntraced(function*(chunk: Parameters<Socket.Writer["write"]>[0]) {
+              const other = yield* sound.connect(address, secret)
+              const { pull } = yield* other.reader
+              yield* (yield* other.writer).write(chunk)
+              yield* pull
+            }, Effect.scoped)
+            const writer = Effect.map(socket.writer, (writer): Socket.Writer => ({
+              ...writer,
+              write: (chunk) =>
+                String(chunk).includes("Take") && Deferred.doneUnsafe(late, Effect.succeed(deliver(chunk)))
+                  ? Effect.fail(broken)
+                  : writer.write(chunk)
+            }))
+            return Socket.make({ reader: socket.reader, writer })
+          })
+      })
+      const { run } = yield* process(undefined, {}, { transport })
+      assert.instanceOf(yield* run(Effect.flip(Jar.call("one").Take())), Empty)
+      yield* run(Jar.send("one").Fill())
+      yield* run(Runners.until(Jar.state("one"), (count) => count === 1))
+      yield* Effect.flatten(Deferred.await(late))
+      assert.strictEqual(yield* run(Jar.state("one")), 1)
+    }),
+    secondsMax
+  ))
+
+it.effect("a runner that learns from a timer that its lock has moved stops reading the timers", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { client, process } = yield* Runners.make
+      let transactions = 0
+      const around: Runners.Faulty["around"] = (commit) => Effect.tap(commit, Effect.sync(() => transactions++))
+      const { run } = yield* process(jars, {}, { around })
+      yield* run(Jar.send("one").Fill(undefined, { delay: 2000 }))
+      const waiting = yield* Effect.forkChild(Effect.sleep(4000))
+      yield* run(Jar.call("one").Fill())
+      for (const { key } of (yield* client.page({ prefix: "actors/lock/" })).kvs) {
+        yield* client.delete(key)
+        yield* client.put(key, "another runner")
+      }
+      yield* Fiber.join(waiting)
+      const before = transactions
+      yield* Effect.sleep(2000)
+      assert.strictEqual(transactions, before)
+    }),
+    secondsMax
+  ))
