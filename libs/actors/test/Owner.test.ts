@@ -1,4 +1,4 @@
-/** The locks and the inboxes of an owner, without `Sharding`. */
+/** The locks, the inboxes and the retention of an owner, without `Sharding`. */
 import { Transaction } from "@dkv/client"
 import { inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
@@ -7,7 +7,7 @@ import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"
 import { Feed } from "../src/inbox/Feed.ts"
 import { Mailboxes } from "../src/inbox/Mailboxes.ts"
 import { Limits } from "../src/index.ts"
-import { Layout, Records } from "../src/internal.ts"
+import { Layout, Records, Workflows } from "../src/internal.ts"
 import * as Registry from "../src/runners/Registry.ts"
 import * as Session from "../src/runners/Session.ts"
 import * as ShardLocks from "../src/runners/ShardLocks.ts"
@@ -63,3 +63,17 @@ it.effect("a lock is released if the call that has taken it times out before it 
     }),
     20
   ))
+
+it.effect("a parent that is removed at the same moment does not keep its child for another period", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { client, layout } = yield* open
+    const key = layout.keyed({ entityType: "Workflow/Order", entityId: "1" }, "run", "")
+    yield* client.put(key, Records.encode({ envelope: { requestId: "1" } }))
+    const parent = { workflowName: "Order", executionId: "1" }
+    const payload = { "~effect/cluster/ClusterWorkflowEngine/payloadParentKey": parent }
+    const address = { entityType: "Workflow/Parcel", entityId: "2" }
+    const child = Records.decode<Records.Request>({ value: Records.encode({ envelope: { address, payload } }) })
+    assert.isTrue(yield* Workflows.hasRunningParent({ client, layout }, child))
+    const getMany: typeof client.getMany = (keys) => Effect.andThen(client.delete(key), client.getMany(keys))
+    assert.isFalse(yield* Workflows.hasRunningParent({ client: { ...client, getMany }, layout }, child))
+  })))

@@ -40,9 +40,9 @@ export const hasRunningParent = Effect.fnUntraced(function*(
   for (const parent of [...first ? [first] : [], ...others.map(({ envelope }) => envelope.payload as Parent)]) {
     const entity = { entityType: typePrefix + parent.workflowName, entityId: parent.executionId }
     const run = yield* Stored.request(store, entity, "run", "")
-    if (Option.isSome(run) && !(yield* Stored.replies(store, [run.value.envelope.requestId])).some(hasEnded)) {
-      return true
-    }
+    if (Option.isNone(run) || (yield* Stored.replies(store, [run.value.envelope.requestId])).some(hasEnded)) continue
+    // The parent may have been removed between the two reads.
+    if (Option.isSome(yield* Stored.request(store, entity, "run", ""))) return true
   }
   return false
 })
