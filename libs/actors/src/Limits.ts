@@ -67,7 +67,11 @@ export const readsMax = 16
 export const redeliveryMillis = 10
 
 /** In an outage, the interrupt of a caller is repeated for this time. Then its handler goes on. */
-export const interruptMillis = 10 * 60_000
+export const interruptMillis: number = 10 * 60_000
+
+/** If the request of a stream may have been stored after its caller has failed, it is interrupted again so often, at this interval. */
+export const withdrawalsMax = 6
+export const withdrawalMillis = 5000
 
 /** A long sleep looks at the wall clock again after this time, because the clock may be set. */
 export const sleepMillisMax = 60_000

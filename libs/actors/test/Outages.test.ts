@@ -80,6 +80,20 @@ it.effect("an acknowledgement and an interrupt outlast an outage, so that the en
     secondsMax
   ))
 
+it.effect("a stream whose request was stored without an answer does not block its entity", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { process } = yield* Runners.make
+      const { around, state } = outage("Unknown")
+      yield* process(workers(), { sharding: { entityTerminationTimeout: 0 } })
+      const client = yield* (yield* process(undefined, {}, { around })).run(worker)
+      state.count = 1
+      assert.strictEqual((yield* Effect.flip(Stream.runDrain(client.Numbers())))._tag, "PersistenceError")
+      assert.isTrue(Option.isSome(yield* Effect.timeoutOption(client.Append({ text: "b" }), 10_000)))
+    }),
+    secondsMax
+  ))
+
 it.effect("the transactions of an entity keep their order in an outage", () =>
   inVirtualTime(
     Effect.gen(function*() {

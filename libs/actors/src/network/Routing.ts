@@ -2,12 +2,12 @@
  * Effect's `Runners`. A persisted message travels through the store alone: its caller writes it, the watch of the owner delivers
  * it, and the watch of the caller brings the reply. Volatile messages use Effect's RPC between runners.
  */
-import { Context, Effect, Exit, Option, Schema } from "effect"
+import { Context, Effect, Exit, Option, Schedule, Schema } from "effect"
 import type { Scope } from "effect"
-import { ClusterSchema, Entity, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
+import { ClusterSchema, Entity, Envelope, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
 import type { ClusterError, ShardingConfig } from "effect/cluster"
 import { Headers } from "effect/http"
-import type { Rpc, RpcSerialization } from "effect/rpc"
+import { type Rpc, RpcSchema, type RpcSerialization } from "effect/rpc"
 import * as Limits from "../Limits.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
 import * as Changes from "../store/Changes.ts"
@@ -53,13 +53,35 @@ export const make = Effect.fnUntraced(function*(
     )
     // Without its signal, a handler may wait for ever, and block its entity.
     if (envelope._tag === "AckChunk") return untilAnswered(saved)
-    const repeated = untilAnswered(saved).pipe(
+    return Effect.catchIf(saved, isOutage, () => inBackground(untilAnswered(saved), envelope.requestId))
+  }
+
+  const inBackground = (
+    interrupt: Effect.Effect<unknown, Error>,
+    requestId: Snowflake.Snowflake
+  ): Effect.Effect<void> =>
+    interrupt.pipe(
       Effect.timeout(Limits.interruptMillis),
-      Effect.catch(({ message }) =>
-        Effect.logWarning(`could not interrupt the request ${envelope.requestId}: ${message}`)
-      )
+      Effect.catch(({ message }) => Effect.logWarning(`could not interrupt the request ${requestId}: ${message}`)),
+      Effect.forkIn(scope),
+      Effect.asVoid
     )
-    return Effect.catchIf(saved, isOutage, () => Effect.asVoid(Effect.forkIn(repeated, scope)))
+
+  /**
+   * The request of a stream may be stored although its caller has failed, also a little later. Its handler would wait for ever for an
+   * acknowledgement. One with a primary key is left, because the next caller with that key goes on with it.
+   */
+  const withdraw = ({ envelope, rpc }: Request): Effect.Effect<void> => {
+    const isStream = RpcSchema.isStreamSchema((rpc as Rpc.AnyWithProps).successSchema)
+    if (!isStream || Envelope.primaryKey(envelope) !== null) return Effect.void
+    const { address, requestId } = envelope
+    const interrupt = Message.OutgoingEnvelope.interrupt({ address, id: requestId, requestId })
+    const once = untilAnswered(storage.saveEnvelope(interrupt))
+    const often = Effect.repeat(once, {
+      schedule: Schedule.spaced(Limits.withdrawalMillis),
+      times: Limits.withdrawalsMax
+    })
+    return inBackground(often, requestId)
   }
 
   /** Passes on the replies after the chunk with this number, up to the final one. */
@@ -86,7 +108,7 @@ export const make = Effect.fnUntraced(function*(
       if ((yield* Changes.current) !== undefined) return yield* Effect.die(waitsInTransaction(message))
       const { requestId } = message.envelope
       const own = yield* subscribe(String(requestId))
-      const saved = yield* save(message)
+      const saved = yield* Effect.tapError(save(message), () => withdraw(message))
       if (saved._tag === "Success") return yield* receive(message, own.next, -1)
       const last = Option.getOrUndefined(saved.lastReceivedReply)
       if (last?._tag === "WithExit") return yield* message.respond(last.withRequestId(requestId))
