@@ -38,7 +38,7 @@ export class Observer {
         })
         this.revision = revision
         stage.record(`revision ${revision}: ${names.join(" ")}`)
-        return revision >= this.from ? check : Effect.void
+        return revision >= this.from && !stage.isOver ? check : Effect.void
       })
     })
   }

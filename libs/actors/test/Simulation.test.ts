@@ -1,0 +1,63 @@
+/** The simulation as a user has it. `tools/simulator` runs many seeds of it. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { Actor } from "../src/index.ts"
+import { Simulation } from "../src/simulation.ts"
+
+const Counter = Actor.make("Counter", { state: Schema.Int, initial: 0, calls: [Rpc.make("Add")] })
+const actors = Counter.toLayer((self) => ({ Add: () => self.set(self.state + 1) }))
+const load = () => Counter.call("one").Add()
+const small = { seed: 3, runners: 1, callers: 1, duration: 1000, runner: { sharding: { shardsPerGroup: 1 } } }
+
+it.live("an invariant sees each commit, and its failure names the seed and replays", () =>
+  Effect.gen(function*() {
+    const seen: Array<number> = []
+    const always = Effect.map(Counter.state("one"), (count) => seen.push(count) > 0 && count < 2)
+    const error = yield* Effect.flip(Simulation.run({ actors, load, always }, { ...small, concurrency: 4 }))
+    assert.match(error.message, /^seed 3: always is broken: at revision \d+, it is false/)
+    assert.include(error.message, "{ seed: 3, seeds: 1, trace: console.log }")
+    assert.deepStrictEqual([...new Set(seen)], [0, 1, 2])
+  }))
+
+it.live("a failure that does not replay says why", () =>
+  Effect.gen(function*() {
+    let steps = 0
+    const dying = () => ++steps > 2 ? Effect.die("no luck") : load()
+    const { message } = yield* Effect.flip(Simulation.run({ actors, load: dying }, small))
+    assert.match(message, /the load has failed: .*no luck[^]*A second run of this seed was different/)
+  }))
+
+it.live("a killed runner runs no finalizer during its seed, and its actors go on", () =>
+  Effect.gen(function*() {
+    const counts = { starts: 0, ends: 0, endsAtLast: NaN, added: 0 }
+    const counted = Effect.acquireRelease(Effect.sync(() => counts.starts++), () => Effect.sync(() => counts.ends++))
+    const [report] = yield* Simulation.run(
+      {
+        actors: Layer.merge(actors, Layer.effectDiscard(counted)),
+        load: () => Effect.map(load(), () => counts.added++),
+        eventually: Effect.map(Counter.state("one"), (count) => {
+          counts.endsAtLast = counts.ends
+          return count === counts.added
+        })
+      },
+      { ...small, duration: 5000, faults: ["kill runner"] }
+    )
+    assert.isAbove(report!.faults["kill runner"]!, 0)
+    assert.deepStrictEqual([counts.endsAtLast, counts.ends], [0, 1 + report!.faults["kill runner"]!])
+  }))
+
+it.live("a load that only fails proves nothing, and fails the seed", () =>
+  Effect.gen(function*() {
+    const { message } = yield* Effect.flip(Simulation.run({ actors, load: () => Effect.fail("no") }, small))
+    assert.include(message, "the load has no effect")
+  }))
+
+it.live("a wrong option is refused", () =>
+  Effect.gen(function*() {
+    const refusal = (options: Simulation.Options) =>
+      Effect.map(Effect.flip(Simulation.run({ actors, load }, options)), ({ message }) => message)
+    assert.include(yield* refusal({ seeds: 0 }), "seeds must be an integer from 1")
+    assert.include(yield* refusal({ duration: Infinity }), "duration must be finite")
+    assert.include(yield* refusal({ faults: ["fire" as Simulation.Fault] }), "\"fire\" is no fault")
+  }))
