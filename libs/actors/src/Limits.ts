@@ -90,6 +90,37 @@ export const retentionMillis = {
 export const sweepMillisMin = 1000
 export const sweepMillisMax = 3_600_000
 
+/** The default time of the lease of a queue's worker. It outlasts an election. The elements of a killed worker return after it. */
+export const queueLeaseMillis = 5000
+
+/** A process keeps the lease and the watches of a queue this long after its last `take` has ended. */
+export const queueIdleMillis = 30_000
+
+/** `take` waits this long until the outcome of its handler is stored. Then it returns, and the write goes on in the background. */
+export const queueOutcomeMillis = 10_000
+
+/** Processes that compete for a queue choose among at most so many of its first elements. */
+export const queueWindowMax = 1024
+
+/** The greatest estimate of these processes. For each rival, an idle process waits up to this time before it takes a new element. */
+export const queueRivalsMax = 128
+export const queueRivalMillis = 2
+
+/** The text of the failure that a failed element keeps. The rest is cut off. */
+export const queueFailureLengthMax = 4096
+
+/** The comparisons for one batch of a rate limit. If other processes change the key before each, its callers fail. */
+export const rateLimitAttemptsMax = 256
+
+/** The entries that `setMany` of a cache writes at the same time. */
+export const cacheWritesMax = 256
+
+/** An entry of a cache or a rate limit that ends later than this stays in the store until it is removed. */
+export const expiryMillisMax: number = 10 * 365 * 24 * 3_600_000
+
+/** The keys below one path of a configuration. With more, reading it fails. */
+export const configKeysMax = 10_000
+
 /** A connection between runners is closed if it has not shown the secret in this time. */
 export const handshakeMillis = 5000
 
