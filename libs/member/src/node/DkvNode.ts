@@ -15,12 +15,14 @@
  * }).pipe(Effect.provide(DkvNode.layer({ name: "dkv-0", dataDirectory: "data" })))
  * ```
  */
+import type { Client } from "@dkv/client"
 import { Address } from "@dkv/protocol"
 import { Apis, type PortSecurity } from "@dkv/server"
 import { Metrics } from "@dkv/telemetry"
 import type { PeerTls } from "@dkv/transport/node"
 import type { PeerSsh } from "@dkv/transport/ssh"
 import { Config, Effect, Layer } from "effect"
+import * as Path from "node:path"
 import * as Dkv from "../Dkv.ts"
 import * as MemberConfig from "../config/MemberConfig.ts"
 import * as MemberId from "../identity/MemberId.ts"
@@ -31,6 +33,7 @@ import * as NodeBackups from "./NodeBackups.ts"
 import type * as NodeGossip from "./NodeGossip.ts"
 import * as NodeParts from "./NodeParts.ts"
 import * as ProcessMetrics from "./ProcessMetrics.ts"
+import * as ProgramSide from "./worker/ProgramSide.ts"
 import type { Parts } from "../Parts.ts"
 
 export interface Options extends MemberOptions, NodeBackups.Options {
@@ -121,6 +124,33 @@ export const layerConfig = (
   options: Config.Wrap<Options> = Config.map(MemberConfig.config, fromConfig)
 ): Layer.Layer<Dkv.Services, Config.ConfigError | Dkv.DkvError | NodeParts.NodePartsError> =>
   Layer.unwrap(Effect.map(Config.unwrap(options), layer))
+
+/**
+ * The member of `layer` in a worker thread, so that it keeps its leadership while the program blocks the main thread.
+ * It starts, logs, fails and stops like that one. If the thread ends by itself, `Dkv.stopped` fails, and `Dkv.status`
+ * and `Dkv.fenced` die.
+ *
+ * The member's metrics are at its `/metrics`, and not in the registry of the program. Its spans are not exported.
+ *
+ * **Example** (A member beside handlers that compute for a long time)
+ *
+ * ```ts
+ * import { DkvNode } from "dkv/member/node"
+ *
+ * const layer = DkvNode.layerWorker({ name: "dkv-0", dataDirectory: "data" })
+ * ```
+ */
+export const layerWorker = (
+  options: Options
+): Layer.Layer<Dkv.Dkv | Client.Client, Dkv.DkvError | NodeParts.NodePartsError> =>
+  // The sources have the extension .ts, and the package has .js.
+  ProgramSide.layer(new URL(`WorkerMain${Path.extname(import.meta.url)}`, import.meta.url), options)
+
+/** `layerWorker` with the options of `layerConfig`. */
+export const layerWorkerConfig = (
+  options: Config.Wrap<Options> = Config.map(MemberConfig.config, fromConfig)
+): Layer.Layer<Dkv.Dkv | Client.Client, Config.ConfigError | Dkv.DkvError | NodeParts.NodePartsError> =>
+  Layer.unwrap(Effect.map(Config.unwrap(options), layerWorker))
 
 /** Fills in the addresses that are missing: those to listen on, and those at which others reach the member. */
 export const withAddresses = (options: Options) => {

@@ -2,7 +2,7 @@
 import { Client, ClientError } from "@dkv/client"
 import type { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
-import { RaftNode } from "@dkv/raft"
+import { type MemberStopped, RaftNode } from "@dkv/raft"
 import {
   Apis,
   Backend,
@@ -65,35 +65,48 @@ export const layerOrigins = (
 ): Layer.Layer<never> =>
   Layer.succeed(Apis.AllowedOrigins, { origins: allowOrigins, addresses: [clientAddress, peerAddress] })
 
-const name = "this member"
+/** What the client within the process calls its member. */
+export const endpoint = "this member"
 
 /**
  * Each member has its own `Loopback`, so that the clients of several members in one program each reach their own
- * member.
+ * member. A member in a worker thread makes one that the main thread reaches, too.
  */
+export const MakeLoopback: Context.Reference<() => Loopback.Loopback["Service"]> = Context.Reference(
+  "@dkv/member/MakeLoopback",
+  { defaultValue: () => Loopback.make }
+)
+
 const privatePort: Layer.Layer<Loopback.Loopback, never, Gateways.Gateways> = Layer.effectDiscard(ClientPort.ClientPort)
   .pipe(
-    Layer.provide(ClientPort.layerLoopback({ address: name })),
-    Layer.provideMerge(Layer.sync(Loopback.Loopback, Loopback.make))
+    Layer.provide(ClientPort.layerLoopback({ address: endpoint })),
+    Layer.provideMerge(Layer.effect(Loopback.Loopback, Effect.map(MakeLoopback, (make) => make())))
   )
 
 /**
- * The client within the process. It has only this member to call, so once the member has stopped, reads and writes fail
- * at once with the reason. Status and the list of members still work.
+ * Builds the client within the process. It has only this member to call, so once the member has stopped, reads and
+ * writes fail at once with the reason. Status and the list of members still work.
  */
+export const clientUntil: <R>(
+  stopped: Effect.Effect<never, MemberStopped>,
+  layer: Layer.Layer<Client.Client, ClientError, R>
+) => Effect.Effect<Client.Client["Service"], never, R | Scope.Scope> = Effect.fnUntraced(function*(stopped, layer) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const context = yield* Layer.buildWithScope(Layer.orDie(layer), scope)
+  yield* Effect.flip(stopped).pipe(
+    Effect.flatMap(({ message }) => {
+      const reason = new ClientError({ reason: "Unavailable", message: `this member has stopped: ${message}` })
+      return Scope.close(scope, Exit.fail(reason))
+    }),
+    Effect.forkScoped
+  )
+  return Context.get(context, Client.Client)
+})
+
 const client: Layer.Layer<Client.Client, never, Gateways.Gateways | RaftNode.RaftNode> = Layer.effect(
   Client.Client,
-  Effect.gen(function*() {
-    const node = yield* RaftNode.RaftNode
-    const scope = yield* Scope.fork(yield* Effect.scope)
-    const context = yield* Layer.buildWithScope(Layer.orDie(Client.layerLoopback({ endpoints: [name] })), scope)
-    yield* Effect.flip(node.stopped).pipe(
-      Effect.flatMap(({ message }) => {
-        const reason = new ClientError({ reason: "Unavailable", message: `this member has stopped: ${message}` })
-        return Scope.close(scope, Exit.fail(reason))
-      }),
-      Effect.forkScoped
-    )
-    return Context.get(context, Client.Client)
-  })
+  Effect.flatMap(
+    RaftNode.RaftNode,
+    ({ stopped }) => clientUntil(stopped, Client.layerLoopback({ endpoints: [endpoint] }))
+  )
 ).pipe(Layer.provide(privatePort))
