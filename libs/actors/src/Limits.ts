@@ -93,6 +93,16 @@ export const sweepMillisMax = 3_600_000
 /** A connection between runners is closed if it has not shown the secret in this time. */
 export const handshakeMillis = 5000
 
+/** Connections to a runner that have not shown the secret yet. One more closes the oldest. */
+export const handshakesMax = 256
+
+/** The line with the secret, and the line with the answer. A longer one ends the connection. */
+export const handshakeBytesMax = 1024
+
+/** A cause of failed connections is logged once in this time, and at most so many causes for each direction. */
+export const warningMillis = 60_000
+export const warningsMax = 32
+
 /** A connection between runners is closed if a ping has no answer in this time. Its calls are sent again. */
 export const pingMillis = 5000
 

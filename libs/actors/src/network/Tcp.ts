@@ -1,7 +1,12 @@
-/** The transport over TCP, with mutual TLS or without. A connection begins with the secret of its prefix. */
+/**
+ * The transport over TCP, with mutual TLS or without. A connection begins with one line from each side: the secret of the prefix,
+ * and then `ok` or the reason for a refusal.
+ *
+ * Effect repeats a message for a runner that it cannot reach, and drops the reason. So both sides log the reason here.
+ */
 import type { Client } from "@dkv/client"
 import { Address } from "@dkv/protocol"
-import { Credentials, SecureSockets } from "@dkv/tls"
+import { Credentials, Peek, SecureSockets } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Effect, FiberSet } from "effect"
@@ -13,68 +18,167 @@ import { ActorsError } from "../ActorsError.ts"
 import * as Limits from "../Limits.ts"
 import type { Transport } from "./Transport.ts"
 
+type Tls = SecureSockets.SecureSockets | undefined
+
+const welcome = "ok"
+
+/** Both sides log these, so they name the runner and the caller. The caller may be a runner itself. */
+const refusals = {
+  secret: "the caller does not have the secret of the runner's prefix: " +
+    "check that both use the same cluster and prefix, and that no other runner has this address",
+  plainCaller: "the runner uses TLS, and the caller does not: give the option tls to all processes, or to none",
+  plainRunner: "the caller uses TLS, and the runner does not: give the option tls to all processes, or to none",
+  certificate: (fault: string): string => `the runner does not accept the caller, because ${fault}`
+}
+
 export const make = Effect.fnUntraced(function*(
   files: Client.TlsFiles | undefined,
   isRunner: boolean
 ): Effect.fn.Return<Transport, ActorsError, Scope.Scope> {
   const tls = files === undefined ? undefined : yield* secureSockets(files, isRunner)
-
-  const admit = Effect.fnUntraced(function*(raw: Net.Socket, secret: Buffer) {
-    const { certificate, fault, socket } = tls === undefined ? { socket: raw } : yield* tls.accept(raw)
-    if (tls !== undefined && (certificate === undefined || fault !== undefined)) {
-      return yield* new ActorsError({ message: fault ?? "it has no certificate" })
-    }
-    const shown = yield* readExactly(socket, secret.length)
-    if (shown.length === secret.length && timingSafeEqual(shown, secret)) return socket
-    return yield* new ActorsError({ message: "it is from no process of this prefix, or only one side uses TLS" })
-  }, Effect.timeout(Limits.handshakeMillis))
+  const [warnOfRunner, warnOfCaller] = [yield* makeWarner, yield* makeWarner]
 
   const listen: Transport["listen"] = Effect.fnUntraced(function*(address, secret, handler) {
-    const server = Net.createServer({ noDelay: true, keepAlive: true })
-    yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
     const fork = yield* FiberSet.makeRuntime()
-    server.on("connection", (raw) => {
+    /** The connections that have not shown the secret, oldest first. */
+    const unknown = new Set<Net.Socket>()
+
+    const serve = Effect.fnUntraced(function*(raw: Net.Socket, from: string | undefined) {
+      const { refusal, socket } = yield* inTime(admit(tls, raw, secret))
+      if (refusal !== undefined) {
+        yield* warnOfCaller(refusal, `refused a connection from ${from}: ${refusal}`)
+        return yield* inTime(endWith(socket, refusal))
+      }
+      unknown.delete(raw)
+      socket.write(`${welcome}\n`)
+      yield* handler(yield* NodeSocket.fromDuplex(Effect.succeed(socket), { disableReconnects: true }))
+    })
+
+    const server = Net.createServer({ noDelay: true, keepAlive: true }, (raw) => {
       // An error without a listener would end the process. The reader of the socket gets it, too.
       raw.on("error", () => {})
+      if (unknown.size >= Limits.handshakesMax) {
+        // The oldest gives way, so that silent connections cannot keep the other processes out.
+        const [oldest] = unknown
+        unknown.delete(oldest!)
+        oldest!.destroy()
+      }
+      unknown.add(raw)
       const from = raw.remoteAddress
-      fork(
-        admit(raw, Buffer.from(secret)).pipe(
-          Effect.flatMap((socket) => Effect.flatMap(NodeSocket.fromDuplex(Effect.succeed(socket)), handler)),
-          Effect.catch(({ message }) => Effect.logDebug(`refused a connection from ${from}: ${message}`)),
-          Effect.ensuring(Effect.sync(() => raw.destroy()))
-        )
-      )
-    })
-    yield* Effect.callback<void, ActorsError>((resume) => {
-      server.on("error", (cause) => {
-        const message = `the runner cannot listen on ${
-          Address.format(address)
-        } (${cause.message}): give it another address`
-        resume(Effect.fail(new ActorsError({ message, cause })))
+      fork(Effect.catch(
+        serve(raw, from),
+        // Probes of the port end here, too.
+        ({ message }) => Effect.logDebug(`a connection from ${from} has ended before its secret: ${message}`)
+      )).addObserver(() => {
+        unknown.delete(raw)
+        raw.destroy()
       })
-      server.listen({ ...address.host !== "" && { host: address.host }, port: address.port }, () => resume(Effect.void))
     })
+    yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+    yield* bind(server, address)
+    server.on(
+      "error",
+      ({ message }) => fork(warnOfCaller(message, `the runner cannot accept a connection: ${message}`))
+    )
   })
 
-  const connect: Transport["connect"] = ({ host, port }, secret) => {
-    const options = { host, port, noDelay: true, keepAlive: true }
-    const opened: Effect.Effect<Net.Socket, Socket.SocketError, Scope.Scope> = tls?.connect(options) ?? dial(options)
-    return NodeSocket.fromDuplex(
-      Effect.tap(opened, (socket) => Effect.sync(() => socket.write(secret))),
-      { openTimeout: Limits.handshakeMillis }
+  const connect: Transport["connect"] = (address, secret) =>
+    NodeSocket.fromDuplex(
+      inTime(introduce(tls, address, secret)).pipe(
+        Effect.tapError(({ message }) => {
+          const warning = `cannot connect to the runner ${Address.format(address)}, so calls for it wait: ${message}`
+          return warnOfRunner(warning, warning)
+        }),
+        Effect.mapError((cause) =>
+          new Socket.SocketError({ reason: new Socket.SocketOpenError({ kind: "Unknown", cause }) })
+        )
+      )
     )
-  }
 
   return { listen, connect }
 })
 
 const secureSockets = Effect.fnUntraced(function*(files: Client.TlsFiles, isRunner: boolean) {
+  const missing = (["caFile", "certFile", "keyFile"] as const).filter((name) => files[name] === undefined)
+  if (missing.length > 0) {
+    return yield* new ActorsError({
+      message: `tls has no ${missing.join(" and no ")}: the processes check each other, so each needs ` +
+        "caFile, certFile and keyFile (DKV_ACTORS_CA_FILE, DKV_ACTORS_CERT_FILE and DKV_ACTORS_KEY_FILE)"
+    })
+  }
   const credentials = yield* Credentials.make({ ...files, trustedCaFile: files.caFile }, isRunner ? "both" : "client")
-    .pipe(
-      Effect.provide(NodeFileSystem.layer),
-      Effect.mapError((cause) => new ActorsError({ message: cause.message, cause }))
-    )
+    .pipe(Effect.provide(NodeFileSystem.layer), Effect.mapError(errorOf))
   return yield* SecureSockets.make(credentials, { asksForCertificate: true })
+})
+
+/** Logs one warning for each cause in an interval. */
+const makeWarner = Effect.gen(function*() {
+  const causes = new Set<string>()
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.sync(() => causes.clear()), Limits.warningMillis)))
+  return (cause: string, warning: string): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      if (causes.has(cause) || causes.size >= Limits.warningsMax) return Effect.void
+      causes.add(cause)
+      return Effect.logWarning(warning)
+    })
+})
+
+const bind = (server: Net.Server, address: Address.Address): Effect.Effect<void, ActorsError> =>
+  Effect.callback((resume) => {
+    server.once("error", (cause: NodeJS.ErrnoException) => {
+      const advice = cause.code === "EADDRINUSE"
+        ? "stop the program that has this port, or choose another one"
+        : "choose an address of this machine, or give one as listenAddress"
+      const message = `the runner cannot listen on ${Address.format(address)} (${cause.message}): ${advice}`
+      resume(Effect.fail(new ActorsError({ message, cause })))
+    })
+    server.listen({ ...address.host !== "" && { host: address.host }, port: address.port }, () => resume(Effect.void))
+  })
+
+interface Admission {
+  readonly socket: Net.Socket
+  readonly refusal?: string | undefined
+}
+
+/** The handshake of the side that accepts. */
+const admit = Effect.fnUntraced(function*(
+  tls: Tls,
+  raw: Net.Socket,
+  secret: string
+): Effect.fn.Return<Admission, ActorsError> {
+  const first = yield* Peek.peek(raw, (bytes) => bytes[0])
+  if (first === "closed") return yield* closed()
+  const isTls = first === Peek.tlsRecord
+  if (isTls !== (tls !== undefined)) {
+    return { socket: raw, refusal: isTls ? refusals.plainRunner : refusals.plainCaller }
+  }
+  let socket = raw
+  if (tls !== undefined) {
+    const accepted = yield* Effect.mapError(tls.accept(raw), errorOf)
+    socket = accepted.socket
+    const fault = accepted.certificate === undefined ? "it has no certificate" : accepted.fault
+    if (fault !== undefined) return { socket, refusal: refusals.certificate(fault) }
+  }
+  const [shown, wanted] = [yield* readLine(socket), Buffer.from(secret)]
+  const isKnown = shown.length === wanted.length && timingSafeEqual(shown, wanted)
+  return { socket, refusal: isKnown ? undefined : refusals.secret }
+})
+
+/** The handshake of the side that connects. */
+const introduce = Effect.fnUntraced(function*(
+  tls: Tls,
+  { host, port }: Address.Address,
+  secret: string
+): Effect.fn.Return<Net.Socket, ActorsError, Scope.Scope> {
+  const options = { host, port, noDelay: true, keepAlive: true }
+  const socket = yield* tls === undefined
+    ? dial(options)
+    : Effect.mapError(tls.connect(options), ({ reason }) => errorOf(reason.cause as Error))
+  socket.write(`${secret}\n`)
+  const answer = String(yield* readLine(socket))
+  if (answer === welcome) return socket
+  const isRefusal = /^the (?:runner|caller) [ -~]+$/.test(answer)
+  return yield* new ActorsError({ message: isRefusal ? answer : "another program has this port: check the address" })
 })
 
 const dial = Effect.fnUntraced(function*(options: Net.TcpNetConnectOpts) {
@@ -82,29 +186,40 @@ const dial = Effect.fnUntraced(function*(options: Net.TcpNetConnectOpts) {
     Effect.sync(() => Net.connect(options)),
     (socket) => Effect.sync(() => socket.destroy())
   )
-  return yield* Effect.callback<Net.Socket, Socket.SocketError>((resume) => {
+  return yield* Effect.callback<Net.Socket, ActorsError>((resume) => {
     socket.once("connect", () => resume(Effect.succeed(socket)))
-    socket.on(
-      "error",
-      (cause) =>
-        resume(Effect.fail(new Socket.SocketError({ reason: new Socket.SocketOpenError({ kind: "Unknown", cause }) })))
-    )
+    socket.on("error", (cause) => resume(Effect.fail(errorOf(cause))))
   })
 })
 
-/** Returns fewer bytes if the connection ends first. */
-const readExactly = (socket: Net.Socket, size: number): Effect.Effect<Buffer> =>
+/** Returns the line without its end, or the start of one that is too long. The bytes after it stay unread. */
+const readLine = Effect.fnUntraced(function*(socket: Net.Socket) {
+  const size = yield* Peek.peek(socket, (bytes) => {
+    const end = bytes.subarray(0, Limits.handshakeBytesMax).indexOf(0x0a)
+    return end >= 0 ? end + 1 : bytes.length >= Limits.handshakeBytesMax ? Limits.handshakeBytesMax : "partial"
+  })
+  const line: Buffer | null = size === "closed" ? null : socket.read(size)
+  return line === null ? yield* closed() : line.subarray(0, -1)
+})
+
+/** Waits until the other side closes. Closing with unread bytes would reset the connection, and the line could be lost. */
+const endWith = (socket: Net.Socket, line: string): Effect.Effect<void> =>
   Effect.callback((resume) => {
-    const stop = () => socket.off("readable", read).off("close", ended)
-    const done = (bytes: Buffer) => {
-      stop()
-      resume(Effect.succeed(bytes))
-    }
-    const ended = () => done(Buffer.alloc(0))
-    const read = () => {
-      const bytes = socket.read(size) as Buffer | null
-      if (bytes !== null) done(bytes)
-    }
-    socket.on("readable", read).on("close", ended)
-    return Effect.sync(() => void stop())
+    if (socket.destroyed) return resume(Effect.void)
+    socket.once("close", () => resume(Effect.void)).resume().end(`${line}\n`)
+  })
+
+const inTime = <A, R>(step: Effect.Effect<A, ActorsError, R>): Effect.Effect<A, ActorsError, R> =>
+  Effect.timeoutOrElse(step, {
+    duration: Limits.handshakeMillis,
+    orElse: () => new ActorsError({ message: `the other side has not answered within ${Limits.handshakeMillis} ms` })
+  })
+
+const closed = (): ActorsError => new ActorsError({ message: "the other side has closed the connection" })
+
+/** The error for a host name with several addresses has no message of its own. */
+const errorOf = (cause: Error): ActorsError =>
+  new ActorsError({
+    message: cause instanceof AggregateError ? cause.errors.map(({ message }) => message).join(", ") : cause.message,
+    cause
   })
