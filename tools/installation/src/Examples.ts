@@ -2,7 +2,7 @@
  * The programs in `docs/examples`, run as their READMEs say. A block of `console` there is a terminal: lines that begin with `$ ` are commands, the others what they print. A
  * command of `serverCommands` runs until the last block is done.
  */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { clusterMillisMax } from "./Limits.ts"
 import * as Ports from "./Ports.ts"
@@ -41,10 +41,13 @@ export const follow = async (
   { cwd, env: given }: Shell.Options
 ): Promise<void> => {
   const source = join(clone, "docs", "examples", name)
-  const [http, client, peer, ...members] = await Ports.free(6)
-  for (const file of ["main.ts", "package.json", "tsconfig.json"]) {
+  const [http, client, peer, ...others] = await Ports.free(9)
+  const portOf = (ports: ReadonlyArray<number>): string => `[${ports.join(", ")}][number - 1]!`
+  for (const file of globSync(["*.ts", "package.json", "tsconfig.json"], { cwd: source })) {
     const text = readFileSync(join(source, file), "utf8")
-    writeFileSync(join(cwd, file), text.replaceAll("7000 + number", `[${members.join(", ")}][number - 1]!`))
+      .replaceAll("7000 + number", portOf(others.slice(0, 3)))
+      .replaceAll("4000 + number", portOf(others.slice(3)))
+    writeFileSync(join(cwd, file), text)
   }
   cpSync(tarball, join(cwd, basename(tarball)))
   const options: Shell.Options = {
