@@ -65,7 +65,7 @@ it.live("a leader keeps its term while the main thread is blocked, and members s
     assert.deepInclude(yield* leader.dkv.status, { role: "Leader", term: before.term })
     assert.deepStrictEqual(yield* leader.dkv.fenced, Option.none())
 
-    yield* leader.client.removeMember(removed.dkv.memberId, { timeout: "1 minute" })
+    yield* leader.client.leaveMember(removed.dkv.memberId, { timeout: "1 minute" })
     assert.strictEqual((yield* Effect.flip(removed.dkv.stopped)).reason, "Removed")
 
     yield* leader.stop
