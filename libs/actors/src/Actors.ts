@@ -51,7 +51,8 @@ export const layerConfig = (
 ): Layer.Layer<Runtime.Services, ActorsError | Config.ConfigError, Client.Client> =>
   Layer.unwrap(Effect.map(config, (given) => {
     const retention = { ...defaults.retention, ...defined(given.retention ?? {}) }
-    const options = { ...defaults, ...defined(given), retention }
+    const tls = given.tls === undefined ? defaults.tls : { ...defaults.tls, ...defined(given.tls) }
+    const options = { ...defaults, ...defined(given), retention, tls }
     return overTcp(options, options.address !== undefined)
   }))
 

@@ -13,8 +13,9 @@ export interface CallerOptions {
   /** All keys begin with it. Processes with the same prefix are one application. Default `actors/`. */
   readonly prefix?: string | undefined
   /**
-   * Mutual TLS between the processes. The certificate of a runner must name its host, and be for servers and clients, as
-   * `peer.pem` of `dkvctl certs` is.
+   * Mutual TLS between the processes. Runners and callers each need `caFile`, `certFile` and `keyFile`: `peer-ca.pem`, `peer.pem`
+   * and `peer.key` of `dkvctl cert create --dir actor-certs NAME=HOST`. For a runner, HOST is the host of its `address`. Do not
+   * use the directory of the cluster: with its `peer.pem`, a process can act as a member.
    */
   readonly tls?: Client.TlsFiles | undefined
   /** The shards of a runner move when it was silent for this time. At least 2 seconds. Default 3 seconds. */

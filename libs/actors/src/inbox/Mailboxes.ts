@@ -68,7 +68,7 @@ export class Mailboxes {
   private readonly byId = new Map<string, Entry>()
   private readonly waiting = new Set<Entry>()
   /** Acknowledgements and interrupts of claimed messages. */
-  private signals: Array<Delivery> = []
+  private signals: Array<{ readonly entry: Entry; readonly delivery: Delivery }> = []
   private heldBytes = 0
   private waitingBytes = 0
 
@@ -121,6 +121,8 @@ export class Mailboxes {
     if (known !== undefined && stored.modified <= known.modified) return
     if (known?.created === stored.created) return this.update(known, stored)
     if (known !== undefined) this.forget(known)
+    // A request that was reset must not get the signals of its earlier run.
+    this.signals = this.signals.filter(({ entry }) => entry.key !== stored.key)
     const entry: Entry = { ...stored, mailbox, state: "held" }
     mailbox.entries.set(entry.key, entry)
     this.byId.set(entry.record.envelope.requestId, entry)
@@ -137,16 +139,17 @@ export class Mailboxes {
   }
 
   close(shard: Shard): void {
+    this.signals = this.signals.filter(({ entry }) => entry.mailbox.shard !== shard)
     for (const mailbox of shard.mailboxes.values()) {
       for (const entry of mailbox.entries.values()) this.forget(entry)
       this.setBehind(mailbox, undefined)
     }
   }
 
-  /** Returns up to `limit` waiting messages that are wanted, and all signals. */
+  /** Returns up to `limit` waiting messages that are wanted, and all wanted signals. */
   claim(limit: number, isWanted: (mailbox: Mailbox) => boolean): Array<Delivery> {
-    const deliveries = this.signals
-    this.signals = []
+    const deliveries = this.signals.filter(({ entry }) => isWanted(entry.mailbox)).map(({ delivery }) => delivery)
+    this.signals = this.signals.filter(({ entry }) => !isWanted(entry.mailbox))
     for (const entry of this.waiting) {
       if (deliveries.length >= limit) break
       if (!isWanted(entry.mailbox)) continue
@@ -170,7 +173,7 @@ export class Mailboxes {
 
   /** Ends the handler of a request that was finished without it. */
   interrupt(entry: Entry): void {
-    this.signals.push(interruptOf(entry, entry.record.envelope.requestId))
+    this.signals.push({ entry, delivery: interruptOf(entry, entry.record.envelope.requestId) })
   }
 
   private update(entry: Entry, { modified, record }: Stored): void {
@@ -181,9 +184,12 @@ export class Mailboxes {
     if (entry.state !== "claimed") return
     const { ack, envelope: { address, requestId }, interrupt } = record
     if (ack !== undefined && ack.id !== before.ack?.id) {
-      this.signals.push({ envelope: { _tag: "AckChunk", ...ack, address, requestId }, lastSentReply: Option.none() })
+      const envelope = { _tag: "AckChunk", ...ack, address, requestId } as const
+      this.signals.push({ entry, delivery: { envelope, lastSentReply: Option.none() } })
     }
-    if (interrupt !== undefined && interrupt !== before.interrupt) this.signals.push(interruptOf(entry, interrupt))
+    if (interrupt !== undefined && interrupt !== before.interrupt) {
+      this.signals.push({ entry, delivery: interruptOf(entry, interrupt) })
+    }
   }
 
   private offer(entry: Entry): void {

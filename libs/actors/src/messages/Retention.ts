@@ -83,12 +83,17 @@ export const removeOfType = Effect.fnUntraced(
     const ofType = layout.requestsOfType(entityType).slice(layout.prefix.length)
     let removed = 0
     for (const prefix of kinds.filter((kind) => kind !== "workflows").map((kind) => layout.allFinished(kind))) {
-      yield* client.stream({ from: prefix, to: prefix + Layout.timePart(before) }).pipe(
-        Stream.filter((finished) => Records.decode<Records.Finished>(finished).keys[1]?.startsWith(ofType) === true),
-        Stream.take(limit - removed),
-        Stream.grouped(Limits.batchMax),
-        Stream.runForEach((some) => Effect.map(remove(store, some), (count) => removed += count))
-      )
+      // A request that was reset is still listed, and does not count.
+      while (removed < limit) {
+        const found = yield* client.stream({ from: prefix, to: prefix + Layout.timePart(before) }).pipe(
+          Stream.filter((finished) => Records.decode<Records.Finished>(finished).keys[1]?.startsWith(ofType) === true),
+          Stream.take(limit - removed),
+          Stream.grouped(Limits.batchMax),
+          Stream.tap((some) => Effect.map(remove(store, some), (count) => removed += count)),
+          Stream.runCount
+        )
+        if (found === 0) break
+      }
     }
     return removed
   },

@@ -32,8 +32,12 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
     const keys = [key, record.deliverAt === undefined ? layout.pending(name) : layout.timer(name, record.deliverAt)]
     const write = (changes: Changes.Changes): void => keys.forEach((each) => changes.writes.set(each, value))
     const transaction = yield* Changes.current
+    const writeFirst = (changes: Changes.Changes): void => {
+      changes.expected.set(key, 0)
+      write(changes)
+    }
     if (record.key === undefined) {
-      if (transaction === undefined) yield* commits.attempt(write)
+      if (transaction === undefined) yield* commits.attempt(writeFirst)
       else write(transaction)
       return saved
     }
@@ -42,10 +46,6 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
       const found = earlier === undefined ? yield* patiently(findDuplicate(key)) : duplicate(earlier.requestId)
       if (found === undefined) transaction.keyed.set(key, { requestId: name.requestId, keys, value })
       return found ?? saved
-    }
-    const writeFirst = (changes: Changes.Changes): void => {
-      changes.expected.set(key, 0)
-      write(changes)
     }
     // The first request may be removed between the two steps.
     while (!(yield* commits.attempt(writeFirst))) {

@@ -2,6 +2,7 @@
 import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
 import type { Inbox } from "../inbox/Inbox.ts"
+import * as Changes from "../store/Changes.ts"
 import { type Commits, orPersistenceError } from "../store/Commits.ts"
 import type { Store } from "../store/Store.ts"
 import * as Replying from "./Replying.ts"
@@ -36,9 +37,13 @@ export const make = Effect.fnUntraced(function*(
     ...storage,
     // Effect joins the parts with slashes, and they may have slashes of their own.
     requestIdForPrimaryKey: ({ address, id, tag }) =>
-      Effect.map(
-        orPersistenceError(Stored.request(store, address, tag, id)),
-        Option.map(({ envelope }) => Snowflake.Snowflake(envelope.requestId))
-      )
+      Effect.flatMap(Changes.current, (transaction) => {
+        const key = store.layout.keyed(address, tag, id)
+        const own = transaction?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
+        return own !== undefined ? Effect.succeedSome(Snowflake.Snowflake(own.requestId)) : Effect.map(
+          orPersistenceError(Stored.request(store, address, tag, id)),
+          Option.map(({ envelope }) => Snowflake.Snowflake(envelope.requestId))
+        )
+      })
   }
 })

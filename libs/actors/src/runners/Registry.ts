@@ -34,9 +34,11 @@ export const make = Effect.fnUntraced(function*(
     )
     while (true) {
       const { lease, machine } = yield* session.tenure
+      const then = { put: Transaction.put(key, Records.encode({ runner, isHealthy } satisfies Entry), { lease }) }
       const { succeeded } = yield* client.transact({
         if: [Transaction.isMissing(key)],
-        then: { put: Transaction.put(key, Records.encode({ runner, isHealthy } satisfies Entry), { lease }) }
+        then,
+        else: { again: Transaction.nested({ if: [Transaction.lease(key, "=", lease)], then }) }
       })
       const isOwn = (keys: View.Keys): boolean => keys.get(key)?.lease === lease
       // `Sharding` registers again without a pause while the list does not have it.

@@ -1,4 +1,4 @@
-/** The cases in which dkv's stores for the cluster differ from those on SQL, each with both results. */
+/** The cases in which dkv's stores for the cluster could easily differ from those on SQL, with both results where they do. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import { virtually } from "./Backends.ts"
@@ -24,7 +24,7 @@ const rolledBack = ({ owner }: Messages, effect: Effect.Effect<unknown, unknown>
 
 compare(
   "an unread interrupt of a request that has finished and was reset",
-  { sql: ["a"], dkv: ["Interrupt a", "a"] },
+  { sql: ["a"] },
   Effect.fnUntraced(function*(m) {
     const a = yield* claimed(m)
     yield* Effect.all([m.interrupt(a), moment, m.answer(a, "yes"), m.sender.messages.clearReplies(idOf(a))])
@@ -34,13 +34,13 @@ compare(
 
 compare(
   "an interrupt, in a read of another shard",
-  { sql: [], dkv: ["Interrupt a"] },
+  { sql: [] },
   (m) => Effect.andThen(Effect.flatMap(claimed(m), m.interrupt), m.claim({}, [shard(2)]))
 )
 
 compare(
   "deleteProcessed with a limit of one, after the oldest request was reset",
-  { sql: 1, dkv: 0 },
+  { sql: 1 },
   Effect.fnUntraced(function*(m) {
     const [a, b] = [yield* claimed(m), yield* claimed(m)]
     yield* Effect.all([m.answer(a, "yes"), m.answer(b, "yes"), m.sender.messages.clearReplies(idOf(a))])
@@ -50,7 +50,7 @@ compare(
 
 compare(
   "a transaction looks for a primary key that it has saved",
-  { sql: true, dkv: false },
+  { sql: true },
   ({ owner: { messages }, request }) =>
     messages.saveRequest(request("a", { key: "k" })).pipe(
       Effect.andThen(messages.requestIdForPrimaryKey({ address: address("e"), tag: "Ask", id: "k" })),
@@ -61,7 +61,7 @@ compare(
 
 compare(
   "the health of a runner that registers again",
-  { sql: true, dkv: false },
+  { sql: true },
   Effect.fnUntraced(function*({ owner: { runner, runners } }) {
     yield* Effect.all([runners.register(runner, false), runners.register(runner, true), moment])
     return (yield* runners.getRunners)[0]![1]
@@ -70,7 +70,7 @@ compare(
 
 compare(
   "a finished request without a primary key is saved again",
-  { sql: [], dkv: ["a"] },
+  { sql: [] },
   Effect.fnUntraced(function*(m) {
     const a = yield* claimed(m)
     // SQL refuses it.
