@@ -55,13 +55,6 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const systems = yield* both(options)
   const millis = 1000 * options.seconds
   const series: Array<Series> = []
-  // The sleeps begin at different moments of PostgreSQL's polling.
-  const lateness = ({ sleep }: Systems.System) =>
-    Effect.map(
-      Effect.forEach([0, 1, 2, 3, 4], (at) => Effect.delay(sleep, at * 400), { concurrency: "unbounded" }),
-      median
-    )
-  series.push(...yield* compare(options, systems, "lateness of a durable sleep", "ms", lateness))
   const names = {
     message: "persisted messages",
     count: "calls of an actor with state",
@@ -78,6 +71,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     const alone = ({ count }: Systems.System) => Effect.map(load(count, 1, millis), ({ times }) => median(times))
     series.push(...yield* compare(options, systems, "the same from a single caller, median", "ms", alone))
   }
+  // One at a time, because any message makes a runner on PostgreSQL look for due ones.
+  series.push(...yield* compare(options, systems, "lateness of a durable sleep", "ms", ({ sleep }) => sleep))
   return { _tag: "Series", row: "actors", series } satisfies Row
 }, Effect.scoped)
 
