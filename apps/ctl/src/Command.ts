@@ -10,7 +10,8 @@ import * as MemberCommands from "./admin/MemberCommands.ts"
 import { mirror } from "./mirror/MirrorCommand.ts"
 import * as LeaseCommands from "./leases/LeaseCommands.ts"
 import { range } from "./keys/RangeCommand.ts"
-import { root } from "./Session.ts"
+import { type Reach, root } from "./Session.ts"
+import type { Screen } from "./terminal/Screen.ts"
 import * as SettingsCommand from "./admin/SettingsCommand.ts"
 import * as StatusCommand from "./admin/StatusCommand.ts"
 import { exportKeys, importKeys } from "./transfer/TransferCommands.ts"
@@ -35,9 +36,18 @@ const description = `Reads and writes the keys of a dkv cluster, and manages its
   taken effect: read before you repeat it,
   5 the lock is taken.`
 
-export const gossipSummary = "Use the signed tree: key pairs, grants and values"
+/** The commands that have commands of their own. Their code is loaded only when it may be needed. */
+export const groupSummaries = {
+  actors: "Inspect and repair actors: runners, states, messages and timers",
+  workflows: "Inspect, resume, interrupt and purge workflows",
+  gossip: "Use the signed tree: key pairs, grants and values"
+} as const
 
-export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip", Input, Shared, E, R>) =>
+type Services = Reach | Screen | Command.Environment | Command.CommandContext<"dkvctl">
+
+type Group<Name extends string> = Command.Command<Name, never, unknown, unknown, Services>
+
+export const withGroups = (groups: readonly [Group<"actors">, Group<"workflows">, Group<"gossip">]) =>
   root.pipe(
     Command.withDescription(description),
     Command.withShortDescription("Read and write keys, manage members"),
@@ -80,7 +90,7 @@ export const withGossip = <Input, Shared, E, R>(gossip: Command.Command<"gossip"
       ...UserCommands.commands,
       ...RoleCommands.commands,
       ...LoginCommands.commands,
-      gossip
+      ...groups
     ]),
     Command.withExamples([
       { command: "dkvctl --endpoint=localhost:3000 set greeting hello", description: "Write through one member" },

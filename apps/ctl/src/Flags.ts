@@ -30,6 +30,8 @@ export const gossipVariables = {
   as: "DKVCTL_GOSSIP_AS"
 } as const
 
+export const actorsPrefixVariable = "DKVCTL_ACTORS_PREFIX"
+
 /** The password of `mirror --from-user`. */
 export const fromPasswordVariable = "DKVCTL_FROM_PASSWORD"
 

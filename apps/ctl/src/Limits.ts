@@ -165,5 +165,8 @@ export const mirrorWaitMillis = 100
 /** A comparison lists so many differences, and counts the others. */
 export const mirrorDifferencesMax = 100
 
+/** A list of actors or workflows shows so many characters of a payload, a state or an error. JSON has all of them. */
+export const shownJsonLengthMax = 80
+
 /** A message has so many bytes of a key. */
 export const shownKeyBytesMax = 200

@@ -8,7 +8,7 @@ import { Cause, Console, Effect, Exit, Layer, Result } from "effect"
 import { CliConfig, CliError, CliOutput, Command, GlobalFlag } from "effect/cli"
 import type { HelpDoc } from "effect/cli"
 import { ClusterError } from "./cluster/Cluster.ts"
-import { gossipSummary, withGossip } from "./Command.ts"
+import { groupSummaries, withGroups } from "./Command.ts"
 import { ExitCode } from "./ExitCode.ts"
 import { Failure } from "./Failure.ts"
 import { elsewhere, synonyms } from "./Habits.ts"
@@ -49,11 +49,19 @@ const builtIns = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
 const layer = Layer.mergeAll(CliConfig.layer({ builtIns }), NodeServices.layer)
 
-/** Only a command line that may need the code of gossip loads it, so that the others start fast. */
+/** Only a command line that may need the code of a group loads it, so that the others start fast. */
 const commandFor = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
-  return args.some((arg) => arg === "gossip" || arg.startsWith("--completions"))
-    ? (yield* Effect.promise(() => import("./gossip/Commands.ts"))).command
-    : withGossip(Command.withShortDescription(Command.make("gossip"), gossipSummary))
+  const group = <Name extends keyof typeof groupSummaries, A>(name: Name, load: () => Promise<A>) =>
+    Effect.gen(function*() {
+      return args.some((arg) => arg === name || arg.startsWith("--completions"))
+        ? yield* Effect.promise(load)
+        : Command.withShortDescription(Command.make(name), groupSummaries[name])
+    })
+  return withGroups([
+    yield* group("actors", () => import("./actors/ActorCommands.ts").then(({ actors }) => actors)),
+    yield* group("workflows", () => import("./actors/WorkflowCommands.ts").then(({ workflows }) => workflows)),
+    yield* group("gossip", () => import("./gossip/Commands.ts").then(({ gossip }) => gossip))
+  ])
 })
 
 /** Variables come from the present `ConfigProvider`. */

@@ -4,7 +4,14 @@ import { Context, Effect } from "effect"
 import type { Layer } from "effect"
 import { Command } from "effect/cli"
 import { Cluster } from "./cluster/Cluster.ts"
-import { fromPasswordVariable, gossipVariables, programVariables, shared, variables } from "./Flags.ts"
+import {
+  actorsPrefixVariable,
+  fromPasswordVariable,
+  gossipVariables,
+  programVariables,
+  shared,
+  variables
+} from "./Flags.ts"
 import { warn } from "./Log.ts"
 import * as Password from "./Password.ts"
 import { fromGiven, time } from "./Settings.ts"
@@ -32,7 +39,7 @@ export const millisOf = Effect.fnUntraced(function*(
 export const warnOfVariables = Effect.gen(function*() {
   const found = new Map(yield* Environment.Variables)
   for (const name of programVariables) found.delete(name)
-  const known = [...variables, fromPasswordVariable, ...Object.values(gossipVariables)]
+  const known = [...variables, actorsPrefixVariable, fromPasswordVariable, ...Object.values(gossipVariables)]
   yield* Effect.forEach(Environment.unknown(found, "DKVCTL_", known), warn, { discard: true })
   for (const variable of variables) {
     const short = variable.replace("DKVCTL_", "DKV_")

@@ -110,3 +110,14 @@ export const repeatMillisMax = 1000
 
 /** A process remembers so many actors that it has sent to, so that its next call does not overtake. It forgets the oldest. */
 export const sentActorsMax = 100_000
+
+/** The rows in one page of an operator's list, by default and at most. A page also ends when its rows have so many characters. */
+export const listDefault = 100
+export const listMax = 10_000
+export const listLengthMax: number = 16 * 1024 * 1024
+
+/** A page of a list ends when so many keys were read for it, however few of them were wanted. */
+export const listKeysMax = 20_000
+
+/** The purge of an actor gives up if new messages have arrived during so many rounds. */
+export const purgeRoundsMax = 5

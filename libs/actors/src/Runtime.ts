@@ -18,6 +18,7 @@ import * as Limits from "./Limits.ts"
 import * as Retention from "./messages/Retention.ts"
 import * as Storage from "./messages/Storage.ts"
 import * as Waiting from "./messages/Waiting.ts"
+import * as Metrics from "./Metrics.ts"
 import * as Routing from "./network/Routing.ts"
 import * as Rpc from "./network/Rpc.ts"
 import type { Transport } from "./network/Transport.ts"
@@ -55,8 +56,10 @@ export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, run
   const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
   const session = yield* starting(Session.make(store, leaseMillis, generator))
   const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
-  const commits = Commits.make(store, locks ?? ShardLocks.none)
+  const commits = yield* Metrics.ofCommits(Commits.make(store, locks ?? ShardLocks.none))
   const inbox = yield* Inbox.make(store, commits, locks ?? ShardLocks.none)
+  yield* Metrics.ofSession(session)
+  yield* Metrics.ofMailboxes(inbox.mailboxes)
   const runners = yield* Registry.make(store, session, locks, inbox.open)
   return { store, secret, session, commits, inbox, runners, messages: yield* Storage.make(store, commits, inbox) }
 })

@@ -30,11 +30,11 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/client": ["protocol", "tls", "telemetry"],
   "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "telemetry"],
-  "libs/actors": ["client", "protocol", "tls", "member"],
+  "libs/actors": ["client", "protocol", "tls", "member", "telemetry"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
   "apps/node": ["cli", "member", "gossip", "ctl", "telemetry"],
-  "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip"]
+  "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip", "actors"]
 }
 
 /** Libraries whose only outside package is `effect`. They may not even import Node's modules. */

@@ -75,6 +75,8 @@ export interface DeleteOptions extends PutOptions {
 
 /** `member` is a name or an id everywhere. */
 export class Cluster extends Context.Service<Cluster, {
+  /** The client itself, for libraries that make their own calls. Fails soon if the cluster does not answer. */
+  readonly client: Effect.Effect<Client.Client["Service"], ClusterError>
   readonly put: (
     key: Uint8Array,
     value: Uint8Array,

@@ -37,6 +37,7 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
       const givenMillis = settings.isPatient === true ? settings.timeoutMillis : undefined
       const turns = coordination(settings, client, ask(answering(client)))
       return Cluster.of({
+        client: Effect.as(ask(answering(client)), client),
         put: (key, value, { ifRevision, ttlMillis: ttl, ...options } = {}) =>
           ifRevision === undefined
             ? change(client.put(key, value, { ...options, ttl }))

@@ -2,7 +2,7 @@
 import { Arguments, HomePath, PathSetting } from "@dkv/cli"
 import { Config, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { gossipSummary, withGossip } from "../Command.ts"
+import { groupSummaries } from "../Command.ts"
 import { gossipVariables as variables } from "../Flags.ts"
 import { valueFromInput } from "../keys/KeyCommands.ts"
 import * as Session from "../Session.ts"
@@ -204,8 +204,7 @@ const keyring = ring.pipe(
   )
 )
 
-/** All of `dkvctl`. */
-export const command = withGossip(group.pipe(
+export const gossip = group.pipe(
   Command.withSubcommands([
     keygen,
     grant,
@@ -222,5 +221,5 @@ export const command = withGossip(group.pipe(
     cutoff,
     keyring
   ]),
-  help(gossipSummary, "Each value is verified with the root's public key.")
-))
+  help(groupSummaries.gossip, "Each value is verified with the root's public key.")
+)

@@ -1,0 +1,113 @@
+/** What the commands about actors and workflows print. */
+import type { Executions, Page, Purging, Views } from "@dkv/actors/internal/admin"
+import type { Answer } from "../Answer.ts"
+import * as Cells from "./Cells.ts"
+
+type Columns<A> = Readonly<Record<string, (item: A) => string>>
+
+const paged = <A>(field: string, columns: Columns<A>) => ({ items, next }: Page<A>): Answer => ({
+  ...Cells.table(items, columns),
+  json: { [field]: items, next }
+})
+
+export const runners = (items: ReadonlyArray<Views.Runner>): Answer =>
+  paged<Views.Runner>("runners", {
+    address: ({ address }) => Cells.text(address),
+    shards: ({ shards }) => String(shards),
+    health: ({ isHealthy }) => isHealthy ? "healthy" : "unhealthy",
+    weight: ({ weight }) => Cells.json(weight),
+    groups: ({ groups }) => Cells.text(groups.join(","))
+  })({ items })
+
+export const shards = (items: ReadonlyArray<Views.Shard>): Answer =>
+  paged<Views.Shard>("shards", {
+    shard: ({ name }) => Cells.text(name),
+    owner: ({ owner }) => Cells.text(owner ?? "none")
+  })({ items })
+
+const ofActor: Columns<Pick<Views.State, "type" | "id">> = {
+  type: ({ type }) => Cells.text(type),
+  id: ({ id }) => Cells.text(id)
+}
+
+const ofState: Columns<Views.State> = {
+  ...ofActor,
+  revision: ({ revision }) => String(revision),
+  version: ({ version }) => String(version ?? "")
+}
+
+export const states = paged<Views.State>("actors", { ...ofState, state: ({ state }) => Cells.shortJson(state) })
+
+/** The simple format has only the state, as JSON. */
+export const state = (view: Views.State): Answer => ({
+  ...Cells.table([view], { ...ofState, state: ({ state }) => Cells.json(state) }),
+  simple: `${Cells.json(view.state)}\n`,
+  json: view
+})
+
+const ofMessage: Columns<Views.Message> = {
+  ...ofActor,
+  message: ({ message }) => message,
+  name: ({ name }) => Cells.text(name)
+}
+
+const payload = (view: { readonly payload: unknown }): string => Cells.shortJson(view.payload)
+
+export const inbox = paged<Views.Message>("messages", {
+  ...ofMessage,
+  sent: ({ sentMillis }) => Cells.time(sentMillis),
+  payload
+})
+
+export const timers = paged<Views.Message>("timers", {
+  ...ofMessage,
+  due: ({ dueMillis }) => Cells.time(dueMillis),
+  payload
+})
+
+export const failed = paged<Views.Failed>("messages", {
+  ...ofMessage,
+  failed: ({ failedMillis }) => Cells.time(failedMillis),
+  payload,
+  defect: ({ defect }) => Cells.shortError(defect)
+})
+
+const outcome = ({ error, result }: Views.Progress): string =>
+  error !== undefined ? Cells.shortError(error) : (result ?? undefined) === undefined ? "" : Cells.shortJson(result)
+
+export const workflows = paged<Views.Workflow>("workflows", {
+  name: ({ name }) => Cells.text(name),
+  id: ({ id }) => Cells.text(id),
+  status: ({ status }) => status,
+  started: ({ startedMillis }) => Cells.time(startedMillis),
+  payload,
+  outcome
+})
+
+/** The workflow is the first row, and its steps follow. */
+export const workflow = (details: Executions.Details): Answer => ({
+  ...Cells.table<Views.Step>([{ ...details, kind: "workflow" }, ...details.steps], {
+    kind: ({ kind }) => Cells.text(kind),
+    name: ({ name }) => Cells.text(name),
+    status: ({ status }) => status,
+    started: ({ startedMillis }) => Cells.time(startedMillis),
+    stopped: ({ stoppedMillis }) => Cells.time(stoppedMillis),
+    outcome: (step) =>
+      step.status === "running" && step.dueMillis !== undefined ? `due ${Cells.time(step.dueMillis)}` : outcome(step)
+  }),
+  json: details
+})
+
+export const done = (): Answer => ({ simple: "OK\n", json: { done: true }, head: ["result"], rows: [["OK"]] })
+
+export const removed = (messages: number): Answer => ({
+  ...Cells.table([messages], { messages: String }),
+  json: { messages }
+})
+
+export const purged = (json: Purging.Purged): Answer => ({
+  simple: "OK\n",
+  json,
+  head: ["had state", "messages", "results"],
+  rows: [[json.hadState ? "yes" : "no", String(json.messages), String(json.results)]]
+})

@@ -1,0 +1,131 @@
+/** What `dkvctl actors` and `dkvctl workflows` share: their flags, and how a command reaches an application. */
+import { AdminError, Application, listDefault, listMax } from "@dkv/actors/internal/admin"
+import type { Page, Store } from "@dkv/actors/internal/admin"
+import { Config, Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import * as Answer from "../Answer.ts"
+import { fromClient } from "../cluster/ClientFailure.ts"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
+import { actorsPrefixVariable } from "../Flags.ts"
+import * as Notation from "../keys/Notation.ts"
+import { warn } from "../Log.ts"
+import * as Session from "../Session.ts"
+import * as Text from "../terminal/Text.ts"
+import * as Cells from "./Cells.ts"
+
+export const flags = {
+  prefix: Flag.String("prefix").pipe(
+    Flag.withMetavar("TEXT"),
+    Flag.withDescription(`The prefix that the runners use (default: actors/) [$${actorsPrefixVariable}]`),
+    Flag.withFallbackConfig(Config.String(actorsPrefixVariable)),
+    Flag.optional,
+    Flag.map(Option.getOrUndefined)
+  ),
+  escaped: Flag.Boolean("escaped").pipe(
+    Flag.withDescription("Names and ids in the arguments have the escapes that lists print: \\n, \\t, \\\\, \\x1b"),
+    Flag.withDefault(false)
+  )
+}
+
+export const paging = {
+  limit: Flag.Int("limit").pipe(
+    Flag.withMetavar("N"),
+    Flag.withDescription(`At most so many rows, up to ${listMax} (default: ${listDefault})`),
+    Flag.withDefault(listDefault)
+  ),
+  after: Flag.String("after").pipe(
+    Flag.withMetavar("POSITION"),
+    Flag.withDescription("Go on where the page before has ended"),
+    Flag.optional,
+    Flag.map(Option.getOrUndefined)
+  )
+}
+
+export const argument = (name: string, description: string): Argument.Argument<string> =>
+  Argument.String(name).pipe(Argument.withDescription(description))
+
+export const optional = (given: Argument.Argument<string>): Argument.Argument<string | undefined> =>
+  Argument.map(Argument.optional(given), Option.getOrUndefined)
+
+/** The first text is also the line in the list of commands. */
+export const help =
+  (summary: string, details = "") =>
+  <Name extends string, Input, Shared, E, R>(command: Command.Command<Name, Input, Shared, E, R>) =>
+    command.pipe(Command.withShortDescription(summary), Command.withDescription(`${summary}. ${details}`.trim()))
+
+type Names = Readonly<Record<string, string | undefined>>
+
+type Operation<Given, A> = (store: Store, names: Given) => Effect.Effect<A, Application.Failure>
+
+/** Makes the handlers of a group's commands. `names` are the arguments that may have escapes. */
+export const handlers = <R>(
+  group: Effect.Effect<{ readonly prefix: string | undefined; readonly escaped: boolean }, never, R>
+) => {
+  const run = <Given extends Names, A>(names: Given, operation: Operation<Given, A>, isChange: boolean) =>
+    Effect.gen(function*() {
+      const { escaped, prefix } = yield* group
+      const plain = yield* unescaped(names, escaped)
+      return yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+        const store = yield* Effect.mapError(Application.open(yield* cluster.client, prefix), failureOf(false))
+        return { format, result: yield* Effect.mapError(operation(store, plain), failureOf(isChange)) }
+      }))
+    })
+
+  const read = <Given extends Names, A>(
+    names: Given,
+    operation: Operation<Given, A>,
+    answer: (result: A) => Answer.Answer
+  ) =>
+    Effect.gen(function*() {
+      const { format, result } = yield* run(names, operation, false)
+      const shown = answer(result)
+      yield* format === "json"
+        ? Answer.print("simple", { ...shown, simple: `${Cells.json(shown.json)}\n` })
+        : Answer.print(format, shown)
+      return result
+    })
+
+  const list = <Given extends Names, A>(
+    names: Given,
+    operation: Operation<Given, Page<A>>,
+    answer: (page: Page<A>) => Answer.Answer
+  ) =>
+    Effect.flatMap(
+      read(names, operation, answer),
+      ({ next }) => next === undefined ? Effect.void : warn(`there may be more: go on with --after ${next}`)
+    )
+
+  const change = <Given extends Names, A>(
+    names: Given,
+    operation: Operation<Given, A>,
+    answer: (result: A) => Answer.Answer
+  ) => Effect.flatMap(run(names, operation, true), ({ format, result }) => Answer.printChange(format, answer(result)))
+
+  return { read, list, change }
+}
+
+const unescaped = Effect.fnUntraced(function*<Given extends Names>(names: Given, isEscaped: boolean) {
+  const plain: Record<string, string | undefined> = {}
+  for (const [name, text] of Object.entries(names)) {
+    if (text === undefined) continue
+    plain[name] = Text.utf8(yield* Notation.bytesOf(`the ${name}`, text, isEscaped ? "escaped" : "text"))
+    if (plain[name] === undefined) return yield* Failure.of(ExitCode.wrongUse, `the ${name} is not UTF-8`)
+  }
+  return plain as Given
+})
+
+const exitCodes: Record<AdminError["reason"], ExitCode> = {
+  Invalid: ExitCode.wrongUse,
+  NotFound: ExitCode.notFound,
+  Refused: ExitCode.failed,
+  Incomplete: ExitCode.unknown
+}
+
+/** A change may take several commits, so a part of it may be done when the cluster fails. */
+const failureOf = (isChange: boolean) => (error: Application.Failure) =>
+  error instanceof AdminError
+    ? Failure.of(exitCodes[error.reason], Cells.text(error.message))
+    : isChange && error.detail !== "PermissionDenied"
+    ? Failure.of(ExitCode.unknown, `the change may be done, or a part of it: ${Cells.text(error.message)}`)
+    : fromClient(error)

@@ -1,0 +1,101 @@
+/** They run in real time, because the ids of workflows come from an asynchronous digest. */
+import type { Executions, Views } from "@dkv/actors/internal/admin"
+import { world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { assert, it } from "@effect/vitest"
+import { Effect, Latch, Layer, Schema } from "effect"
+import { Activity, DurableClock, Workflow } from "effect/workflow"
+import * as Application from "./Application.ts"
+
+const options = {
+  payload: { plan: Schema.String },
+  success: Schema.String,
+  error: Schema.String,
+  idempotencyKey: ({ plan }: { readonly plan: string }) => plan
+}
+const Order = Workflow.make("Order", options)
+const Parcel = Workflow.make("Parcel", options).annotate(Workflow.SuspendOnFailure, true)
+
+const setUp = Effect.gen(function*() {
+  const application = yield* Application.make
+  const control = { isBroken: false, gate: Latch.makeUnsafe(false), seen: [] as Array<string> }
+  const step = (name: string) =>
+    Activity.make({ name, success: Schema.Int, execute: Effect.sync(() => control.seen.push(name)) })
+  const { run } = yield* application.runner(Layer.merge(
+    Order.toLayer(Effect.fnUntraced(function*({ plan }) {
+      if (plan === "fail") return yield* Effect.fail("no stock")
+      if (plan === "run") return yield* Effect.as(control.gate.await, "late")
+      yield* Order.withCompensation(step("pay"), () => Effect.asVoid(step("refund")))
+      yield* Parcel.execute({ plan })
+      if (plan === "sleep") yield* DurableClock.sleep({ name: "delivery", duration: "1 day" })
+      return "delivered"
+    })),
+    Parcel.toLayer(() => Effect.suspend(() => control.isBroken ? Effect.die("no box") : Effect.succeed("packed")))
+  ))
+  const start = (plan: string) => run(Order.execute({ plan }, { discard: true }))
+  const reaches = (name: string, id: string, isMet: (details: Executions.Details) => boolean) =>
+    Application.until<Executions.Details, never, never>(application.json("workflows", "show", name, id), isMet)
+  const list = (...args: ReadonlyArray<string>) =>
+    Effect.map(application.json("workflows", "list", ...args), ({ workflows }): Array<Views.Workflow> => workflows)
+  return { ...application, control, start, reaches, list }
+})
+
+const isAsleep = ({ status, steps }: Executions.Details): boolean =>
+  status === "suspended" && steps.some(({ kind }) => kind === "sleep") &&
+  steps.every(({ kind, status }) => kind === "sleep" || status === "completed")
+
+it.live("workflows are listed by name and status, and an interrupt runs the compensation", () =>
+  Effect.gen(function*() {
+    const { control, dkvctl, exitCode, json, keys, list, reaches, start } = yield* setUp
+    const [id, failing] = [yield* start("sleep"), yield* start("fail")]
+    const { steps } = yield* reaches("Order", id, isAsleep)
+    assert.deepInclude(steps[0], { kind: "activity", name: "pay/1", status: "completed", result: 1 })
+    assert.match((yield* dkvctl("workflows", "show", "Order", id)).text, /\nsleep\tdelivery\trunning\t.*\tdue 2/)
+    assert.deepInclude(yield* reaches("Order", failing, ({ status }) => status === "failed"), { error: "no stock" })
+    const [parcel] = yield* list("--status=completed")
+    assert.deepInclude(parcel, { name: "Parcel", payload: { plan: "sleep" }, result: "packed" })
+    assert.lengthOf(yield* list(), 3)
+    assert.sameMembers((yield* list("Order")).map(({ id }) => id), [id, failing])
+    assert.deepStrictEqual((yield* list("Order", "--status=failed")).map(({ id }) => id), [failing])
+
+    const [timer] = (yield* json("actors", "timers", "Workflow/-/DurableClock")).timers
+    assert.strictEqual(yield* exitCode("actors", "cancel", timer.type, timer.id, timer.message), 1)
+    assert.strictEqual(yield* exitCode("workflows", "purge", "Order", id), 1)
+    assert.include((yield* dkvctl("workflows", "purge", "Parcel", parcel!.id)).error, "has a parent")
+    assert.strictEqual(yield* exitCode("workflows", "interrupt", "Order", id), 0)
+    const ended = yield* reaches(
+      "Order",
+      id,
+      ({ status, steps }) => status === "failed" && steps.every(({ status }) => status !== "running")
+    )
+    assert.deepStrictEqual([ended.error, control.seen], ["interrupted", ["pay", "refund"]])
+    assert.strictEqual(yield* exitCode("workflows", "interrupt", "Order", id), 1)
+    assert.lengthOf(yield* keys("machine/"), 1)
+
+    for (const { id, name } of yield* list()) assert.strictEqual(yield* exitCode("workflows", "purge", name, id), 0)
+    for (const prefix of ["request/", "reply/", "shard/", "finished/"]) assert.isEmpty(yield* keys(prefix))
+    assert.strictEqual(yield* exitCode("workflows", "show", "Order", id), 3)
+  }).pipe(Effect.provide(world)))
+
+it.live("a workflow that is suspended after a failure is resumed, and its parent goes on", () =>
+  Effect.gen(function*() {
+    const { control, exitCode, list, reaches, start } = yield* setUp
+    control.isBroken = true
+    const id = yield* start("quick")
+    const [parcel] = yield* Application.until(list("Parcel", "--status=suspended"), (all) => all.length === 1)
+    assert.strictEqual(parcel!.error, "no box")
+    control.isBroken = false
+    assert.strictEqual(yield* exitCode("workflows", "resume", "Parcel", parcel!.id), 0)
+    assert.strictEqual((yield* reaches("Order", id, ({ status }) => status === "completed")).result, "delivered")
+    assert.strictEqual(yield* exitCode("workflows", "resume", "Order", id), 1)
+    assert.deepStrictEqual(control.seen, ["pay"])
+  }).pipe(Effect.provide(world)))
+
+it.live("a running workflow is listed, and cannot be resumed", () =>
+  Effect.gen(function*() {
+    const { control, exitCode, list, start } = yield* setUp
+    const id = yield* start("run")
+    assert.deepStrictEqual((yield* list("--status=running")).map(({ id }) => id), [id])
+    assert.isEmpty(yield* list("Parcel", "--status=running"))
+    assert.strictEqual(yield* exitCode("workflows", "resume", "Order", id), 1)
+    control.gate.openUnsafe()
+  }).pipe(Effect.provide(world)))

@@ -1,0 +1,77 @@
+/** The metrics of a runner or a caller (`docs/metrics.md`). Effect's `ClusterMetrics` has the shards and the entities. */
+import { Monotonic } from "@dkv/protocol"
+import { Durations, Metrics } from "@dkv/telemetry"
+import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
+import { ClusterSchema } from "effect/cluster"
+import type { Mailboxes } from "./inbox/Mailboxes.ts"
+import * as Limits from "./Limits.ts"
+import type { Session } from "./runners/Session.ts"
+import type { Commits, Failure } from "./store/Commits.ts"
+
+const results = ["committed", "conflict", "fenced", "failed"] as const
+type Result = (typeof results)[number]
+
+/** The same commits, counted and timed. */
+export const ofCommits = Effect.fnUntraced(function*(commits: Commits): Effect.fn.Return<Commits, never, Scope.Scope> {
+  const publish = yield* Metrics.publisher
+  const now = yield* Monotonic.reader
+  const counts: Record<Result, number> = { committed: 0, conflict: 0, fenced: 0, failed: 0 }
+  const durations = new Durations()
+  for (const result of results) {
+    publish.counter("dkv_actors_commits_total", "Commits of actors and workflows.", () => counts[result], { result })
+  }
+  publish.histogram("dkv_actors_commit_duration_seconds", "Commits that were not fenced.", durations)
+
+  const measured = <A, E>(commit: Effect.Effect<A, E>, resultOf: (exit: Exit.Exit<A, E>) => Result) =>
+    Effect.suspend(() => {
+      const begun = now()
+      return Effect.onExit(commit, (exit) => {
+        const result = resultOf(exit)
+        counts[result]++
+        // A fenced attempt ends only after a pause.
+        if (result !== "fenced") durations.add(now() - begun)
+        return Effect.void
+      })
+    })
+  return {
+    ...commits,
+    commit: (changes, shard) => measured(commits.commit(changes, shard), resultOfCommit),
+    attempt: (fill) => measured(commits.attempt(fill), resultOfAttempt)
+  }
+})
+
+const resultOfCommit = (exit: Exit.Exit<void, Failure>): Result => {
+  if (Exit.isSuccess(exit)) return "committed"
+  const reason = exit.cause.reasons.find(Cause.isFailReason)?.error.reason
+  return reason === "Conflict" ? "conflict" : reason === "Fenced" ? "fenced" : "failed"
+}
+
+const resultOfAttempt = (exit: Exit.Exit<boolean, unknown>): Result => {
+  if (Exit.isSuccess(exit)) return exit.value ? "committed" : "conflict"
+  return exit.cause.reasons.some(({ annotations }) => annotations.has(ClusterSchema.Abandon.key)) ? "fenced" : "failed"
+}
+
+export const ofMailboxes = (mailboxes: Mailboxes): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.map(Metrics.publisher, (publish) => {
+    publish.gauge("dkv_actors_messages", "Unfinished persisted messages in memory.", () => mailboxes.size)
+    publish.gauge("dkv_actors_mailboxes_behind", "Entities with a backlog in the store.", () => mailboxes.behind.size)
+  })
+
+export const ofSession = Effect.fnUntraced(function*(session: Session): Effect.fn.Return<void, never, Scope.Scope> {
+  let lost = 0
+  const publish = yield* Metrics.publisher
+  publish.counter("dkv_actors_leases_lost_total", "Leases that this process has lost, with its shards.", () => lost)
+  const countOne = Effect.gen(function*() {
+    const tenure = yield* session.tenure
+    const ended = yield* Deferred.make<void>()
+    yield* Scope.addFinalizer(tenure.scope, Deferred.succeed(ended, undefined))
+    yield* Deferred.await(ended)
+    lost++
+    // The session still has the old tenure while that closes.
+    yield* Effect.repeat(session.tenure, {
+      until: (next) => next !== tenure,
+      schedule: Schedule.spaced(Limits.retryMillis)
+    })
+  })
+  yield* Effect.forkScoped(Effect.forever(countOne))
+})

@@ -1,0 +1,60 @@
+/** An application as an operator reaches it: by its keys alone, without a lease or a lock. */
+import { type Client, ClientError } from "@dkv/client"
+import { Effect, Option, Result } from "effect"
+import type { ClusterError } from "effect/cluster"
+import * as Options from "../Options.ts"
+import * as ShardLocks from "../runners/ShardLocks.ts"
+import type { Changes } from "../store/Changes.ts"
+import * as Commits from "../store/Commits.ts"
+import { Layout } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Settings } from "../store/Settings.ts"
+import type { Store } from "../store/Store.ts"
+import { AdminError } from "./AdminError.ts"
+
+export type Failure = AdminError | ClientError
+
+/** The newest layout whose keys this folder can read and change. */
+const layoutKnown = 1
+
+/** Fails unless a runner or a caller has used the prefix. */
+export const open: (client: Store["client"], prefix: string | undefined) => Effect.Effect<Store, Failure> = Effect
+  .fnUntraced(function*(client, prefix) {
+    const checked = Options.check({ prefix }, false)
+    if (Result.isFailure(checked)) return yield* AdminError.of("Invalid", checked.failure.message)
+    const store = { client, layout: new Layout(checked.success.prefix) }
+    yield* settings(store)
+    return store
+  })
+
+export const settings = Effect.fnUntraced(function*({ client, layout }: Store): Effect.fn.Return<Settings, Failure> {
+  const found = Option.getOrUndefined(Option.flatMap(yield* client.get(layout.settings), decodeOption<Settings | null>))
+  if (typeof found?.layout !== "number") {
+    return yield* AdminError.of("NotFound", `the prefix ${layout.prefix} has no actors: give that of the runners`)
+  }
+  if (found.layout > layoutKnown) {
+    return yield* AdminError.of(
+      "Refused",
+      `the prefix ${layout.prefix} was written by a newer dkv: upgrade this program`
+    )
+  }
+  return found
+})
+
+/** None if the value is no JSON, as after a write by hand. */
+export const decodeOption = <A>(stored: Client.KeyValue): Option.Option<A> =>
+  Option.liftThrowable(Records.decode<A>)(stored)
+
+/** Runs a change of the library. An operator has no fence, so each commit has conditions of its own. */
+export const change = <A>(
+  store: Store,
+  run: (commits: Commits.Commits) => Effect.Effect<A, ClusterError.PersistenceError>
+): Effect.Effect<A, ClientError> =>
+  Effect.catch(
+    run(Commits.make(store, ShardLocks.none)),
+    ({ cause }) => cause instanceof ClientError ? Effect.fail(cause) : Effect.die(cause)
+  )
+
+/** Commits what `fill` adds. Returns false at a conflict. */
+export const attempt = (store: Store, fill: (changes: Changes) => void): Effect.Effect<boolean, ClientError> =>
+  change(store, (commits) => commits.attempt(fill))

@@ -1,0 +1,40 @@
+/** Ranges that only an operator reads, and the way back from a key to its names. Both are derived from `Layout`. */
+import { Snowflake } from "effect/cluster"
+import * as Workflows from "../messages/Workflows.ts"
+import { type Entity, type Kind, type Layout, part } from "../store/Layout.ts"
+
+/** All actors, those of a type, or one. An id counts only with its type. */
+export interface Filter {
+  readonly entityType?: string | undefined
+  readonly entityId?: string | undefined
+}
+
+/** How the keys of these actors begin within an inbox, or within the requests. */
+export const startOf = ({ entityId, entityType }: Filter): string =>
+  entityType === undefined ? "" : `${part(entityType)}/${entityId === undefined ? "" : `${part(entityId)}/`}`
+
+/** The same for the workflows with a name, or for all. */
+export const startOfWorkflows = (name: string | undefined): string =>
+  name === undefined ? part(Workflows.typePrefix) : startOf({ entityType: Workflows.typePrefix + name })
+
+export const shards = (layout: Layout): string => layout.shard("").slice(0, -1)
+
+export const requests = (layout: Layout): string => layout.requestsOfType("").slice(0, -1)
+
+export const states = (layout: Layout): string => layout.state({ entityType: "", entityId: "" }).slice(0, -1)
+
+export const results = (layout: Layout, entity: Entity): string => layout.result(entity, "")
+
+/** The key that lists a request after this final reply. */
+export const finished = (
+  layout: Layout,
+  kind: Kind,
+  { id, requestId }: { readonly id: string; readonly requestId: string }
+): string => layout.finished(kind, millisOf(id), requestId)
+
+/** When the id of a request or a reply was made. */
+export const millisOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
+
+/** The inverse of `part`. A hash stays as it is. */
+export const textOf = (part: string): string =>
+  part.startsWith("%%") ? part : part.replace(/%25|%2F/g, (escape) => escape === "%25" ? "%" : "/")

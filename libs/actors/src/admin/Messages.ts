@@ -1,0 +1,79 @@
+/** Lists the messages that wait in an inbox, wait for their time, or have failed. */
+import type { Client, ClientError } from "@dkv/client"
+import { Effect, Option } from "effect"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import type { Failure } from "./Application.ts"
+import * as Keys from "./Keys.ts"
+import * as Pages from "./Pages.ts"
+import * as Shards from "./Shards.ts"
+import { defectOf, type Failed, type Message, messageOf } from "./Views.ts"
+
+export type { Filter } from "./Keys.ts"
+
+/** The messages that are due and not finished, by actor and then by id. */
+export const inbox = Effect.fnUntraced(function*(
+  store: Store,
+  filter: Keys.Filter,
+  paging: Pages.Paging
+): Effect.fn.Return<Pages.Page<Message>, Failure> {
+  return yield* Pages.list(yield* inboxes(store, Keys.startOf(filter)), paging, (key) => viewAt(store, key))
+})
+
+/** The keys that begin with `start` in the inboxes of all shards. */
+export const inboxes = (store: Store, start: string): Effect.Effect<Pages.Source, Failure> =>
+  Effect.map(
+    Shards.inUse(store),
+    (shards) => Pages.merged(store, shards.map((shard) => store.layout.inbox(shard) + start))
+  )
+
+/** The earliest first. With a type they are in the order of their actors, because the keys of timers have only times. */
+export const timers = Effect.fnUntraced(function*(
+  store: Store,
+  filter: Keys.Filter,
+  paging: Pages.Paging
+): Effect.fn.Return<Pages.Page<Message>, Failure> {
+  const { layout } = store
+  if (filter.entityType === undefined) {
+    const prefixes = (yield* Shards.inUse(store)).map((shard) => layout.timers(shard))
+    return yield* Pages.list(Pages.merged(store, prefixes), paging, (key) => viewAt(store, key))
+  }
+  const timerOf = Effect.fnUntraced(function*(key: string) {
+    const record = yield* requestAt(store, key)
+    if (record?.deliverAt === undefined) return undefined
+    return yield* viewAt(store, layout.timer(Records.nameOf(record), record.deliverAt))
+  })
+  return yield* Pages.list(Pages.range(store, Keys.requests(layout) + Keys.startOf(filter)), paging, timerOf)
+})
+
+/** The messages that have ended with a defect, the newest first. */
+export const failed = (
+  store: Store,
+  filter: Keys.Filter,
+  paging: Pages.Paging
+): Effect.Effect<Pages.Page<Failed>, Failure> => {
+  const { client, layout } = store
+  const failedAt = Effect.fnUntraced(function*(key: string) {
+    const finished = yield* Pages.read(store, key)
+    if (finished === undefined || !isListingOf(store, filter, finished)) return undefined
+    const { keys } = Records.decode<Records.Finished>(finished)
+    const [replies, request] = (yield* client.getMany(keys.map((key) => layout.prefix + key))).kvs
+      .map(Option.getOrUndefined)
+    // The listing stays when its message is reset or removed.
+    if (request === undefined || replies?.modRevision !== finished.modRevision) return undefined
+    const { exit, id } = Records.exitOf(Records.decode(replies))!
+    return { ...messageOf(Records.decode(request)), failedMillis: Keys.millisOf(id), defect: defectOf(exit)?.defect }
+  })
+  return Pages.list(Pages.range(store, layout.allFinished("failed"), true), paging, failedAt)
+}
+
+/** Whether a key of `finished/` is about one of these actors. */
+export const isListingOf = ({ layout }: Store, filter: Keys.Filter, finished: Client.KeyValue): boolean =>
+  (layout.prefix + Records.decode<Records.Finished>(finished).keys[1])
+    .startsWith(Keys.requests(layout) + Keys.startOf(filter))
+
+export const requestAt = (store: Store, key: string): Effect.Effect<Records.Request | undefined, ClientError> =>
+  Effect.map(Pages.read(store, key), (stored) => stored && Records.decodePending(stored))
+
+const viewAt = (store: Store, key: string): Effect.Effect<Message | undefined, ClientError> =>
+  Effect.map(requestAt(store, key), (record) => record && messageOf(record))

@@ -1,0 +1,109 @@
+/** Removes failed messages, and all that an actor has, before their time. */
+import { Client, type ClientError, Transaction } from "@dkv/client"
+import { Effect, Stream } from "effect"
+import * as Limits from "../Limits.ts"
+import * as Retention from "../messages/Retention.ts"
+import { stepsOf } from "../store/Changes.ts"
+import type { Entity } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import { AdminError } from "./AdminError.ts"
+import { attempt, type Failure } from "./Application.ts"
+import * as Keys from "./Keys.ts"
+import { isListingOf } from "./Messages.ts"
+import * as Pages from "./Pages.ts"
+import * as Repairs from "./Repairs.ts"
+
+/** Removes the failed messages of these actors, and returns their number. */
+export const failed = (store: Store, filter: Keys.Filter): Effect.Effect<number, ClientError> =>
+  store.client.stream({ prefix: store.layout.allFinished("failed") }).pipe(
+    Stream.filter((finished) => isListingOf(store, filter, finished)),
+    Stream.grouped(Limits.batchMax),
+    Stream.mapEffect((some) => Retention.remove(store, some)),
+    Stream.runSum
+  )
+
+/** The same for one message. */
+export const message = Effect.fnUntraced(function*(store: Store, id: string): Effect.fn.Return<number, Failure> {
+  const finished = yield* Pages.read(store, (yield* Repairs.findFailed(store, id)).listing)
+  return yield* Retention.remove(store, finished === undefined ? [] : [finished])
+})
+
+export interface Purged {
+  readonly hadState: boolean
+  /** Timers and finished messages count too. */
+  readonly messages: number
+  /** The stored results of calls, with those of idempotency keys. */
+  readonly results: number
+}
+
+/**
+ * Cancels and removes the messages of an actor, and then removes its state and its results. An actor in memory notices that at its
+ * next commit, which has the condition that the state is unchanged, and goes on from its initial state.
+ */
+export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): Effect.fn.Return<Purged, Failure> {
+  const { client, layout } = store
+  const title = `${entity.entityType} "${entity.entityId}"`
+  const requests = { prefix: layout.requests(entity) }
+  yield* Repairs.checkNoWorkflow(entity)
+  let messages = 0
+  // A handler that ends meanwhile may set a timer. So the state goes only when no request is left.
+  for (let round = 0; round < Limits.purgeRoundsMax; round++) {
+    // The newest go first, so that none begins to run when the one before it is interrupted.
+    messages += yield* client.stream({ ...requests, reverse: true }).pipe(
+      Stream.mapEffect((stored) => removeRequest(store, stored), { concurrency: Limits.readsMax }),
+      Stream.runCount
+    )
+    const outcome = yield* client.transact({
+      if: [Transaction.every(requests, Transaction.isMissing(requests.prefix))],
+      then: { state: Transaction.remove(layout.state(entity)) }
+    })
+    if (!outcome.succeeded) continue
+    const hadState = outcome.results.state.deleted > 0
+    const results = yield* removeResults(store, entity, outcome.revision)
+    if (hadState || messages + results > 0) return { hadState, messages, results }
+    return yield* AdminError.of("NotFound", `${title} has nothing stored`)
+  }
+  return yield* AdminError.of(
+    "Incomplete",
+    `${title} keeps getting messages, so ${messages} were removed, but not its state: stop its senders, and purge it again`
+  )
+})
+
+/** The reply is written before it is removed, so that the watch of a waiting caller brings it. */
+const removeRequest = Effect.fnUntraced(function*(store: Store, stored: Client.KeyValue) {
+  const { layout } = store
+  const record = Records.decode<Records.Request>(stored)
+  while (true) {
+    const { expectUnchanged, pending, replies, request, timer } = yield* Repairs.locate(store, record)
+    if (request?.createRevision !== stored.createRevision) return
+    if ((pending ?? timer) !== undefined) {
+      yield* Repairs.end(store, record, "an operator has purged the actor")
+      continue
+    }
+    const exit = replies && Records.exitOf(Records.decode(replies))
+    const isRemoved = yield* attempt(store, (changes) => {
+      expectUnchanged(changes)
+      changes.writes.set(Client.keyText(stored.key), undefined).set(
+        layout.replies(record.envelope.requestId),
+        undefined
+      )
+      if (exit !== undefined) changes.writes.set(Keys.finished(layout, "failed", exit), undefined)
+    })
+    if (isRemoved) return
+  }
+})
+
+/** Results from after `revision` belong to the new life of the actor. */
+const removeResults = ({ client, layout }: Store, entity: Entity, revision: number) =>
+  client.stream({ prefix: Keys.results(layout, entity), keysOnly: true, maxModRevision: revision }).pipe(
+    Stream.map(({ key, modRevision }) =>
+      Transaction.nested({
+        if: [Transaction.modRevision(key, "=", modRevision)],
+        then: { remove: Transaction.remove(key) }
+      })
+    ),
+    Stream.grouped(Limits.batchMax),
+    Stream.mapEffect((steps) => Effect.as(client.transact({ then: stepsOf(steps) }), steps.length)),
+    Stream.runSum
+  )

@@ -1,0 +1,164 @@
+/** Retries and cancels single messages, while their runner goes on. */
+import { type Client, type ClientError, Transaction } from "@dkv/client"
+import { Clock, Effect, Option, Stream } from "effect"
+import { MachineId, type Reply, Snowflake } from "effect/cluster"
+import * as Stored from "../messages/Stored.ts"
+import * as Workflows from "../messages/Workflows.ts"
+import { Changes } from "../store/Changes.ts"
+import type { Entity } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import { AdminError } from "./AdminError.ts"
+import { attempt, change, type Failure } from "./Application.ts"
+import * as Keys from "./Keys.ts"
+import { requestAt } from "./Messages.ts"
+import * as Pages from "./Pages.ts"
+import { defectOf } from "./Views.ts"
+
+/** Puts a failed message at the end of its inbox. */
+export const retry = Effect.fnUntraced(function*(store: Store, message: string): Effect.fn.Return<void, Failure> {
+  const { exit, listing, revision } = yield* findFailed(store, message)
+  if (!(yield* change(store, (commits) => Stored.reset(store, commits, message, exit.id)))) {
+    return yield* notFailed(message)
+  }
+  yield* store.client.compareAndDelete(listing, revision)
+})
+
+/** A message that has ended with a defect: its final reply, and the key and the revision of its listing. */
+export const findFailed = Effect.fnUntraced(function*(store: Store, message: string) {
+  yield* checkId(message)
+  const stored = yield* Pages.read(store, store.layout.replies(message))
+  const replies = stored && Records.decode<Records.Replies>(stored)
+  const exit = replies && Records.exitOf(replies)
+  if (exit?.requestId !== message || defectOf(exit.exit) === undefined) return yield* notFailed(message)
+  yield* checkNoWorkflow(replies!.address)
+  return { exit, listing: Keys.finished(store.layout, "failed", exit), revision: stored!.modRevision }
+})
+
+/**
+ * Ends a message or a timer with a defect, so it is a failed message that can be retried. Its caller gets an answer. Its handler is
+ * interrupted, and its transaction does not commit.
+ */
+export const cancel = Effect.fnUntraced(function*(
+  store: Store,
+  entity: Entity,
+  message: string
+): Effect.fn.Return<void, Failure> {
+  yield* Effect.andThen(checkId(message), checkNoWorkflow(entity))
+  const record = yield* find(store, entity, message)
+  if (record === undefined) {
+    return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
+  }
+  if (!(yield* end(store, record, "an operator has cancelled the message"))) {
+    return yield* AdminError.of("Refused", `the message ${message} has finished already, so it cannot be cancelled`)
+  }
+})
+
+/** Any request of the entity has its shard, and so the key in the inbox. Only a timer has to be searched for. */
+const find = Effect.fnUntraced(function*(store: Store, entity: Entity, requestId: string) {
+  const [any] = (yield* store.client.page({ prefix: store.layout.requests(entity), limit: 1 })).kvs
+  if (any === undefined) return undefined
+  const { address } = Records.decode<Records.Request>(any).envelope
+  const isMeant = (record: Records.Request | undefined): boolean => record?.envelope.requestId === requestId
+  const waiting = yield* requestAt(store, store.layout.pending({ address, requestId }))
+  if (isMeant(waiting)) return waiting
+  return Option.getOrUndefined(yield* Stream.runHead(Stream.filter(Stored.requests(store, entity), isMeant)))
+})
+
+/**
+ * Returns false if the request has finished first. An interrupt goes ahead of the reply, because the owner may have passed the
+ * message to its entity already, and would run the handler although the key is gone.
+ */
+export const end = Effect.fnUntraced(function*(
+  store: Store,
+  record: Records.Request,
+  why: string
+): Effect.fn.Return<boolean, ClientError> {
+  const { client, layout } = store
+  const key = layout.pending(record.envelope)
+  for (let hasInterrupted = false;;) {
+    const { expectUnchanged, pending, replies, timer } = yield* locate(store, record)
+    const reply = defectFor(record.envelope.requestId, yield* Clock.currentTimeMillis, why)
+    const ending = endingOf(store, record, reply)
+    const guards: Array<Transaction.Condition> = []
+    let signal: Effect.Effect<boolean, ClientError> = Effect.succeed(false)
+    if (pending !== undefined && !hasInterrupted) {
+      const signalled: Records.Pending = { ...Records.decode<Records.Pending>(pending), interrupt: reply.id }
+      signal = attempt(store, ({ expected, writes }) => {
+        expected.set(key, pending.modRevision)
+        writes.set(key, Records.encode(signalled))
+      })
+      ending.created.set(key, pending.createRevision)
+      guards.push(Transaction.version(key, ">", pending.version))
+    } else if ((pending ?? timer) !== undefined || (hasInterrupted && isInterrupted(replies))) expectUnchanged(ending)
+    else return false
+    // Both commits leave together, so the owner hardly ever answers the interrupt between them. If it does, its reply is replaced.
+    const [isSignalled, { succeeded }] = yield* Effect.all([signal, client.transact(ending.toTransaction(guards))], {
+      concurrency: 2
+    })
+    if (succeeded) return true
+    hasInterrupted ||= isSignalled
+  }
+})
+
+/** The writes that make a request a failed message. */
+const endingOf = ({ layout }: Store, record: Records.Request, reply: Reply.WithExitEncoded): Changes => {
+  const name = Records.nameOf(record)
+  const changes = new Changes()
+  const keys = [layout.replies(name.requestId), layout.request(name)].map((key) => key.slice(layout.prefix.length))
+  if (record.deliverAt !== undefined) changes.writes.set(layout.timer(name, record.deliverAt), undefined)
+  changes.writes
+    .set(layout.pending(name), undefined)
+    .set(layout.replies(name.requestId), Records.encode({ ...name, replies: [reply] } satisfies Records.Replies))
+    .set(Keys.finished(layout, "failed", reply), Records.encode({ keys }))
+  return changes
+}
+
+export interface Located
+  extends Readonly<Record<"request" | "replies" | "pending" | "timer", Client.KeyValue | undefined>>
+{
+  /** Adds the condition that none of them has changed. */
+  readonly expectUnchanged: (changes: Changes) => void
+}
+
+/** The keys of a request at one revision. */
+export const locate: (store: Store, record: Records.Request) => Effect.Effect<Located, ClientError> = Effect.fnUntraced(
+  function*({ client, layout }, record) {
+    const name = Records.nameOf(record)
+    const keys = [layout.request(name), layout.replies(name.requestId), layout.pending(name)]
+    if (record.deliverAt !== undefined) keys.push(layout.timer(name, record.deliverAt))
+    const found = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
+    const [request, replies, pending, timer] = found
+    const expectUnchanged = ({ expected }: Changes): void =>
+      keys.forEach((key, at) => expected.set(key, found[at]?.modRevision ?? 0))
+    return { request, replies, pending, timer, expectUnchanged }
+  }
+)
+
+const isInterrupted = (replies: Client.KeyValue | undefined): boolean => {
+  const exit = replies && Records.exitOf(Records.decode(replies))?.exit
+  return exit?._tag === "Failure" && exit.cause.every(({ _tag }) => _tag === "Interrupt")
+}
+
+/** The id of a reply has to differ only from the others of its request. */
+const defectFor = (requestId: string, millis: number, message: string): Reply.WithExitEncoded => ({
+  _tag: "WithExit",
+  id: String(Snowflake.make({ timestamp: Math.floor(millis), machineId: MachineId.make(0), sequence: 4095 })),
+  requestId,
+  exit: { _tag: "Failure", cause: [{ _tag: "Die", defect: { name: "Error", message } }] }
+})
+
+const checkId = (message: string): Effect.Effect<void, AdminError> =>
+  /^-?\d{1,20}$/.test(message)
+    ? Effect.void
+    : Effect.fail(AdminError.of("Invalid", `"${message}" is no id of a message: give the number that the lists show`))
+
+/** A workflow depends on each of its steps. */
+export const checkNoWorkflow = (entity: Entity): Effect.Effect<void, AdminError> =>
+  Workflows.isPart(entity)
+    ? Effect.fail(
+      AdminError.of("Refused", `${entity.entityType} is part of a workflow: resume, interrupt or purge that workflow`)
+    )
+    : Effect.void
+
+const notFailed = (message: string): AdminError => AdminError.of("NotFound", `there is no failed message ${message}`)

@@ -1,0 +1,71 @@
+/** The runners, the shards, and who owns which. `Limits.machinesMax` and `Limits.shardsMax` bound these lists. */
+import { Client } from "@dkv/client"
+import { Array as Arr, Effect, Stream } from "effect"
+import type { Entry } from "../runners/Registry.ts"
+import { part, shardOf } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import { type Failure, settings } from "./Application.ts"
+import * as Keys from "./Keys.ts"
+import type { Runner, Shard } from "./Views.ts"
+
+export const runners = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Runner>, Failure> {
+  const locks = yield* below(store, store.layout.locks)
+  return (yield* below(store, store.layout.runners)).map(([address, stored]) => {
+    const { isHealthy, runner } = Records.decode<Entry>(stored)
+    const { groups, weight } = JSON.parse(runner) as Pick<Runner, "groups" | "weight">
+    return {
+      address,
+      isHealthy,
+      groups,
+      weight,
+      shards: locks.filter(([, { lease }]) => lease === stored.lease).length
+    }
+  })
+})
+
+/** The shards of all groups that have a runner or a message. */
+export const list = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Shard>, Failure> {
+  const owners = new Map(yield* below(store, store.layout.locks))
+  const groups = [...(yield* runners(store)).flatMap(({ groups }) => groups), ...yield* groupsWithMessages(store)]
+  return (yield* namesIn(store, groups)).map((name) => {
+    const lock = owners.get(part(name))
+    return { name, owner: lock === undefined ? null : Client.text(lock.value) }
+  })
+})
+
+/** The shards that may have messages, also while no runner is up. */
+export const inUse = (store: Store): Effect.Effect<Array<string>, Failure> =>
+  Effect.flatMap(groupsWithMessages(store), (groups) => namesIn(store, groups))
+
+const namesIn = (store: Store, groups: ReadonlyArray<string>): Effect.Effect<Array<string>, Failure> =>
+  Effect.map(
+    settings(store),
+    ({ shardsPerGroup }) =>
+      [...new Set(groups)].sort().flatMap((group) =>
+        Arr.range(1, shardsPerGroup).map((id) => shardOf({ entityType: "", entityId: "", shardId: { group, id } }))
+      )
+  )
+
+/** Reads one key of each group. */
+const groupsWithMessages = Effect.fnUntraced(function*({ client, layout }: Store) {
+  const prefix = Keys.shards(layout)
+  const groups: Array<string> = []
+  // "0" follows the slash, and ":" follows the digits of a shard.
+  for (let from = prefix;;) {
+    const [first] = (yield* client.page({ from, to: `${prefix.slice(0, -1)}0`, limit: 1, keysOnly: true })).kvs
+    if (first === undefined) return groups
+    const key = Client.keyText(first.key)
+    const group = /^([^/]*):\d+\//.exec(key.slice(prefix.length))?.[1]
+    if (group !== undefined) groups.push(Keys.textOf(group))
+    from = group === undefined ? `${key}\0` : `${prefix}${group}::`
+  }
+})
+
+const below = ({ client }: Store, prefix: string) =>
+  Stream.runCollect(
+    Stream.map(
+      client.stream({ prefix }),
+      (stored) => [Client.keyText(stored.key).slice(prefix.length), stored] as const
+    )
+  )

@@ -1,0 +1,102 @@
+/** What an operator sees: plain JSON. Times are milliseconds since 1970, from the clock of the process that wrote them. */
+import type { Reply } from "effect/cluster"
+import type * as Records from "../store/Records.ts"
+import { millisOf } from "./Keys.ts"
+
+export interface Runner {
+  readonly address: string
+  /** An unhealthy runner gets no shards. */
+  readonly isHealthy: boolean
+  readonly groups: ReadonlyArray<string>
+  readonly weight: number
+  /** The number of shards that it holds. */
+  readonly shards: number
+}
+
+export interface Shard {
+  readonly name: string
+  /** The address of a runner. */
+  readonly owner: string | null
+}
+
+export interface State {
+  readonly type: string
+  /** In a list, an id above `Limits.namePartLengthMax` is `%%` and its hash. */
+  readonly id: string
+  readonly revision: number
+  /** Null if the value is not one that an actor has written. Then `state` is its text. */
+  readonly version: number | null
+  readonly state: unknown
+}
+
+export interface Message {
+  readonly type: string
+  readonly id: string
+  /** The id of the request. */
+  readonly message: string
+  readonly name: string
+  readonly payload: unknown
+  readonly sentMillis: number
+  readonly dueMillis?: number
+}
+
+export interface Failed extends Message {
+  readonly failedMillis: number
+  readonly defect: unknown
+}
+
+export type Status = "running" | "suspended" | "completed" | "failed"
+
+/** How far a workflow or a step is. */
+export interface Progress {
+  readonly status: Status
+  /** The time of its last result or suspension. */
+  readonly stoppedMillis?: number
+  readonly result?: unknown
+  /** Its error, its defect, or the text "interrupted". A workflow that is suspended after a failure has one too. */
+  readonly error?: unknown
+}
+
+export interface Workflow extends Progress {
+  readonly name: string
+  /** The execution id. */
+  readonly id: string
+  readonly payload: unknown
+  readonly startedMillis: number
+}
+
+export interface Step extends Progress {
+  /** `sleep`, or the tag of Effect's request: `activity`, `deferred`, `parent`, or `resume` when a child has stopped. */
+  readonly kind: string
+  /** That of an activity ends with the number of its attempt. */
+  readonly name: string
+  readonly startedMillis: number
+  readonly dueMillis?: number
+}
+
+export const messageOf = ({ deliverAt, envelope: { address, payload, requestId, tag } }: Records.Request): Message => {
+  // An `Actor` has one tag for all its calls (`Wire.ts`).
+  const { input, name } = (payload ?? {}) as { readonly name?: unknown; readonly input?: unknown }
+  const isCall = tag === "send" && typeof name === "string" && input !== undefined
+  return {
+    type: address.entityType,
+    id: address.entityId,
+    message: requestId,
+    name: isCall ? name : tag,
+    payload: isCall ? input : payload,
+    sentMillis: millisOf(requestId),
+    ...deliverAt !== undefined && { dueMillis: deliverAt }
+  }
+}
+
+export type Exit = Reply.WithExitEncoded["exit"]
+
+export type Cause = Extract<Exit, { readonly _tag: "Failure" }>["cause"]
+
+export const defectOf = (exit: Exit): { readonly defect: unknown } | undefined =>
+  exit._tag === "Failure" ? exit.cause.find((reason) => reason._tag === "Die") : undefined
+
+export const errorOf = (cause: Cause): unknown => {
+  const reason = cause.find((reason) => reason._tag !== "Interrupt")
+  return reason === undefined ? "interrupted" : reason._tag === "Die" ? reason.defect : reason.error
+}
