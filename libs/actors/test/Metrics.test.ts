@@ -74,6 +74,7 @@ it.effect("a call and a message have a span at the caller and one at the runner,
         own.map(({ attributes, kind, name }) => [kind, name, attributes.get("effect.cluster.entity.id")]),
         ["Counter/call", "Counter/send"].flatMap((name) => [["client", name, undefined], ["server", name, "a"]])
       )
+      assert.deepStrictEqual(own.flatMap(({ attributes }) => attributes.get("dkv.actor.call") ?? []), ["Add", "Add"])
     }).pipe(Effect.withTracer(tracer))
   )
 })

@@ -129,7 +129,6 @@ it.effect("a failed message is retried once, or purged", () =>
     const of = (wanted: string) => failed.find(({ id }) => id === wanted)!.message
     assert.match((yield* dkvctl("actors", "failed", type, "ann")).text, /\tAdd\t.*\t\{"by":5\}\tbroken 5\n$/)
     control.isBroken = false
-    assert.strictEqual(yield* run(Counter.call("ann").Get()), 0)
     assert.strictEqual(yield* exitCode("actors", "retry", of("ann")), 0)
     yield* until(run(Counter.state("ann")), (state) => state === 5)
     assert.strictEqual(yield* exitCode("actors", "retry", of("ann")), 3)

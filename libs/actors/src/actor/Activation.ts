@@ -5,6 +5,7 @@
 import { Cause, Clock, Effect, Option, Result, Schedule } from "effect"
 import type { EntityAddress } from "effect/cluster"
 import * as Commit from "../Commit.ts"
+import type { Entry } from "../inbox/Mailboxes.ts"
 import * as Limits from "../Limits.ts"
 import type { Actors } from "../Runtime.ts"
 import * as Changes from "../store/Changes.ts"
@@ -32,8 +33,8 @@ export class Activation<A> {
   private change: "none" | "set" | "cleared" = "none"
   /** The committed state. Undefined if it has to be read. */
   private known: { readonly state: A; readonly revision: number } | undefined
-  /** A persisted message whose commit is not confirmed. */
-  private unconfirmed: string | undefined
+  /** A persisted message whose commit is not confirmed. A retry of it has the same id, but another entry. */
+  private unconfirmed: Entry | undefined
   private readonly actors: Actors["Service"]
   private readonly behaviour: Behaviour<A>
   private readonly address: EntityAddress.EntityAddress
@@ -80,7 +81,7 @@ export class Activation<A> {
   send(message: Wire.Message, requestId: string): Effect.Effect<Wire.Outcome, never, Actors> {
     return Effect.gen({ self: this }, function*() {
       yield* this.inOrder()
-      this.unconfirmed = requestId
+      this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)
       ;(yield* Changes.current)!.onCommit.push(() => this.unconfirmed = undefined)
       const handled = message.key === undefined ? this.handle(message) : this.once(message, requestId, false)
       return yield* savepoint(handled).pipe(
@@ -111,9 +112,7 @@ export class Activation<A> {
   private inOrder(): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.unconfirmed === undefined) return Effect.void
-      if (this.actors.inbox.mailboxes.get(this.unconfirmed) !== undefined) {
-        return Effect.delay(this.inOrder(), Limits.redeliveryMillis)
-      }
+      if (this.unconfirmed.state !== "done") return Effect.delay(this.inOrder(), Limits.redeliveryMillis)
       this.unconfirmed = this.known = undefined
       return Effect.void
     })
@@ -149,6 +148,7 @@ export class Activation<A> {
   /** Runs the handler. If it fails with an error of its call, that is the outcome, and its changes are dropped. */
   private handle({ input, name }: Wire.Message): Effect.Effect<Wire.Outcome> {
     return Effect.gen({ self: this }, function*() {
+      yield* Effect.annotateCurrentSpan("dkv.actor.call", name)
       const codecs = this.behaviour.calls.get(name)
       if (codecs === undefined) return yield* Effect.die(new Error(`${this.title} has no call ${name} in this program`))
       const payload = yield* codecs.payload.decode(input)
