@@ -8,14 +8,11 @@ import type { Changes } from "../store/Changes.ts"
 import * as Commits from "../store/Commits.ts"
 import { Layout } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import type { Settings } from "../store/Settings.ts"
+import { layoutVersion, type Settings } from "../store/Settings.ts"
 import type { Store } from "../store/Store.ts"
 import { AdminError } from "./AdminError.ts"
 
 export type Failure = AdminError | ClientError
-
-/** The newest layout whose keys this folder can read and change. */
-const layoutKnown = 1
 
 /** Fails unless a runner or a caller has used the prefix. */
 export const open: (client: Store["client"], prefix: string | undefined) => Effect.Effect<Store, Failure> = Effect
@@ -32,7 +29,7 @@ export const settings = Effect.fnUntraced(function*({ client, layout }: Store): 
   if (typeof found?.layout !== "number") {
     return yield* AdminError.of("NotFound", `the prefix ${layout.prefix} has no actors: give that of the runners`)
   }
-  if (found.layout > layoutKnown) {
+  if (found.layout > layoutVersion) {
     return yield* AdminError.of(
       "Refused",
       `the prefix ${layout.prefix} was written by a newer dkv: upgrade this program`

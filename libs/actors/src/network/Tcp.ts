@@ -51,7 +51,7 @@ export const make = Effect.fnUntraced(function*(
       }
       unknown.delete(raw)
       socket.write(`${welcome}\n`)
-      yield* handler(yield* NodeSocket.fromDuplex(Effect.succeed(socket), { disableReconnects: true }))
+      yield* handler(yield* batching(Effect.succeed(socket), { disableReconnects: true }))
     })
 
     const server = Net.createServer({ noDelay: true, keepAlive: true }, (raw) => {
@@ -83,7 +83,7 @@ export const make = Effect.fnUntraced(function*(
   })
 
   const connect: Transport["connect"] = (address, secret) =>
-    NodeSocket.fromDuplex(
+    batching(
       inTime(introduce(tls, address, secret)).pipe(
         Effect.tapError(({ message }) => {
           const warning = `cannot connect to the runner ${Address.format(address)}, so calls for it wait: ${message}`
@@ -97,6 +97,28 @@ export const make = Effect.fnUntraced(function*(
 
   return { listen, connect }
 })
+
+/** A socket that sends all writes of one turn of the event loop in one system call. */
+const batching = (
+  open: Effect.Effect<Net.Socket, Socket.SocketError, Scope.Scope>,
+  options?: { readonly disableReconnects: boolean }
+): Effect.Effect<Socket.Socket> => {
+  let current: Net.Socket | undefined
+  const cork = Effect.sync(() => {
+    const socket = current
+    if (socket?.writableCorked !== 0) return
+    socket.cork()
+    setImmediate(() => socket.uncork())
+  })
+  return Effect.map(
+    NodeSocket.fromDuplex(Effect.map(open, (socket) => current = socket), options),
+    ({ reader, writer }) =>
+      Socket.make({
+        reader,
+        writer: Effect.map(writer, (each) => ({ ...each, write: (chunk) => Effect.andThen(cork, each.write(chunk)) }))
+      })
+  )
+}
 
 const secureSockets = Effect.fnUntraced(function*(files: Client.TlsFiles, isRunner: boolean) {
   const missing = (["caFile", "certFile", "keyFile"] as const).filter((name) => files[name] === undefined)

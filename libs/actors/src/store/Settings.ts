@@ -6,7 +6,7 @@ import { ActorsError } from "../ActorsError.ts"
 import * as Records from "./Records.ts"
 import type { Store } from "./Store.ts"
 
-const layoutVersion = 1
+export const layoutVersion = 1
 
 const Settings = Schema.Struct({
   layout: Schema.Int,
