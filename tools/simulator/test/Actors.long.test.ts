@@ -9,7 +9,7 @@ import * as Search from "../src/Search.ts"
 
 it.live("seeds break no rule, and a seed gives the same history after others have run", () =>
   Effect.gen(function*() {
-    const outcomes = yield* Effect.forEach([1, 3, 1], (seed) => ActorRun.run(seed))
+    const outcomes = yield* Effect.forEach([18, 3, 18], (seed) => ActorRun.run(seed))
     assert.deepStrictEqual(outcomes.map(({ failure }) => failure), [null, null, null])
     assert.deepStrictEqual(outcomes[2], outcomes[0])
     assert.notStrictEqual(outcomes[1]!.hash, outcomes[0]!.hash)

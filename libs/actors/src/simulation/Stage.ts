@@ -46,6 +46,9 @@ export class Stage {
     if (this.isOver) return
     this.record(text)
     if (detail !== "") this.trace?.(detail.replace(/^/gm, " ".repeat(11)))
+    // A warning that repeats would hide the faults.
+    const earlier = this.events.findIndex((event) => event.endsWith(text))
+    if (earlier >= 0 && text.includes(" logs: ")) this.events.splice(earlier, 1)
     if (this.events.push(this.stamped(text)) > Limits.simulatedEventsShown) this.events.shift()
   }
 
