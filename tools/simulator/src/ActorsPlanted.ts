@@ -58,7 +58,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "run later messages after a failed commit",
     breaks: [rules.order],
     file: "libs/actors/src/actor/Activation.ts",
-    find: "      this.unconfirmed = requestId\n",
+    find: "      this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)\n",
     replace: ""
   }
 ]
