@@ -7,7 +7,9 @@ import type { Actors } from "../src/index.ts"
 import { Options, Runtime, Transport } from "../src/internal.ts"
 
 export const make = Effect.gen(function*() {
-  const { client } = yield* (yield* start("a")).ready
+  const { members } = yield* Setup
+  const started = yield* Effect.forEach(members, (name) => start(name, members))
+  const { client } = yield* started[0]!.ready
   const transport = Transport.ofLoopback(yield* Loopback.Loopback)
   let ports = 4000
 
@@ -16,7 +18,7 @@ export const make = Effect.gen(function*() {
     entities?: Layer.Layer<never, E, Actors.Services>,
     options: Partial<Actors.Options> = {}
   ) {
-    const connected = yield* connect({ endpoints: ["a"] })
+    const connected = yield* connect({ endpoints: members }, yield* Setup)
     const given = { address: `localhost:${ports++}`, ...options, sharding: { shardsPerGroup: 12, ...options.sharding } }
     const checked = yield* Effect.fromResult(Options.check(given, entities !== undefined))
     const scope = yield* Scope.fork(yield* Effect.scope)
@@ -30,6 +32,11 @@ export const make = Effect.gen(function*() {
       run: <A, E2>(effect: Effect.Effect<A, E2, Actors.Services | Scope.Scope>) =>
         Effect.provideContext(Effect.scoped(effect), context),
       stop: Scope.close(scope, Exit.void),
+      /** From now on, no answer of a member reaches it. Its connections stay open. */
+      deafen: Effect.sync(() => {
+        for (const name of members) connected.deaf.add(name)
+        for (const line of connected.open()) line.isDeaf = true
+      }),
       /** From now on it reaches no member, or it does again. */
       setCut: (isCut: boolean) =>
         Effect.sync(() => {
@@ -59,3 +66,11 @@ export const make = Effect.gen(function*() {
 
 export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean): Effect.Effect<A, E, R> =>
   Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) })
+
+/** The members of the cluster, and the time that their answers take to a process. */
+export const Setup = Context.Reference<{ readonly members: ReadonlyArray<string>; readonly delayMillis?: number }>(
+  "test/Setup",
+  { defaultValue: () => ({ members: ["a"] }) }
+)
+
+export const withDelay = (delayMillis: number) => Effect.provideService(Setup, { members: ["a"], delayMillis })
