@@ -66,8 +66,12 @@ export const readsMax = 16
 /** A message that `Sharding` has handed back is offered again after this time. */
 export const redeliveryMillis = 10
 
-/** A runner remembers so many replies whose commit has failed, until Effect repeats it. It forgets the oldest. */
-export const doubtfulRepliesMax = 10_000
+/** In an outage, the interrupt of a caller is repeated for this time. Then its handler goes on. */
+export const interruptMillis: number = 10 * 60_000
+
+/** If the request of a stream may have been stored after its caller has failed, it is interrupted again so often, at this interval. */
+export const withdrawalsMax = 6
+export const withdrawalMillis = 5000
 
 /** A long sleep looks at the wall clock again after this time, because the clock may be set. */
 export const sleepMillisMax = 60_000
@@ -162,3 +166,9 @@ export const listKeysMax = 20_000
 
 /** The purge of an actor gives up if new messages have arrived during so many rounds. */
 export const purgeRoundsMax = 5
+
+/** In a simulation, the processes have this much virtual time to start, and a run to settle after its faults. Then the seed fails. */
+export const simulatedSettleMillis = 120_000
+
+/** The error of a simulation shows so many of the last events. */
+export const simulatedEventsShown = 20
