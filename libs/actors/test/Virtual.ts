@@ -10,10 +10,15 @@ const crypto = {
   subtle: { digest: (name: string, data: Uint8Array) => Promise.resolve(createHash(name).update(data).digest()) }
 } as unknown as typeof globalThis.crypto
 
+/** A test that hangs fails while virtual time still passes, because its runners need time to stop. */
 export const test = (
   name: string,
   body: () => Effect.Effect<void, unknown, Scope.Scope | Layer.Success<typeof world>>
-): void => it.effect(name, () => inVirtualTime(Effect.provideService(body(), WebCrypto.WebCrypto, crypto), 90))
+): void =>
+  it.effect(
+    name,
+    () => inVirtualTime(Effect.provideService(Effect.timeout(body(), 60_000), WebCrypto.WebCrypto, crypto))
+  )
 
 export const millisOf = <E, R>(effect: Effect.Effect<unknown, E, R>): Effect.Effect<number, E, R> =>
   Effect.map(Effect.timed(effect), ([time]) => Duration.toMillis(time))
