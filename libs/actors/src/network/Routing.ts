@@ -2,18 +2,23 @@
  * Effect's `Runners`. A persisted message travels through the store alone: its caller writes it, the watch of the owner delivers
  * it, and the watch of the caller brings the reply. Volatile messages use Effect's RPC between runners.
  */
-import { Context, Effect, Exit, Option, Schema } from "effect"
+import { Context, Effect, Exit, Option, Schedule, Schema } from "effect"
 import type { Scope } from "effect"
-import { ClusterSchema, Entity, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
+import { ClusterSchema, Entity, Envelope, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
 import type { ClusterError, ShardingConfig } from "effect/cluster"
-import type { Rpc, RpcSerialization } from "effect/rpc"
+import { Headers } from "effect/http"
+import { type Rpc, RpcSchema, type RpcSerialization } from "effect/rpc"
 import * as Limits from "../Limits.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
 import * as Changes from "../store/Changes.ts"
 import { orPersistenceError } from "../store/Commits.ts"
+import { isOutage, untilAnswered } from "../store/Store.ts"
 
 type Request = Message.OutgoingRequest<Rpc.Any>
 type Sent = Effect.Effect<void, ClusterError.PersistenceError>
+
+/** A volatile request has this header if it was sent before. */
+export const repeatHeader = "dkv-repeat"
 
 export const make = Effect.fnUntraced(function*(
   storage: MessageStorage.MessageStorage["Service"],
@@ -29,14 +34,54 @@ export const make = Effect.fnUntraced(function*(
   const originals = new Map<Snowflake.Snowflake, Snowflake.Snowflake>()
   const save = (message: Request) => Effect.catchTag(storage.saveRequest(message), "MalformedMessage", Effect.die)
 
+  /** Volatile messages that `Sharding` sends again. Their earlier attempts may still arrive. */
+  const unanswered = new WeakSet<object>()
+  const marked = <R extends Rpc.Any>(message: Message.Outgoing<R>): Message.Outgoing<R> => {
+    if (message._tag !== "OutgoingRequest" || !unanswered.has(message)) return message
+    const { annotations, context, envelope, lastReceivedReply, respond, rpc } = message
+    const again = { ...envelope, headers: Headers.set(envelope.headers, repeatHeader, "true") }
+    return new Message.OutgoingRequest({ annotations, context, envelope: again, lastReceivedReply, respond, rpc })
+  }
+
   const signal = (message: Message.OutgoingEnvelope): Sent => {
     const original = originals.get(message.envelope.requestId)
     const envelope = original === undefined ? message.envelope : message.envelope.withRequestId(original)
-    return Effect.catchTag(
+    const saved = Effect.catchTag(
       storage.saveEnvelope(new Message.OutgoingEnvelope({ ...message, envelope })),
       "MalformedMessage",
       Effect.die
     )
+    // Without its signal, a handler may wait for ever, and block its entity.
+    if (envelope._tag === "AckChunk") return untilAnswered(saved)
+    return Effect.catchIf(saved, isOutage, () => inBackground(untilAnswered(saved), envelope.requestId))
+  }
+
+  const inBackground = (
+    interrupt: Effect.Effect<unknown, Error>,
+    requestId: Snowflake.Snowflake
+  ): Effect.Effect<void> =>
+    interrupt.pipe(
+      Effect.timeout(Limits.interruptMillis),
+      Effect.catch(({ message }) => Effect.logWarning(`could not interrupt the request ${requestId}: ${message}`)),
+      Effect.forkIn(scope),
+      Effect.asVoid
+    )
+
+  /**
+   * The request of a stream may be stored although its caller has failed, also a little later. Its handler would wait for ever for an
+   * acknowledgement. One with a primary key is left, because the next caller with that key goes on with it.
+   */
+  const withdraw = ({ envelope, rpc }: Request): Effect.Effect<void> => {
+    const isStream = RpcSchema.isStreamSchema((rpc as Rpc.AnyWithProps).successSchema)
+    if (!isStream || Envelope.primaryKey(envelope) !== null) return Effect.void
+    const { address, requestId } = envelope
+    const interrupt = Message.OutgoingEnvelope.interrupt({ address, id: requestId, requestId })
+    const once = untilAnswered(storage.saveEnvelope(interrupt))
+    const often = Effect.repeat(once, {
+      schedule: Schedule.spaced(Limits.withdrawalMillis),
+      times: Limits.withdrawalsMax
+    })
+    return inBackground(often, requestId)
   }
 
   /** Passes on the replies after the chunk with this number, up to the final one. */
@@ -63,7 +108,7 @@ export const make = Effect.fnUntraced(function*(
       if ((yield* Changes.current) !== undefined) return yield* Effect.die(waitsInTransaction(message))
       const { requestId } = message.envelope
       const own = yield* subscribe(String(requestId))
-      const saved = yield* save(message)
+      const saved = yield* Effect.tapError(save(message), () => withdraw(message))
       if (saved._tag === "Success") return yield* receive(message, own.next, -1)
       const last = Option.getOrUndefined(saved.lastReceivedReply)
       if (last?._tag === "WithExit") return yield* message.respond(last.withRequestId(requestId))
@@ -102,7 +147,14 @@ export const make = Effect.fnUntraced(function*(
   return Runners.Runners.of({
     ...volatile,
     // The handler gets the context of a local sender. It must have neither its fence nor its transaction.
-    sendLocal: (options) => Effect.updateContext(volatile.sendLocal(options), withoutSender),
+    sendLocal: (options) =>
+      Effect.updateContext(volatile.sendLocal({ ...options, message: marked(options.message) }), withoutSender),
+    send: (options) =>
+      Effect.tapErrorTag(
+        volatile.send({ ...options, message: marked(options.message) }),
+        "RunnerUnavailable",
+        () => Effect.sync(() => unanswered.add(options.message))
+      ),
     notify: (options) => {
       const message = options.message as Message.Outgoing<Rpc.Any>
       const { annotations } = message._tag === "OutgoingRequest" ? message : message.rpc
