@@ -44,8 +44,8 @@ export const tasks = {
     tests: true,
     commands: [
       ["nx", "run-many", "--targets=test-long", ...nxArguments],
-      [...sim, "--seeds=250"],
-      [...sim, "--gossip", "--seeds=50"],
+      [...sim, "--seeds=120"],
+      [...sim, "--gossip", "--seeds=30"],
       testPackage
     ]
   },

@@ -32,6 +32,9 @@ export const startMillis = 60_000
 /** The pause before a background task tries again after a failure of the store. */
 export const retryMillis = 250
 
+/** A reply that a full store has refused is tried again after this pause. */
+export const fullRetryMillis = 1000
+
 /** `Sharding` looks at the runners and at its locks so often. Both are in memory. */
 export const assignmentsMillis = 100
 export const lockCheckMillis = 400
@@ -140,6 +143,9 @@ export const warningsMax = 32
 
 /** A connection between runners is closed if a ping has no answer in this time. Its calls are sent again. */
 export const pingMillis = 5000
+
+/** The delay of a message for an actor. A longer one is a defect of its sender. */
+export const delayMillisMax: number = 1000 * 365 * 24 * 3_600_000
 
 /** The default deadline of a call of an actor. */
 export const callMillis = 30_000

@@ -121,12 +121,18 @@ const addressOf = (name: string, text: string): Result.Result<Address.Address, A
 }
 
 /** `"30s"` works as in `dkvctl`. */
-export const millisOf = (name: string, input: Duration.Input | string): Result.Result<number, ActorsError> => {
+export const millisOf = (
+  name: string,
+  input: Duration.Input | string,
+  least = 0
+): Result.Result<number, ActorsError> => {
+  // `Duration` takes both for no time at all.
+  const isMistake = Number.isNaN(input) || input instanceof Date
   const short = typeof input === "string" ? TimeText.parse(input) : undefined
   const millis = short?.hasUnit === true
     ? short.millis
     : Option.getOrElse(Option.map(Duration.fromInput(input as Duration.Input), Duration.toMillis), () => NaN)
-  return millis >= 0
+  return !isMistake && millis >= least
     ? Result.succeed(millis)
     : wrong(`${name} "${String(input)}" is no time: write for example "30 seconds"`)
 }

@@ -37,6 +37,7 @@ export class Actors extends Context.Service<Actors, {
   readonly store: Store
   readonly commits: Commits.Commits
   readonly inbox: Inbox.Inbox
+  readonly session: Session.Session
   readonly sharding: Sharding.Sharding["Service"]
   /** The actors that this process has sent to since its last call, each with a token of the last send. */
   readonly sentTo: Map<string, object>
@@ -101,7 +102,7 @@ export const make = Effect.fnUntraced(function*(
   }
   return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe))).pipe(
     Context.add(Sharding.Sharding, sharding),
-    Context.add(Actors, { store, commits, inbox, sharding, sentTo: new Map() })
+    Context.add(Actors, { store, commits, inbox, session, sharding, sentTo: new Map() })
   )
 })
 

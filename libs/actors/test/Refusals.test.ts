@@ -1,6 +1,7 @@
 /** What cannot be stored or read gives an error that names the cause, and nothing else is lost. */
+import { MemoryNetwork } from "@dkv/transport"
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Layer, Schema } from "effect"
+import { Effect, Fiber, Latch, Layer, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
@@ -37,6 +38,7 @@ const program = (gate = Latch.makeUnsafe(true), seen: Array<string> = []) => {
 }
 
 const make = (size: number, id = "one") => Effect.flatMap(Plain.client, (client) => client(id).Make({ size }))
+const atOnce = { concurrency: "unbounded" } as const
 
 type Cluster = Effect.Success<typeof Runners.make>
 
@@ -46,6 +48,72 @@ const fill = ({ client }: Cluster) =>
     client.clusterSettings({ spaceBytesMax: 1 }),
     Runners.until(Effect.isFailure(client.put("key", "")), Boolean)
   )
+
+const outages = [{
+  name: "with a full store",
+  members: ["a"],
+  cause: /the store is full/,
+  begin: fill,
+  end: ({ client }: Cluster) => client.clusterSettings({ spaceBytesMax: 0 })
+}, {
+  name: "without a majority",
+  members: ["a", "b", "c"],
+  cause: /no majority|no leader|the member has not confirmed/i,
+  begin: () =>
+    MemoryNetwork.MemoryNetwork.use(({ partition }) =>
+      Effect.andThen(partition(["a:2380"], ["b:2380", "c:2380"]), partition(["b:2380"], ["c:2380"]))
+    ),
+  end: () => MemoryNetwork.MemoryNetwork.use(({ heal }) => heal)
+}]
+
+for (const { begin, cause, end, members, name } of outages) {
+  test(
+    `${name}, new work fails with the cause, and stored work ends afterwards`,
+    Effect.fnUntraced(function*() {
+      const cluster = yield* Runners.make
+      const [gate, seen] = [Latch.makeUnsafe(false), [] as Array<string>]
+      yield* cluster.process(program(gate, seen))
+      const [{ run }, other] = [yield* cluster.process(), yield* cluster.process()]
+      for (const delay of [0, 0, 5000]) yield* run(Counter.send("old").Add({ size: 1 }, { delay }))
+      const waiting = yield* Effect.forkChild(run(Effect.all([make(1), Flow.execute({ size: 1 })], atOnce)))
+      yield* Runners.until(Effect.sync(() => new Set(seen).size), (size) => size === 3)
+      yield* begin(cluster)
+      yield* Effect.delay(gate.open, 1000)
+      const call = Counter.call("called").Add({ size: 1 }, { idempotencyKey: "key", timeout: 6000 })
+      const failures = yield* other.run(Effect.all({
+        call: failureOf(call),
+        send: failureOf(Counter.send("sent").Add({ size: 1 })),
+        entity: failureOf(make(2, "two")),
+        workflow: failureOf(Flow.execute({ size: 2 }))
+      }, atOnce))
+      for (const [kind, text] of Object.entries(failures)) assert.match(text, cause, kind)
+      yield* end(cluster)
+      assert.deepStrictEqual(yield* Fiber.join(waiting), ["x", "xx"])
+      yield* other.run(call)
+      yield* Runners.until(cluster.keys("shard/"), (all) => all.length === 0)
+      assert.deepStrictEqual(yield* run(Effect.forEach(["old", "called"], Counter.state)), [3, 1])
+      assert.isEmpty(yield* cluster.keys("finished/failed/"))
+    }, Effect.provideService(Runners.Setup, { members }))
+  )
+}
+
+test(
+  "a runner stops while its reply waits for room in the store, and the next one answers",
+  Effect.fnUntraced(function*() {
+    const cluster = yield* Runners.make
+    const [gate, seen] = [Latch.makeUnsafe(false), [] as Array<string>]
+    const first = yield* cluster.process(program(gate, seen), { sharding: { entityTerminationTimeout: 500 } })
+    const { run } = yield* cluster.process()
+    const waiting = yield* Effect.forkChild(run(Effect.all([make(1), Flow.execute({ size: 1 })], atOnce)))
+    yield* Runners.until(Effect.sync(() => seen.length), (length) => length === 2)
+    yield* fill(cluster)
+    yield* gate.open
+    yield* Effect.delay(first.stop, 100)
+    yield* cluster.client.clusterSettings({ spaceBytesMax: 0 })
+    yield* cluster.process(program())
+    assert.deepStrictEqual(yield* Fiber.join(waiting), ["x", "xx"])
+  })
+)
 
 test(
   "a process does not start on a full store, and names the cause",

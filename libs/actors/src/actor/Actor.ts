@@ -87,8 +87,10 @@ export type Handlers<Calls extends Rpc.Any, R = unknown> = {
   ) => Effect.Effect<Rpc.Success<Call>, Rpc.Error<Call> | ActorError, R>
 }
 
+/** A handler that only throws needs no services. */
 type ServicesOf<H> = {
-  [Name in keyof H]: H[Name] extends (payload: never) => Effect.Effect<unknown, unknown, infer R> ? R
+  [Name in keyof H]: H[Name] extends (payload: never) => never ? never
+    : H[Name] extends (payload: never) => Effect.Effect<unknown, unknown, infer R> ? R
     : never
 }[keyof H]
 

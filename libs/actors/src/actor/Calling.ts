@@ -1,5 +1,5 @@
 /** The side of the caller: calls that wait for their answer, and messages that do not. */
-import { Cause, Clock, Effect, Schedule } from "effect"
+import { Cause, Clock, Effect, Schedule, Schema } from "effect"
 import type { Duration } from "effect"
 import * as Limits from "../Limits.ts"
 import { repeatHeader } from "../network/Routing.ts"
@@ -17,7 +17,7 @@ export interface CallOptions {
 }
 
 export interface SendOptions extends Pick<CallOptions, "idempotencyKey"> {
-  /** The message is delivered after this time. It waits in the store, and takes no memory. */
+  /** The message is delivered after this time. It waits in the store, and takes no memory. A negative time counts as 0. */
   readonly delay?: Duration.Input | undefined
 }
 
@@ -35,7 +35,7 @@ export const repeats: Schedule.Schedule<unknown> = Schedule.min([
 const asRepeat = { headers: { [repeatHeader]: "true" } }
 
 export const call = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions = {}) {
-  const { sentTo, sharding } = yield* Actors
+  const { sentTo, session, sharding } = yield* Actors
   const timeoutMillis = yield* millis("timeout", options.timeout ?? Limits.callMillis)
   const client = (yield* sharding.makeClient(target.entity))(target.id)
   const message = yield* messageOf(target, payload, options)
@@ -55,8 +55,7 @@ export const call = Effect.fnUntraced(function*(target: Target, payload: unknown
     )
   const { isError, output } = yield* Effect.timeoutOrElse(answered, {
     duration: timeoutMillis,
-    orElse: () =>
-      Effect.fail(failure(target, new Error(`${trouble ?? "no runner has answered"} within ${timeoutMillis} ms`)))
+    orElse: () => Effect.fail(failure(target, late(timeoutMillis, trouble, session.trouble())))
   })
   if (lastSend !== undefined && sentTo.get(name) === lastSend) sentTo.delete(name)
   const { error, success } = target.codecs
@@ -65,7 +64,10 @@ export const call = Effect.fnUntraced(function*(target: Target, payload: unknown
 
 export const send = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions = {}) {
   const { sentTo, sharding } = yield* Actors
-  const delayMillis = yield* millis("delay", options.delay ?? 0)
+  const delayMillis = Math.max(0, yield* millis("delay", options.delay ?? 0, -Infinity))
+  if (delayMillis > Limits.delayMillisMax) {
+    return yield* Effect.die(new Error(`the delay is ${delayMillis} ms, and the limit is ${Limits.delayMillisMax}`))
+  }
   const at = delayMillis === 0 ? {} : { at: Math.ceil((yield* Clock.currentTimeMillis) + delayMillis) }
   const client = (yield* sharding.makeClient(target.entity))(target.id)
   const message = { ...yield* messageOf(target, payload, options), ...at }
@@ -77,8 +79,15 @@ export const send = Effect.fnUntraced(function*(target: Target, payload: unknown
   if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
 })
 
-const millis = (name: string, input: Duration.Input): Effect.Effect<number> =>
-  Effect.orDie(Effect.fromResult(millisOf(name, input)))
+const late = (timeoutMillis: number, ofRunner: string | undefined, ofCluster: string | undefined): Error => {
+  const why = ofCluster === undefined
+    ? ofRunner ?? "no runner has answered"
+    : `the cluster has no majority, or this process cannot reach it: ${ofCluster}`
+  return new Error(`it has no result after ${timeoutMillis} ms: ${why}`)
+}
+
+const millis = (name: string, input: Duration.Input, least?: number): Effect.Effect<number> =>
+  Effect.orDie(Effect.fromResult(millisOf(name, input, least)))
 
 const nameOf = ({ entity, id }: Target): string => `${entity.type.length}:${entity.type}${id}`
 
@@ -87,10 +96,19 @@ const messageOf = (
   payload: unknown,
   { idempotencyKey: key }: CallOptions
 ): Effect.Effect<Wire.Message> =>
-  Effect.map(
-    codecs.payload.encode(codecs.rpc.payloadSchema.make(payload)),
-    (input) => ({ name: codecs.rpc._tag, input, ...key !== undefined && { key } })
-  )
+  key === ""
+    ? Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
+    : codecs.rpc.payloadSchema.makeEffect(payload).pipe(
+      Effect.catch((issue) =>
+        Effect.die(
+          new Error(
+            `the payload of ${codecs.rpc._tag} does not fit its schema: ${new Schema.SchemaError(issue).message}`
+          )
+        )
+      ),
+      Effect.flatMap(codecs.payload.encode),
+      Effect.map((input) => ({ name: codecs.rpc._tag, input, ...key !== undefined && { key } }))
+    )
 
 const failure = ({ codecs, entity, id }: Target, cause: Error): ActorError =>
   new ActorError({

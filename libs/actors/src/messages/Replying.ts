@@ -95,10 +95,25 @@ export const make = (
       Effect.flatMap(Changes.current, (transaction) =>
         transaction !== undefined && reply._tag === "WithExit"
           ? Effect.sync(() => void transaction.replies.push(reply))
-          : orPersistenceError(commit(new Changes.Changes(), [reply]))),
+          : orPersistenceError(untilRoom(Effect.suspend(() => commit(new Changes.Changes(), [reply]))))),
     withTransaction: (effect) => Changes.collect(effect, (changes) => Effect.orDie(commit(changes, changes.replies)))
   }
 }
+
+/**
+ * Repeats a commit while the store refuses puts. Effect gives a reply up after a second, and its request would then wait until its
+ * shard moves. The pause can be interrupted, so that a runner can stop.
+ */
+const untilRoom = (commit: Effect.Effect<void, Failure>, isFirst = true): Effect.Effect<void, Failure> =>
+  Effect.catchIf(
+    commit,
+    (error) => error._tag === "ClientError" && (error.detail === "NoSpace" || error.detail === "Corrupt"),
+    ({ message }) =>
+      (isFirst ? Effect.logWarning(`could not store a reply, and tries again: ${message}`) : Effect.void).pipe(
+        Effect.andThen(Effect.interruptible(Effect.sleep(Limits.fullRetryMillis))),
+        Effect.andThen(untilRoom(commit, false))
+      )
+  )
 
 /** Which retention applies. The steps of a workflow have none: they are removed with their workflow. */
 const kindOf = ({ envelope, key }: Records.Request, reply: Reply.WithExitEncoded): Kind | undefined => {

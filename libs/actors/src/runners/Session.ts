@@ -23,6 +23,8 @@ export interface Tenure {
 export interface Session {
   /** Waits while there is no lease. */
   readonly tenure: Effect.Effect<Tenure>
+  /** Why the lease could not be renewed, until a renewal succeeds. */
+  readonly trouble: () => string | undefined
   /** Runs an effect while the lease is certain: interrupts it at a doubt, and starts it again afterwards. */
   readonly whileCertain: <E, R>(
     effect: Effect.Effect<void, E, R>
@@ -40,6 +42,7 @@ export const make = Effect.fnUntraced(function*(
   const [certain, doubtful] = [Latch.makeUnsafe(false), Latch.makeUnsafe(true)]
   const doubt = Effect.andThen(certain.close, doubtful.open)
   let next = Deferred.makeUnsafe<Tenure>()
+  let trouble: string | undefined
 
   /** Returns why the lease is over. */
   const renew = Effect.fnUntraced(function*(lease: number, grantedAt: number, ttlMillis: number) {
@@ -55,6 +58,7 @@ export const make = Effect.fnUntraced(function*(
         const askedAt = now()
         const timeout = Math.ceil(Math.max(Limits.renewalMillis, ttlMillis / 6))
         const renewed = yield* Effect.result(client.renewLease(lease, { timeout }))
+        trouble = renewed._tag === "Success" ? undefined : renewed.failure.message
         if (renewed._tag === "Success") {
           if (renewed.success === 0) return "it has ended"
           since = askedAt
@@ -96,6 +100,7 @@ export const make = Effect.fnUntraced(function*(
   yield* Effect.raceFirst(Deferred.await(first), Deferred.await(failed))
   return {
     tenure: Effect.suspend(() => Deferred.await(next)),
+    trouble: () => trouble,
     whileCertain: (effect) =>
       Effect.forever(
         Effect.andThen(

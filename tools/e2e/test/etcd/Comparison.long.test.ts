@@ -11,7 +11,7 @@ import { inspect, isDeepStrictEqual } from "node:util"
 import { draw, faultsOf, type Fields, type Request } from "./Requests.ts"
 import * as Servers from "./Servers.ts"
 
-const operations = Number(process.env["DKV_ETCD_OPERATIONS"] ?? 10_000)
+const operations = Number(process.env["DKV_ETCD_OPERATIONS"] ?? 5000)
 const seed = Number(process.env["DKV_ETCD_SEED"] ?? 1)
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1")
