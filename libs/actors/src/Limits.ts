@@ -19,7 +19,7 @@ export const shardsMax = 4096
 /** The default time of a process's lease. The shards of a killed runner move after it. */
 export const leaseMillis = 3000
 
-/** A renewal that has no answer in this time is repeated, after this pause. */
+/** A renewal that has no answer in this time is repeated after this pause, with twice the time: this process may be the slow one. */
 export const renewalMillis = 500
 export const renewalRetryMillis = 100
 

@@ -1,10 +1,10 @@
 /** Who owns a shard, and how much it takes on. Numbers are issues of github.com/Effect-TS/effect, reported for its SQL storage. */
 import { Transaction } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Array as Arr, Cron, Deferred, Effect, Option } from "effect"
+import { Array as Arr, Cron, Deferred, Effect, Fiber, Option, Schema } from "effect"
 import { ClusterCron, ClusterSchema, Entity, Snowflake } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { Commit, Limits } from "../src/index.ts"
+import { Actor, Commit, Limits } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
 import { failureOf, millisOf, test } from "./Virtual.ts"
 
@@ -159,4 +159,36 @@ test(
     yield* Runners.until(keys("shard/"), (all) => all.length === 0)
     assert.deepStrictEqual([counts.most, counts.runs], [20, 40])
   })
+)
+
+test(
+  "a call of an actor does not wait for a silent runner whose shards have moved",
+  Effect.fnUntraced(function*() {
+    const { owners, process } = yield* Runners.make
+    const Named = Actor.make("Named", {
+      state: Schema.Null,
+      initial: null,
+      calls: [Rpc.make("Name", { success: Schema.String })]
+    })
+    const silent = yield* process(Named.toLayer(() => ({ Name: () => Effect.never })), {
+      sharding: { entityTerminationTimeout: 0 }
+    })
+    yield* owners
+    const call = yield* Effect.forkChild((yield* process()).run(Named.call("one").Name()))
+    yield* Effect.delay(silent.setCut(true), 500)
+    yield* process(Named.toLayer(() => ({ Name: () => Effect.succeed("second") })))
+    assert.isBelow(yield* millisOf(Fiber.join(call)), Limits.leaseMillis + 1500)
+    assert.strictEqual(yield* Fiber.join(call), "second")
+  })
+)
+
+test(
+  "a process whose renewals take longer than their first timeout keeps its lease",
+  Effect.fnUntraced(function*() {
+    const { client, process } = yield* Runners.make
+    yield* process()
+    const before = yield* client.leases()
+    yield* Effect.sleep(Limits.doubtMillis + 2 * Limits.leaseMillis)
+    assert.deepStrictEqual(yield* client.leases(), before)
+  }, Runners.withDelay(Limits.renewalMillis + 100))
 )

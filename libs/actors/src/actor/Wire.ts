@@ -5,6 +5,7 @@
 import { DateTime, Effect, Schema } from "effect"
 import { ClusterSchema, DeliverAt, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import { Repeatable } from "../network/Routing.ts"
 
 const fields = {
   name: Schema.String,
@@ -31,6 +32,7 @@ class Sent extends Schema.Class<Sent>("@dkv/actors/Sent")({ ...fields, at: Schem
 
 const Call = Rpc.make("call", { payload: { ...fields, id: Schema.String }, success: Outcome, error: Repeat })
   .annotate(ClusterSchema.Uninterruptible, "client")
+  .annotate(Repeatable, true)
 
 const Send = Rpc.make("send", { payload: Sent, success: Outcome })
   .annotate(ClusterSchema.Uninterruptible, "client")

@@ -2,10 +2,20 @@
  * Effect's `Runners`. A persisted message travels through the store alone: its caller writes it, the watch of the owner delivers
  * it, and the watch of the caller brings the reply. Volatile messages use Effect's RPC between runners.
  */
-import { Context, Effect, Exit, Option, Schedule, Schema } from "effect"
+import { Context, Deferred, Effect, Exit, Option, Schedule, Schema } from "effect"
 import type { Scope } from "effect"
-import { ClusterSchema, Entity, Envelope, Message, MessageStorage, Reply, Runners, Snowflake } from "effect/cluster"
-import type { ClusterError, ShardingConfig } from "effect/cluster"
+import {
+  ClusterError,
+  ClusterSchema,
+  Entity,
+  Envelope,
+  Message,
+  MessageStorage,
+  Reply,
+  Runners,
+  Snowflake
+} from "effect/cluster"
+import type { ShardingConfig } from "effect/cluster"
 import { Headers } from "effect/http"
 import { type Rpc, RpcSchema, type RpcSerialization } from "effect/rpc"
 import * as Limits from "../Limits.ts"
@@ -19,6 +29,11 @@ type Sent = Effect.Effect<void, ClusterError.PersistenceError>
 
 /** A volatile request has this header if it was sent before. */
 export const repeatHeader = "dkv-repeat"
+
+/** A volatile request with this annotation may run twice. So it does not wait for a runner that has left, which may be frozen. */
+export const Repeatable: Context.Reference<boolean> = Context.Reference<boolean>("@dkv/actors/Repeatable", {
+  defaultValue: () => false
+})
 
 export const make = Effect.fnUntraced(function*(
   storage: MessageStorage.MessageStorage["Service"],
@@ -41,6 +56,20 @@ export const make = Effect.fnUntraced(function*(
     const { annotations, context, envelope, lastReceivedReply, respond, rpc } = message
     const again = { ...envelope, headers: Headers.set(envelope.headers, repeatHeader, "true") }
     return new Message.OutgoingRequest({ annotations, context, envelope: again, lastReceivedReply, respond, rpc })
+  }
+
+  /** By the address of a runner. Each completes when its runner leaves. */
+  const departures = new Map<string, Deferred.Deferred<void>>()
+  const sendVolatile: typeof volatile.send = ({ address, message }) => {
+    const sent = volatile.send({ address, message: marked(message) })
+    if (message._tag !== "OutgoingRequest" || !Context.get(message.annotations, Repeatable)) return sent
+    const name = String(address)
+    if (!departures.has(name)) departures.set(name, Deferred.makeUnsafe())
+    const left = Effect.flatMap(
+      Deferred.await(departures.get(name)!),
+      () => new ClusterError.RunnerUnavailable({ address })
+    )
+    return Effect.raceFirst(sent, left)
   }
 
   const signal = (message: Message.OutgoingEnvelope): Sent => {
@@ -151,10 +180,17 @@ export const make = Effect.fnUntraced(function*(
       Effect.updateContext(volatile.sendLocal({ ...options, message: marked(options.message) }), withoutSender),
     send: (options) =>
       Effect.tapErrorTag(
-        volatile.send({ ...options, message: marked(options.message) }),
+        sendVolatile(options),
         "RunnerUnavailable",
         () => Effect.sync(() => unanswered.add(options.message))
       ),
+    onRunnerUnavailable: (address) =>
+      Effect.suspend(() => {
+        const departure = departures.get(String(address))
+        departures.delete(String(address))
+        if (departure !== undefined) Deferred.doneUnsafe(departure, Exit.void)
+        return volatile.onRunnerUnavailable(address)
+      }),
     notify: (options) => {
       const message = options.message as Message.Outgoing<Rpc.Any>
       const { annotations } = message._tag === "OutgoingRequest" ? message : message.rpc

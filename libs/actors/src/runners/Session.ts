@@ -54,9 +54,9 @@ export const make = Effect.fnUntraced(function*(
       yield* FiberHandle.run(deadline, Effect.delay(doubt, Math.max(0, left)))
       if (left > 0) yield* Effect.andThen(doubtful.close, certain.open)
       yield* Effect.sleep(Math.max(0, since + ttlMillis / 3 - now()))
-      while (true) {
+      for (let failures = 0;; failures++) {
         const askedAt = now()
-        const timeout = Math.ceil(Math.max(Limits.renewalMillis, ttlMillis / 6))
+        const timeout = Math.ceil(Math.min(Math.max(Limits.renewalMillis, ttlMillis / 6) * 2 ** failures, ttlMillis))
         const renewed = yield* Effect.result(client.renewLease(lease, { timeout }))
         trouble = renewed._tag === "Success" ? undefined : renewed.failure.message
         if (renewed._tag === "Success") {
