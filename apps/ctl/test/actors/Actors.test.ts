@@ -4,6 +4,7 @@ import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Latch, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { stripVTControlCharacters } from "node:util"
 import * as Application from "./Application.ts"
 
 const { until } = Application
@@ -203,7 +204,7 @@ it.effect("an actor that is purged in memory begins again, and others keep what 
 it.effect("help and completions have the commands of both groups", () =>
   inVirtualTime(Effect.gen(function*() {
     const { dkvctl } = yield* Application.make
-    assert.match((yield* dkvctl("--help")).text, /actors +Inspect.*\n +workflows +Inspect/)
+    assert.match(stripVTControlCharacters((yield* dkvctl("--help")).text), /actors +Inspect.*\n +workflows +Inspect/)
     assert.include((yield* dkvctl("actors", "--help")).text, "purge-failed")
     assert.include((yield* dkvctl("workflows", "list", "--help")).text, "--status")
     assert.match((yield* dkvctl("--completions", "bash")).text, /purge-failed[^]*interrupt/)
