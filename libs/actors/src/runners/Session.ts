@@ -56,7 +56,9 @@ export const make = Effect.fnUntraced(function*(
       yield* Effect.sleep(Math.max(0, since + ttlMillis / 3 - now()))
       for (let failures = 0;; failures++) {
         const askedAt = now()
-        const timeout = Math.ceil(Math.min(Math.max(Limits.renewalMillis, ttlMillis / 6) * 2 ** failures, ttlMillis))
+        const firstMillis = Math.max(Limits.renewalMillis, ttlMillis / 6)
+        const leftMillis = Math.max(firstMillis, since + ttlMillis + Limits.doubtMillis - askedAt)
+        const timeout = Math.ceil(Math.min(firstMillis * 2 ** failures, ttlMillis, leftMillis))
         const renewed = yield* Effect.result(client.renewLease(lease, { timeout }))
         trouble = renewed._tag === "Success" ? undefined : renewed.failure.message
         if (renewed._tag === "Success") {
