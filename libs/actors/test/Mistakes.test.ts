@@ -20,7 +20,7 @@ const gates: Layer.Layer<never, never, Actors.Actors | Sharding.Sharding> = Gate
   }
 }))
 
-it.effect("a wrong payload, key or delay is a defect that says so, and a negative delay is none", () =>
+it.effect("a wrong payload, key or delay is a defect with a clear message, and a negative delay is due at once", () =>
   inVirtualTime(Effect.gen(function*() {
     const { run } = yield* (yield* Runners.make).process(gates)
     const [call, send, one] = [Gate.call("north"), Gate.send("north"), { people: 1 }]

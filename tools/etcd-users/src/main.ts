@@ -30,7 +30,7 @@ const command = Command.make(
     ),
     dir: Flag.String("dir").pipe(
       Flag.withDefault(`${modules}/.cache/etcd-users`),
-      Flag.withDescription("Where the programs are installed. As root, choose a folder that the user nobody can read")
+      Flag.withDescription("Where the programs are installed. As root, choose a folder that all users can read")
     )
   },
   Effect.fnUntraced(function*({ dir, names }) {

@@ -16,7 +16,7 @@ import { persistently, type Store } from "../store/Store.ts"
 export interface Tenure {
   readonly lease: number
   readonly machine: number
-  /** Closes when the lease has ended or is given up. */
+  /** Closes when the lease has ended, or this process has stopped renewing it. */
   readonly scope: Scope.Scope
 }
 
