@@ -35,6 +35,9 @@ export const retryMillis = 250
 /** A reply that a full store has refused is tried again after this pause. */
 export const fullRetryMillis = 1000
 
+/** While a full store refuses the writes of a runner, that runner removes finished messages with this pause between two rounds. */
+export const fullSweepMillis = 10_000
+
 /** `Sharding` looks at the runners and at its locks so often. Both are in memory. */
 export const assignmentsMillis = 100
 export const lockCheckMillis = 400
@@ -75,6 +78,12 @@ export const interruptMillis: number = 10 * 60_000
 /** If the request of a stream may have been stored after its caller has failed, it is interrupted again so often, at this interval. */
 export const withdrawalsMax = 6
 export const withdrawalMillis = 5000
+
+/** The caller of a persisted stream sends a heartbeat so often while it is not ready for a chunk. The owner checks as often. */
+export const streamHeartbeatMillis = 10_000
+
+/** A persisted stream ends with a defect if a chunk has had no acknowledgement and no heartbeat for this time. */
+export const streamSilenceMillis = 60_000
 
 /** A long sleep looks at the wall clock again after this time, because the clock may be set. */
 export const sleepMillisMax = 60_000
@@ -137,7 +146,7 @@ export const handshakesMax = 256
 /** The line with the secret, and the line with the answer. A longer one ends the connection. */
 export const handshakeBytesMax = 1024
 
-/** A cause of failed connections is logged once in this time, and at most so many causes for each direction. */
+/** A cause of failures is logged once in this time. So many causes are remembered: of the store, and of each direction of connections. */
 export const warningMillis = 60_000
 export const warningsMax = 32
 

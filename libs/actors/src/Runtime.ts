@@ -15,8 +15,10 @@ import type { WorkflowEngine } from "effect/workflow"
 import { ActorsError } from "./ActorsError.ts"
 import * as Inbox from "./inbox/Inbox.ts"
 import * as Limits from "./Limits.ts"
+import * as FullStore from "./messages/FullStore.ts"
 import * as Retention from "./messages/Retention.ts"
 import * as Storage from "./messages/Storage.ts"
+import * as Streams from "./messages/Streams.ts"
 import * as Waiting from "./messages/Waiting.ts"
 import * as Metrics from "./Metrics.ts"
 import * as Routing from "./network/Routing.ts"
@@ -31,6 +33,7 @@ import { Layout } from "./store/Layout.ts"
 import * as Settings from "./store/Settings.ts"
 import { isTemporary, type Store } from "./store/Store.ts"
 import * as Engine from "./Engine.ts"
+import * as Warnings from "./Warnings.ts"
 
 /** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
 export class Actors extends Context.Service<Actors, {
@@ -52,10 +55,11 @@ export type Services =
 
 /** Effect's two stores, without `Sharding`. */
 export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, runner, sharding }: Checked) {
-  const store: Store = { client: yield* Client.Client, layout: new Layout(prefix) }
+  const plain: Store = { client: yield* Client.Client, layout: new Layout(prefix) }
+  const { idle, store } = yield* FullStore.relieve(plain, runner?.retention)
   const generator = yield* Snowflake.Generator
   const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
-  const session = yield* starting(Session.make(store, leaseMillis, generator))
+  const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
   const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
   const commits = yield* Metrics.ofCommits(Commits.make(store, locks ?? ShardLocks.none))
   const inbox = yield* Inbox.make(store, commits, locks ?? ShardLocks.none)
@@ -88,12 +92,15 @@ export const make = Effect.fnUntraced(function*(
   // A runner without a lease is not listed, so each listed one is alive.
   const built = yield* build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
   const own = Context.get(built, Sharding.Sharding)
+  const withWarnings = yield* Warnings.forEntities
   const sharding = Sharding.Sharding.of({
     ...own,
+    registerEntity: (entity, handlers, more) => withWarnings(own.registerEntity(entity, handlers, more)),
     registerSingleton: (name, run, more) => own.registerSingleton(name, session.whileCertain(run), more)
   })
   if (options.runner !== undefined) {
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
+    yield* Effect.forkScoped(Streams.endAbandoned(inbox, session, messages, sharding))
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     yield* sharding.registerSingleton("dkv/retention", Retention.run(store, commits, options.runner.retention), {
@@ -104,7 +111,7 @@ export const make = Effect.fnUntraced(function*(
     Context.add(Sharding.Sharding, sharding),
     Context.add(Actors, { store, commits, inbox, session, sharding, sentTo: new Map() })
   )
-})
+}, Warnings.limited)
 
 /** Repeats a step while the cluster does not answer. Each attempt that fails releases what it has taken. */
 const starting = <A>(

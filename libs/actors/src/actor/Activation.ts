@@ -84,7 +84,7 @@ export class Activation<A> {
   }
 
   /** A persisted message. Effect commits its transaction, and stores the defect of the last attempt. */
-  send(message: Wire.Message, requestId: string): Effect.Effect<Wire.Outcome, never, Actors> {
+  send(message: Wire.Message, requestId: string, isAwaited: boolean): Effect.Effect<Wire.Outcome, never, Actors> {
     return Effect.gen({ self: this }, function*() {
       yield* this.inOrder()
       this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)
@@ -102,7 +102,12 @@ export class Activation<A> {
           times: this.behaviour.attemptsMax - 1,
           schedule: pauses
         }),
-        Effect.catch(Effect.failCause)
+        Effect.catch(Effect.failCause),
+        Effect.tap(({ isError, output }) =>
+          isError === true && !isAwaited
+            ? Effect.logWarning(`${message.name} of ${this.title} has failed, and no caller waits for it:`, output)
+            : Effect.void
+        )
       )
     })
   }

@@ -172,7 +172,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         activation.handlers = build(selfOf(address.entityId, activation)) as unknown as AnyHandlers
         return {
           call: ({ headers, payload }) => activation.call(payload, payload.id, repeatHeader in headers),
-          send: ({ payload, requestId }) => activation.send(payload, String(requestId))
+          send: ({ payload, requestId }) => activation.send(payload, String(requestId), payload.isAwaited === true)
         }
       }),
       { maxIdleTime, disableFatalDefects: true, defectRetryPolicy: Calling.repeats }

@@ -45,7 +45,7 @@ export const call = Effect.fnUntraced(function*(target: Target, payload: unknown
   let trouble: string | undefined
   // After a send, the call takes the same way, so that it does not overtake.
   const answered: Effect.Effect<Wire.Outcome, ActorError> = lastSend !== undefined
-    ? Effect.mapError(client.send(message), (cause) => failure(target, cause))
+    ? Effect.mapError(client.send({ ...message, isAwaited: true }), (cause) => failure(target, cause))
     : Effect.suspend(() => client.call({ ...message, id }, trouble === undefined ? undefined : asRepeat)).pipe(
       // A runner that stops interrupts its handlers.
       Effect.catchCauseIf(Cause.hasInterruptsOnly, () => new Wire.Repeat({ message: "the actor has moved" })),

@@ -24,7 +24,12 @@ export type Outcome = typeof Outcome.Type
 /** The call has not committed, or that is unknown. The caller repeats it with the same id. */
 export class Repeat extends Schema.TaggedError<Repeat>()("Repeat", { message: Schema.String }) {}
 
-class Sent extends Schema.Class<Sent>("@dkv/actors/Sent")({ ...fields, at: Schema.optionalKey(Schema.Finite) }) {
+class Sent extends Schema.Class<Sent>("@dkv/actors/Sent")({
+  ...fields,
+  at: Schema.optionalKey(Schema.Finite),
+  /** A call that follows a send. Its caller gets its error. */
+  isAwaited: Schema.optionalKey(Schema.Boolean)
+}) {
   [DeliverAt.symbol](): DateTime.Utc {
     return DateTime.makeUnsafe(this.at ?? 0)
   }

@@ -8,6 +8,7 @@ import { type Commits, type Fences, orPersistenceError } from "../store/Commits.
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import { persistently, type Store } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
 import { Feed } from "./Feed.ts"
 import { Budget, deliveryOf, inOrder, type Mailbox, Mailboxes } from "./Mailboxes.ts"
 
@@ -67,7 +68,7 @@ export const make = Effect.fnUntraced(function*(
     // A watch that has missed changes cannot go on. `Sharding` takes the shard again, with a new feed.
     const giveUp = (why: string) =>
       Effect.andThen(
-        Effect.logWarning(`gives up the shard ${lock.shard}: ${why}`),
+        Warnings.warn("a failed watch", `gives up the shard ${lock.shard}: ${why}`),
         Effect.forkIn(fences.lose(lock), scope)
       )
     const watching = Effect.catch(feed.watch(changed), ({ message }) => giveUp(message))

@@ -81,6 +81,10 @@ export class Mailboxes {
     return this.byId.size
   }
 
+  get entries(): Iterable<Entry> {
+    return this.byId.values()
+  }
+
   get hasDeliveries(): boolean {
     return this.waiting.size + this.signals.length > 0
   }

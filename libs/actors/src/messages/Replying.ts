@@ -9,6 +9,7 @@ import { type Commits, type Failure, orPersistenceError, replyTooLarge } from ".
 import type { Kind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import { type Store, untilAnswered } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
 import * as Workflows from "./Workflows.ts"
 
 export const make = (
@@ -108,8 +109,8 @@ const untilRoom = (commit: Effect.Effect<void, Failure>, isFirst = true): Effect
   Effect.catchIf(
     commit,
     (error) => error._tag === "ClientError" && (error.detail === "NoSpace" || error.detail === "Corrupt"),
-    ({ message }) =>
-      (isFirst ? Effect.logWarning(`could not store a reply, and tries again: ${message}`) : Effect.void).pipe(
+    (error) =>
+      (isFirst ? Warnings.warn(error, `could not store a reply, and tries again: ${error.message}`) : Effect.void).pipe(
         Effect.andThen(Effect.interruptible(Effect.sleep(Limits.fullRetryMillis))),
         Effect.andThen(untilRoom(commit, false))
       )

@@ -2,8 +2,9 @@
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Clock, Effect, Option, Stream } from "effect"
 import * as Limits from "../Limits.ts"
+import * as ShardLocks from "../runners/ShardLocks.ts"
 import { stepsOf } from "../store/Changes.ts"
-import { type Commits, orPersistenceError } from "../store/Commits.ts"
+import { type Commits, make as makeCommits, orPersistenceError } from "../store/Commits.ts"
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import { persistently, type Store } from "../store/Store.ts"
@@ -20,6 +21,23 @@ export const run = (store: Store, commits: Commits, times: Times): Effect.Effect
     (kind) => Effect.forever(persistently("remove finished messages")(sweep(store, commits, kind, times[kind]))),
     { concurrency: "unbounded", discard: true }
   )
+
+/** Removes all that is due now, and returns its number. It only deletes, so it works on a full store. */
+export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times) {
+  const commits = makeCommits(store, ShardLocks.none)
+  const now = yield* Clock.currentTimeMillis
+  let removed = 0
+  for (const kind of kinds.filter((kind) => times[kind] < now)) {
+    const from = store.layout.allFinished(kind)
+    const due = store.client.stream({ from, to: from + Layout.timePart(now - times[kind]) })
+    removed += yield* Stream.runSum(
+      kind === "workflows"
+        ? Stream.mapEffect(due, (one) => removeWorkflow(store, commits, one), { concurrency: Limits.readsMax })
+        : Stream.mapEffect(Stream.grouped(due, Limits.batchMax), (some) => remove(store, some))
+    )
+  }
+  return removed
+})
 
 /** Removes a batch, or sleeps until there is one. Nothing that is finished later can be due earlier. */
 const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: Layout.Kind, keptMillis: number) {
@@ -54,12 +72,15 @@ export const remove: (store: Store, all: ReadonlyArray<Client.KeyValue>) => Effe
     return Object.values(results).filter((result) => "succeeded" in result && result.succeeded).length
   })
 
-/** A parent that is not finished may replay, and would then start its child again. So the child waits another period. */
+/**
+ * Returns 1 if it has removed the workflow, or else 0. A parent that is not finished may replay, and would then start its child
+ * again. So the child is listed again at `relistAt`, or else stays where it is.
+ */
 const removeWorkflow = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
   finished: Client.KeyValue,
-  now: number
+  relistAt?: number
 ) {
   const { client, layout } = store
   const { keys, revision = finished.modRevision } = Records.decode<Records.Finished>(finished)
@@ -67,13 +88,15 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const isCurrent = Option.exists(replies!, ({ modRevision }) => modRevision === revision)
   const run = isCurrent ? Option.getOrUndefined(Option.map(request!, Records.decode<Records.Request>)) : undefined
   const isNeeded = run !== undefined && (yield* Workflows.hasRunningParent(store, run))
+  if (isNeeded && relistAt === undefined) return 0
   if (run !== undefined && !isNeeded) yield* Workflows.remove(store, commits, run.envelope.address)
   yield* commits.attempt(({ writes }) => {
     if (isNeeded) {
-      writes.set(layout.finished("workflows", now, run.envelope.requestId), Records.encode({ keys, revision }))
+      writes.set(layout.finished("workflows", relistAt!, run.envelope.requestId), Records.encode({ keys, revision }))
     }
     writes.set(Client.keyText(finished.key), undefined)
   })
+  return Number(run !== undefined && !isNeeded)
 })
 
 /** Effect's `deleteProcessed`. */

@@ -4,14 +4,18 @@ import { Signal } from "@dkv/protocol"
 import { Deferred, Effect, Option, RcMap, Stream } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
+import type { Address } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import { persistently, type Store } from "../store/Store.ts"
+import * as Streams from "./Streams.ts"
 
 export interface Subscription {
   /** Waits until the replies have changed, and returns the newest. */
   readonly next: Effect.Effect<Records.Replies>
   /** Looks for replies from before the subscription. */
   readonly read: Effect.Effect<void, ClientError>
+  /** Shows the owner at this address that the caller of a stream is alive, until it is interrupted. */
+  readonly heartbeats: (address: Address) => Effect.Effect<never>
 }
 
 /** The subscription has all replies that are written after it has returned. */
@@ -38,7 +42,8 @@ class Waiter {
 type Waiters = Map<string, Set<Waiter>>
 
 export const make = Effect.fnUntraced(
-  function*({ client, layout }: Store): Effect.fn.Return<Subscribe, never, Scope.Scope> {
+  function*(store: Store): Effect.fn.Return<Subscribe, never, Scope.Scope> {
+    const { client, layout } = store
     const read = (all: ReadonlyArray<readonly [key: string, waiters: Iterable<Waiter>]>) =>
       Effect.map(client.getMany(all.map(([key]) => key)), ({ kvs, revision }) =>
         all.forEach(([, waiters], at) => {
@@ -86,7 +91,8 @@ export const make = Effect.fnUntraced(
         Effect.sync(() => waiters.set(key, (waiters.get(key) ?? new Set()).add(waiter))),
         () => Effect.sync(() => waiters.get(key)!.delete(waiter) && waiters.get(key)!.size === 0 && waiters.delete(key))
       )
-      return { next: waiter.next, read: read([[key, [waiter]]]) }
+      const heartbeats = (address: Address) => Streams.heartbeats(store, { address, requestId })
+      return { next: waiter.next, read: read([[key, [waiter]]]), heartbeats }
     })
   }
 )

@@ -19,10 +19,11 @@ import type { ShardingConfig } from "effect/cluster"
 import { Headers } from "effect/http"
 import { type Rpc, RpcSchema, type RpcSerialization } from "effect/rpc"
 import * as Limits from "../Limits.ts"
-import type { Subscribe } from "../messages/Waiting.ts"
+import type { Subscribe, Subscription } from "../messages/Waiting.ts"
 import * as Changes from "../store/Changes.ts"
 import { orPersistenceError } from "../store/Commits.ts"
 import { isOutage, untilAnswered } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
 
 type Request = Message.OutgoingRequest<Rpc.Any>
 type Sent = Effect.Effect<void, ClusterError.PersistenceError>
@@ -91,14 +92,14 @@ export const make = Effect.fnUntraced(function*(
   ): Effect.Effect<void> =>
     interrupt.pipe(
       Effect.timeout(Limits.interruptMillis),
-      Effect.catch(({ message }) => Effect.logWarning(`could not interrupt the request ${requestId}: ${message}`)),
+      Effect.catch((error) => Warnings.warn(error, `could not interrupt the request ${requestId}: ${error.message}`)),
       Effect.forkIn(scope),
       Effect.asVoid
     )
 
   /**
-   * The request of a stream may be stored although its caller has failed, also a little later. Its handler would wait for ever for an
-   * acknowledgement. One with a primary key is left, because the next caller with that key goes on with it.
+   * The request of a stream may be stored although its caller has failed, also a little later. Its handler would wait for an
+   * acknowledgement until `streamSilenceMillis` is over. One with a primary key is left, because the next caller with that key goes on with it.
    */
   const withdraw = ({ envelope, rpc }: Request): Effect.Effect<void> => {
     const isStream = RpcSchema.isStreamSchema((rpc as Rpc.AnyWithProps).successSchema)
@@ -115,17 +116,14 @@ export const make = Effect.fnUntraced(function*(
 
   /** Passes on the replies after the chunk with this number, up to the final one. */
   const receive = Effect.fnUntraced(
-    function*(
-      message: Request,
-      next: Effect.Effect<{ readonly replies: ReadonlyArray<Reply.Encoded> }>,
-      after: number
-    ) {
+    function*(message: Request, { heartbeats, next }: Subscription, after: number) {
       for (let sequence = after;;) {
         for (const encoded of (yield* next).replies) {
           if (encoded._tag === "Chunk" && encoded.sequence <= sequence) continue
           const reply = yield* decode(message, encoded)
-          yield* message.respond(reply)
-          if (reply._tag === "WithExit") return
+          if (reply._tag === "WithExit") return yield* message.respond(reply)
+          // It returns when the reader has room for the chunk, and the acknowledgement is stored.
+          yield* Effect.raceFirst(message.respond(reply), heartbeats(message.envelope.address))
           sequence = reply.sequence
         }
       }
@@ -138,7 +136,7 @@ export const make = Effect.fnUntraced(function*(
       const { requestId } = message.envelope
       const own = yield* subscribe(String(requestId))
       const saved = yield* Effect.tapError(save(message), () => withdraw(message))
-      if (saved._tag === "Success") return yield* receive(message, own.next, -1)
+      if (saved._tag === "Success") return yield* receive(message, own, -1)
       const last = Option.getOrUndefined(saved.lastReceivedReply)
       if (last?._tag === "WithExit") return yield* message.respond(last.withRequestId(requestId))
       originals.set(requestId, saved.originalId)
@@ -157,7 +155,7 @@ export const make = Effect.fnUntraced(function*(
         ? []
         : yield* Effect.catchTag(storage.repliesFor([original]), "MalformedMessage", Effect.die)
       const isLastAcknowledged = last !== undefined && !open.some(({ id }) => id === last.id)
-      yield* receive(message, first.next, isLastAcknowledged ? last.sequence : -1)
+      yield* receive(message, first, isLastAcknowledged ? last.sequence : -1)
     },
     Effect.scoped,
     orPersistenceError

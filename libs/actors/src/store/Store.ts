@@ -2,6 +2,7 @@
 import { type Client, ClientError } from "@dkv/client"
 import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
+import * as Warnings from "../Warnings.ts"
 import type { Layout } from "./Layout.ts"
 
 export interface Store {
@@ -27,8 +28,8 @@ export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect
 export const persistently =
   (task: string) =>
   <A, E extends { readonly message: string }, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> =>
-    Effect.catch(step, ({ message }) =>
+    Effect.catch(step, (error) =>
       Effect.andThen(
-        Effect.logWarning(`could not ${task}, and tries again: ${message}`),
+        Warnings.warn(error, `could not ${task}, and tries again: ${error.message}`),
         Effect.eventually(Effect.delay(step, Limits.retryMillis))
       ))

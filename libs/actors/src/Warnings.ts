@@ -1,0 +1,67 @@
+/** One line in the log for one cause. An outage or a full store makes every shard and every message fail at once, and repeatedly. */
+import { ClientError } from "@dkv/client"
+import { Cause, Clock, Context, Effect, Logger, Predicate } from "effect"
+import * as Limits from "./Limits.ts"
+
+/** Whether a cause is to be logged at this time. */
+type Gate = (cause: string, millis: number) => boolean
+
+const Gate = Context.Reference<Gate>("@dkv/actors/Warnings", { defaultValue: () => () => true })
+
+/** Effect logs it for each entity whose commit has failed, at each attempt. */
+const restartMessage = "Defect in entity, restarting"
+
+/** Logs a warning, unless this process has logged its cause within `Limits.warningMillis`. The cause is an error or a name. */
+export const warn = (cause: { readonly message: string } | string, warning: string): Effect.Effect<void> =>
+  Effect.withFiber((fiber) =>
+    Effect.flatMap(Clock.currentTimeMillis, (now) => {
+      const name = typeof cause === "string" ? cause : causeInStore(cause) ?? cause.message
+      return fiber.getRef(Gate)(name, now) ? Effect.logWarning(warning) : Effect.void
+    })
+  )
+
+/** Runs an effect with a memory of causes for `warn`. Without one, each warning is logged. */
+export const limited = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.suspend(() => Effect.provideService(effect, Gate, makeGate()))
+
+/**
+ * Returns a wrapper for the registration of entities, which gives them the memory of this process. Their loggers get Effect's line
+ * about a restart once for each failure of the store. All other lines pass.
+ */
+export const forEntities: Effect.Effect<typeof limited> = Effect.withFiber((fiber) => {
+  const gate = fiber.getRef(Gate)
+  const filtered = (loggers: ReadonlySet<Logger.Logger<unknown, unknown>>) =>
+    Logger.make((options) => {
+      const isRestart = Array.isArray(options.message) && options.message[0] === restartMessage
+      const cause = isRestart ? causeInStore(Cause.squash(options.cause)) : undefined
+      if (cause === undefined || gate(cause, options.date.getTime())) loggers.forEach((logger) => logger.log(options))
+    })
+  return Effect.succeed<typeof limited>((registration) =>
+    Effect.flatMap(Effect.service(Logger.CurrentLoggers), (loggers) =>
+      registration.pipe(
+        Effect.provideService(Logger.CurrentLoggers, new Set([filtered(loggers)])),
+        Effect.provideService(Gate, gate)
+      ))
+  )
+})
+
+const makeGate = (): Gate => {
+  const loggedAt = new Map<string, number>()
+  return (cause, millis) => {
+    // The clock may have been set back.
+    if (Math.abs(millis - (loggedAt.get(cause) ?? Infinity)) < Limits.warningMillis) return false
+    loggedAt.delete(cause)
+    loggedAt.set(cause, millis)
+    if (loggedAt.size > Limits.warningsMax) loggedAt.delete(loggedAt.keys().next().value!)
+    return true
+  }
+}
+
+/** The messages of these errors differ by shard and by attempt, so they cannot name the cause. */
+const causeInStore = (error: unknown): string | undefined => {
+  if (error instanceof ClientError) {
+    return error.reason === "Unknown" ? "Unavailable" : error.reason === "Invalid" ? error.detail : error.reason
+  }
+  if (Predicate.isTagged(error, "NotCommitted") && Predicate.hasProperty(error, "reason")) return String(error.reason)
+  return error instanceof Error ? causeInStore(error.cause) : undefined
+}

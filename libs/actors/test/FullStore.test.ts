@@ -1,0 +1,74 @@
+/** Retention on a full store, where no runner gets a lock. */
+import { assert } from "@effect/vitest"
+import { Effect, Layer, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { DurableClock, Workflow } from "effect/workflow"
+import { Actor } from "../src/index.ts"
+import * as Runners from "./Runners.ts"
+import { failureOf, test } from "./Virtual.ts"
+
+const Sink = Actor.make("Sink", {
+  state: Schema.Int,
+  initial: 0,
+  calls: [Rpc.make("Take", { payload: { text: Schema.String } })]
+})
+const options = { payload: { id: Schema.String }, idempotencyKey: ({ id }: { id: string }) => id }
+const [Child, Parent] = [Workflow.make("Child", options), Workflow.make("Parent", options)]
+
+const program = Layer.mergeAll(
+  Sink.toLayer((self) => ({ Take: () => self.set(self.state + 1) })),
+  Child.toLayer(() => Effect.void),
+  Parent.toLayer(() =>
+    Effect.andThen(Child.execute({ id: "needed" }), DurableClock.sleep({ name: "long", duration: "1 day" }))
+  )
+)
+
+const retention = { replies: 5000, workflows: 5000 }
+const messages = 10
+
+/** The finished messages fill the store. One finished workflow is still needed by its parent. */
+const filled = Effect.gen(function*() {
+  const cluster = yield* Runners.make
+  const { client, keys, process } = cluster
+  const runner = yield* process(program, { retention })
+  yield* runner.run(Parent.execute({ id: "one" }, { discard: true }))
+  yield* Runners.until(keys("finished/workflows/"), (all) => all.length === 1)
+  yield* runner.run(Child.execute({ id: "free" }))
+  yield* runner.run(Effect.replicateEffect(Sink.send("one").Take({ text: "x".repeat(20_000) }), messages))
+  yield* Runners.until(keys("finished/replies/"), (all) => all.length === messages)
+  yield* client.clusterSettings({ spaceBytesMax: 150_000 })
+  yield* Runners.until(Effect.isFailure(client.put("key", "")), Boolean)
+  const compact = Effect.flatMap(client.getMany(["key"]), ({ revision }) => client.compact(revision))
+  return { ...cluster, runner, compact }
+})
+
+const take = Sink.call("one").Take({ text: "" })
+
+test(
+  "a runner that cannot start on a full store removes what is due, and starts after a compaction",
+  Effect.fnUntraced(function*() {
+    const { compact, keys, process, runner } = yield* filled
+    yield* runner.stop
+    yield* Effect.sleep(retention.replies)
+    yield* compact
+    assert.match(yield* failureOf(process(program, { retention })), /the store is full/)
+    assert.isEmpty(yield* keys("finished/replies/"))
+    assert.lengthOf(yield* keys("finished/workflows/"), 1)
+    yield* compact
+    const { run } = yield* Effect.retry(Effect.delay(process(program, { retention }), 1000), { times: 5 })
+    yield* run(take)
+    assert.strictEqual(yield* run(Sink.state("one")), messages + 1)
+  })
+)
+
+test(
+  "a runner that has lost its lease on a full store removes what is due, and gets its shards again",
+  Effect.fnUntraced(function*() {
+    const { client, compact, keys, runner } = yield* filled
+    yield* client.revokeLease((yield* runner.actors.session.tenure).lease)
+    yield* Runners.until(keys("finished/replies/"), (all) => all.length === 0)
+    yield* compact
+    yield* runner.run(take)
+    assert.strictEqual(yield* runner.run(Sink.state("one")), messages + 1)
+  })
+)

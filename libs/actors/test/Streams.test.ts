@@ -1,0 +1,59 @@
+/** Persisted streams whose callers are slow or gone. */
+import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Latch, Schema, Stream } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
+import { Limits } from "../src/index.ts"
+import * as Runners from "./Runners.ts"
+import { failureOf } from "./Virtual.ts"
+
+const Source = Entity.make("Source", [
+  Rpc.make("Numbers", { success: Schema.Int, stream: true }),
+  Rpc.make("Ping")
+]).annotateRpcs(ClusterSchema.Persisted, true)
+
+const sources = Source.toLayer({ Numbers: () => Stream.rechunk(Stream.range(1, 5), 1), Ping: () => Effect.void })
+const source = Effect.map(Source.client, (make) => make("one"))
+const options = { sharding: { entityTerminationTimeout: 0 } }
+const endMillis = Limits.streamSilenceMillis + 2 * Limits.streamHeartbeatMillis
+
+/** A caller that reads nothing until the gate opens, so that a chunk waits for its acknowledgement. */
+const stalled = Effect.gen(function*() {
+  const cluster = yield* Runners.make
+  const owner = yield* cluster.process(sources, options)
+  const caller = yield* cluster.process()
+  const gate = yield* Latch.make()
+  const numbers = (yield* caller.run(source)).Numbers(undefined, { streamBufferSize: 1 })
+  const reading = yield* Effect.forkChild(Stream.runCollect(Stream.tap(numbers, () => gate.await)))
+  yield* Effect.sleep(2000)
+  return { ...cluster, owner, caller, read: Effect.andThen(gate.open, Fiber.join(reading)) }
+})
+
+it.effect("a stream whose caller is gone ends with a defect, and its entity goes on", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { caller, owner, read } = yield* stalled
+    yield* caller.setCut(true)
+    yield* Effect.timeout((yield* owner.run(source)).Ping(), endMillis)
+    yield* caller.setCut(false)
+    assert.match(yield* failureOf(read), /Numbers of Source "one" was ended, because its caller has sent no/)
+  })))
+
+it.effect("the next owner ends a stream whose caller is gone", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { caller, keys, owner, process } = yield* stalled
+    yield* caller.setCut(true)
+    yield* owner.stop
+    yield* process(sources, options)
+    yield* Effect.sleep(endMillis)
+    assert.isEmpty(yield* keys("shard/"))
+    assert.lengthOf(yield* keys("finished/failed/"), 1)
+  })))
+
+it.effect("a slow caller keeps its stream beyond the limit, also after it has lost its lease", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { caller, client, read } = yield* stalled
+    yield* client.revokeLease((yield* caller.actors.session.tenure).lease)
+    yield* Effect.sleep(endMillis)
+    assert.deepStrictEqual(yield* read, [1, 2, 3, 4, 5])
+  })))
