@@ -1,9 +1,11 @@
 /** Retention on a full store, where no runner gets a lock. */
 import { assert } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
 import { Actor } from "../src/index.ts"
+import * as Workflows from "../src/messages/Workflows.ts"
+import * as Records from "../src/store/Records.ts"
 import * as Runners from "./Runners.ts"
 import { failureOf, test } from "./Virtual.ts"
 
@@ -70,5 +72,22 @@ test(
     yield* compact
     yield* runner.run(take)
     assert.strictEqual(yield* runner.run(Sink.state("one")), messages + 1)
+  })
+)
+
+test(
+  "a second, late removal of a workflow leaves a new run with the same id alone",
+  Effect.fnUntraced(function*() {
+    const { client, process } = yield* Runners.make
+    const { actors: { commits, store }, run } = yield* process(program)
+    const executionId = yield* run(Child.executionId({ id: "twice" }))
+    const key = store.layout.keyed({ entityType: "Workflow/Child", entityId: executionId }, "run", "")
+    yield* run(Child.execute({ id: "twice" }))
+    const first = Records.decode<Records.Request>(Option.getOrThrow(yield* client.get(key)))
+    yield* Workflows.remove(store, commits, first)
+    assert.isTrue(Option.isNone(yield* client.get(key)))
+    yield* run(Child.execute({ id: "twice" }))
+    yield* Workflows.remove(store, commits, first)
+    assert.isTrue(Option.isSome(yield* client.get(key)))
   })
 )

@@ -135,7 +135,7 @@ export const purge = Effect.fnUntraced(function*(store: Store, which: Execution)
   if (yield* Workflows.hasRunningParent(store, run)) {
     return yield* refused(which, "has a parent that would start it again: wait until that has finished")
   }
-  yield* change(store, (commits) => Workflows.remove(store, commits, run.envelope.address))
+  yield* change(store, (commits) => Workflows.remove(store, commits, run))
   yield* store.client.delete(Keys.finished(store.layout, "workflows", exit))
 })
 

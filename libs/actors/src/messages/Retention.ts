@@ -89,7 +89,7 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const run = isCurrent ? Option.getOrUndefined(Option.map(request!, Records.decode<Records.Request>)) : undefined
   const isNeeded = run !== undefined && (yield* Workflows.hasRunningParent(store, run))
   if (isNeeded && relistAt === undefined) return 0
-  if (run !== undefined && !isNeeded) yield* Workflows.remove(store, commits, run.envelope.address)
+  if (run !== undefined && !isNeeded) yield* Workflows.remove(store, commits, run)
   yield* commits.attempt(({ writes }) => {
     if (isNeeded) {
       writes.set(layout.finished("workflows", relistAt!, run.envelope.requestId), Records.encode({ keys, revision }))

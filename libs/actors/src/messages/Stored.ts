@@ -66,16 +66,21 @@ export const reset = Effect.fnUntraced(function*(
   }
 }, orPersistenceError)
 
-/** Removes all requests of an entity with their replies, in the order of their tags. */
+/**
+ * Removes all requests of an entity with their replies, in the order of their tags. `isWanted` is asked after each read of requests.
+ * If it is false, those and the rest stay.
+ */
 export const clear = (
   { client, layout }: Store,
   commits: Commits,
-  entity: Entity
+  entity: Entity,
+  isWanted: Effect.Effect<boolean, ClientError> = Effect.succeed(true)
 ): Effect.Effect<void, ClusterError.PersistenceError> =>
   orPersistenceError(Effect.gen(function*() {
     while (true) {
       const { kvs, more } = yield* client.page({ prefix: layout.requests(entity), limit: Limits.batchMax })
-      const isRemoved = kvs.length === 0 || (yield* commits.attempt(({ expected, writes }) => {
+      if (kvs.length === 0 || !(yield* isWanted)) return
+      const isRemoved = yield* commits.attempt(({ expected, writes }) => {
         for (const stored of kvs) {
           const record = Records.decode<Records.Request>(stored)
           const [key, name] = [Client.keyText(stored.key), Records.nameOf(record)]
@@ -85,7 +90,7 @@ export const clear = (
             writes.set(each, undefined)
           }
         }
-      }))
+      })
       if (isRemoved && !more) return
     }
   }))

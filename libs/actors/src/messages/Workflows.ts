@@ -47,13 +47,21 @@ export const hasRunningParent = Effect.fnUntraced(function*(
   return false
 })
 
-/** The request `run` goes last, so a removal that was interrupted is repeated. */
+/**
+ * The request `run` goes last, so a removal that was interrupted is repeated. Another process may have removed this run meanwhile.
+ * A new run with the same execution id then stays.
+ */
 export const remove = (
   store: Store,
   commits: Commits,
-  workflow: Entity
-): Effect.Effect<void, ClusterError.PersistenceError> =>
-  Effect.andThen(
-    Stored.clear(store, commits, { entityType: clockType, entityId: workflow.entityId }),
-    Stored.clear(store, commits, workflow)
+  { envelope: { address, requestId } }: Records.Request
+): Effect.Effect<void, ClusterError.PersistenceError> => {
+  const isSameRun = Effect.map(
+    Stored.request(store, address, "run", ""),
+    Option.exists(({ envelope }) => envelope.requestId === requestId)
   )
+  return Effect.andThen(
+    Stored.clear(store, commits, { entityType: clockType, entityId: address.entityId }, isSameRun),
+    Stored.clear(store, commits, address, isSameRun)
+  )
+}
