@@ -33,6 +33,7 @@ export const make = Effect.fnUntraced(function*(
   const mailboxes = new Mailboxes(yield* Budget)
   const feeds = new Map<string, Feed>()
   const arrived = new Signal()
+  /** Open it after each change that makes room, and not before: the reader checks the room at once, on the same stack. */
   const mayRead = Latch.makeUnsafe(false)
 
   const changed = Effect.sync(() => {
@@ -63,6 +64,7 @@ export const make = Effect.fnUntraced(function*(
       Effect.sync(() => {
         feed.close()
         feeds.delete(lock.shard)
+        mayRead.openUnsafe()
       })
     )
     // A watch that has missed changes cannot go on. `Sharding` takes the shard again, with a new feed.
@@ -96,8 +98,10 @@ export const make = Effect.fnUntraced(function*(
       Effect.sync(() => {
         if (!mailboxes.hasDeliveries) return []
         const [owned, wanted] = [new Set(shards), addresses && new Set(addresses.map(mailboxAt))]
+        const isWanted = (mailbox: Mailbox) => owned.has(mailbox.shard.name) && wanted?.has(mailbox) !== false
+        const deliveries = mailboxes.claim(limit, isWanted)
         mayRead.openUnsafe()
-        return mailboxes.claim(limit, (mailbox) => owned.has(mailbox.shard.name) && wanted?.has(mailbox) !== false)
+        return deliveries
       }),
     unprocessedMessagesById: (ids) =>
       Effect.suspend(() => {
