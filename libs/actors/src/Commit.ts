@@ -40,7 +40,10 @@ export const get: (key: string) => Effect.Effect<Option.Option<Uint8Array>, neve
 export const getString = (key: string): Effect.Effect<Option.Option<string>, never, Actors> =>
   Effect.map(get(key), Option.map(Client.text))
 
-/** A key or a value above the limits of the store is a defect. So is a failed write outside of a transaction. */
+/**
+ * A key or a value above the limits of the store is a defect. Outside of a transaction, a handler waits while the cluster does not
+ * answer, and a write that the store refuses is a defect.
+ */
 export const put = (key: string, value: Client.Bytes): Effect.Effect<void, never, Actors> =>
   Effect.suspend(() => write(key, Buffer.from(value)))
 
@@ -57,5 +60,16 @@ const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undef
   }
   const changes = yield* Changes.current
   if (changes !== undefined) changes.writes.set(key, value)
-  else yield* Effect.orDie((yield* Actors).commits.attempt(({ writes }) => writes.set(key, value)))
+  else yield* writeAlone(key, value)
 })
+
+/** An attempt without an answer may take effect later. The condition keeps it from overwriting a newer value. */
+const writeAlone = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {
+  const { commits, store } = yield* Actors
+  const attempt = Effect.flatMap(store.client.get(key), (stored) =>
+    commits.attempt(({ expected, writes }) => {
+      expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
+      writes.set(key, value)
+    }))
+  yield* Effect.repeat(commits.whileOwner(attempt), { until: (isWritten) => isWritten })
+}, Effect.orDie)

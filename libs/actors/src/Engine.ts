@@ -1,18 +1,23 @@
 /**
  * Effect's workflow engine. It tells a caller that a suspended workflow has ended only on the runner that owns it. Callers
  * elsewhere would ask again, with pauses of up to 30 s. So the engine gets a view in which every caller can wait for the reply.
+ *
+ * The engine tries some reads only four times, and then stores their failure as the result of the workflow. In its view, the reads of
+ * a handler outlast an outage.
  */
 import { Context, Effect, Equal, Layer } from "effect"
 import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
 import type { WorkflowEngine } from "effect/workflow"
 import type { Subscribe } from "./messages/Waiting.ts"
+import type { Commits } from "./store/Commits.ts"
 import { persistently } from "./store/Store.ts"
 import * as Workflows from "./messages/Workflows.ts"
 
 export const layer = (
   sharding: Sharding.Sharding["Service"],
   storage: MessageStorage.MessageStorage["Service"],
-  subscribe: Subscribe
+  subscribe: Subscribe,
+  { whileOwner }: Commits
 ): Layer.Layer<WorkflowEngine.WorkflowEngine> => {
   const untilEnded = Effect.fnUntraced(
     function*(requestId: string) {
@@ -33,6 +38,12 @@ export const layer = (
 
   return Layer.provide(ClusterWorkflowEngine.layer, [
     Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true }),
-    Layer.succeed(MessageStorage.MessageStorage, { ...storage, registerReplyHandler })
+    Layer.succeed(MessageStorage.MessageStorage, {
+      ...storage,
+      registerReplyHandler,
+      requestIdForPrimaryKey: (key) => whileOwner(storage.requestIdForPrimaryKey(key)),
+      repliesForUnfiltered: (ids) => whileOwner(storage.repliesForUnfiltered(ids)),
+      unprocessedMessagesById: (ids) => whileOwner(storage.unprocessedMessagesById(ids))
+    })
   ])
 }

@@ -8,7 +8,7 @@ import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
 import * as Layout from "./Layout.ts"
-import type { Store } from "./Store.ts"
+import { isOutage, type Store } from "./Store.ts"
 
 /** Nothing was written. */
 export class NotCommitted extends Data.TaggedError("NotCommitted")<{
@@ -37,6 +37,11 @@ export interface Commits {
   readonly attempt: (
     fill: (changes: Changes.Changes) => void
   ) => Effect.Effect<boolean, ClusterError.PersistenceError>
+  /**
+   * Repeats a step of a handler in an outage, while this runner holds the lock of its shard. After that, the failure cannot be stored
+   * as a reply. Outside of a handler, the step runs once.
+   */
+  readonly whileOwner: <A, E, R>(step: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
 export const make = ({ client }: Store, fences: Fences): Commits => {
@@ -83,7 +88,17 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
       })
     })
 
-  return { commit, attempt }
+  const whileOwner: Commits["whileOwner"] = (step) =>
+    Effect.withFiber(({ context }) => {
+      const address = Context.getOrUndefined(context, Entity.CurrentAddress)
+      return address === undefined ? step : Effect.catchIf(
+        step,
+        (error) => isOutage(error) && fences.held(Layout.shardOf(address)) !== undefined,
+        () => Effect.delay(whileOwner(step), Limits.retryMillis)
+      )
+    })
+
+  return { commit, attempt, whileOwner }
 }
 
 const conflict = new NotCommitted({ reason: "Conflict", message: "a key has changed since the handler read it" })

@@ -1,0 +1,62 @@
+/** An outage of the store delays a running workflow, and never becomes its result. */
+import { ClientError } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Effect, Option, Schema } from "effect"
+import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import { Commit } from "../src/index.ts"
+import * as Runners from "./Runners.ts"
+import { test } from "./Virtual.ts"
+
+const Flow = Workflow.make("Flow", { payload: {}, success: Schema.String, idempotencyKey: () => "one" })
+
+test(
+  "seed 1146: the write of an activity without a transaction outlasts an outage, and a late attempt changes nothing",
+  Effect.fnUntraced(function*() {
+    const { client, process } = yield* Runners.make
+    let isDown = false
+    let late: Effect.Effect<unknown, ClientError> = Effect.die("no commit has failed")
+    const around: Runners.Faulty["around"] = (commit) =>
+      Effect.suspend(() => {
+        if (!isDown) return commit
+        isDown = false
+        late = commit
+        return Effect.fail(new ClientError({ reason: "Unknown", message: "no answer" }))
+      })
+    const execute = Effect.gen(function*() {
+      yield* Effect.sleep(500)
+      isDown = true
+      yield* Commit.put("key", "first")
+      yield* Commit.put("key", "second")
+    })
+    const { run } = yield* process(
+      Flow.toLayer(() => Effect.as(Activity.make({ name: "write", execute }), "done")),
+      {},
+      { around }
+    )
+    assert.strictEqual(yield* run(Flow.execute({})), "done")
+    yield* late
+    assert.deepStrictEqual(yield* client.getString("key"), Option.some("second"))
+  })
+)
+
+test(
+  "a workflow that suspends during a long outage goes on after it",
+  Effect.fnUntraced(function*() {
+    const { owners, process } = yield* Runners.make
+    let runs = 0
+    const flow = Flow.toLayer(Effect.fnUntraced(function*() {
+      if (++runs > 1) return "done"
+      yield* runner.setCut(true)
+      return yield* Workflow.suspend(yield* WorkflowEngine.WorkflowInstance)
+    }))
+    const runner: { setCut: (isCut: boolean) => Effect.Effect<void> } = yield* process(flow, { leaseTtl: 120_000 })
+    yield* owners
+    const { run } = yield* process()
+    const id = yield* run(Flow.execute({}, { discard: true }))
+    yield* Effect.delay(runner.setCut(false), 30_000)
+    const result = yield* run(Runners.until(Flow.poll(id), Option.isSome))
+    assert.strictEqual(Option.getOrThrow(result)._tag, "Suspended")
+    yield* run(Flow.resume(id))
+    assert.strictEqual(yield* run(Flow.execute({})), "done")
+  })
+)
