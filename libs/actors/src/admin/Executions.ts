@@ -146,7 +146,9 @@ const isWakeUp = (tag: string, key = ""): boolean => tag === "deferred" && key.s
 
 const runOf = Effect.fnUntraced(function*(store: Store, { id, name }: Execution) {
   const run = yield* Stored.request(store, { entityType: Workflows.typePrefix + name, entityId: id }, "run", "")
-  return Option.isSome(run) ? run.value : yield* AdminError.of("NotFound", `there is no workflow ${name} "${id}"`)
+  return Option.isSome(run)
+    ? run.value
+    : yield* AdminError.of("NotFound", `there is no workflow ${name} "${id}": give an execution id from the list`)
 })
 
 const refused = ({ id, name }: Execution, why: string): AdminError =>
