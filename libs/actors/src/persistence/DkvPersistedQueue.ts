@@ -37,8 +37,13 @@ const make = Effect.fnUntraced(function*(
   const client = yield* Client.Client
   const prefix = Entries.withSlash(options.prefix)
   const queueOf = (name: string): Keys.Queue => ({ client, keys: new Keys.Keys(prefix, name) })
-  const workers = yield* RcMap.make({
-    lookup: (name: string) => Worker.make(queueOf(name), options.leaseTtl ?? Limits.queueLeaseMillis),
+  const workers: RcMap.RcMap<string, Worker.Worker> = yield* RcMap.make({
+    lookup: (name: string) =>
+      Worker.make(
+        queueOf(name),
+        options.leaseTtl ?? Limits.queueLeaseMillis,
+        Effect.suspend(() => RcMap.get(workers, name))
+      ),
     idleTimeToLive: Limits.queueIdleMillis
   })
   let sequence = 0

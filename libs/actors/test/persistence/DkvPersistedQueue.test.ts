@@ -1,5 +1,5 @@
 /** What the queue promises beyond its contract: leases, fences, and costs that do not grow. */
-import { Client } from "@dkv/client"
+import { Client, ClientError } from "@dkv/client"
 import { inVirtualTime, world } from "@dkv/testkit/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Array as Arr, Clock, Deferred, Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
@@ -162,6 +162,35 @@ test(
     yield* Effect.andThen(client.disarmAlarm({ kind: "NoSpace" }), Fiber.join(ending))
     assert.deepStrictEqual(yield* a.next, ["second", 1])
     assert.isTrue(yield* isIdle(a.next))
+  })
+)
+
+const refusal = (reason: ClientError["reason"]) => Effect.fail(new ClientError({ reason, message: `it is ${reason}` }))
+
+test(
+  "a worker without further takes keeps trying to store an outcome",
+  Effect.fnUntraced(function*({ worker }) {
+    const a = yield* worker()
+    yield* a.queue.offer("once")
+    const end = yield* a.hold
+    a.faults.refuse = refusal("Unavailable")
+    yield* end(Effect.void)
+    yield* Effect.sleep(2 * Limits.queueIdleMillis)
+    a.faults.refuse = Effect.void
+    yield* Effect.sleep(1000)
+    assert.isTrue(yield* isIdle((yield* worker()).next))
+  })
+)
+
+test(
+  "a take fails if the repeat of a claim with an unknown outcome is refused",
+  Effect.fnUntraced(function*({ worker }) {
+    const [a, b] = [yield* worker(), yield* worker()]
+    assert.isTrue(yield* isIdle(a.next))
+    let attempts = 0
+    a.faults.refuse = Effect.suspend(() => refusal(attempts++ === 0 ? "Unknown" : "Invalid"))
+    yield* b.queue.offer("job")
+    assert.match((yield* Effect.flip(Effect.timeout(a.next, 5000))).message, /it is Invalid/)
   })
 )
 

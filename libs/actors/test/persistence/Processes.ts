@@ -12,7 +12,7 @@ export const make = Effect.gen(function*() {
     const connected = yield* connect({ endpoints: ["a"], timeout: 1000 }, { delayMillis })
     const own = connected.client
     const counts = { reads: 0, keysRead: 0, lastStart: "", writes: 0 }
-    const faults = { losesFirstAnswer: false }
+    const faults = { losesFirstAnswer: false, refuse: Effect.void as Effect.Effect<void, ClientError> }
     const repeated = new WeakSet<object>()
     const counting: Service = {
       ...own,
@@ -25,7 +25,7 @@ export const make = Effect.gen(function*() {
             counts.lastStart = String(range.from)
           })),
       transact: (transaction) =>
-        Effect.tap(own.transact(transaction), () => {
+        Effect.tap(Effect.andThen(Effect.suspend(() => faults.refuse), own.transact(transaction)), () => {
           counts.writes++
           if (!faults.losesFirstAnswer || repeated.has(transaction)) return Effect.void
           repeated.add(transaction)

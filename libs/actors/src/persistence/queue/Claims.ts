@@ -7,7 +7,6 @@ import { Effect, Stream } from "effect"
 import * as Limits from "../../Limits.ts"
 import { stepsOf } from "../../store/Changes.ts"
 import * as Records from "../../store/Records.ts"
-import { persistently } from "../../store/Store.ts"
 import * as Keys from "./Keys.ts"
 
 export interface Claim {
@@ -16,6 +15,9 @@ export interface Claim {
   /** The mod revision of the key with which the element waited. It tells two claims of one place apart. */
   readonly revision: number
 }
+
+/** Repeats a step until it succeeds. */
+export type Repeat = <A>(step: Effect.Effect<A, ClientError>) => Effect.Effect<A>
 
 /** Makes a lease a worker of the queue. */
 export const register = ({ client, keys }: Keys.Queue, lease: number): Effect.Effect<unknown, ClientError> =>
@@ -27,7 +29,8 @@ export const register = ({ client, keys }: Keys.Queue, lease: number): Effect.Ef
 export const make = Effect.fnUntraced(function*(
   { client, keys }: Keys.Queue,
   lease: number,
-  claims: ReadonlyArray<Claim>
+  claims: ReadonlyArray<Claim>,
+  repeat: Repeat
 ): Effect.fn.Return<ReadonlyArray<Claim>, ClientError | Lease.LeaseLost> {
   const steps = claims.map((claim) =>
     Transaction.nested({
@@ -44,7 +47,7 @@ export const make = Effect.fnUntraced(function*(
   const outcome = yield* Effect.catchIf(
     attempt,
     ({ reason }) => reason === "Unknown",
-    () => persistently(`take from the queue ${keys.name}`)(attempt)
+    () => repeat(attempt)
   )
   if (!outcome.succeeded) return yield* new Lease.LeaseLost({ message: `lease ${lease} has ended` })
   return claims.filter((_, at) => {

@@ -59,15 +59,19 @@ export class Head {
   })
 
   /** Claims up to `count` elements. */
-  claim(lease: number, count: number): Effect.Effect<ReadonlyArray<Claims.Claim>, ClientError | Lease.LeaseLost> {
+  claim(
+    lease: number,
+    count: number,
+    repeat: Claims.Repeat
+  ): Effect.Effect<ReadonlyArray<Claims.Claim>, ClientError | Lease.LeaseLost> {
     return Effect.suspend(() => {
       const from = this.position
       this.position = Keys.last
-      return Effect.onError(this.claimFrom(from, lease, count), () => Effect.sync(() => this.lower(from)))
+      return Effect.onError(this.claimFrom(from, lease, count, repeat), () => Effect.sync(() => this.lower(from)))
     })
   }
 
-  private claimFrom(from: string, lease: number, count: number): ReturnType<Head["claim"]> {
+  private claimFrom(from: string, lease: number, count: number, repeat: Claims.Repeat): ReturnType<Head["claim"]> {
     return Effect.gen({ self: this }, function*() {
       const { client, keys } = this.queue
       const window = Math.min(Math.round(count * this.rivals), Limits.queueWindowMax)
@@ -89,7 +93,7 @@ export class Head {
       const next = found.find((claim) => !chosen.has(claim))
       this.lower(next !== undefined ? Keys.positionOf(next.place) : more ? from : Keys.last)
       if (chosen.size === 0) return []
-      const won = yield* Claims.make(this.queue, lease, due.filter((claim) => chosen.has(claim)))
+      const won = yield* Claims.make(this.queue, lease, due.filter((claim) => chosen.has(claim)), repeat)
       const share = won.length / chosen.size
       const estimate = this.rivals * afterWin ** share * afterLoss ** (1 - share)
       this.rivals = Math.min(Math.max(estimate, 1), Limits.queueRivalsMax)

@@ -20,9 +20,11 @@ export type Restore = <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
 
 type Taker = Deferred.Deferred<Claims.Claim, ClientError>
 
+/** `hold` keeps this worker from being closed as idle. */
 export const make = Effect.fnUntraced(function*(
   queue: Queue,
-  leaseTtl: Duration.Input
+  leaseTtl: Duration.Input,
+  hold: Effect.Effect<unknown, never, Scope.Scope>
 ): Effect.fn.Return<Worker, never, Scope.Scope> {
   const { client, keys } = queue
   const scope = yield* Effect.scope
@@ -46,7 +48,8 @@ export const make = Effect.fnUntraced(function*(
             `the outcome of ${element} is dropped: this process lost its lease, and the element returned`
           )
     )
-    yield* Effect.timeoutOption(Fiber.join(yield* Effect.forkIn(write, scope)), Limits.queueOutcomeMillis)
+    const writing = yield* Effect.forkIn(Effect.scoped(Effect.andThen(hold, write)), scope)
+    yield* Effect.timeoutOption(Fiber.join(writing), Limits.queueOutcomeMillis)
   })
 
   const release: Worker["release"] = (claim) => settle(claim, Claims.returned(keys, claim.place))
@@ -56,7 +59,7 @@ export const make = Effect.fnUntraced(function*(
     yield* head.due
     if (takers.size === 0) return void hasTakers.closeUnsafe()
     const unwanted: Array<Claims.Claim> = []
-    for (const claim of yield* head.claim(lease, Math.min(takers.size, Limits.batchMax))) {
+    for (const claim of yield* head.claim(lease, Math.min(takers.size, Limits.batchMax), repeating)) {
       const [taker] = takers
       if (taker === undefined) unwanted.push(claim)
       else {
