@@ -1,10 +1,13 @@
 /** Persisted streams whose callers are slow or gone. */
+import { ClientError } from "@dkv/client"
 import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import { Repairs, type Store } from "../src/admin.ts"
 import { Limits } from "../src/index.ts"
+import * as Records from "../src/store/Records.ts"
 import * as Runners from "./Runners.ts"
 import { failureOf } from "./Virtual.ts"
 
@@ -56,4 +59,40 @@ it.effect("a slow caller keeps its stream beyond the limit, also after it has lo
     yield* client.revokeLease((yield* caller.actors.session.tenure).lease)
     yield* Effect.sleep(endMillis)
     assert.deepStrictEqual(yield* read, [1, 2, 3, 4, 5])
+  })))
+
+/** The request of the stream in its inbox, and a store that has another `transact`. */
+const operator = Effect.fnUntraced(function*({ client, owner }: Effect.Success<typeof stalled>) {
+  const pending = (yield* client.page({ prefix: "actors/shard/" })).kvs[0]!
+  const record = Records.decode<Records.Request>(pending)
+  const storeWith = (transact: typeof client.transact): Store => ({
+    ...owner.actors.store,
+    client: { ...client, transact }
+  })
+  return { pending, record, storeWith }
+})
+
+it.effect("a cancel interrupts the handler of a stream although its caller writes at the same time", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const given = yield* stalled
+    const { client, owner } = given
+    const { pending, record, storeWith } = yield* operator(given)
+    const heartbeat = yield* Effect.cached(client.put(pending.key, pending.value))
+    const store = storeWith((transaction) => Effect.andThen(heartbeat, client.transact(transaction)))
+    assert.isTrue(yield* Repairs.end(store, record, "cancelled"))
+    yield* Effect.timeout((yield* owner.run(source)).Ping(), 5000)
+  })))
+
+it.effect("a second cancel completes one that has only interrupted the handler", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const given = yield* stalled
+    const { client, keys } = given
+    const { record, storeWith } = yield* operator(given)
+    const busy = Effect.delay(Effect.fail(new ClientError({ reason: "Busy", message: "busy" })), 1000)
+    let commits = 0
+    const failing = storeWith((transaction) => commits++ === 1 ? client.transact(transaction) : busy)
+    yield* Effect.flip(Repairs.end(failing, record, "cancelled"))
+    assert.lengthOf(yield* keys("finished/replies/"), 1)
+    assert.isTrue(yield* Repairs.end(storeWith(client.transact), record, "cancelled"))
+    assert.lengthOf(yield* keys("finished/failed/"), 1)
   })))

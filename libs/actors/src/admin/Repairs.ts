@@ -67,7 +67,8 @@ const find = Effect.fnUntraced(function*(store: Store, entity: Entity, requestId
 
 /**
  * Returns false if the request has finished first. An interrupt goes ahead of the reply, because the owner may have passed the
- * message to its entity already, and would run the handler although the key is gone.
+ * message to its entity already, and would run the handler although the key is gone. A request that has ended with an
+ * interrupt does not count as finished, so a second call completes one that failed halfway.
  */
 export const end = Effect.fnUntraced(function*(
   store: Store,
@@ -89,8 +90,9 @@ export const end = Effect.fnUntraced(function*(
         writes.set(key, Records.encode(signalled))
       })
       ending.created.set(key, pending.createRevision)
-      guards.push(Transaction.version(key, ">", pending.version))
-    } else if ((pending ?? timer) !== undefined || (hasInterrupted && isInterrupted(replies))) expectUnchanged(ending)
+      // The caller of a stream writes this key too, so a new version does not show that the interrupt is there.
+      guards.push(Transaction.value(key, "=", Records.encode(signalled)))
+    } else if ((pending ?? timer) !== undefined || isInterrupted(replies)) expectUnchanged(ending)
     else return false
     // Both commits leave together, so the owner hardly ever answers the interrupt between them. If it does, its reply is replaced.
     const [isSignalled, { succeeded }] = yield* Effect.all([signal, client.transact(ending.toTransaction(guards))], {

@@ -44,11 +44,12 @@ export const endAbandoned = Effect.fnUntraced(function*(
     const message = `the stream ${tag} of ${entityType} ${JSON.stringify(entityId)} was ended, because its caller ` +
       `has sent no acknowledgement and no heartbeat for ${Limits.streamSilenceMillis} ms`
     const id = yield* sharding.getSnowflake
-    const hasHandler = entry.state === "claimed"
+    const { modified, state } = entry
     yield* storage.saveReply(
       Reply.ReplyWithContext.fromDefect({ id, requestId: Snowflake.Snowflake(requestId), defect: new Error(message) })
     )
-    if (hasHandler) mailboxes.interrupt(entry)
+    // An acknowledgement that has come meanwhile starts a handler.
+    if (state === "claimed" || entry.modified !== modified) mailboxes.interrupt(entry)
     arrived.raise()
     yield* Warnings.warn("an abandoned stream", message)
   }, (effect, entry) => Effect.catch(effect, () => Effect.sync(() => ending.delete(entry))))
