@@ -113,7 +113,10 @@ export const make = Effect.fnUntraced(function*(
   )
 }, Warnings.limited)
 
-/** Repeats a step while the cluster does not answer. Each attempt that fails releases what it has taken. */
+/**
+ * Repeats a step while the cluster does not answer, or if its lease has ended, as after a pause of the process. Each attempt that fails
+ * releases what it has taken.
+ */
 const starting = <A>(
   step: Effect.Effect<A, ActorsError | ClientError, Scope.Scope>
 ): Effect.Effect<A, ActorsError, Scope.Scope> =>
@@ -122,7 +125,7 @@ const starting = <A>(
     (scope) => Effect.onError(Scope.provide(step, scope), () => Scope.close(scope, Exit.void))
   ).pipe(
     Effect.retry({
-      while: (error) => error._tag === "ClientError" && isTemporary(error),
+      while: (error) => error._tag === "ClientError" && (isTemporary(error) || error.detail === "LeaseNotFound"),
       schedule: Schedule.upTo(Schedule.spaced(Limits.retryMillis), { duration: Limits.startMillis })
     }),
     Effect.catchTag(

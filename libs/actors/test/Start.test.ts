@@ -1,0 +1,22 @@
+/** Faults while a process starts. */
+import { ClientError } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import * as Runners from "./Runners.ts"
+import { test } from "./Virtual.ts"
+
+test(
+  "seed 1285: a runner starts although its first lease has ended before its first use",
+  Effect.fnUntraced(function*() {
+    const { owners, process } = yield* Runners.make
+    const ended = new ClientError({ reason: "Invalid", detail: "LeaseNotFound", message: "there is no such lease" })
+    let commits = 0
+    // The first commit stores the settings, and the second takes a machine id.
+    const { address } = yield* process(
+      Layer.empty,
+      {},
+      { around: (commit) => Effect.suspend(() => ++commits === 2 ? Effect.fail(ended) : commit) }
+    )
+    assert.deepStrictEqual([...yield* owners], [address])
+  })
+)
