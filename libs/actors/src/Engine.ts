@@ -36,8 +36,15 @@ export const layer = (
       return isInside ? storage.registerReplyHandler(message) : untilEnded(String(requestId))
     })
 
+  /**
+   * `Sharding.reset` also turns the interrupt of a fenced handler into `false`. The engine would repeat the reset for ever, where it
+   * cannot be interrupted, and this runner could never take the shard again.
+   */
+  const reset: typeof sharding.reset = (requestId, options) =>
+    Effect.isSuccess(storage.clearReplies(requestId, options))
+
   return Layer.provide(ClusterWorkflowEngine.layer, [
-    Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true }),
+    Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true, reset }),
     Layer.succeed(MessageStorage.MessageStorage, {
       ...storage,
       registerReplyHandler,

@@ -1,7 +1,9 @@
-/** An outage of the store delays a running workflow, and never becomes its result. */
+/** An outage of the store delays a running workflow, and never becomes its result or blocks its shard. */
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Effect, Option, Schema } from "effect"
+import { Deferred, Effect, Layer, Option, Schema } from "effect"
+import { Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { Commit } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
@@ -58,5 +60,26 @@ test(
     assert.strictEqual(Option.getOrThrow(result)._tag, "Suspended")
     yield* run(Flow.resume(id))
     assert.strictEqual(yield* run(Flow.execute({})), "done")
+  })
+)
+
+test(
+  "seed 1285: a handler that cannot be interrupted stops waking a workflow when its runner has lost the shard",
+  Effect.fnUntraced(function*() {
+    const { client, keys, owners, process } = yield* Runners.make
+    const ended = yield* Deferred.make<void>()
+    const Waker = Entity.make("Waker", [Rpc.make("Wake")])
+    const wake = Effect.gen(function*() {
+      for (const shard of yield* keys("lock/")) yield* client.delete(`actors/lock/${shard}`)
+      yield* Flow.resume(yield* Flow.executionId({}))
+    }).pipe(Effect.orDie, Effect.ensuring(Deferred.succeed(ended, undefined)), Effect.uninterruptible)
+    const { run } = yield* process(Layer.merge(
+      Flow.toLayer(() => Effect.flatMap(WorkflowEngine.WorkflowInstance, Workflow.suspend)),
+      Waker.toLayer({ Wake: () => wake })
+    ))
+    yield* owners
+    yield* run(Runners.until(Flow.poll(yield* run(Flow.execute({}, { discard: true }))), Option.isSome))
+    yield* (yield* run(Waker.client))("one").Wake(undefined, { discard: true })
+    yield* Deferred.await(ended)
   })
 )
