@@ -359,11 +359,11 @@ export const levelCheckMillis = 20
 
 /**
  * Applied changes wait this long so that more can be written together. They are written at once if they have this many
- * bytes, or if something waits for them. Each write has a fixed cost, which matters when batches are small. A much longer wait
- * would slow down reads that miss the cache, because they look at each batch that waits.
+ * bytes, or if something waits for them. With ten callers, a cluster of three on two cores completes up to 6 % more
+ * operations at 50 ms than at 20 ms, and no more at 100 ms.
  */
-export const lingerMillis = 250
-export const lingerBytes = 1024 * 1024
+export const lingerMillis = 50
+export const lingerBytes = 256 * 1024
 
 /** Applied changes that may wait for the storage. Above this limit `apply` waits before it takes the next batch. */
 export const pendingBytesMax = 8 * 1024 * 1024

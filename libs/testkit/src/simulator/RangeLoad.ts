@@ -3,7 +3,7 @@
  * `Audit` checks all that they get. Writes go through the client. Most reads are calls of `Kv`, so that they reach every member.
  */
 import type { Transaction } from "@dkv/client"
-import { Features, Kv } from "@dkv/kv"
+import { Features, Kv, Limits } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
 import type { RaftError } from "@dkv/raft"
 import { Cause, Context, Effect, Exit, Option, Stream } from "effect"
@@ -16,7 +16,6 @@ import type { SimCluster } from "./SimCluster.ts"
 import type { SimMember } from "./SimMember.ts"
 import { Audit, type Floor, mark } from "./RangeAudit.ts"
 import { groups, prefix, Requests } from "./RangeRequests.ts"
-import * as StoreOptions from "./StoreOptions.ts"
 
 /** One seed in 10 is such a run. */
 export const isFor = (seed: number): boolean => seed % 10 === 5
@@ -117,7 +116,7 @@ export class RangeLoad extends ClientLoad {
     const { machine } = member
     const { index } = watch.lastApplied
     // The first slices are stored by then.
-    world.after(StoreOptions.lingerMillis + prng.between(1, 20), () => {
+    world.after(Limits.lingerMillis + prng.between(1, 20), () => {
       const isApplying = member.machine === machine && (member.status()?.appliedIndex ?? Infinity) <= index
       if (isApplying && world.now < options.millis && member.kill()) member.boot()
     })

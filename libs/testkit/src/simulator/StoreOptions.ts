@@ -2,14 +2,10 @@
 import { KvStateMachine, Limits } from "@dkv/kv"
 import { Effect, Layer, Random } from "effect"
 
-/** Shorter than the default, so that a crash can come between the stored slices of a small delete. */
-export const lingerMillis = 50
-
 const draw: Effect.Effect<KvStateMachine.Options> = Effect.all({
   indexBytesMax: Random.choice([0, 3 * Limits.indexPageBytes, Limits.indexBytesMax] as const),
   cacheBytesMax: Random.choice([4 * Limits.cacheRowOverheadBytes, Limits.cacheBytesMax] as const),
-  removalKeysMax: Random.choice([2, 20, Limits.batchRowsMax] as const),
-  linger: Effect.succeed(lingerMillis)
+  removalKeysMax: Random.choice([2, 20, Limits.batchRowsMax] as const)
 })
 
 export const stateMachine: ReturnType<typeof KvStateMachine.layer> = Layer.unwrap(
