@@ -25,6 +25,8 @@ const different = Effect.fnUntraced(function*(names: ReadonlyArray<string>, whic
   yield* TestClock.adjust("2 seconds")
   const at = which === "leader" ? 0 : names.length - 1
   yield* stop(members[at]!)
+  // The leader ends a round of comparisons, and rests. So it does not repair the member before the test has begun.
+  yield* TestClock.adjust(3 * Limits.comparisonMillis)
   disks[at]!.falsify("k7")
   members[at] = yield* startAt(at)
   yield* until(isUp(members[at]!))
