@@ -7,7 +7,8 @@ const hangs = "the load does not end"
 export const planted: ReadonlyArray<Planted> = [
   {
     name: "commit without the fence",
-    breaks: [rules.fence],
+    // Two owners write the same chunk of a stream, and its caller acknowledges the wrong one.
+    breaks: [rules.fence, rules.stream],
     file: "libs/actors/src/store/Commits.ts",
     find: "changes.toTransaction(fence)",
     replace: "changes.toTransaction([])"

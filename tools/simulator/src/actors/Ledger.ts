@@ -10,6 +10,7 @@ export const rules = {
   order: "the messages of a sender keep their order",
   refused: "a call that was refused has no effect",
   answer: "a caller gets the answer to its own message",
+  stream: "a stream with a living caller runs to its end",
   fence: "an old owner commits nothing",
   isolated: "no transaction overwrites another",
   workflow: "every workflow ends",

@@ -1,6 +1,6 @@
 /** The steps of the callers. A step notes a promise in the ledger only after it has been confirmed. */
 import type { Actors } from "@dkv/actors"
-import { Effect, Random, Schedule, Stream } from "effect"
+import { Effect, Exit, Random, Schedule, Stream } from "effect"
 import { DurableDeferred } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
 import { Approval, Clerk, Journal, journalOf, Order, orderSteps, Relay } from "./Program.ts"
@@ -87,7 +87,9 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
     }),
     sign: () => Effect.flatMap(clerk, ({ Sign }) => Sign(undefined, { discard: true })),
     stream: Effect.fnUntraced(function*() {
-      yield* expect(yield* Stream.runCollect((yield* clerk).Numbers({ count: 5 })), "1,2,3,4,5")
+      const exit = yield* Effect.exit(Stream.runCollect((yield* clerk).Numbers({ count: 5 })))
+      ledger.check("stream", !Exit.hasDies(exit), () => String(exit))
+      yield* expect(yield* exit, "1,2,3,4,5")
     }),
     order: Effect.fnUntraced(function*(id: string) {
       yield* insist(Order.execute({ id }, { discard: true }))
