@@ -63,7 +63,10 @@ const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undef
   else yield* writeAlone(key, value)
 })
 
-/** An attempt without an answer may take effect later. The condition keeps it from overwriting a newer value. */
+/**
+ * An attempt without an answer may arrive late. The session of the client refuses it after a later write (docs/consistency.md). The
+ * condition also keeps it from overwriting a newer value of another writer.
+ */
 const writeAlone = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {
   const { commits, store } = yield* Actors
   const attempt = Effect.flatMap(store.client.get(key), (stored) =>
