@@ -2,7 +2,7 @@
 import { ClientError } from "@dkv/client"
 import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber, Latch, Schema, Stream } from "effect"
+import { Effect, Fiber, Latch, Logger, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Repairs, type Store } from "../src/admin.ts"
@@ -52,6 +52,45 @@ it.effect("the next owner ends a stream whose caller is gone", () =>
     assert.isEmpty(yield* keys("shard/"))
     assert.lengthOf(yield* keys("finished/failed/"), 1)
   })))
+
+it.effect("an acknowledgement that arrives while a stream is being ended does not block its entity", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const given = yield* stalled
+    const { caller, client, owner, process } = given
+    yield* caller.setCut(true)
+    yield* owner.stop
+    const { pending, record } = yield* operator(given)
+    const { replies } = Records.decode<Records.Replies>((yield* client.page({ prefix: "actors/reply/" })).kvs[0]!)
+    const acknowledged = Records.encode({ ...record, ack: { id: "1", replyId: replies.at(-1)!.id } })
+    let isNextLate = false
+    // The pause lets the owner start the handler before its final reply is stored.
+    const around: Runners.Faulty["around"] = (commit) =>
+      Effect.gen(function*() {
+        if (isNextLate) {
+          isNextLate = false
+          yield* Effect.andThen(client.put(pending.key, acknowledged), Effect.sleep(1000))
+        }
+        return yield* commit
+      })
+    const next = yield* process(sources, options, { around })
+    yield* Effect.sleep(Limits.streamSilenceMillis / 2)
+    isNextLate = true
+    yield* Runners.until(given.keys("finished/failed/"), (keys) => keys.length === 1)
+    assert.isFalse(isNextLate)
+    yield* Effect.timeout((yield* next.run(source)).Ping(), 5000)
+  })))
+
+it.effect("a caller warns once that its heartbeats fail", () =>
+  Effect.gen(function*() {
+    const lines: Array<string> = []
+    const logger = Logger.make(({ message }) => void lines.push(String(message)))
+    const cut = Effect.gen(function*() {
+      yield* (yield* stalled).caller.setCut(true)
+      yield* Effect.sleep(Limits.streamSilenceMillis)
+    })
+    yield* inVirtualTime(Effect.provideService(cut, Logger.CurrentLoggers, new Set([logger])))
+    assert.lengthOf(lines.filter((line) => line.startsWith("could not send the heartbeat of a stream")), 1)
+  }))
 
 it.effect("a slow caller keeps its stream beyond the limit, also after it has lost its lease", () =>
   inVirtualTime(Effect.gen(function*() {

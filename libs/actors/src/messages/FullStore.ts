@@ -7,6 +7,7 @@ import { Effect, FiberHandle, Latch } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Store } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
 import * as Retention from "./Retention.ts"
 
 export interface Relief {
@@ -33,7 +34,12 @@ export const relieve = Effect.fnUntraced(function*(
       )
     ),
     // The next refusal starts another attempt.
-    Effect.catch(({ message }) => Effect.logDebug(`could not remove finished messages: ${message}`)),
+    Effect.catch(({ message }) =>
+      Warnings.warn(
+        "a removal in a full store",
+        `the store is full, and finished messages could not be removed: ${message}`
+      )
+    ),
     Effect.ensuring(idle.open)
   )
   const round = idle.close.pipe(Effect.andThen(removal), Effect.andThen(Effect.sleep(Limits.fullSweepMillis)))

@@ -27,7 +27,15 @@ export const heartbeats = (
     const key = layout.pending(request)
     const stored = yield* client.get(key)
     if (Option.isSome(stored)) yield* client.compareAndSwap(key, stored.value.modRevision, stored.value.value)
-  }).pipe(Effect.ignore, Effect.forever)
+  }).pipe(
+    Effect.catch(({ message }) =>
+      Warnings.warn(
+        "a heartbeat of a stream",
+        `could not send the heartbeat of a stream, which ends after ${Limits.streamSilenceMillis} ms without one: ${message}`
+      )
+    ),
+    Effect.forever
+  )
 
 /** The side of the owner. The count begins again after a doubt about its lease, because no caller can write in an outage. */
 export const endAbandoned = Effect.fnUntraced(function*(

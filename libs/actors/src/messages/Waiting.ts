@@ -44,6 +44,8 @@ type Waiters = Map<string, Set<Waiter>>
 export const make = Effect.fnUntraced(
   function*(store: Store): Effect.fn.Return<Subscribe, never, Scope.Scope> {
     const { client, layout } = store
+    // Heartbeats run in the fibers of callers, and need the memory of warnings of this process.
+    const context = yield* Effect.context()
     const read = (all: ReadonlyArray<readonly [key: string, waiters: Iterable<Waiter>]>) =>
       Effect.map(client.getMany(all.map(([key]) => key)), ({ kvs, revision }) =>
         all.forEach(([, waiters], at) => {
@@ -91,7 +93,8 @@ export const make = Effect.fnUntraced(
         Effect.sync(() => waiters.set(key, (waiters.get(key) ?? new Set()).add(waiter))),
         () => Effect.sync(() => waiters.get(key)!.delete(waiter) && waiters.get(key)!.size === 0 && waiters.delete(key))
       )
-      const heartbeats = (address: Address) => Streams.heartbeats(store, { address, requestId })
+      const heartbeats = (address: Address) =>
+        Effect.provideContext(Streams.heartbeats(store, { address, requestId }), context)
       return { next: waiter.next, read: read([[key, [waiter]]]), heartbeats }
     })
   }
