@@ -181,7 +181,8 @@ export const apiServerStartMillis = 120_000
 /** The rows of actors: entities, callers, the load before a kind of call is measured, and the time until all runners have shards. */
 export const actorEntities = 1000
 export const actorCallers = 100
-export const actorWarmupMillis = 8000
+/** Four processes compile their code on two cores. Their rate rises for about this long. */
+export const actorWarmupMillis = 24_000
 export const actorStartMillis = 120_000
 
 /** The durable sleep whose lateness is measured. */
