@@ -19,9 +19,17 @@ export const keyOf = (name: string, lease: LeaseId, number = 0): string =>
 export const isPlace = (
   prefixBytes: number,
   { key, lease, wideLease }: Pick<Operation.KeyValue, "key" | "lease" | "wideLease">
-): boolean =>
-  // A negative id begins with a minus sign.
-  lease > 0 && Bytes.text(key.subarray(prefixBytes)).replace(/(?<=.)-\d+$/, "") === (wideLease ?? lease).toString(16)
+): boolean => lease > 0 && isOfLease(key.subarray(prefixBytes), wideLease ?? lease)
+
+/** The name of the lock in whose queue a key of this lease is a place. Undefined for any other key. */
+export const nameOf = (key: Uint8Array, lease: LeaseId): Uint8Array | undefined => {
+  const end = key.lastIndexOf(0x2f)
+  return end >= 0 && isOfLease(key.subarray(end + 1), lease) ? key.subarray(0, end) : undefined
+}
+
+// A negative id begins with a minus sign.
+const isOfLease = (ending: Uint8Array, lease: LeaseId): boolean =>
+  Bytes.text(ending).replace(/(?<=.)-\d+$/, "") === lease.toString(16)
 
 /** The first place, the last one, or the one just before the place with this token, which is its create revision. */
 export type Wanted = "first" | "last" | { readonly before: number }

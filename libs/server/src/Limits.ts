@@ -285,6 +285,29 @@ export const restPairsAtOnce = 32
 export const restPageKeys = 1000
 export const restPageKeysMax = 10_000
 
+/** Entries in one page of a folder, and leases in one page with details, by default and at most. */
+export const restEntries = 100
+export const restEntriesMax = 1000
+
+/** A list of leases or locks shows the first keys of each lease, up to these bytes. */
+export const listedKeysBytes = 4096
+
+/** A page of locks ends after this many leases, or with the lease that takes it to this many locks. */
+export const lockListLeasesMax = 1000
+export const lockListLocksMax = 100
+
+/** A listed lock shows this many keys from its holder on, each with the first bytes of its value. */
+export const listedPlacesMax = 100
+export const listedValueBytes = 256
+
+/** The leases or the locks that one list reads at the same time. */
+export const listedLeasesAtOnce = 128
+export const listedLocksAtOnce = 8
+
+/** A member that has not given its status in this time has none in the survey of the cluster. Callers share a survey for the second time. */
+export const surveyMillis = 1000
+export const surveySharedMillis = 250
+
 /** Changes in one event of a watch. The other changes of the revision follow in further events. */
 export const restEventChangesMax = 1000
 

@@ -93,10 +93,17 @@ export interface Sample {
 
 /** The present values of the gauges or counters with this name, in a context from `own`. */
 export const samplesOf = (context: Context.Context<never>, name: string): ReadonlyArray<Sample> =>
-  [...Context.get(context, Metric.MetricRegistry).values()].filter(({ id }) => id === name).map((series) => {
+  seriesOf(context, name).map((series) => {
     const state: Metric.GaugeState<number> | Metric.CounterState<number> = series.hooks.get(context)
     return { labels: series.attributes ?? {}, value: "value" in state ? state.value : state.count }
   })
+
+/** The present states of the histograms with this name, in a context from `own`. */
+export const histogramsOf = (context: Context.Context<never>, name: string): ReadonlyArray<Metric.HistogramState> =>
+  seriesOf(context, name).map(({ hooks }) => hooks.get(context))
+
+const seriesOf = (context: Context.Context<never>, name: string) =>
+  [...Context.get(context, Metric.MetricRegistry).values()].filter(({ id }) => id === name)
 
 /** Publishes how much of something bounded is in use. `name` says what it is, such as `row_cache`. */
 export const usage = (

@@ -3,8 +3,10 @@
  * the identity of a member, notices that a cluster was founded, requests to be added. They are JSON, because they are
  * rare and small, and people read them when they look for errors.
  */
+import { Admin } from "@dkv/protocol"
 import { ClusterSettings } from "@dkv/raft"
 import { Member } from "@dkv/raft/codec/MemberSchema"
+import { Activity, type Survey } from "@dkv/server/internal"
 import { Effect, Schema } from "effect"
 
 /**
@@ -132,7 +134,11 @@ export const Leases = Schema.TaggedStruct("Leases", {
 })
 export type Leases = typeof Leases.Type
 
-export const Request = Schema.Union([Probe, Found, Adopt, Join, Claim, Fetch, Compare, Replace, Leases])
+/** Asks a member for its status. An older member refuses it as `Unsupported`. */
+export const Report = Schema.TaggedStruct("Report", { version: Schema.Int, clusterId: Schema.String })
+export type Report = typeof Report.Type
+
+export const Request = Schema.Union([Probe, Found, Adopt, Join, Claim, Fetch, Compare, Replace, Leases, Report])
 export type Request = typeof Request.Type
 
 /**
@@ -192,6 +198,15 @@ export const Lives = Schema.TaggedStruct("Lives", {
   staysOpen: Schema.optionalKey(Schema.Boolean)
 })
 
+export interface Reported extends Survey.Report {
+  readonly _tag: "Reported"
+}
+
+export const Reported: Schema.Codec<Reported, unknown> = Schema.TaggedStruct("Reported", {
+  status: Schema.toCodecJson(Admin.StatusView),
+  activity: Activity
+})
+
 export const Accepted = Schema.TaggedStruct("Accepted", {})
 
 /**
@@ -210,7 +225,7 @@ export const Refused = Schema.TaggedStruct("Refused", {
 })
 export type Refused = typeof Refused.Type
 
-export const Answer = Schema.Union([Uninitialised, Initialised, Fetched, Compared, Lives, Accepted, Refused])
+export const Answer = Schema.Union([Uninitialised, Initialised, Fetched, Compared, Lives, Reported, Accepted, Refused])
 export type Answer = typeof Answer.Type
 
 export const accepted: Answer = { _tag: "Accepted" }

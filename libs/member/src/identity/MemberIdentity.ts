@@ -4,8 +4,9 @@
  * call at a time and has an effect only once.
  */
 import type { Leases } from "@dkv/kv"
+import type { Survey } from "@dkv/server/internal"
 import { Wakeup } from "@dkv/raft"
-import type { Configuration, LogStore, RaftNode } from "@dkv/raft"
+import type { Configuration, LogStore, RaftError, RaftNode } from "@dkv/raft"
 import { Deferred, Effect, Option, Semaphore } from "effect"
 import { AddressBook } from "./AddressBook.ts"
 import * as Limits from "../Limits.ts"
@@ -75,6 +76,9 @@ export interface MemberIdentity {
   /** The leases of the running node, if it has data. */
   readonly leases: () => Leases | undefined
   readonly setLeases: (leases: Leases | undefined) => void
+  /** The status of this member for the others, while it serves clients. */
+  readonly report?: () => Effect.Effect<Survey.Report, RaftError> | undefined
+  readonly setReport?: (report: Effect.Effect<Survey.Report, RaftError> | undefined) => void
   /** Of a leader: the members whose data differs without a majority for one of them. */
   readonly differing: () => ReadonlyArray<string>
   readonly setDiffering: (names: ReadonlyArray<string>) => void
@@ -132,6 +136,7 @@ export const make = Effect.fnUntraced(
     let log: LogStore.LogStore["Service"] | undefined
     let comparedState: ComparedState | undefined
     let leases: Leases | undefined
+    let report: Effect.Effect<Survey.Report, RaftError> | undefined
     let differing: ReadonlyArray<string> = []
     let fenced: string | undefined
     let waiting: string | undefined
@@ -169,6 +174,10 @@ export const make = Effect.fnUntraced(
       leases: () => leases,
       setLeases: (next) => {
         leases = next
+      },
+      report: () => report,
+      setReport: (next) => {
+        report = next
       },
       differing: () => differing,
       setDiffering: (names) => {

@@ -23,6 +23,7 @@ import * as Rebuild from "../repair/Rebuild.ts"
 import type { Options, MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
 import type { Parts } from "../Parts.ts"
+import * as Reports from "./Reports.ts"
 
 /**
  * Opens the client port once all gateways are registered. The client within the process uses the same gateways, in
@@ -53,7 +54,7 @@ export const layer = <E, R>(
     Logins.layer
   ).pipe(
     Layer.provide(Backend.layer),
-    Layer.provide([info, layerOrigins(options), Leadership.layer, Admission.layer(self)]),
+    Layer.provide([info, layerOrigins(options), Leadership.layer, Admission.layer(self), Reports.layer(self)]),
     Layer.provideMerge(Gateways.Gateways.layer)
   )
   return Layer.provide(Layer.mergeAll(clientPort, client), gateways)

@@ -27,6 +27,7 @@ import * as Parts from "./Parts.ts"
 import * as Rights from "./Rights.ts"
 import * as Sessions from "./Sessions.ts"
 import * as Standing from "./Standing.ts"
+import * as Survey from "./Survey.ts"
 import * as Users from "./Users.ts"
 import * as Watches from "./Watches.ts"
 
@@ -128,6 +129,7 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     monitor,
     groups: yield* KeyGroups.make(parts.store, budget, monitor),
     sendBackup: BackupStream.sender(),
+    survey: yield* Survey.make(parts),
     sharedTokens: new Map()
   }
   return Backend.of({

@@ -11,12 +11,14 @@ import type { KeyGroups } from "./KeyGroups.ts"
 import type { Connection } from "./KeyLane.ts"
 import type { Monitor, Origin } from "./Monitor.ts"
 import type { Parts } from "./Parts.ts"
+import type { Survey } from "./Survey.ts"
 
 /** One for all callers. */
 export interface Shared extends Parts {
   readonly groups: KeyGroups
   readonly monitor: Monitor
   readonly sendBackup: SendBackup
+  readonly survey: Effect.Effect<Survey, RaftError>
   /** By user: the token that `shareToken` gives out, and until when it does. */
   readonly sharedTokens: Map<string, { readonly token: Uint8Array; readonly until: number }>
 }

@@ -6,6 +6,7 @@ import { userOf } from "../auth/Caller.ts"
 import type { BackendError } from "../BackendError.ts"
 import type { Call } from "./Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
+import * as Folders from "./Folders.ts"
 import type { Group, Waiter } from "./KeyLane.ts"
 import * as LargeTransaction from "./LargeTransaction.ts"
 import type { KeyCounters } from "./Monitor.ts"
@@ -52,6 +53,8 @@ export interface Keys {
     transaction: Operation.Transaction,
     consistency?: Operation.Consistency
   ): Effect.Effect<LargeTransaction.Answer, BackendError>
+  /** A page of the keys and folders that begin with a prefix, at one revision. It counts as one call. */
+  folder(query: Folders.Query): Effect.Effect<Folders.Page, BackendError>
   /** Puts or deletes one key, with any options, if it has one of these revisions. Undefined if it has another one. */
   change(
     change: Operation.Change,
@@ -122,6 +125,10 @@ export class CallerKeys implements Keys {
         run: (request) => this.run(request, consistency),
         stream: history && ((range) => others.stream(range, later))
       }))
+  }
+
+  folder(query: Folders.Query): Effect.Effect<Folders.Page, BackendError> {
+    return Folders.list(this, new CallerKeys(this.call), query)
   }
 
   change(

@@ -23,7 +23,8 @@ export interface Leases {
   /** A lease with a page of its keys above `after`. The caller must be allowed to read them. */
   readonly look: (
     id: Operation.LeaseId,
-    after: Uint8Array
+    after: Uint8Array,
+    bytesMax?: number
   ) => Effect.Effect<Option.Option<Admin.LeaseView>, BackendError>
   /** A page of the ids above `after`, of the leases that the caller may see. Wide ids are only listed with `wide`. */
   readonly list: (
@@ -47,11 +48,11 @@ export const make = (call: Call): Unguarded<Leases> => {
         ? yield* refuse("Invalid", `one call renews at most ${WireLimits.leaseRenewalsMax} leases`)
         : yield* leases.renew(ids, { timeoutMillis })
     }),
-    look: Effect.fnUntraced(function*(id, after) {
-      const lease = yield* leases.look(id, { after, bytesMax: WireLimits.leaseKeysBytes, timeoutMillis })
+    look: Effect.fnUntraced(function*(id, after, bytesMax = WireLimits.leaseKeysBytes) {
+      const lease = yield* leases.look(id, { after, bytesMax, timeoutMillis })
       if (lease === undefined) return Option.none()
       yield* Rights.allow(call, lease.keys)
-      return Option.some(pageOf(lease, after))
+      return Option.some(pageOf(lease, after, bytesMax))
     }),
     list: Effect.fnUntraced(function*(after, wide = false) {
       const limit = WireLimits.leaseRenewalsMax
@@ -71,13 +72,13 @@ const rightsOf = ({ caller, shared }: Call): ReturnType<typeof Access.rightsOf> 
 }
 
 /** The lease with those of its keys after `after` that fit into one answer, and at least one. */
-const pageOf = ({ keys, leftMillis, ttlMillis }: LeaseView, after: Uint8Array): Admin.LeaseView => {
+const pageOf = ({ keys, leftMillis, ttlMillis }: LeaseView, after: Uint8Array, bytesMax: number): Admin.LeaseView => {
   const rest = keys.filter((key) => Buffer.compare(key, after) > 0)
   const page: Array<Uint8Array> = []
   let bytes = 0
   for (const key of rest) {
     bytes += key.length + 8
-    if (page.length > 0 && bytes > WireLimits.leaseKeysBytes) break
+    if (page.length > 0 && bytes > bytesMax) break
     page.push(key)
   }
   return new Admin.LeaseView({ ttlMillis, leftMillis, keys: page, more: page.length < rest.length })

@@ -5,9 +5,8 @@ import { Effect, Option, Stream } from "effect"
 import type { Rpc, RpcGroup } from "effect/rpc"
 import { type BackendError, type Failure, refuse } from "../BackendError.ts"
 import { begin, type Call, confirm, type Unguarded, type Within } from "./Call.ts"
-import { statusOf } from "./MemberViews.ts"
 import type { Store } from "./Parts.ts"
-import * as Vitals from "./Vitals.ts"
+import * as Survey from "./Survey.ts"
 
 export type SettingsChanges = Rpc.Payload<
   Rpc.ExtractTag<RpcGroup.Rpcs<typeof Admin.group>, "ClusterSettings">
@@ -15,6 +14,8 @@ export type SettingsChanges = Rpc.Payload<
 
 export interface Maintenance {
   readonly status: () => Effect.Effect<Admin.StatusView, BackendError>
+  /** The status of all members, and what needs attention. */
+  readonly survey: () => Effect.Effect<Survey.Survey, BackendError>
   /** Changes the given settings, if any, and returns all. */
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
@@ -36,21 +37,10 @@ export interface Maintenance {
 }
 
 export const make = (call: Call): Unguarded<Maintenance> => {
-  const { shared: { info, node, sendBackup, store }, timeoutMillis } = call
+  const { shared: { info, sendBackup, store }, timeoutMillis } = call
   return {
-    status: Effect.fnUntraced(function*() {
-      const { cluster, differing, fenced, isRemoved, waiting } = info
-      const more = yield* Effect.all({
-        cluster,
-        differing,
-        fenced,
-        isRemoved,
-        waiting,
-        space: store.space,
-        vitals: Vitals.read
-      })
-      return statusOf(yield* (yield* node).status, info, more)
-    }),
+    status: () => Survey.ownStatus(call.shared),
+    survey: () => call.shared.survey,
     settings: (changes) => settings(call, changes),
     compact: Effect.fnUntraced(function*(revision) {
       const within = yield* begin(call)

@@ -39,6 +39,7 @@ export const members: Table<Members> = {
 
 export const maintenance: Table<Maintenance> = {
   status: "login",
+  survey: "login",
   settings: (changes) => Object.keys(changes).length > 0 ? "root" : "login",
   compact: "root",
   skipTo: "root",
@@ -58,6 +59,7 @@ export const users: Table<Users> = {
   list: "root",
   listInParts: "root",
   visible: "login",
+  checkLogin: "login",
   change: "root",
   shareToken: "own",
   logIn: "own",

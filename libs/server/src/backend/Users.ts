@@ -18,6 +18,8 @@ export interface Users {
   readonly listInParts: () => Stream.Stream<Admin.AccessView, BackendError>
   /** For a caller without the role root: only that user, and its roles. */
   readonly visible: () => Effect.Effect<AccessViews.Visible, BackendError>
+  /** Fails unless the caller has logged in, or authorization is off. Returns whether it is on. It needs no leader. */
+  readonly checkLogin: () => Effect.Effect<boolean, BackendError>
   readonly change: (change: Admin.AccessChange, options?: UserChanges.Options) => Effect.Effect<void, BackendError>
   /**
    * Checks the password, and returns a token that other logins of this user may get too. etcd's clients log in for each stream, and
@@ -35,6 +37,7 @@ export const make = (call: Call): Unguarded<Users> => ({
   list: () => Effect.map(UserState.present(call), AccessViews.whole),
   listInParts: () => Stream.unwrap(Effect.map(UserState.present(call), AccessViews.parts)),
   visible: () => Effect.map(UserState.present(call), (access) => AccessViews.visible(access, userOf(call.caller))),
+  checkLogin: () => Effect.sync(() => call.shared.store.accounts.present()?.isEnabled === true),
   change: (change, options) => UserChanges.run(call, change, options),
   shareToken: (user, password) => Tokens.share(call, user, password),
   logIn: (user, password, ttlMillis) => Tokens.logIn(call, user, password, ttlMillis),

@@ -5,6 +5,7 @@ import { Effect, Layer, Option } from "effect"
 import type { Socket } from "node:net"
 import * as Backend from "../backend/Backend.ts"
 import type * as Parts from "../backend/Parts.ts"
+import * as ConsoleRoute from "./ConsoleRoute.ts"
 import { Endpoints } from "./Endpoints.ts"
 import { HttpPeer } from "./HttpPeer.ts"
 import * as Origins from "./Origins.ts"
@@ -43,9 +44,10 @@ export const layerRoutes: Layer.Layer<never, never, Gateways | HttpRoutes> = Lay
   })
 ).pipe(Layer.provide(Endpoints.layer))
 
-/** Serves health, version and metrics, and the routes that other layers add to `HttpRoutes.layer`. */
+/** Serves health, version, metrics and the console, and the routes that other layers add to `HttpRoutes.layer`. */
 export const layer: Layer.Layer<never, never, Parts.ForMembers> = Layer.mergeAll(
   layerRoutes,
   MetricsRoute.layer,
+  ConsoleRoute.layer,
   Layer.provide(HealthRoutes.layer, Backend.layerOfGateway)
 ).pipe(Layer.provide(HttpRoutes.layer))

@@ -33,8 +33,9 @@ export const guard = (
     const origin = headers.get("origin")
     const site = headers.get("sec-fetch-site")
     if (origin === undefined && site === undefined && !isBrowser(headers.get("user-agent"))) return undefined
-    // A browser remembers a password that it has asked for, and would send it with the forms of any site.
-    if (allowsAll) exchange.extraHeaders = Challenge.onlyToken
+    // A browser remembers a password that it has asked for, and would send it with the forms of any site. A page that has its
+    // own form for the login says so with this header.
+    if (allowsAll || headers.has("x-requested-with")) exchange.extraHeaders = Challenge.onlyToken
     if (origin !== undefined && (allowsAll || origins.includes(origin))) {
       return admit(exchange, origin, origins.includes(origin))
     }

@@ -28,6 +28,15 @@ export const group = HttpApiGroup.make("access").add(
     error
   }).annotateMerge(about("Make a token", "Send it as `Authorization: Bearer TOKEN`, to any member.")),
   HttpApiEndpoint.post("logout", "/logout", { error }).annotateMerge(about("End the token of this request")),
+  HttpApiEndpoint.get("me", "/me", {
+    success: Schema.Struct({
+      enabled: Schema.Boolean.annotate({ description: "Whether authorization is on" }),
+      user: Schema.optionalKey(user),
+      mayDoAll: Schema.Boolean.annotate({ description: "The user has the role root, or authorization is off" }),
+      permissions: Schema.Array(Permission)
+    }),
+    error
+  }).annotateMerge(about("Show the user of this request, and its permissions")),
   HttpApiEndpoint.get("list", "/access", {
     success: Schema.Struct({
       ...Admin.AccessView.fields,

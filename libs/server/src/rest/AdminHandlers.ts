@@ -2,6 +2,7 @@
 import { Status } from "@dkv/http2"
 import { Admin } from "@dkv/protocol"
 import { Effect, Option, Pull, Stream } from "effect"
+import { userOf } from "../auth/Caller.ts"
 import type * as Backend from "../backend/Backend.ts"
 import { adminStatusOf, invalid } from "../http/Failures.ts"
 import { orAdminStatus, orStatus } from "../http/HttpCalls.ts"
@@ -26,6 +27,20 @@ const needsChunks = failure(
 
 export const cluster: Handlers<typeof Api.groups.cluster> = {
   status: ({ calls }) => orAdminStatus(calls.maintenance.status()),
+  survey: ({ calls }) =>
+    Effect.map(orAdminStatus(calls.maintenance.survey()), ({ findings, isJoint, members, self }) => ({
+      answeredBy: self.id,
+      isJoint,
+      members: members.map(({ activity, behindEntries, error, member, presence, silentMillis, status }) => ({
+        member,
+        presence,
+        ...silentMillis !== undefined && { silentMillis },
+        ...behindEntries !== undefined && { behindEntries },
+        ...status && activity && { status, activity },
+        ...error !== undefined && { error }
+      })),
+      findings
+    })),
   members: ({ calls, query }) => orAdminStatus(calls.members.list(query.stale ?? false)),
   join: ({ calls, payload }) => Joining.join(calls, payload),
   update: ({ calls, params, payload }) => orAdminStatus(calls.members.update(params.member, payload)),
@@ -55,6 +70,8 @@ export const cluster: Handlers<typeof Api.groups.cluster> = {
 const change = (calls: Backend.Calls, change: Admin.AccessChange): Handled<void> =>
   orAdminStatus(calls.users.change(change))
 
+const fromPermission = (permission: Admin.Permission) => ({ kind: permission.kind, ...Json.fromBounds(permission) })
+
 const keysOf: typeof Json.boundsOf = (json) => Json.boundsOf(json).pipe(Mistakes.at([], permissionExample))
 
 export const access: Handlers<typeof Api.groups.access> = {
@@ -66,14 +83,21 @@ export const access: Handlers<typeof Api.groups.access> = {
       ? orAdminStatus(calls.users.logOut(login.token))
       : Effect.fail(invalid("send the token as Authorization: Bearer TOKEN"))
   },
+  me: ({ caller, calls }) =>
+    Effect.map(orAdminStatus(calls.users.visible()), ({ isWhole, view: { enabled, roles } }) => {
+      const user = userOf(caller)
+      return {
+        enabled,
+        ...enabled && user !== undefined && { user },
+        mayDoAll: isWhole,
+        permissions: isWhole ? [] : roles.flatMap(({ permissions }) => permissions.map(fromPermission))
+      }
+    }),
   list: ({ calls }) =>
     Effect.map(orAdminStatus(calls.users.list()), ({ enabled, roles, users }) => ({
       enabled,
       users,
-      roles: roles.map(({ name, permissions }) => ({
-        name,
-        permissions: permissions.map((each) => ({ kind: each.kind, ...Json.fromBounds(each) }))
-      }))
+      roles: roles.map(({ name, permissions }) => ({ name, permissions: permissions.map(fromPermission) }))
     })),
   enable: ({ calls, payload }) => change(calls, { _tag: payload.enabled ? "Enable" : "Disable" }),
   addUser: ({ calls, payload }) => change(calls, { _tag: "AddUser", user: payload.name, password: payload.password }),

@@ -2,6 +2,7 @@
 import { Admin } from "@dkv/protocol"
 import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
+import { Activity } from "../backend/Activity.ts"
 import { about, Count, error, needsHttp11, optional, Text } from "./Schemas.ts"
 
 const { Boolean, Int, optionalKey, String } = Schema
@@ -30,6 +31,29 @@ const MemberStatus = Schema.Struct({
   spaceBytes: optionalKey(Int),
   spaceBytesMax: optionalKey(Int),
   diskFreeBytes: optionalKey(Int)
+}).annotate({ identifier: "Status" })
+
+const Finding = Schema.Struct({
+  kind: String,
+  severity: Schema.Literals(["critical", "warning", "note"]),
+  members: Schema.Array(String),
+  message: String,
+  advice: String
+}).annotate({ identifier: "Finding" })
+
+const Cluster = Schema.Struct({
+  answeredBy: String.annotate({ description: "The id of the member that has asked the others" }),
+  isJoint: Boolean,
+  members: Schema.Array(Schema.Struct({
+    member: Member,
+    presence: Schema.Literals(["active", "silent", "unknown"]),
+    silentMillis: optionalKey(Int),
+    behindEntries: optional(Int, "Committed entries that are not in its log"),
+    status: optionalKey(MemberStatus),
+    activity: optionalKey(Activity),
+    error: optional(String, "Why it has no status")
+  })),
+  findings: Schema.Array(Finding)
 })
 
 const Settings = Schema.Struct({
@@ -53,6 +77,8 @@ const query = { force: optional(Boolean, "Make the change even if the new majori
 export const group = HttpApiGroup.make("cluster").add(
   HttpApiEndpoint.get("status", "/status", { success: MemberStatus, error })
     .annotateMerge(about("Show the status of the member that answers")),
+  HttpApiEndpoint.get("survey", "/cluster", { success: Cluster, error })
+    .annotateMerge(about("Show all members, and what needs attention", "It also works without a leader.")),
   HttpApiEndpoint.get("members", "/members", {
     query: { stale: optional(Boolean, "Do not ask the leader") },
     success: Members,

@@ -2,11 +2,13 @@
 import type { Status } from "@dkv/http2"
 import type { Effect, Scope } from "effect"
 import type { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import type { Caller } from "../auth/Caller.ts"
 import type * as Backend from "../backend/Backend.ts"
 import type { Reply, RestCall } from "../http/RestCall.ts"
 
 export interface Request {
   readonly call: RestCall
+  readonly caller: Caller
   /** Those of its user. */
   readonly calls: Backend.Calls
   /** The key or the name of the lock in the path. */

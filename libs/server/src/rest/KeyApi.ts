@@ -14,6 +14,7 @@ import {
   LeaseIdOrZero,
   LeaseOfKey,
   optional,
+  pageLimit,
   queryBytes,
   Time,
   wideLease
@@ -50,10 +51,7 @@ const consistency = optional(Schema.String, "linearizable (default), stale, or a
 const reading = { revision: optional(Count, "Read the store as it was at this revision"), consistency }
 
 export const Listing = Schema.Struct({
-  limit: optional(
-    Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: Limits.restPageKeysMax })),
-    `Default ${Limits.restPageKeys}`
-  ),
+  limit: pageLimit(Limits.restPageKeys, Limits.restPageKeysMax),
   reverse: Schema.optionalKey(Schema.Boolean),
   sortBy: Schema.optionalKey(Schema.Literals(Operation.sortKeys)),
   keysOnly: optional(Schema.Boolean, "Leave the values empty"),
@@ -201,6 +199,11 @@ const Outcome: Schema.Codec<Outcome> = Schema.Struct({
 
 export const Deleted = Schema.Struct({ revision, deleted: Schema.Int }).annotate({ identifier: "Deleted" })
 
+const Entry = Schema.Struct({ ...bytes("folder"), kv: optional(KeyValue, "With an empty value") }).annotate({
+  identifier: "Entry",
+  description: "A folder, which ends with a slash, or a key"
+})
+
 const Change = Schema.Struct({
   type: Schema.Literals(["put", "delete"]),
   ...KeyValue.fields,
@@ -250,6 +253,21 @@ export const group = HttpApiGroup.make("keys").add(
     error
   }).annotateMerge(
     about("List or count keys", "While `more` is true, ask again with `after` and the `revision` of the first page.")
+  ),
+  HttpApiEndpoint.get("folder", "/folder", {
+    query: {
+      ...queryBytes("prefix", "A folder with its slash, or the start of the names in it. Default: the top"),
+      ...queryBytes("after", "The key or the folder of the last entry of the page before"),
+      limit: pageLimit(Limits.restEntries, Limits.restEntriesMax),
+      consistency
+    },
+    success: Schema.Struct({ revision, entries: Schema.Array(Entry), more: Schema.Boolean }),
+    error
+  }).annotateMerge(
+    about(
+      "List the keys and folders below a prefix",
+      "Keys form a tree by `/`. A large folder costs as much as a small one."
+    )
   ),
   HttpApiEndpoint.delete("deleteRange", "/kv", {
     query: { ...range, all: optional(Schema.Boolean, "Needed to delete every key") },

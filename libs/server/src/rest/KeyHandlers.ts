@@ -11,6 +11,7 @@ import { orStatus } from "../http/HttpCalls.ts"
 import { type Answer, json } from "../http/HttpRoutes.ts"
 import * as Preconditions from "../http/Preconditions.ts"
 import * as RestKeys from "../http/RestKeys.ts"
+import * as Limits from "../Limits.ts"
 import type { Api } from "./Api.ts"
 import { type Handled, type Handlers, Ready, type Request } from "./Handler.ts"
 import * as Input from "./Input.ts"
@@ -115,6 +116,20 @@ export const handlers: Handlers<typeof Api.groups.keys> = {
     const range = after?.length ? KeyBounds.after(all, after, query.reverse === true) ?? nothing : all
     const page = yield* run(request, Json.rangeOf(range, query))
     return { ...Json.fromPage(page), revision: query.revision || page.revision }
+  }),
+  folder: Effect.fnUntraced(function*(request) {
+    const { entries, ...page } = yield* orStatus(request.calls.keys.folder({
+      prefix: (yield* parameter(request, "prefix")) ?? Bytes.empty,
+      after: yield* parameter(request, "after"),
+      limit: request.query.limit ?? Limits.restEntries,
+      consistency: yield* RestKeys.consistencyOf(request.call)
+    }))
+    return {
+      ...page,
+      entries: entries.map((entry) =>
+        "kv" in entry ? { kv: Json.fromKeyValue(entry.kv) } : Json.field("folder", entry.folder)
+      )
+    }
   }),
   deleteRange: Effect.fnUntraced(function*(request) {
     const range = yield* boundsOf(request)

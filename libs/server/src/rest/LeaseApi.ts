@@ -3,7 +3,18 @@ import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import * as Limits from "../Limits.ts"
 import { after, Deleted, examples, Grant } from "./KeyApi.ts"
-import { about, bytes, error, LeaseId, LeaseIdOrZero, LeaseText, optional, Time, wideLease } from "./Schemas.ts"
+import {
+  about,
+  bytes,
+  error,
+  LeaseId,
+  LeaseIdOrZero,
+  LeaseText,
+  optional,
+  queryBytes,
+  Time,
+  wideLease
+} from "./Schemas.ts"
 
 const params = { id: LeaseIdOrZero }
 const Lease = Schema.Struct({
@@ -11,6 +22,13 @@ const Lease = Schema.Struct({
   wideId: optional(LeaseText, "The id, if it is negative or above 2^52 - 1. Then id is no valid id"),
   ttlMillis: Schema.Int
 }).annotate({ identifier: "Lease" })
+
+const Details = Schema.Struct({
+  ...Lease.fields,
+  leftMillis: Schema.Int,
+  keys: Schema.Array(Schema.Struct(bytes("key"))),
+  more: Schema.Boolean
+}).annotate({ identifier: "LeaseDetails" })
 
 export const leases = HttpApiGroup.make("leases").add(
   HttpApiEndpoint.post("grant", "/leases", {
@@ -22,11 +40,16 @@ export const leases = HttpApiGroup.make("leases").add(
   HttpApiEndpoint.get("list", "/leases", {
     query: {
       after: optional(LeaseIdOrZero, "The last id of the page before"),
-      all: optional(Schema.Boolean, "Return allIds, which also has the ids that are negative or above 2^52 - 1")
+      all: optional(Schema.Boolean, "Return allIds, which also has the ids that are negative or above 2^52 - 1"),
+      details: optional(
+        Schema.Boolean,
+        `Return leases, with times and first keys. A page then has ${Limits.restEntries}`
+      )
     },
     success: Schema.Struct({
       ids: Schema.Array(Schema.Int),
       allIds: Schema.optionalKey(Schema.Array(LeaseText)),
+      leases: Schema.optionalKey(Schema.Array(Details)),
       more: Schema.Boolean
     }),
     error
@@ -34,12 +57,7 @@ export const leases = HttpApiGroup.make("leases").add(
   HttpApiEndpoint.get("get", "/leases/:id", {
     params,
     query: after,
-    success: Schema.Struct({
-      ...Lease.fields,
-      leftMillis: Schema.Int,
-      keys: Schema.Array(Schema.Struct(bytes("key"))),
-      more: Schema.Boolean
-    }),
+    success: Details,
     error
   }).annotateMerge(about("Show the time and the keys of a lease")),
   HttpApiEndpoint.post("renew", "/leases/:id/renew", { params, success: Lease, error })
@@ -72,6 +90,23 @@ export const locks = HttpApiGroup.make("locks").add(
   }).annotateMerge(about(
     "Take a lock, or win an election",
     "Each rival needs its own lease. Without tryOnce, after an error the lease may keep its place in the queue: repeat the request, or release the lock."
+  )),
+  HttpApiEndpoint.get("list", "/locks", {
+    query: { ...queryBytes("name", "Only this lock"), after: optional(LeaseIdOrZero, "The next of the page before") },
+    success: Schema.Struct({
+      locks: Schema.Array(Schema.Struct({
+        ...bytes("name"),
+        queue: Schema.Array(Holder).annotate({
+          description: `The holder comes first. Values end after ${Limits.listedValueBytes} bytes`
+        }),
+        more: Schema.Boolean
+      })),
+      next: optional(LeaseText, "There are further leases, which may have locks")
+    }),
+    error
+  }).annotateMerge(about(
+    "List locks and elections with their queues",
+    `A page has the locks of up to ${Limits.lockListLeasesMax} leases, so a lock can be on several pages.`
   )),
   HttpApiEndpoint.get("holder", "/locks/:name", { params: name, success: Holder, error })
     .annotateMerge(about("Show the holder of a lock, or the leader of an election")),

@@ -4,8 +4,10 @@ import { Effect, Layer, Result, Stream } from "effect"
 import { HttpClientRequest, HttpRouter, HttpServerRequest } from "effect/http"
 import type { HttpBody } from "effect/http"
 import { HttpApiSwagger } from "effect/http-api"
-import type { HttpApiEndpoint } from "effect/http-api"
+import type { HttpApi } from "effect/http-api"
+import type * as Caller from "../auth/Caller.ts"
 import * as Backend from "../backend/Backend.ts"
+import { Gateways } from "../Gateways.ts"
 import { Endpoints } from "../http/Endpoints.ts"
 import { invalid } from "../http/Failures.ts"
 import * as HttpCalls from "../http/HttpCalls.ts"
@@ -14,31 +16,11 @@ import * as Preconditions from "../http/Preconditions.ts"
 import { failure, type Reply, type RestCall, wrongMethod } from "../http/RestCall.ts"
 import * as Target from "../http/Target.ts"
 import * as Limits from "../Limits.ts"
-import * as AdminHandlers from "./AdminHandlers.ts"
-import { Api, document } from "./Api.ts"
-import type { Handled, Handlers } from "./Handler.ts"
+import type { Handled } from "./Handler.ts"
 import * as Input from "./Input.ts"
-import * as KeyHandlers from "./KeyHandlers.ts"
-import * as LeaseHandlers from "./LeaseHandlers.ts"
-import * as LockHandlers from "./LockHandlers.ts"
-import * as Route from "./Route.ts"
-
-type Groups = typeof Api.groups
-
-const handlers: { readonly [Name in keyof Groups]: Handlers<Groups[Name]> } = {
-  keys: KeyHandlers.handlers,
-  leases: LeaseHandlers.handlers,
-  locks: LockHandlers.handlers,
-  cluster: AdminHandlers.cluster,
-  access: AdminHandlers.access
-}
-
-/** Those for one key come first, because most requests are for them. */
-const routes: ReadonlyArray<Route.Route> = Object.values(Api.groups).flatMap((group) =>
-  Object.values(group.endpoints).map((endpoint: HttpApiEndpoint.Top) =>
-    Route.make(endpoint, (handlers[group.identifier] as Record<string, Route.AnyHandler>)[endpoint.identifier]!)
-  )
-)
+import type * as Route from "./Route.ts"
+import * as Router from "./Router.ts"
+import * as Section from "./Section.ts"
 
 const compressed = failure(Status.make("Unimplemented", "a compressed body is not accepted: turn compression off"), 415)
 const partial = failure(invalid("a value is written whole: leave Content-Range out"))
@@ -48,27 +30,42 @@ const noPath = Status.make("NotFound", "there is no such path: /docs lists all")
 /** The page has its scripts and styles in itself, and may call only this member. */
 const pagePolicy = "default-src 'self' 'unsafe-inline' data: blob:; frame-ancestors 'none'"
 
-export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend> = Layer.effectDiscard(
+export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend | Gateways> = Layer.effectDiscard(
   Effect.gen(function*() {
     const { addRest } = yield* Endpoints
     const backend = yield* Backend.Backend
-    yield* addRest(
-      "v1",
-      (call) => Effect.flatMap(HttpCalls.of(backend, call), (calls) => serve(call, calls, backend.budget.pace))
+    const whole = yield* Effect.forEach(yield* Section.Sources, ({ load }) => load).pipe(
+      Effect.provideService(Gateways, yield* Gateways),
+      Effect.map(Router.make),
+      Effect.cached,
+      Effect.map(Effect.uninterruptible)
     )
-    yield* addRest("openapi.json", yield* published(Effect.sync(() => json(200, document()))))
-    yield* addRest("docs", yield* published(page))
+    yield* addRest("v1", (call) =>
+      Effect.flatMap(
+        call.peer.identify(call.exchange.headers),
+        (caller) => serve(backend, call, caller, Router.standard, whole)
+      ))
+    yield* addRest("openapi.json", yield* published(Effect.map(whole, ({ document }) => json(200, document()))))
+    yield* addRest("docs", yield* published(Effect.flatMap(whole, ({ api }) => pageOf(api))))
   })
 )
 
-const serve = (call: RestCall, calls: Backend.Calls, pace: Effect.Effect<void>): Handled<Reply> => {
+/** A path that the router lacks goes on to `whole`, which has the sections too. */
+const serve = (
+  backend: Backend.Backend["Service"],
+  call: RestCall,
+  caller: Caller.Caller,
+  { routes }: Router.Router,
+  whole?: Effect.Effect<Router.Router>
+): Handled<Reply> => {
   // A key may have slashes, so the routes see a placeholder.
   const [, before, rest] = /^(\/v1\/(?:kv|locks)\/)(.*)$/s.exec(call.target.path) ?? []
   const path = before === undefined ? call.target.path : `${before}_`
   const route = routes.find(({ method, pattern }) => method === call.method && pattern.test(path))
   if (route === undefined) {
     const methods = routes.filter(({ pattern }) => pattern.test(path)).map(({ method }) => method)
-    return methods.length === 0 ? Effect.fail(noPath) : Effect.succeed(wrongMethod(methods))
+    if (methods.length > 0) return Effect.succeed(wrongMethod(methods))
+    return whole === undefined ? Effect.fail(noPath) : Effect.flatMap(whole, (all) => serve(backend, call, caller, all))
   }
   if (rest === "") return Effect.fail(invalid(`the name after ${before} is missing`))
   const refusal = refusalOf(call, route)
@@ -78,7 +75,8 @@ const serve = (call: RestCall, calls: Backend.Calls, pace: Effect.Effect<void>):
   const key = Target.bytesOf(rest ?? "")
   if (Result.isFailure(key)) return Effect.fail(key.failure)
   const { body, isRaw, query } = input.success
-  return route.serve({ call, calls, key: key.success, isRaw, pace }, { path, query, body })
+  const calls = backend.as(caller, HttpCalls.optionsOf(call))
+  return route.serve({ call, caller, calls, key: key.success, isRaw, pace: backend.budget.pace }, { path, query, body })
 }
 
 /** The answer to a request with a header that its route cannot follow. */
@@ -118,20 +116,21 @@ const inputOf = (
     }
   )
 
-const page: Effect.Effect<Answer> = HttpRouter.toHttpEffect(HttpApiSwagger.layer(Api)).pipe(
-  Effect.flatMap(
-    Effect.provideService(
-      HttpServerRequest.HttpServerRequest,
-      HttpServerRequest.fromClientRequest(HttpClientRequest.get("/docs"))
-    )
-  ),
-  Effect.map(({ body, status }) => {
-    const { body: bytes, contentType } = body as HttpBody.Uint8Array
-    return { status, headers: { "content-security-policy": pagePolicy }, type: contentType, body: bytes }
-  }),
-  Effect.scoped,
-  Effect.orDie
-)
+const pageOf = (api: HttpApi.Top): Effect.Effect<Answer> =>
+  HttpRouter.toHttpEffect(HttpApiSwagger.layer(api)).pipe(
+    Effect.flatMap(
+      Effect.provideService(
+        HttpServerRequest.HttpServerRequest,
+        HttpServerRequest.fromClientRequest(HttpClientRequest.get("/docs"))
+      )
+    ),
+    Effect.map(({ body, status }) => {
+      const { body: bytes, contentType } = body as HttpBody.Uint8Array
+      return { status, headers: { "content-security-policy": pagePolicy }, type: contentType, body: bytes }
+    }),
+    Effect.scoped,
+    Effect.orDie
+  )
 
 /**
  * The handler of a document that needs no login. It is made at the first request. A client that does not read it holds only a

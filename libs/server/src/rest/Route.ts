@@ -8,7 +8,7 @@ import type { SchemaIssue } from "effect"
 import type { HttpApiEndpoint } from "effect/http-api"
 import { json } from "../http/HttpRoutes.ts"
 import type { Reply } from "../http/RestCall.ts"
-import { document, strict } from "./Api.ts"
+import { strict } from "./Api.ts"
 import { type Handled, Ready, type Request } from "./Handler.ts"
 import * as Input from "./Input.ts"
 import * as Mistakes from "./Mistakes.ts"
@@ -34,7 +34,7 @@ export interface Route {
 
 const noContent: Reply = { status: 204, type: "application/json", body: "" }
 
-export const make = (endpoint: HttpApiEndpoint.Top, handler: AnyHandler): Route => {
+export const make = (endpoint: HttpApiEndpoint.Top, handler: AnyHandler, document: () => object): Route => {
   const pattern = new RegExp(`^${endpoint.path.replace(/:(\w+)/g, "(?<$1>[^/]+)")}/?$`)
   const [payload] = endpoint.payload.values()
   const [success] = endpoint.success

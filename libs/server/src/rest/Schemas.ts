@@ -14,6 +14,9 @@ export const about = (summary: string, description?: string) => OpenApi.annotati
 
 export const Count = Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))
 
+export const pageLimit = (byDefault: number, maximum: number): Schema.optionalKey<Schema.Int> =>
+  optional(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum })), `Default ${byDefault}`)
+
 /** Text that passes a test. `wanted` completes the sentence "the field must be …". */
 const textThat = (wanted: string, test: (text: string) => boolean, schema: Schema.String = Schema.String) =>
   // Without a JSON Schema of its own, a filter would drop the description of its field.

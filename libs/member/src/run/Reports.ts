@@ -1,0 +1,58 @@
+/** Members ask each other for their status, so that each can show the whole cluster. */
+import { Survey } from "@dkv/server/internal"
+import { Control } from "@dkv/transport"
+import { Effect, Layer, Option } from "effect"
+import * as ControlMessage from "../control/ControlMessage.ts"
+import * as Peers from "../control/Peers.ts"
+import type { MemberIdentity } from "../identity/MemberIdentity.ts"
+
+export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.Control> =>
+  Layer.effect(
+    Survey.Peers,
+    Effect.map(Control.Control, (control): Survey.Peers => ({
+      ask: ({ id, peerAddress }, timeoutMillis) =>
+        Peers.ask(
+          self.addresses.addressOf(id) ?? peerAddress,
+          { _tag: "Report", version: ControlMessage.version, clusterId: clusterOf(self) },
+          timeoutMillis
+        ).pipe(
+          Effect.mapError(({ message }) => message),
+          Effect.flatMap((answer) => reportOf(answer, id)),
+          Effect.provideService(Control.Control, control)
+        ),
+      serve: (own) =>
+        Effect.acquireRelease(
+          Effect.sync(() => self.setReport?.(own)),
+          () => Effect.sync(() => self.setReport?.(undefined))
+        )
+    }))
+  )
+
+export const answer = (
+  self: MemberIdentity,
+  { clusterId }: ControlMessage.Report
+): Effect.Effect<ControlMessage.Answer> => {
+  const { name } = self.options
+  const report = self.report?.()
+  if (report === undefined) return Effect.succeed(ControlMessage.refused("NotReady", `${name} is starting`))
+  if (clusterOf(self) !== clusterId) {
+    return Effect.succeed(ControlMessage.refused("OtherCluster", `${name} belongs to another cluster`))
+  }
+  return Effect.match(report, {
+    onFailure: ({ message }) => ControlMessage.refused("NotReady", message),
+    onSuccess: (own) => ({ _tag: "Reported", ...own }) as const
+  })
+}
+
+const clusterOf = (self: MemberIdentity): string => Option.getOrElse(self.record().clusterId, () => "")
+
+const reportOf = (answer: ControlMessage.Answer, id: string): Effect.Effect<Survey.Report, string> => {
+  if (answer._tag === "Reported") {
+    return answer.status.id === id
+      ? Effect.succeed(answer)
+      : Effect.fail(`another member has its address: ${answer.status.name} with the id ${answer.status.id}`)
+  }
+  return Effect.fail(
+    answer._tag === "Refused" && answer.reason !== "Unsupported" ? answer.message : "it runs an older version of dkv"
+  )
+}

@@ -1,0 +1,46 @@
+/** The routes of `/v1` with their description. */
+import { OpenApi } from "effect/http-api"
+import type { HttpApi } from "effect/http-api"
+import * as AdminHandlers from "./AdminHandlers.ts"
+import { type Api, endpointsOf, extended } from "./Api.ts"
+import type { Handlers } from "./Handler.ts"
+import * as KeyHandlers from "./KeyHandlers.ts"
+import * as LeaseHandlers from "./LeaseHandlers.ts"
+import * as LockHandlers from "./LockHandlers.ts"
+import * as Route from "./Route.ts"
+import type { Section } from "./Section.ts"
+
+type Groups = typeof Api.groups
+
+const handlers: { readonly [Name in keyof Groups]: Handlers<Groups[Name]> } = {
+  keys: KeyHandlers.handlers,
+  leases: LeaseHandlers.handlers,
+  locks: LockHandlers.handlers,
+  cluster: AdminHandlers.cluster,
+  access: AdminHandlers.access
+}
+
+export interface Router {
+  readonly api: HttpApi.Top
+  /** Those for one key come first, because most requests are for them. */
+  readonly routes: ReadonlyArray<Route.Route>
+  /** The OpenAPI document. Many members never need it, and start faster without. */
+  readonly document: () => object
+}
+
+export const make = (sections: ReadonlyArray<Section>): Router => {
+  const api = extended(sections.map(({ group }) => group))
+  const all: Readonly<Record<string, Section["handlers"]>> = {
+    ...handlers,
+    ...Object.fromEntries(sections.map(({ group, handlers }) => [group.identifier, handlers]))
+  }
+  let made: object | undefined
+  const document = (): object => made ??= OpenApi.fromApi(api)
+  const routes = Object.values(api.groups).flatMap((group) =>
+    endpointsOf(group).map((endpoint) => Route.make(endpoint, all[group.identifier]![endpoint.identifier]!, document))
+  )
+  return { api, routes, document }
+}
+
+/** Without sections. */
+export const standard: Router = make([])
