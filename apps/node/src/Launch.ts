@@ -1,4 +1,5 @@
 /** Starts a member from its settings. */
+import * as ActorsRest from "@dkv/actors/internal/rest"
 import { Environment } from "@dkv/cli"
 import { DkvNode } from "@dkv/member/node"
 import { Dkv, MemberConfig, MemberStopped } from "@dkv/member"
@@ -32,7 +33,7 @@ export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Ef
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} has stopped`))
     const context = yield* Layer.build(
       DkvNode.layer({ ...DkvNode.fromConfig(settings), version }).pipe(
-        Layer.provide(layerExport(settings)),
+        Layer.provide([layerExport(settings), ActorsRest.layer]),
         Layer.provide(Metrics.layerOwn())
       )
     )

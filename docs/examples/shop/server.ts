@@ -23,6 +23,7 @@ const member = DkvNode.layerWorker({
 const server = ShopLive.pipe(
   Layer.provide(Actors.layer({ address: own.runnerAddress })),
   Layer.provideMerge(member),
+  Layer.provide(Actors.layerRest), // the console at /ui of the member then shows the actors
   Layer.provide(Layer.succeed(References.MinimumLogLevel, "Warn"))
 )
 

@@ -20,6 +20,7 @@ import type { ActorsError } from "./ActorsError.ts"
 import * as Tcp from "./network/Tcp.ts"
 import * as Transport from "./network/Transport.ts"
 import { type CallerOptions, check, config, type Options } from "./Options.ts"
+import * as Rest from "./rest.ts"
 import * as Runtime from "./Runtime.ts"
 
 export type { CallerOptions, Options }
@@ -67,3 +68,9 @@ export const layerMemory: Layer.Layer<Runtime.Services | Client.Client> = Layer.
   const runner = Layer.effectContext(Runtime.make(options, Transport.ofLoopback(Loopback.make())))
   return Layer.provideMerge(runner, Dkv.layerMemory())
 })).pipe(Layer.orDie)
+
+/**
+ * Adds `/v1/actors` to the REST API of an embedded member, and so the pages of actors to its console. Provide it to the layer of
+ * that member. The program `dkv` has them already.
+ */
+export const layerRest: Layer.Layer<never> = Rest.layer

@@ -51,6 +51,8 @@ export interface Options extends CallerOptions {
   } | undefined
 }
 
+export const defaultPrefix = "actors/"
+
 export interface Checked {
   readonly prefix: string
   readonly leaseMillis: number
@@ -65,7 +67,7 @@ export interface Checked {
 
 export const check = (options: CallerOptions | Options, isRunner: boolean): Result.Result<Checked, ActorsError> =>
   Result.gen(function*() {
-    const { prefix = "actors/", sharding = {} } = options
+    const { prefix = defaultPrefix, sharding = {} } = options
     if (prefix === "" || !prefix.isWellFormed() || prefix.length > Limits.namePartLengthMax) {
       return yield* wrong(`the prefix must be a text of 1 to ${Limits.namePartLengthMax} characters, such as "shop/"`)
     }

@@ -205,3 +205,7 @@ export const workerUnreadBytesMax: number = 1024 * 1024
 
 /** The log lines of a worker thread that wait for a busy main thread. Further ones are dropped, and counted in a warning. */
 export const workerLogLinesMax = 10_000
+
+/** Keys in a list of the signed tree over REST, by default and at most. `more` is true if further ones match. */
+export const gossipKeysListed = 100
+export const gossipKeysListedMax = 10_000

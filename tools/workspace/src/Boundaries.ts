@@ -29,12 +29,14 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/server": ["kv", "raft", "protocol", "tls", "http2", "telemetry"],
   "libs/client": ["protocol", "tls", "telemetry"],
   "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
-  "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "telemetry"],
+  "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "http2", "telemetry"],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
-  "libs/actors": ["client", "protocol", "tls", "member", "telemetry", "world"],
+  "libs/actors": ["client", "protocol", "tls", "http2", "server", "member", "telemetry", "world"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
-  "apps/node": ["cli", "member", "gossip", "ctl", "telemetry"],
+  "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry"],
+  // It takes only types from the last three.
+  "apps/console": ["protocol", "server", "member", "actors"],
   "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip", "actors"]
 }
 

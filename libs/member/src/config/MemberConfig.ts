@@ -46,6 +46,7 @@ const MemberConfigFields = Schema.Struct({
   plainClientAddresses: Schema.optionalKey(Schema.Array(Schema.String)),
   listenHealthAddress: Schema.optionalKey(Schema.String),
   allowOrigins: Schema.optionalKey(Schema.Array(Schema.String)),
+  console: Schema.optionalKey(Schema.Boolean),
   /** The address at which the other members reach this one: its own entry in the initial cluster. */
   peerAddress: Schema.String,
   /** The address that clients get for this member. */
@@ -146,6 +147,7 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       witness,
       ...listen,
       ...allowOrigins.length > 0 && { allowOrigins },
+      ...!(yield* isSet(given, "console")) && { console: false },
       peerAddress,
       clientAddress: ownAdvertised?.address ?? reachable(listenClientAddress, hostOf(peerAddress)),
       dataDirectory: given.text("dataDir"),
@@ -227,6 +229,7 @@ export const toVariables = (config: MemberConfig): Variables => {
     ...config.logFormat !== undefined && { DKV_LOG_FORMAT: config.logFormat },
     ...config.otlpEndpoint !== undefined && { DKV_OTLP_ENDPOINT: config.otlpEndpoint },
     DKV_FORCE_NEW_CLUSTER: String(config.forceNewCluster),
+    DKV_CONSOLE: String(config.console ?? true),
     DKV_KEEP_LEVEL: String(config.keepLevel ?? false),
     DKV_DISABLE_AUTH: String(config.disableAuth ?? false),
     ...TlsSettings.toVariables(config),

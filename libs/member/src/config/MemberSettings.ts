@@ -109,6 +109,14 @@ export const settings = {
     metavar: "SCHEME://HOST[:PORT]",
     description: "Web sites whose pages may call this member from a browser, or * for all"
   },
+  console: {
+    flag: "console",
+    variable: "DKV_CONSOLE",
+    type: "switch",
+    metavar: "true|false",
+    default: "true",
+    description: "Serve the console at /ui of the client port. It is on by default, and --no-console turns it off"
+  },
   initialCluster: {
     flag: "initial-cluster",
     variable: "DKV_INITIAL_CLUSTER",

@@ -28,6 +28,7 @@ import * as MemberConfig from "../config/MemberConfig.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { isAlone } from "../config/MemberOptions.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
+import * as ConsoleFiles from "./ConsoleFiles.ts"
 import * as DiskMetrics from "./DiskMetrics.ts"
 import * as NodeBackups from "./NodeBackups.ts"
 import type * as NodeGossip from "./NodeGossip.ts"
@@ -55,6 +56,8 @@ export interface Options extends MemberOptions, NodeBackups.Options {
   readonly plainClientAddresses?: ReadonlyArray<string> | undefined
   /** The address of a port without TLS that serves only `/livez`, `/readyz`, `/health`, `/version` and `/metrics`. Default: none. */
   readonly listenHealthAddress?: string | undefined
+  /** Serves the console at `/ui` of the client port. Default true. */
+  readonly console?: boolean | undefined
   /** TLS between the members, each of which needs it. Default: none. */
   readonly peerTls?: PeerTls.Options | undefined
   /** SSH between the members, in place of TLS. Each of them needs it. */
@@ -91,6 +94,7 @@ export const layerWithGossip = (
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
   Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), [
     MemberId.layerSecure,
+    options.console === false ? Layer.empty : ConsoleFiles.layer,
     Layer.effect(Apis.EtcdSettings, Effect.map(Apis.EtcdSettings, (others) => ({ ...others, ...options.etcd }))),
     Layer.fresh(ProcessMetrics.layer),
     DiskMetrics.layer(options.dataDirectory)

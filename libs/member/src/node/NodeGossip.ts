@@ -1,7 +1,9 @@
 /** Gossip beside Raft in one process. It starts first and does not wait for Raft. No failure of its storage stops Raft. */
 import type { Gossip, Members } from "@dkv/gossip"
+import { GossipClient } from "@dkv/gossip/client"
 import { GossipNode } from "@dkv/gossip/node"
 import { Gateways, OpenFiles, type PortSecurity, UserGate } from "@dkv/server"
+import { RestSection } from "@dkv/server/internal"
 import { NodeDisk } from "@dkv/storage/node"
 import { Context, Effect, Layer, Option } from "effect"
 import * as GossipAuthorization from "./GossipAuthorization.ts"
@@ -9,6 +11,7 @@ import * as Limits from "../Limits.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
 import { MemberRecord, MemberRecordError } from "../identity/MemberRecord.ts"
 import type { Parts } from "../Parts.ts"
+import * as GossipSection from "../rest/GossipSection.ts"
 
 export interface Options
   extends Pick<GossipNode.Options, "root" | "listenAddress" | "advertiseAddress" | "join" | "keyRingFile">
@@ -66,5 +69,9 @@ export const around = <A, E>(
     )
     const noted = Layer.effectDiscard(Effect.map(Gateways.Gateways, (present) => gateways = present))
     const clientPort = Layer.provide(parts.clientPort, noted)
-    return Layer.merge(member({ ...parts, record, clientPort }), Layer.succeedContext(services))
+    const client = Context.get(services, GossipClient.GossipClient)
+    const rest = RestSection.layer({
+      load: Effect.sync(() => GossipSection.make(client, gossip.isControlOpen === true))
+    })
+    return Layer.merge(Layer.provide(member({ ...parts, record, clientPort }), rest), Layer.succeedContext(services))
   }))

@@ -13,6 +13,8 @@ import type { NodePartsError } from "../NodeParts.ts"
 export interface Start<Options = unknown> {
   readonly options: Options
   readonly logLevel: LogLevel.LogLevel
+  /** The modules with further sections of REST. */
+  readonly sections: ReadonlyArray<string>
   /** One number in shared memory: the log lines that the program has not received yet. */
   readonly waitingLines: Int32Array
 }

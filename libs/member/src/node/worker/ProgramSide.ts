@@ -1,6 +1,7 @@
 /** Starts the worker thread of a member, and gives the program the services `Dkv` and `Client` for it. */
 import { Client, Connector } from "@dkv/client"
 import { MemberStopped } from "@dkv/raft"
+import { RestSection } from "@dkv/server/internal"
 import { Cause, Context, Deferred, Duration, Effect, Exit, Layer, Option, References } from "effect"
 import type { Scope } from "effect"
 import { MessageChannel, Worker } from "node:worker_threads"
@@ -39,6 +40,7 @@ const start = Effect.fnUntraced(function*(
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const waitingLines = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   const logLevel = yield* References.MinimumLogLevel
+  const sections = (yield* RestSection.Sources).flatMap(({ module }) => module ?? [])
   const ready = Deferred.makeUnsafe<Pick<Dkv["Service"], "name" | "clusterId">, Messages.StartError>()
   const stopped = Deferred.makeUnsafe<never, MemberStopped>()
   const ended = Deferred.makeUnsafe<MemberStopped>()
@@ -83,7 +85,7 @@ const start = Effect.fnUntraced(function*(
       new Worker(`import(${JSON.stringify(entry.href)})`, {
         eval: true,
         name: "dkv",
-        workerData: { options: withMillis(options), logLevel, waitingLines } satisfies Messages.Start
+        workerData: { options: withMillis(options), logLevel, sections, waitingLines } satisfies Messages.Start
       }).on("message", receive).on("error", (error) => failure ??= Cause.die(error)).on("exit", onExit),
     catch: (cause) =>
       new MemberStopped({

@@ -1,0 +1,101 @@
+/** Serves `/v1/actors`. Each request has a client of its own, with the rights of its user. */
+import { Client } from "@dkv/client"
+import { Status } from "@dkv/http2"
+import { Loopback } from "@dkv/protocol"
+import { Apis, type Backend, type Gateways } from "@dkv/server"
+import { CallerPort, errorOf, type RestRequest, RestSection, userOf } from "@dkv/server/internal"
+import { Context, Effect, Layer } from "effect"
+import type { Scope } from "effect"
+import type { AdminError } from "../admin/AdminError.ts"
+import * as Application from "../admin/Application.ts"
+import * as Executions from "../admin/Executions.ts"
+import * as Messages from "../admin/Messages.ts"
+import * as Repairs from "../admin/Repairs.ts"
+import * as Shards from "../admin/Shards.ts"
+import * as States from "../admin/States.ts"
+import type { Store } from "../store/Store.ts"
+import { group } from "./ActorsApi.ts"
+import * as Discovery from "./Discovery.ts"
+
+type Handled<A> = Effect.Effect<A, Status.Status, Scope.Scope>
+
+export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Section => {
+  /** Without a session, because that would cost a write for each request. */
+  const withClient = <A>(
+    { caller }: RestRequest,
+    use: (client: Store["client"]) => Effect.Effect<A, Application.Failure>
+  ): Handled<A> =>
+    Effect.gen(function*() {
+      const port = Layer.succeed(Loopback.Loopback, yield* CallerPort.open(gateways, caller))
+      const layer = Client.layerLoopback({ endpoints: [CallerPort.address], exactlyOnce: false })
+      return yield* use(Context.get(yield* Layer.build(Layer.provide(layer, port)), Client.Client))
+    }).pipe(Effect.scoped, Effect.mapError((failure) => statusOf(failure, caller)))
+
+  const inApplication = <Given extends { readonly prefix?: string }, A>(
+    request: RestRequest,
+    given: Given,
+    use: (store: Store, given: Given) => Effect.Effect<A, Application.Failure>
+  ): Handled<A> =>
+    withClient(
+      request,
+      (client) => Effect.flatMap(Application.open(client, given.prefix), (store) => use(store, given))
+    )
+
+  const messages =
+    <A>(list: (store: Store, filter: Messages.Filter, paging: Paging) => Effect.Effect<A, Application.Failure>) =>
+    (request: RestRequest & { readonly query: Paging & Partial<Record<"prefix" | "type" | "id", string>> }) =>
+      inApplication(
+        request,
+        request.query,
+        (store, query) => list(store, { entityType: query.type, entityId: query.id }, query)
+      )
+
+  return RestSection.make(group)({
+    applications: (request) =>
+      Discovery.candidates(request.calls).pipe(
+        Effect.mapError(Apis.statusOf),
+        Effect.flatMap((prefixes) => withClient(request, (client) => Discovery.withActors(client, prefixes))),
+        Effect.map((prefixes) => ({ prefixes }))
+      ),
+    runners: (request) =>
+      inApplication(
+        request,
+        request.query,
+        (store) => Effect.all({ runners: Shards.runners(store), shards: Shards.list(store) })
+      ),
+    states: (request) => inApplication(request, request.query, (store, query) => States.list(store, query.type, query)),
+    state: (request) =>
+      inApplication(
+        request,
+        request.query,
+        (store, { id, type }) => States.get(store, { entityType: type, entityId: id })
+      ),
+    inbox: messages(Messages.inbox),
+    timers: messages(Messages.timers),
+    failed: messages(Messages.failed),
+    retry: (request) => inApplication(request, request.payload, (store, { message }) => Repairs.retry(store, message)),
+    workflows: (request) =>
+      inApplication(request, request.query, (store, query) => Executions.list(store, query, query)),
+    workflow: (request) => inApplication(request, request.query, Executions.show),
+    resume: (request) => inApplication(request, request.payload, Executions.resume),
+    interrupt: (request) => inApplication(request, request.payload, Executions.interrupt)
+  })
+}
+
+type Paging = Parameters<typeof Messages.inbox>[2]
+
+const adminCodes: Readonly<Record<AdminError["reason"], Status.Code>> = {
+  Invalid: "InvalidArgument",
+  NotFound: "NotFound",
+  Refused: "FailedPrecondition",
+  Incomplete: "DeadlineExceeded"
+}
+
+const statusOf = (failure: Application.Failure, caller: Backend.Caller): Status.Status => {
+  const { message } = failure
+  if (failure._tag === "AdminError") return Status.make(adminCodes[failure.reason], message)
+  if (failure.reason === "Unknown") return Status.make("DeadlineExceeded", message)
+  if (failure.reason !== "Invalid" && failure.reason !== "Refused") return Status.make("Unavailable", message)
+  // The detail of such an error is the reason that the member has given.
+  return Apis.statusOf(errorOf({ reason: (failure.detail ?? "Invalid") as Backend.Reason, message }, userOf(caller)))
+}
