@@ -1,6 +1,7 @@
 /**
  * Lists the failed tests again at the end of `npm test`. The projects are tested at the same time, so the output of a
- * failed test can be pages above the end. A vitest reporter collects a few lines for each failure.
+ * failed test can be pages above the end. A vitest reporter collects a few lines for each failure. It also
+ * collects the tests that were skipped with a reason, so that a green run does not hide them.
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
@@ -16,6 +17,11 @@ export default class FailedTests {
   }
 
   onTestRunEnd(modules, unhandledErrors) {
+    const skipped = modules.flatMap((module) =>
+      [...module.children.allTests("skipped")].map((test) => test.result().note).filter((note) => note !== undefined)
+        .map((note) => `  ${relative(root, module.moduleId)}: ${note}\n`)
+    )
+    append(skippedPathOf(this.#path), [...new Set(skipped)])
     const lines = []
     for (const module of modules) {
       const file = relative(root, module.moduleId)
@@ -28,10 +34,16 @@ export default class FailedTests {
       }
     }
     for (const error of unhandledErrors) lines.push(line(relative(root, process.cwd()), error))
-    if (lines.length === 0) return
-    mkdirSync(dirname(this.#path), { recursive: true })
-    appendFileSync(this.#path, lines.join(""))
+    append(this.#path, lines)
   }
+}
+
+const skippedPathOf = (path) => join(dirname(path), "skipped-tests.txt")
+
+const append = (path, lines) => {
+  if (lines.length === 0) return
+  mkdirSync(dirname(path), { recursive: true })
+  appendFileSync(path, lines.join(""))
 }
 
 const line = (where, error) => {
@@ -44,8 +56,14 @@ const line = (where, error) => {
 /** The file in which all tests of this workspace collect their failures. */
 export const failedTestsPath = join(root, ".nx", "vitest", "failed-tests.txt")
 
-export const forget = () => rmSync(failedTestsPath, { force: true })
+export const forget = () => {
+  for (const path of [failedTestsPath, skippedPathOf(failedTestsPath)]) rmSync(path, { force: true })
+}
+
+const listed = (title, path) => existsSync(path) ? `${title}:\n${readFileSync(path, "utf8")}` : undefined
 
 /** Returns the failures since the last call of `forget`, or undefined if there are none. */
-export const failures = () =>
-  existsSync(failedTestsPath) ? `Failed tests:\n${readFileSync(failedTestsPath, "utf8")}` : undefined
+export const failures = () => listed("Failed tests", failedTestsPath)
+
+/** The same for skipped tests. */
+export const skips = () => listed("Skipped tests", skippedPathOf(failedTestsPath))

@@ -4,7 +4,7 @@
  *
  *     node tools/workspace/bootstrap.mjs TASK [arguments]
  */
-import { failures, forget } from "./FailedTests.mjs"
+import { failures, forget, skips } from "./FailedTests.mjs"
 import { install, root } from "./install.mjs"
 import { systemLibraries } from "./libraries.mjs"
 import { run } from "./run.mjs"
@@ -45,6 +45,7 @@ const main = async () => {
     times.push(...takeProfile() ?? [{ name: fixed.join(" "), seconds, status: status === 0 ? "success" : "failure" }])
   }
   if (task.tests) console.log(`\nTime of each project:\n${format(times)}\n`)
+  if (task.tests && skips() !== undefined) console.log(skips())
   if (task.tests && code !== 0) {
     console.error(failures() ?? "No failed test was reported: the output above shows why the run ended.")
   }

@@ -78,7 +78,7 @@ describe("bootstrap", () => {
     assert.strictEqual(JSON.parse(stdout), "   61 s  b (failure)\n    2 s  a\n    0 s  c (local-cache)")
   })
 
-  it("failed tests, suites and files are listed again with position and reason", () => {
+  it("failed tests, suites and files are listed again with position and reason, and skipped ones with theirs", () => {
     const directory = mkdtempSync(join(tmpdir(), "dkv-failed-tests-"))
     try {
       const reporter = pathToFileURL(join(tool, "FailedTests.mjs")).href
@@ -96,6 +96,7 @@ describe("bootstrap", () => {
         `
         import { afterAll, describe, expect, it } from ${JSON.stringify(vitest)}
         it("holds", () => {})
+        for (const name of ["one", "two"]) it(name, ({ skip }) => skip("needs a program"))
         describe("a suite", () => {
           it("does not hold", () => expect(1).toBe(2))
           afterAll(() => { throw new Error("left open") })
@@ -109,6 +110,7 @@ describe("bootstrap", () => {
         { cwd: directory, encoding: "utf8" }
       )
       const text = readFileSync(failures, "utf8")
+      assert.match(readFileSync(join(directory, "skipped-tests.txt"), "utf8"), /^ .*some\.test\.js: needs a program\n$/)
       assert.strictEqual(status, 1)
       assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2.*\n {4}at .*some\.test\.js:5/)
       assert.match(text, /some\.test\.js: a suite\n {4}left open/)
