@@ -1,15 +1,26 @@
 /**
  * Bundles `dkv` and `dkvctl` into one file each, `dist/bin/programs/*.cjs`. Node loads such a file five times faster
  * than the sources with their packages. The package `dkv` contains these files, and the commands of a clone run them
- * too.
+ * too. The console belongs to `dkv`, which serves it from `dist/console`.
  */
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs"
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from "node:fs"
 import { createRequire } from "node:module"
 import { dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
 const folder = join(root, "dist", "bin", "programs")
+const consoleFolder = join(root, "dist", "console")
 const sources = { dkv: "apps/node/src/main.ts", dkvctl: "apps/ctl/src/main.ts" }
 
 /** Packages with native parts. They are installed next to the programs and not bundled. */
@@ -26,11 +37,14 @@ const inputsOf = (name) => join(folder, `${name}.json`)
  */
 export const program = async (name) => {
   const file = join(folder, `${name}.cjs`)
-  if (isFresh(name, file)) return file
+  const isConsoleFresh = name !== "dkv" || isFresh("console", join(consoleFolder, "index.html"))
+  const isProgramFresh = isFresh(name, file)
+  if (isConsoleFresh && isProgramFresh) return file
   try {
     createRequire(import.meta.url).resolve("rolldown")
     mkdirSync(folder, { recursive: true })
-    await bundle(name)
+    if (!isConsoleFresh) await bundleConsole()
+    if (!isProgramFresh) await bundle(name)
     return file
   } catch (error) {
     if (["MODULE_NOT_FOUND", "EACCES", "EROFS"].includes(error.code)) return undefined
@@ -99,6 +113,37 @@ const bundle = async (name) => {
   } finally {
     await build.close()
   }
+}
+
+const bundleConsole = async () => {
+  const { build } = await import("vite")
+  const sources = "apps/console/src"
+  const inputs = readdirSync(join(root, sources), { recursive: true }).map((path) => join(sources, path))
+  const before = [...common, "libs/protocol/src/Phrases.ts", ...inputs].map((path) => [path, stampOf(path)])
+  const { output } = await build({
+    root: join(root, sources),
+    configFile: false,
+    envDir: false,
+    logLevel: "warn",
+    base: "./",
+    build: {
+      write: false,
+      // The Content-Security-Policy allows no inline files.
+      assetsInlineLimit: 0,
+      modulePreload: false,
+      // An older target would turn `light-dark` into rules that ignore the chosen look.
+      target: ["chrome123", "firefox120", "safari17.5"],
+      license: { fileName: "licenses.txt" }
+    }
+  })
+  mkdirSync(join(consoleFolder, "assets"), { recursive: true })
+  for (const { code, fileName, source } of output) replace(join(consoleFolder, fileName), code ?? source)
+  for (const name of readdirSync(join(consoleFolder, "assets"))) {
+    // A name that ends with a number is a draft of another process.
+    const isUsed = /\.\d+$/.test(name) || output.some(({ fileName }) => fileName === `assets/${name}`)
+    if (!isUsed) rmSync(join(consoleFolder, "assets", name), { force: true })
+  }
+  replace(inputsOf("console"), JSON.stringify(before))
 }
 
 /**

@@ -122,9 +122,9 @@ export const tryFiles = async (dkvctl: Command, options: Shell.Options, endpoint
   await call("import", "keys.jsonl")
 }
 
-/** REST works, and the package has the file with the scripts of `/docs`. */
+/** REST works, and the package has the console, the code of `/v1/actors`, and the scripts of `/docs`. */
 export const tryPages = async (endpoints: string): Promise<void> => {
-  for (const path of ["/v1/members", "/docs"]) {
+  for (const path of ["/v1/members", "/v1/actors", "/ui", "/docs"]) {
     const response = await fetch(`http://${endpoints.split(",")[0]}${path}`)
     const text = await response.text()
     if (!response.ok) throw new Error(`GET ${path} got status ${response.status}: ${text}`)

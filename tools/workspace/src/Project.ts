@@ -99,7 +99,7 @@ const sourceFiles = (root: string, folder: string): ReadonlyArray<string> =>
           ? []
           : sourceFiles(root, path)
       }
-      return /\.(?:[cm]?ts|[cm]?js)$/.test(entry.name) ? [path] : []
+      return /\.(?:[cm]?ts|tsx|[cm]?js)$/.test(entry.name) ? [path] : []
     })
 
 /**

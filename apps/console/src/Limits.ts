@@ -1,0 +1,38 @@
+/** All limits of the console, with what happens at each. */
+
+/** A view reads its data again so often. Lists that cost the member more use the second time, and the navigation the third. */
+export const pollMillis = 1000
+export const slowPollMillis = 3000
+export const navigationPollMillis = 30_000
+
+/** The search for actors takes up to some hundred reads, which would show in the charts. It also runs when the user returns to the tab. */
+export const searchPollMillis: number = 10 * 60_000
+
+/** Data is marked as old if the next reading is this late. */
+export const lateMillis = 1500
+
+/** A request fails after this time. A member answers within 5 s, also without a leader. */
+export const requestMillis = 8000
+
+/** The member counts as lost if it has not given its status in this time. */
+export const statusMillis = 2000
+
+/** The charts show this much time. A longer pause between two readings is a gap. */
+export const chartMillis: number = 3 * 60_000
+export const chartGapMillis = 5000
+
+/** The rows of a table. Further ones are on the next page, or need a filter. */
+export const rowsMax = 100
+
+/** The versions of a key that are read at a time. */
+export const historyVersions = 10
+
+/** The view in hex ends after so many bytes. The editor has all. */
+export const hexBytesMax: number = 64 * 1024
+
+/** A comparison of two values ends after this time, and shows both whole. Lines further from a change are folded. */
+export const diffMillis = 200
+export const diffContextLines = 3
+
+/** The characters of a JSON value in a cell, before it is unfolded. */
+export const summaryLength = 80

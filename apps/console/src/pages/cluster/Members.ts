@@ -1,0 +1,20 @@
+/** What the page concludes from the state of a member. */
+import type { Cluster, MemberState } from "../../api/Types.ts"
+import type { Voter } from "./Majority.ts"
+
+/** A dead leader counts as active until the others have begun an election. It gives no status from its death on. */
+export const isMissing = ({ member, presence, status }: MemberState): boolean =>
+  presence === "silent" || (status === undefined && (member.isLeader || presence === "unknown"))
+
+export const votersOf = (members: Cluster["members"]): ReadonlyArray<Voter> =>
+  members.filter(({ member }) => member.role !== "learner").map((state) => ({
+    name: state.member.name,
+    answers: !isMissing(state)
+  }))
+
+/** A member that is cut off has no leader, but may still get the status of one. */
+export const leaderOf = (members: Cluster["members"]): MemberState | undefined =>
+  members.filter(({ status }) => status?.role === "Leader").sort((one, other) =>
+    other.status!.term - one.status!.term
+  )[0] ??
+    members.find(({ member }) => member.isLeader)

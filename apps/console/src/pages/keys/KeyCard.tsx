@@ -1,0 +1,87 @@
+/** One key: its value or its history, and the ways to change it. */
+import type { JSX } from "preact"
+import { useMemo, useRef, useState } from "preact/hooks"
+import * as Address from "../../api/Address.ts"
+import { useLive } from "../../api/Live.ts"
+import * as Bytes from "../../text/Bytes.ts"
+import * as Format from "../../text/Format.ts"
+import { Action } from "../../ui/Action.tsx"
+import { Current } from "../../ui/Current.tsx"
+import { Card, Empty, Facts, Links, Name, Notice } from "../../ui/Parts.tsx"
+import { Value } from "../../ui/Value.tsx"
+import { Editor } from "./Editor.tsx"
+import { History } from "./History.tsx"
+import * as Keys from "./Keys.ts"
+
+interface Props {
+  readonly name: string
+  readonly params: Address.Params
+}
+
+export const KeyCard = ({ name, params }: Props): JSX.Element => {
+  const live = useLive<Keys.Version | undefined>(`key ${name}`, (known) => Keys.read(name, known))
+  const [isEditing, setEditing] = useState(false)
+  const present = live.reading?.data
+  /** The last version that this card has seen. After a delete, the history begins there. */
+  const seen = useRef<number>(undefined)
+  seen.current = present?.modRevision ?? seen.current
+  const from = Number(params.revision) || seen.current
+  const isHistory = params.view === "history"
+  const href = (changes: Address.Params): string => Address.href("keys", { ...params, ...changes })
+  const close = (): void => setEditing(false)
+
+  const actions = present && !isEditing && (
+    <>
+      <button type="button" onClick={() => setEditing(true)}>Edit</button>
+      <Action label="Delete" title="Delete this key" isDangerous run={() => Keys.change(name, present, undefined)}>
+        <p>
+          <Name text={name} /> is deleted for all clients.
+        </p>
+      </Action>
+    </>
+  )
+  const tabs = [
+    { title: "Value", href: href({ view: undefined, revision: undefined }), isCurrent: !isHistory },
+    {
+      title: "History",
+      href: href({ view: "history", revision: present ? undefined : from?.toString() }),
+      isCurrent: isHistory
+    }
+  ]
+  return (
+    <Card title={<Name text={name} />} actions={actions}>
+      <Current live={live}>
+        {() =>
+          isEditing ?
+            <Editor name={name} base={present} onSaved={close} onCancel={close} /> :
+            from === undefined ?
+            <Empty>There is no such key.</Empty> :
+            (
+              <>
+                {present === undefined
+                  ? <Notice tone="warning">The key is deleted. Its history has the way back.</Notice>
+                  : <About version={present} />}
+                <Links kind="tabs" label="Views of the key" links={tabs} />
+                {isHistory
+                  ? <History key={params.revision} name={name} params={params} present={present} from={from} />
+                  : present && <Value value={present.value} form={params.form} hrefOf={(form) => href({ form })} />}
+              </>
+            )}
+      </Current>
+    </Card>
+  )
+}
+
+const About = (
+  { version: { createRevision, lease, modRevision, value, version } }: { readonly version: Keys.Version }
+): JSX.Element => (
+  <Facts
+    facts={{
+      Size: useMemo(() => Format.size(Bytes.toBytes(value).length), [value]),
+      Version: version,
+      Created: `revision ${createRevision}`,
+      Changed: `revision ${modRevision}`,
+      Lease: lease && <a href={Address.href("coordination", { view: "leases", lease })}>{lease}</a>
+    }}
+  />
+)

@@ -1,0 +1,91 @@
+/** The permissions of a role. */
+import type { JSX } from "preact"
+import * as Rest from "../../api/Rest.ts"
+import type { Permission } from "../../api/Types.ts"
+import * as Bytes from "../../text/Bytes.ts"
+import { Action } from "../../ui/Action.tsx"
+import { Choice, Field } from "../../ui/Form.tsx"
+import { Badge, Name } from "../../ui/Parts.tsx"
+
+const kinds = { read: "Read", write: "Write", readwrite: "Read and write" } as const
+
+const Range = ({ permission }: { readonly permission: Permission }): JSX.Element => {
+  const [key, prefix, from, to] = (["key", "prefix", "from", "to"] as const).map((name) => Bytes.read(permission, name))
+  if (key) {
+    return (
+      <>
+        the key <Name text={key} />
+      </>
+    )
+  }
+  if (from) {
+    return (
+      <>
+        keys from <Name text={from} />
+        {to && (
+          <>
+            {" "}
+            to before <Name text={to} />
+          </>
+        )}
+      </>
+    )
+  }
+  return prefix
+    ? (
+      <>
+        keys that begin with <Name text={prefix} />
+      </>
+    )
+    : <>all keys</>
+}
+
+/** With a role, each permission can be revoked. */
+export const Permissions = (
+  { permissions, role }: { readonly permissions: ReadonlyArray<Permission>; readonly role?: string }
+): JSX.Element =>
+  permissions.length === 0 ? <span class="muted">None</span> : (
+    <ul class="stack tight">
+      {permissions.map((permission) => (
+        <li key={JSON.stringify(permission)}>
+          <Badge>{kinds[permission.kind]}</Badge> <Range permission={permission} /> {role !== undefined && (
+            <Action
+              symbol="×"
+              label="Revoke"
+              title={`Revoke this permission of ${role}`}
+              isDangerous
+              run={async () => Rest.change("POST", Rest.path`roles/${role}/revoke`, permission)}
+            >
+              <p>
+                Its users lose the permission for <Range permission={permission} /> at once.
+              </p>
+            </Action>
+          )}
+        </li>
+      ))}
+    </ul>
+  )
+
+export const GrantPermission = ({ role }: { readonly role: string }): JSX.Element => (
+  <Action
+    label="Add permission"
+    title={`Add a permission to ${role}`}
+    run={async ({ kind, range, text = "" }) => {
+      // An empty prefix would be all keys.
+      if ((range === "all") !== (text === "")) {
+        throw new Error(
+          text === "" ? "the key or prefix is missing" : "all keys need no prefix: empty that field, or choose a prefix"
+        )
+      }
+      return Rest.change("POST", Rest.path`roles/${role}/grant`, { kind, [range === "key" ? "key" : "prefix"]: text })
+    }}
+  >
+    <Choice label="Allow" name="kind" options={Object.entries(kinds)} />
+    <Choice
+      label="For"
+      name="range"
+      options={[["prefix", "Keys with a prefix"], ["key", "One key"], ["all", "All keys"]]}
+    />
+    <Field label="Prefix or key" name="text" example="config/" isOptional />
+  </Action>
+)

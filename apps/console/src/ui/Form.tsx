@@ -1,0 +1,120 @@
+/** Forms: fields, a filter that changes the address, and a form that makes a change. */
+import type { ComponentChildren, JSX } from "preact"
+import { useId, useState } from "preact/hooks"
+import * as Address from "../api/Address.ts"
+import { refresh } from "../api/Live.ts"
+import { type Children, Failure } from "./Parts.tsx"
+
+/** The texts of the fields by their names. A checkbox that is off is missing. */
+export type Values = Readonly<Record<string, string>>
+
+const valuesOf = (event: Event): Values => {
+  event.preventDefault()
+  return Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Values
+}
+
+interface FieldProps {
+  readonly label: string
+  readonly name: string
+  readonly initial?: string | undefined
+  readonly hint?: string
+  readonly example?: string
+  readonly isOptional?: boolean
+  /** What a password manager may fill in. The last two hide the text. */
+  readonly kind?: "username" | "current-password" | "new-password"
+}
+
+export const Field = ({ example, hint, initial, isOptional = false, kind, label, name }: FieldProps): JSX.Element => {
+  const id = useId()
+  const common = {
+    id,
+    name,
+    defaultValue: initial ?? "",
+    placeholder: example ?? "",
+    required: !isOptional,
+    autocomplete: kind ?? "off",
+    autocapitalize: "off",
+    spellcheck: false,
+    "aria-describedby": hint && `${id}-hint`
+  } as const
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {kind?.endsWith("password") ? <input type="password" {...common} /> : <input type="text" {...common} />}
+      {hint && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  )
+}
+
+interface ChoiceProps extends Pick<FieldProps, "label" | "name" | "initial"> {
+  readonly options: ReadonlyArray<readonly [value: string, title: string]>
+}
+
+export const Choice = ({ initial, label, name, options }: ChoiceProps): JSX.Element => {
+  const id = useId()
+  const [chosen, choose] = useState(initial ?? options[0]?.[0])
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select id={id} name={name} value={chosen} onChange={({ currentTarget }) => choose(currentTarget.value)}>
+        {options.map(([value, title]) => <option key={value} value={value}>{title}</option>)}
+      </select>
+    </div>
+  )
+}
+
+/** Its fields become parameters of the address, after those in `keep`. */
+export const Filter = (
+  { children, keep = {}, label = "Filter", page }: Children & {
+    readonly page: string
+    readonly keep?: Address.Params
+    readonly label?: string
+  }
+): JSX.Element => (
+  <form key={location.hash} class="filter" onSubmit={(event) => Address.go(page, { ...keep, ...valuesOf(event) })}>
+    {children}
+    <button type="submit">{label}</button>
+  </form>
+)
+
+export interface ChangeProps extends Children {
+  /** The title of the button. */
+  readonly submit: string
+  readonly isDangerous?: boolean
+  /** Its error is shown in the form. */
+  readonly run: (values: Values) => Promise<unknown>
+  readonly onCancel?: () => void
+  /** Further buttons. */
+  readonly others?: ComponentChildren
+}
+
+export const ChangeForm = (
+  { children, isDangerous = false, onCancel, others, run, submit }: ChangeProps
+): JSX.Element => {
+  const [state, setState] = useState<{ readonly isBusy?: boolean; readonly error?: Error }>({})
+  const onSubmit = async (event: Event): Promise<void> => {
+    const values = valuesOf(event)
+    if (state.isBusy) return
+    setState({ isBusy: true })
+    try {
+      await run(values)
+      setState({})
+    } catch (error) {
+      setState({ error: error as Error })
+    }
+    refresh()
+  }
+  return (
+    <form class="stack" onSubmit={onSubmit}>
+      {children}
+      <Failure error={state.error} />
+      <div class="actions end">
+        {others}
+        {onCancel && <button type="button" onClick={onCancel}>Cancel</button>}
+        <button type="submit" class={isDangerous ? "primary danger" : "primary"} aria-disabled={state.isBusy === true}>
+          {submit}
+        </button>
+      </div>
+    </form>
+  )
+}

@@ -1,0 +1,76 @@
+/** A value as text, JSON or hex. */
+import type { JSX } from "preact"
+import { useMemo } from "preact/hooks"
+import * as Limits from "../Limits.ts"
+import * as Bytes from "../text/Bytes.ts"
+import * as Format from "../text/Format.ts"
+import * as Json from "../text/Json.ts"
+import { type Children, Empty, Links, Name, Notice } from "./Parts.tsx"
+
+const forms = { text: "Text", json: "JSON", hex: "Hex" } as const
+
+export type Form = keyof typeof forms
+
+export const formOf = (value: string): Form => !Bytes.isText(value) ? "hex" : Json.isStructured(value) ? "json" : "text"
+
+/** It scrolls, so the keyboard must reach it. */
+export const Code = ({ children, isWide = false }: Children & { readonly isWide?: boolean }): JSX.Element => (
+  <pre class={isWide ? "code wide" : "code"} tabIndex={0}>{children}</pre>
+)
+
+interface Props {
+  readonly value: string
+  /** From the address. Default: the form that fits the value. */
+  readonly form: string | undefined
+  readonly hrefOf: (form: Form) => string
+}
+
+export const Value = ({ form: wanted = "", hrefOf, value }: Props): JSX.Element => {
+  const form = useMemo(() => Object.hasOwn(forms, wanted) ? wanted as Form : formOf(value), [value, wanted])
+  const content = useMemo(() => contentOf(value, form), [value, form])
+  const links = Object.entries(forms).map(([each, title]) => ({
+    title,
+    href: hrefOf(each as Form),
+    isCurrent: each === form
+  }))
+  return (
+    <div class="stack tight">
+      <Links kind="segments" label="Form of the value" links={links} />
+      {content}
+    </div>
+  )
+}
+
+const contentOf = (value: string, form: Form): JSX.Element => {
+  if (value === "") return <Empty>The value is empty.</Empty>
+  if (form === "text") return <Code>{value.replace(/[^\t\n\r]+/g, Bytes.printable)}</Code>
+  if (form === "json") {
+    const fault = Json.faultOf(value)
+    return fault === undefined ? <Code>{Json.indent(value)}</Code> : <Notice>The value is not JSON: {fault}</Notice>
+  }
+  const bytes = Bytes.toBytes(value)
+  return (
+    <>
+      <Code isWide>{Bytes.dump(bytes.subarray(0, Limits.hexBytesMax))}</Code>
+      {bytes.length > Limits.hexBytesMax && <small>These are the first {Format.size(Limits.hexBytesMax)}.</small>}
+    </>
+  )
+}
+
+/** Any JSON in a cell. A long one unfolds. */
+export const Summary = (
+  { json, title }: { readonly json: unknown; readonly title?: string | undefined }
+): JSX.Element => {
+  const line = JSON.stringify(json) ?? ""
+  return title === undefined && line.length <= Limits.summaryLength ? <Name text={line} /> : (
+    <details>
+      <summary>
+        <Name text={shortened(title ?? line)} />
+      </summary>
+      <Code>{JSON.stringify(json, undefined, 2)}</Code>
+    </details>
+  )
+}
+
+const shortened = (text: string): string =>
+  text.length <= Limits.summaryLength ? text : `${text.slice(0, Limits.summaryLength).toWellFormed()}…`

@@ -1,0 +1,340 @@
+/** The console in Chromium, on three real members. The tests share the cluster, so those that harm it come last. */
+import * as Chromium from "@dkv/testkit/fixtures/Chromium"
+import Axe from "axe-core"
+import { Effect, Exit, Option, Scope } from "effect"
+import type { Page } from "playwright-core"
+import { afterAll, assert, beforeAll, describe, expect, it } from "vitest"
+import * as Stage from "./Stage.ts"
+import * as Views from "./Views.ts"
+
+/** In CI, a missing browser is a failure. */
+const isSkipped = Chromium.path === undefined && process.env.CI !== "true"
+const scope = Scope.makeUnsafe()
+let stage: Stage.Stage
+
+beforeAll(async () => {
+  if (!isSkipped) stage = await Effect.runPromise(Scope.provide(Stage.start, scope))
+}, 240_000)
+afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
+
+/** Each test has a tab of its own, which must end without a fault. */
+const test = (
+  name: string,
+  body: (tab: Stage.Tab) => Promise<unknown>,
+  options?: () => Parameters<Stage.Stage["open"]>[0]
+) =>
+  it(name, async ({ skip }) => {
+    skip(isSkipped, Chromium.missing)
+    const tab = await stage.open(options?.())
+    try {
+      await body(tab)
+      assert.deepStrictEqual(tab.faults, [])
+    } finally {
+      await tab.page.close()
+    }
+  }, 240_000)
+
+const see = (page: Page, text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor()
+const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).last().click()
+const confirm = async (page: Page) => {
+  await page.locator("dialog button[type=submit]").click()
+  await page.getByRole("dialog").waitFor({ state: "detached" })
+}
+const put = (key: string, value: string) => stage.rest("POST /v1/txn", { then: [{ put: { key, value } }] })
+const stored = async (key: string) => (await stage.rest("POST /v1/get-many", { keys: [{ key }] })).kvs[0]
+const eventually = <A>(read: () => Promise<A>) => expect.poll(read, { timeout: 45_000 })
+const loggedOut = () => ({ isLoggedIn: false })
+
+const seriousFindings = async (page: Page): Promise<ReadonlyArray<string>> => {
+  await page.evaluate(`window.axe || (() => { ${Axe.source} })(); 0`)
+  const { violations } = await page.evaluate<Axe.AxeResults>(`axe.run({ resultTypes: ["violations"] })`)
+  return violations.filter(({ impact }) => impact === "serious" || impact === "critical")
+    .map(({ id, nodes }) => `${id}: ${nodes[0]!.html} ${nodes[0]!.failureSummary}`)
+}
+
+describe("the login", () => {
+  test("leads to the address that was opened, keeps no password, and ends at a logout", async ({ go, logIn, page }) => {
+    const challenge = page.waitForResponse((response) => response.status() === 401)
+    await go("keys?key=config/checkout")
+    // With Basic, the browser would ask for the password itself, and keep it.
+    assert.notMatch((await (await challenge).headerValue("www-authenticate"))!, /Basic/)
+    await logIn("root", "wrong")
+    await page.getByRole("dialog").getByRole("alert").waitFor()
+    assert.deepStrictEqual(await seriousFindings(page), [])
+    await logIn()
+    await see(page, "sandbox")
+    const kept = await page.evaluate<string>(
+      `JSON.stringify([sessionStorage, localStorage, document.cookie, location.href])`
+    )
+    assert.notInclude(kept, "secret")
+    await press(page, "Log out")
+    await see(page, "Log in to dkv")
+    assert.notInclude(await page.content(), "sandbox")
+    const authorization = `Bearer ${JSON.parse(kept)[0]["dkv.token"]}`
+    assert.strictEqual(await stage.web.status("GET /v1/me", undefined, { authorization }), 401)
+  }, loggedOut)
+
+  test("costs no unsaved edit when it ends", async ({ go, logIn, page }) => {
+    await put("draft", "old")
+    await go("keys?key=draft")
+    await logIn()
+    await press(page, "Edit")
+    await page.getByLabel("Value", { exact: true }).fill("new")
+    const token = await page.evaluate(`sessionStorage.getItem("dkv.token")`)
+    await stage.web.ok("POST /v1/logout", undefined, { authorization: `Bearer ${token}` })
+    await see(page, "Your login has ended")
+    await logIn()
+    await press(page, "Save")
+    await eventually(() => stored("draft")).toMatchObject({ value: "new" })
+  }, loggedOut)
+
+  test("gives a user only what its roles allow", async ({ go, logIn, page }) => {
+    await go("keys")
+    await logIn("reader")
+    await page.getByRole("link", { name: "config/" }).click()
+    await page.getByRole("link", { name: "banner" }).click()
+    await press(page, "Edit")
+    await press(page, "Save")
+    await see(page, "You may not change this key")
+    for (const address of ["keys?key=services/web/web-1", "actors?prefix=shop/&view=states"]) {
+      await go(address)
+      await page.getByRole("alert").filter({ hasText: /may not read/ }).waitFor()
+    }
+    await go("coordination")
+    await see(page, "No lock is held")
+    await go("cluster")
+    await see(page, "3 of 3 voters up")
+    assert.strictEqual(await page.getByRole("button", { name: "Remove" }).count(), 0)
+  }, loggedOut)
+})
+
+describe("keys", () => {
+  test("are created and edited by keyboard alone", async ({ go, page }) => {
+    const reach = async (text: string) => {
+      await page.locator("a, button").getByText(text).first().waitFor()
+      for (
+        let tabs = 0;
+        !(await page.evaluate<boolean>(
+          `document.activeElement.matches("a, button") && document.activeElement.textContent.startsWith("${text}")`
+        ));
+        tabs++
+      ) {
+        assert.isBelow(tabs, 60, text)
+        await page.keyboard.press("Tab")
+      }
+      await page.keyboard.press("Enter")
+    }
+    await go("keys")
+    await reach("config/")
+    await see(page, "log-level")
+    await reach("New key")
+    await page.locator("input[name=key]:focus").waitFor()
+    await page.keyboard.type("color")
+    await page.keyboard.press("Tab")
+    await page.keyboard.type("blue")
+    await reach("Save")
+    await reach("Edit")
+    await page.locator("textarea:focus").waitFor()
+    await page.keyboard.press("ControlOrMeta+a")
+    await page.keyboard.type("green")
+    await reach("Save")
+    await eventually(() => stored("config/color")).toMatchObject({ value: "green", version: 2 })
+  })
+
+  test("show the changes of another client", async ({ go, page }) => {
+    await put("live/a", "first")
+    await go("keys?key=live/a")
+    await see(page, "first")
+    await Promise.all([put("live/a", "second"), put("live/other", "")])
+    await Promise.all([see(page, "second"), see(page, "other")])
+    await stage.rest("DELETE /v1/kv/live/a")
+    await see(page, "The key is deleted")
+  })
+
+  test("show a conflict, also if the page has seen the other change, and keep their lease", async ({ go, page }) => {
+    await stage.rest("PUT /v1/kv/contested/a", { value: "base", lease: 3 })
+    await go("keys?key=contested/a")
+    await press(page, "Edit")
+    await page.getByLabel("Value", { exact: true }).fill("mine")
+    await stage.rest("PUT /v1/kv/contested/a", { value: "theirs", lease: 3 })
+    await see(page, "v2")
+    await page.waitForResponse(/txn/)
+    await press(page, "Save")
+    await see(page, "Conflict: nothing was saved")
+    assert.deepStrictEqual(await page.locator("del, ins").allTextContents(), ["- theirs\n", "+ mine\n"])
+    assert.strictEqual((await stored("contested/a")).value, "theirs")
+    await press(page, "Overwrite")
+    await eventually(() => stored("contested/a")).toMatchObject({ value: "mine", lease: 3 })
+  })
+
+  test("have a history with differences, and come back after a delete", async ({ go, page }) => {
+    for (let version = 1; version <= 12; version++) await put("a/../b", `same\nline ${version}`)
+    await go("keys?key=a/../b")
+    await press(page, "Delete")
+    await confirm(page)
+    await see(page, "The key is deleted")
+    await page.getByRole("link", { name: "History" }).click()
+    await see(page, "+ line 12")
+    await page.getByRole("link", { name: "Next page" }).click()
+    await see(page, "- line 1\n")
+    await page.getByTitle("Restore version 1", { exact: true }).click()
+    await confirm(page)
+    assert.strictEqual((await stored("a/../b")).value, "same\nline 1")
+  })
+
+  test("keep their bytes through an address and an edit", async ({ go, page }) => {
+    const keyBase64 = btoa("bytes/\xff%+#")
+    await stage.rest("POST /v1/txn", { then: [{ put: { keyBase64, valueBase64: btoa("\x00\xfe") } }] })
+    await go("keys?prefix=bytes/")
+    await page.getByRole("link", { name: "\\xff%+#" }).click()
+    await page.reload()
+    await see(page, "00 fe")
+    await press(page, "Edit")
+    await page.getByLabel("Value in hex").fill("00 fe 80")
+    await press(page, "Save")
+    await see(page, "000000 00 fe 80")
+    const { kvs } = await stage.rest("GET /v1/kv?prefix=bytes/")
+    expect(kvs).toMatchObject([{ keyBase64, valueBase64: btoa("\x00\xfe\x80") }])
+  })
+
+  test("and values with markup stay text, and the browser would refuse markup too", async ({ faults, go, page }) => {
+    const [key, value] = ["<img src=x onerror=alert(1)>", "<script>alert(2)</script>"]
+    await put(key, value)
+    for (const view of ["", "&view=history"]) {
+      await go(`keys?key=${encodeURIComponent(key)}${view}`)
+      await Promise.all([see(page, key), see(page, value)])
+      assert.strictEqual(await page.locator("body script, body img").count(), 0)
+    }
+    assert.deepStrictEqual(faults.splice(0), [])
+    await expect(page.evaluate(`document.body.innerHTML = "<b>"`)).rejects.toThrow(/TrustedHTML/)
+    await eventually(async () => faults.splice(0).join()).toMatch(/TrustedHTML/)
+  })
+})
+
+test("no view has a serious fault of accessibility, or is wider than its screen", async ({ go, page }) => {
+  for (const { address, name, text } of await Views.of(stage)) {
+    await go(address)
+    await see(page, text)
+    for (const { colorScheme, name: screen, viewport } of [Views.screens[0], Views.screens[3]]) {
+      await page.setViewportSize(viewport)
+      await page.emulateMedia({ colorScheme })
+      assert.deepStrictEqual(await seriousFindings(page), [], `${name} ${screen}`)
+      await eventually(() => page.evaluate(`document.documentElement.scrollWidth`)).toBe(viewport.width)
+    }
+  }
+})
+
+test("the page cannot be framed", async ({ faults, page }) => {
+  const origin = `http://${stage.home.clientAddress}`
+  await page.goto(`${origin}/version`)
+  await page.evaluate(`document.body.append(Object.assign(document.createElement("iframe"), { src: "/ui" }))`)
+  await eventually(async () => faults.splice(0).join()).toMatch(/frame-ancestors/)
+})
+
+test("a revoked lease gives its lock to the next in the queue", async ({ go, page }) => {
+  await go("coordination?name=scheduler")
+  await page.getByRole("row", { name: /Holder.*web-1/ }).getByRole("link").click()
+  await press(page, "Revoke")
+  await confirm(page)
+  await page.goBack()
+  await page.getByRole("row", { name: /Holder.*web-2/ }).waitFor()
+})
+
+test("the actors are found, a failed message is retried, and a workflow is interrupted", async ({ go, page }) => {
+  await go("cluster")
+  for (const name of ["Actors", "Failed", "Stock · tea"]) await page.getByRole("link", { name }).click()
+  await see(page, `"count": 12`)
+  await press(page, "Retry")
+  await confirm(page)
+  await Promise.all([see(page, `"count": 99`), see(page, "No message has failed")])
+  await page.getByRole("link", { name: "Workflows" }).click()
+  await page.getByRole("row", { name: /coffee/ }).getByRole("link").click()
+  await press(page, "Interrupt")
+  await confirm(page)
+  await see(page, `"interrupted"`)
+})
+
+test("users and roles are changed, and authorization is turned off and on", async ({ go, logIn, page }) => {
+  const act = async (title: string, fields: Readonly<Record<string, string>> = {}) => {
+    await page.getByTitle(title, { exact: true }).click()
+    for (const [label, text] of Object.entries(fields)) await page.getByLabel(label, { exact: true }).fill(text)
+    await confirm(page)
+  }
+  await go("users")
+  await logIn()
+  await act("Add a role", { Name: "a/team" })
+  await act("Add a permission to a/team", { "Prefix or key": "team/" })
+  await act("Add a user", { Name: "ü", Password: "secret", "Password again": "secret" })
+  await act("Give ü a role")
+  const authorization = `Basic ${Buffer.from("ü:secret").toString("base64")}`
+  expect(await stage.web.ok("GET /v1/me", undefined, { authorization })).toMatchObject({
+    permissions: [{ kind: "read", prefix: "team/" }]
+  })
+  await act("Turn authorization off")
+  await page.evaluate(`sessionStorage.clear()`)
+  await act("Turn authorization on", { "Password of root": "root-secret" })
+  await page.getByTitle("Turn authorization off").waitFor()
+  await stage.logInAgain()
+}, loggedOut)
+
+describe("the cluster", () => {
+  const card = (page: Page, name: string, role: string) =>
+    page.getByRole("article", { name }).filter({ has: page.getByText(role, { exact: true }) })
+
+  test("gets another leader, and a member is added and removed, each after a word on the majority", async ({ go, page }) => {
+    await stage.rest("POST /v1/leader", { to: "dkv-0" })
+    await go("cluster")
+    await page.getByTitle("Make dkv-2 the leader").click()
+    await see(page, "keeps its 3 voters, and the majority stays 2")
+    await confirm(page)
+    await card(page, "dkv-2", "Leader").waitFor()
+
+    const seat = await Effect.runPromise(Effect.tap(stage.cluster.addSeat, (seat) => stage.cluster.start(seat)))
+    await eventually(() => fetch(`http://${seat.clientAddress}/version`).then(({ ok }) => ok, () => false)).toBe(true)
+    await press(page, "Add member")
+    await see(page, "from 3 to 4 voters, and the majority goes from 2 to 3")
+    assert.deepStrictEqual(await seriousFindings(page), [])
+    await page.getByLabel("Name").fill(seat.name)
+    await page.getByLabel("Peer address").fill(seat.peerAddress)
+    await confirm(page)
+    await see(page, "4 of 4 voters up")
+    await page.getByTitle("Remove dkv-3 from the cluster").click()
+    await see(page, "from 4 to 3 voters")
+    await confirm(page)
+    await see(page, "3 of 3 voters up")
+    await Effect.runPromise(stage.cluster.stop(seat, "SIGKILL"))
+  })
+
+  test("shows a leader die, then the loss of the majority, then the loss of its own member", async ({ go, page }) => {
+    const [home, other, last] = stage.cluster.seats
+    await stage.rest("POST /v1/leader", { to: last!.name })
+    await go("cluster")
+    await card(page, last!.name, "Leader").waitFor()
+    await Effect.runPromise(stage.cluster.stop(last!, "SIGKILL"))
+    await card(page, last!.name, "No answer").waitFor()
+    await Promise.all([see(page, "One more loss would cost the cluster its majority"), see(page, /^Leader$/)])
+    await page.getByTitle(`Remove ${other!.name} from the cluster`).click()
+    await see(page, "That leaves no majority")
+    await page.keyboard.press("Escape")
+
+    await go("keys?key=config/checkout")
+    await see(page, "sandbox")
+    const { signal } = Option.getOrThrow(other!.running)
+    await Effect.runPromise(signal("SIGSTOP"))
+    await Promise.all([
+      see(page, "The cluster has no leader"),
+      page.locator(".old").getByText("sandbox").waitFor(),
+      see(page, "Old data")
+    ])
+    assert.deepStrictEqual(await seriousFindings(page), [])
+    await Effect.runPromise(signal("SIGCONT"))
+    await eventually(() => page.locator(".old, [role=alert]").count()).toBe(0)
+
+    await Effect.runPromise(stage.cluster.stop(home!, "SIGKILL"))
+    await Promise.all([see(page, `No connection to ${home!.name}`), see(page, "Old data")])
+    const href = await page.getByRole("link", { name: other!.name }).getAttribute("href")
+    assert.strictEqual(href, `http://${other!.clientAddress}/ui/#/keys?key=config/checkout`)
+    await Effect.runPromise(stage.startMember(home!))
+    await eventually(() => page.locator(".old, [role=alert]").count()).toBe(0)
+  })
+})
