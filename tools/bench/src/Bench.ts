@@ -3,6 +3,7 @@ import { Clock, Console, DateTime, Effect } from "effect"
 import type { FileSystem } from "effect"
 import type { ChildProcessSpawner } from "effect/process"
 import type { BenchError, Missing } from "./BenchError.ts"
+import * as ConsoleRow from "./console/ConsoleRow.ts"
 import { keys, valueBytes } from "./Limits.ts"
 import * as Machine from "./Machine.ts"
 import type { Options, RowName } from "./Options.ts"
@@ -76,6 +77,8 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return ActorsRow.failover(options)
     case "actor-memory":
       return ActorsRow.memory(options)
+    case "console":
+      return ConsoleRow.run(options)
     case "leased-puts":
       return LeasedPutsRow.run(options)
     case "security":

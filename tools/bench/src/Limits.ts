@@ -65,6 +65,10 @@ export const restMillis = 3000
 export const manyKeys = 1_000_000
 export const fillCallers = 2000
 
+/** The console row: the keys of the small store, and how often a round opens a folder. */
+export const fewKeys = 1000
+export const folderOpenings = 9
+
 /** The growth row: keys, size of their values, and puts of each measurement, with many callers and with one. */
 export const grownKeys = 10_000_000
 export const grownValueBytes = 64

@@ -51,6 +51,7 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
  * - `actor-failover`: the time until the entities of a killed runner answer, for both.
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
+ * - `console`: its size, the time to open a folder among a million keys, and puts while it is open.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
@@ -78,6 +79,7 @@ export const rowNames = [
   "actors",
   "actor-failover",
   "actor-memory",
+  "console",
   "security",
   "grpc",
   "idle-watches",

@@ -3,7 +3,7 @@
  * the writers of dkv.
  */
 import { Client } from "@dkv/client"
-import { Clock, Context, Effect, FileSystem, Layer, Schedule, Stream } from "effect"
+import { Context, Effect, FileSystem, Layer, Schedule, Stream } from "effect"
 import { performance } from "node:perf_hooks"
 import { fileURLToPath } from "node:url"
 import { BenchError, toBenchError } from "../BenchError.ts"
@@ -11,9 +11,9 @@ import * as Cluster from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as EtcdCluster from "../clusters/EtcdCluster.ts"
 import { Histogram } from "../Histogram.ts"
-import { otherWatchers, warmupCallers, warmupMillis, watchedPutsPerSecond, watchers } from "../Limits.ts"
+import { otherWatchers, watchedPutsPerSecond, watchers } from "../Limits.ts"
 import * as EtcdCalls from "../load/EtcdCalls.ts"
-import { keyOf, value } from "../load/Workload.ts"
+import * as SteadyPuts from "../load/SteadyPuts.ts"
 import type { Options } from "../Options.ts"
 import { Progress } from "../Progress.ts"
 import type { Row } from "../Report.ts"
@@ -119,27 +119,7 @@ const others = Effect.fnUntraced(function*({ dataDirectory, rounds, seconds }: O
   const directory = yield* Cluster.temporaryDirectory(dataDirectory, "watches")
   const { endpoints } = yield* DkvCluster.start(directory)
   const client = yield* clientOf(endpoints, 1)
-  const perSecond = Effect.fnUntraced(function*() {
-    const clock = yield* Clock.Clock
-    // The first seconds after a rest are slower.
-    const begin = clock.currentTimeMillisUnsafe() + warmupMillis.get
-    const end = begin + seconds * 1000
-    let puts = 0
-    let counted = 0
-    yield* Effect.forEach(
-      Array.from({ length: warmupCallers }),
-      () =>
-        Effect.whileLoop({
-          while: () => clock.currentTimeMillisUnsafe() < end,
-          body: () => client.put(keyOf(puts++), value),
-          step: () => {
-            if (clock.currentTimeMillisUnsafe() >= begin) counted++
-          }
-        }),
-      { concurrency: "unbounded", discard: true }
-    )
-    return counted / seconds
-  })
+  const perSecond = () => SteadyPuts.perSecond(client, seconds)
   const watched = Effect.gen(function*() {
     const logFile = yield* files.makeTempFileScoped({ directory })
     // A process of its own, as in practice, so that the writers do not share their memory with the watches.
