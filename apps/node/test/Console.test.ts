@@ -1,8 +1,10 @@
 /** What a member serves for the console: its files, and the state of all members. */
+import { Entity } from "@dkv/gossip/client"
 import { ProcessCluster, ProcessDriver } from "@dkv/testkit"
 import { webOf } from "@dkv/testkit/fixtures/Web"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
+import * as Fs from "node:fs"
 import { gunzipSync } from "node:zlib"
 
 it.live("/ui has a strict policy and is small, --no-console turns it off, and /v1/cluster shows a frozen member", () =>
@@ -53,5 +55,26 @@ it.live("/ui has a strict policy and is small, --no-console turns it off, and /v
       "a finding",
       ({ findings }) => findings.some(({ kind }: any) => kind === "MajorityAtRisk")
     )
-    expect(frozen.members[2]).toMatchObject({ presence: "silent", error: expect.any(String) })
+    expect(frozen.members[2]).toMatchObject({ presence: "silent", hasAnswered: false, error: expect.any(String) })
+  }))
+
+it.live("a member that waits for an existing cluster shows its signed tree to no one", () =>
+  Effect.gen(function*() {
+    const cluster = yield* ProcessCluster.make({ members: 1 })
+    const seat = yield* cluster.addSeat
+    const rootKey = `${cluster.directory}/root_key.pem`
+    Fs.writeFileSync(rootKey, Entity.publicToPem(Entity.generate().publicKey))
+    const [port, control] = yield* ProcessCluster.freePorts(2)
+    yield* cluster.start(seat, [
+      "--gossip",
+      `--gossip-root-key=${rootKey}`,
+      `--gossip-listen-address=127.0.0.1:${port}`,
+      `--gossip-control-address=127.0.0.1:${control}`
+    ])
+    const { ask } = yield* webOf(seat.clientAddress)
+    const { json } = yield* ProcessDriver.eventually(
+      "an answer",
+      Effect.asSome(Effect.tryPromise(() => ask("GET /v1/gossip/keys")))
+    )
+    assert.match(json.message, /cannot check a login/)
   }))

@@ -71,7 +71,7 @@ export const around = <A, E>(
     const clientPort = Layer.provide(parts.clientPort, noted)
     const client = Context.get(services, GossipClient.GossipClient)
     const rest = RestSection.layer({
-      load: Effect.sync(() => GossipSection.make(client, gossip.isControlOpen === true))
+      load: Effect.sync(() => GossipSection.make(client, { isOpen: gossip.isControlOpen === true, isAuthorizationOn }))
     })
     return Layer.merge(Layer.provide(member({ ...parts, record, clientPort }), rest), Layer.succeedContext(services))
   }))

@@ -7,17 +7,16 @@ import { Effect, Option } from "effect"
 import * as Limits from "../Limits.ts"
 import { group } from "./GossipApi.ts"
 
-/** With `isOpen`, a caller on loopback counts as one from another machine. */
-export const make = (client: GossipClient.GossipClient["Service"], isOpen: boolean): RestSection.Section => {
-  const read = <A>(
-    { caller, calls }: RestRequest,
-    use: Effect.Effect<A, GossipError>
-  ): Effect.Effect<A, Status.Status> =>
-    calls.users.checkLogin().pipe(
-      Effect.mapError(Apis.statusOf),
-      Effect.filterOrFail((isChecked) => isChecked || (!isOpen && loopback.test(caller.remote)), () => onlyUsers),
-      Effect.andThen(Effect.mapError(use, statusOf))
-    )
+export interface Admission {
+  /** A caller on loopback counts as one from another machine. */
+  readonly isOpen: boolean
+  /** As the control address takes it. A member without the users assumes that it is on. */
+  readonly isAuthorizationOn: Effect.Effect<boolean>
+}
+
+export const make = (client: GossipClient.GossipClient["Service"], admission: Admission): RestSection.Section => {
+  const read = <A>(request: RestRequest, use: Effect.Effect<A, GossipError>): Effect.Effect<A, Status.Status> =>
+    Effect.andThen(admit(request, admission), Effect.mapError(use, statusOf))
   return RestSection.make(group)({
     status: (request) =>
       Effect.map(read(request, client.status), ({ digests, keyCount, members, name, root, ruleCount }) => ({
@@ -55,6 +54,20 @@ export const make = (client: GossipClient.GossipClient["Service"], isOpen: boole
     })
   })
 }
+
+const admit = Effect.fnUntraced(function*(
+  { caller, calls }: RestRequest,
+  { isAuthorizationOn, isOpen }: Admission
+): Effect.fn.Return<void, Status.Status> {
+  if (yield* Effect.mapError(calls.users.checkLogin(), Apis.statusOf)) return
+  if (yield* isAuthorizationOn) return yield* Effect.fail(noUsers)
+  if (isOpen || !loopback.test(caller.remote)) return yield* Effect.fail(onlyUsers)
+})
+
+const noUsers = Status.make(
+  "Unavailable",
+  "this member does not have the users, so it cannot check a login: use another one"
+)
 
 const loopback = /^\[?(?:(?:::ffff:)?127(?:\.\d+){3}|::1)\]?:\d+$/
 

@@ -15,7 +15,10 @@ it.effect.each([
   "$remote, authorization $isOn, behind a proxy $isOpen: admitted $isAdmitted",
   ({ isAdmitted, isOn, isOpen, remote }) =>
     Effect.gen(function*() {
-      const { handlers } = GossipSection.make({ list: () => Effect.succeed([{ key: "/a" }]) } as any, isOpen)
+      const { handlers } = GossipSection.make({ list: () => Effect.succeed([{ key: "/a" }]) } as any, {
+        isOpen,
+        isAuthorizationOn: Effect.succeed(isOn)
+      })
       const request = { caller: { remote }, calls: { users: { checkLogin: () => Effect.succeed(isOn) } }, query: {} }
       const answer = yield* Effect.catch(handlers.keys!(request as never), ({ code }) => Effect.succeed(code))
       assert.deepStrictEqual(answer, isAdmitted ? { keys: ["/a"], more: false } : "PermissionDenied")

@@ -18,7 +18,7 @@ export interface Users {
   readonly listInParts: () => Stream.Stream<Admin.AccessView, BackendError>
   /** For a caller without the role root: only that user, and its roles. */
   readonly visible: () => Effect.Effect<AccessViews.Visible, BackendError>
-  /** Fails unless the caller has logged in, or authorization is off. Returns whether it is on. It needs no leader. */
+  /** Fails unless the caller has logged in, or authorization is off. Returns whether a login was checked. It needs no leader. */
   readonly checkLogin: () => Effect.Effect<boolean, BackendError>
   readonly change: (change: Admin.AccessChange, options?: UserChanges.Options) => Effect.Effect<void, BackendError>
   /**
