@@ -296,7 +296,10 @@ export const listedKeysBytes = 4096
 export const lockListLeasesMax = 1000
 export const lockListLocksMax = 100
 
-/** A listed lock shows this many keys from its holder on, each with the first bytes of its value. */
+/** With more keys and folders directly below its name, the list of a lock sorts all keys there, and looks at so many from the holder on. */
+export const lockEntriesMax = 1000
+
+/** A listed lock shows this many places, each with the first bytes of its value. */
 export const listedPlacesMax = 100
 export const listedValueBytes = 256
 

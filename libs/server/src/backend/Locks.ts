@@ -10,6 +10,7 @@ import { type BackendError, errorOf, isTemporary, refuse } from "../BackendError
 import * as Limits from "../Limits.ts"
 import type { Call } from "./Call.ts"
 import { CallerKeys, type Keys, single, transactionOf } from "./Keys.ts"
+import * as LockQueues from "./LockQueues.ts"
 import * as Watches from "./Watches.ts"
 
 export interface Rival {
@@ -41,10 +42,7 @@ export interface Locks {
   readonly tryTake: (rival: Rival) => Place
   /** Fails with `NotFound` if the lock is free. */
   readonly holder: (name: Uint8Array) => Place
-  /** The first places, beginning with the holder. Empty if the lock is free. `more` is true if there may be further ones. */
-  readonly queue: (
-    name: Uint8Array
-  ) => Effect.Effect<{ readonly places: ReadonlyArray<Operation.KeyValue>; readonly more: boolean }, BackendError>
+  readonly queue: (name: Uint8Array) => Effect.Effect<LockQueues.Queue, BackendError>
   /** The present holder, each later one, and each new value. A holder that lasts for a moment may be left out. */
   readonly holders: (name: Uint8Array) => Stream.Stream<Held, BackendError>
   /** Releases the lock, or leaves its queue. */
@@ -66,20 +64,7 @@ export const make = (call: Call): Locks => {
     holder: Effect.fnUntraced(function*(name) {
       return (yield* findHolder(keys, name)).holder ?? (yield* free)
     }),
-    queue: Effect.fnUntraced(function*(name) {
-      const { place, revision } = yield* find(keys, name, "first")
-      if (place === undefined) return { places: [], more: false }
-      const prefix = prefixOf(name)
-      const details = { sortBy: "createRevision", minCreateRevision: place.createRevision, revision } as const
-      const range = {
-        _tag: "Range",
-        ...KeyBounds.ofPrefix(prefix),
-        limit: Limits.listedPlacesMax,
-        reverse: false
-      } as const
-      const { kvs, more } = yield* keys.run({ ...range, details })
-      return { places: kvs.filter((kv) => LockKeys.isPlace(prefix.length, kv)), more }
-    }),
+    queue: (name) => LockQueues.list(keys, prefixOf(name), find(keys, name, "first")),
     holders: (name) =>
       Stream.forever(Stream.unwrap(nextHolder(keys, Watches.make(call), name))).pipe(
         Stream.changesWith((one, other) => one.holder.modRevision === other.holder.modRevision)

@@ -3,6 +3,7 @@ import { Bytes, LockKeys, Limits as WireLimits } from "@dkv/protocol"
 import type { Admin, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Calls } from "../backend/Backend.ts"
+import type { Queue } from "../backend/LockQueues.ts"
 import type { BackendError } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 
@@ -13,11 +14,8 @@ export interface Lease {
   readonly view: Admin.LeaseView
 }
 
-export interface Lock {
+export interface Lock extends Queue {
   readonly name: Uint8Array
-  /** With the first bytes of each value. */
-  readonly places: ReadonlyArray<Operation.KeyValue>
-  readonly more: boolean
 }
 
 /** The leases with their first keys. One that has ended, or has got a key that the caller may not read, is left out. */
@@ -33,12 +31,7 @@ export const leases = (calls: Calls, ids: ReadonlyArray<Operation.LeaseId>): Rea
 
 /** The lock with this name, unless it is free. */
 export const lock = (calls: Calls, name: Uint8Array): Read<ReadonlyArray<Lock>> =>
-  Effect.map(calls.locks.queue(name), ({ more, places }) =>
-    places.length === 0 ? [] : [{
-      name,
-      places: places.map((place) => ({ ...place, value: startOf(place.value) })),
-      more
-    }])
+  Effect.map(calls.locks.queue(name), (queue) => queue.places.length === 0 ? [] : [{ name, ...queue }])
 
 /** The locks in which the leases above `after` have a place, by name. `next` is the last of these leases, if more follow. */
 export const locks = Effect.fnUntraced(function*(
@@ -69,10 +62,3 @@ export const locks = Effect.fnUntraced(function*(
 
 const ifAllowed = <A>(read: Read<ReadonlyArray<A>>): Read<ReadonlyArray<A>> =>
   Effect.catchIf(read, ({ reason }) => reason === "PermissionDenied", () => Effect.succeed([]))
-
-/** A copy, which does not end within a character of UTF-8. */
-const startOf = (value: Uint8Array): Uint8Array => {
-  let end = Limits.listedValueBytes
-  while (end > Limits.listedValueBytes - 3 && ((value[end] ?? 0) & 0xc0) === 0x80) end--
-  return Uint8Array.from(value.subarray(0, end))
-}

@@ -88,3 +88,21 @@ test("a user sees its own permissions, and only the folders, leases and locks th
     assert.strictEqual(await status(`GET /v1/${path}`, undefined, as("ann")), 403, path)
   }
 })
+
+for (
+  const [where, folder, queue, more] of [["in a folder", "data/", [2, 1], false], ["directly", "", [2], true]] as const
+) {
+  test(`the holder of a lock is right with many other keys ${where} below its name`, async (web) => {
+    const { ask, ok } = web
+    await grant(web, 2)
+    await ok("POST /v1/locks/jobs", { lease: 2 })
+    for (let part = 0; part <= Limits.lockEntriesMax / 100; part++) {
+      await ok("POST /v1/txn", {
+        then: Array.from({ length: 100 }, (_, at) => ({ put: { key: `jobs/${folder}0-${part}-${at}`, value: "" } }))
+      })
+    }
+    await ask("POST /v1/locks/jobs", { lease: 1, wait: "0s" })
+    const all = await ok("GET /v1/locks")
+    assert.deepStrictEqual([queuesOf(all), all.locks[0].more], [{ jobs: queue }, more])
+  })
+}
