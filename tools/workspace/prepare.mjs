@@ -1,12 +1,12 @@
 /**
  * npm runs this file after `npm install` in a clone, and before it packs the package: for `npm pack`, `npm publish`,
- * and each install of dkv from a git repository. In a clone it bundles only the two programs. For a package it also
+ * and each install of dkv from a git repository. In a clone it bundles only the two programs and the console. For a package it also
  * compiles the libraries, which takes longer.
  */
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { markInstalled, root } from "./install.mjs"
-import { copyLaunchers, program } from "./programs.mjs"
+import { bundleConsole, copyLaunchers, program } from "./programs.mjs"
 import { progress } from "./progress.mjs"
 
 /**
@@ -28,6 +28,7 @@ for (const name of ["dkv", "dkvctl"]) {
   if (isPacking) throw new Error(`${name} cannot be bundled: rolldown, a development dependency, is missing. ${advice}`)
   console.error(`${name} starts slowly in this clone: rolldown, a development dependency, is not installed`)
 }
+await bundleConsole()
 if (isPacking) {
   progress("compiling the libraries, which can take a minute")
   const result = spawnSync(process.execPath, [join(root, "tools", "workspace", "src", "main.ts"), "package"], {

@@ -37,14 +37,11 @@ const inputsOf = (name) => join(folder, `${name}.json`)
  */
 export const program = async (name) => {
   const file = join(folder, `${name}.cjs`)
-  const isConsoleFresh = name !== "dkv" || isFresh("console", join(consoleFolder, "index.html"))
-  const isProgramFresh = isFresh(name, file)
-  if (isConsoleFresh && isProgramFresh) return file
+  if (isFresh(name, file)) return file
   try {
     createRequire(import.meta.url).resolve("rolldown")
     mkdirSync(folder, { recursive: true })
-    if (!isConsoleFresh) await bundleConsole()
-    if (!isProgramFresh) await bundle(name)
+    await bundle(name)
     return file
   } catch (error) {
     if (["MODULE_NOT_FOUND", "EACCES", "EROFS"].includes(error.code)) return undefined
@@ -115,9 +112,12 @@ const bundle = async (name) => {
   }
 }
 
-const bundleConsole = async () => {
-  const { build } = await import("vite")
+/** Makes `dist/console` again if a source has changed. */
+export const bundleConsole = async () => {
   const sources = "apps/console/src"
+  if (!existsSync(join(root, sources)) || isFresh("console", join(consoleFolder, "index.html"))) return
+  mkdirSync(folder, { recursive: true })
+  const { build } = await import("vite")
   const inputs = readdirSync(join(root, sources), { recursive: true }).map((path) => join(sources, path))
   const before = [...common, "libs/protocol/src/Phrases.ts", ...inputs].map((path) => [path, stampOf(path)])
   const { output } = await build({

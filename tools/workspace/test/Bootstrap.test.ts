@@ -112,7 +112,7 @@ describe("bootstrap", () => {
       const text = readFileSync(failures, "utf8")
       assert.match(readFileSync(join(directory, "skipped-tests.txt"), "utf8"), /^ .*some\.test\.js: needs a program\n$/)
       assert.strictEqual(status, 1)
-      assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2.*\n {4}at .*some\.test\.js:5/)
+      assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2.*\n {4}at .*some\.test\.js:6/)
       assert.match(text, /some\.test\.js: a suite\n {4}left open/)
       assert.match(text, /broken\.test\.js\n {4}does not load/)
       assert.notMatch(text, /holds/)

@@ -29,8 +29,8 @@ const load: ConsoleRoute.Load = Effect.gen(function*() {
   }
   return all
 }).pipe(
-  Effect.mapError(() =>
-    "this member has no files of the console: in a clone, run npm install. A bundle of your own cannot serve them"
+  Effect.mapError(({ message }) =>
+    `this member cannot read the files of the console (${message}). In a clone, npm install makes them`
   ),
   Effect.provide(NodeFileSystem.layer)
 )

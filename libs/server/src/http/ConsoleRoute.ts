@@ -50,13 +50,16 @@ export const layer: Layer.Layer<never, never, HttpRoutes> = Layer.effectDiscard(
   const load = yield* Files
   if (load === undefined) return
   let files: ReadonlyMap<string, File> | undefined
+  let logged: string | undefined
+  // The reason may have paths of this machine, and the request needs no login.
+  const warn = (why: string) => why === logged ? Effect.void : Effect.logWarning(logged = why)
   const loaded = Effect.suspend(() =>
-    files === undefined ? Effect.map(load, (all) => files = all) : Effect.succeed(files)
+    files === undefined ? Effect.map(Effect.tapError(load, warn), (all) => files = all) : Effect.succeed(files)
   )
   const handler = onlyGet(({ incoming, rest }) =>
     // The page has only relative addresses, so that it also works below a path of a proxy.
     rest.length === 0 ? Effect.succeed(text(308, "see /ui/\n", { location: "ui/" })) : Effect.match(loaded, {
-      onFailure: (why) => text(404, `${why}\n`),
+      onFailure: () => text(404, "this member cannot read the files of the console: its log has the reason\n"),
       onSuccess: (all) => answerOf(all, rest.join("/") || page, String(incoming.headers["accept-encoding"] ?? ""))
     })
   )
