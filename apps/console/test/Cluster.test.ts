@@ -2,6 +2,7 @@
 import { assert, describe, it } from "vitest"
 import * as Limits from "../src/Limits.ts"
 import * as Majority from "../src/pages/cluster/Majority.ts"
+import { isMissing } from "../src/pages/cluster/Members.ts"
 import * as Samples from "../src/pages/cluster/Samples.ts"
 
 /** A capital letter does not answer. */
@@ -32,6 +33,11 @@ it.each([
   (before, after, isRisky, sentences) =>
     assert.deepStrictEqual(Majority.outlook(voters(before), voters(after)), { isRisky, sentences })
 )
+
+it("a leader without a status is missing, unless it is only older and has answered", () => {
+  const leader = (hasAnswered: boolean): any => ({ member: { isLeader: true }, presence: "active", hasAnswered })
+  assert.deepStrictEqual([leader(false), leader(true)].map(isMissing), [true, false])
+})
 
 describe("the charts", () => {
   /** `quick` calls have taken up to 1 ms, and `slow` ones up to 3 ms. */

@@ -182,6 +182,58 @@ describe("keys", () => {
     assert.strictEqual((await stored("a/../b")).value, "same\nline 1")
   })
 
+  test("that were last written before a compaction come back after a delete, also with a version that the page has missed", async ({ go, page }) => {
+    await stage.rest("PUT /v1/kv/ancient", { value: "precious", lease: 3 })
+    await put("later", "")
+    await stage.rest("POST /v1/compact", {})
+    await go("keys?key=ancient&view=history")
+    await see(page, "+ precious")
+    await page.getByRole("link", { name: "Value" }).click()
+    await page.route("**/txn", async (route) => {
+      await stage.rest("PUT /v1/kv/ancient", { value: "missed", lease: 3 })
+      await stage.rest("DELETE /v1/kv/ancient")
+      await put("later", "")
+      await route.continue()
+    }, { times: 1 })
+    await see(page, "The key is deleted")
+    await page.getByRole("link", { name: "History" }).click()
+    await see(page, "+ missed")
+    await page.getByTitle("Restore version 1").click()
+    await see(page, "never expires")
+    await confirm(page)
+    assert.strictEqual((await stored("ancient")).value, "precious")
+  })
+
+  test("are not lost by a second Enter, by a delete of an unseen value, or by a look at another key", async ({ go, page }) => {
+    await Promise.all([put("safe/a", "precious"), put("safe/b", "other")])
+    await go("keys?prefix=safe/&view=new")
+    await page.getByLabel("Key", { exact: true }).fill("safe/a")
+    for (let times = 0; times < 2; times++) {
+      await Promise.all([page.waitForResponse(/txn/), page.getByLabel("Key", { exact: true }).press("Enter")])
+      await Promise.all([
+        see(page, "The key exists already"),
+        page.locator("[type=submit][aria-disabled=false]").waitFor()
+      ])
+    }
+    assert.strictEqual((await stored("safe/a")).value, "precious")
+
+    await go("keys?key=safe/a")
+    await press(page, "Delete")
+    await put("safe/a", "unseen")
+    await see(page, "unseen")
+    await press(page, "Delete")
+    await see(page, "The key was changed meanwhile")
+    await press(page, "Cancel")
+
+    await press(page, "Edit")
+    await page.getByLabel("Value", { exact: true }).fill("draft")
+    await go("keys?key=safe/b")
+    await see(page, "other")
+    await page.goBack()
+    await press(page, "Save")
+    await eventually(() => stored("safe/a")).toMatchObject({ value: "draft" })
+  })
+
   test("keep their bytes through an address and an edit", async ({ go, page }) => {
     const keyBase64 = btoa("bytes/\xff%+#")
     await stage.rest("POST /v1/txn", { then: [{ put: { keyBase64, valueBase64: btoa("\x00\xfe") } }] })
@@ -195,6 +247,12 @@ describe("keys", () => {
     await see(page, "000000 00 fe 80")
     const { kvs } = await stage.rest("GET /v1/kv?prefix=bytes/")
     expect(kvs).toMatchObject([{ keyBase64, valueBase64: btoa("\x00\xfe\x80") }])
+    await go("keys?prefix=odd%FF%0A/&view=new")
+    await page.locator("input[name=key]:focus").waitFor()
+    await page.keyboard.type("k\n")
+    await eventually(() => stage.rest("GET /v1/kv?prefix=odd")).toMatchObject({
+      kvs: [{ keyBase64: btoa("odd\xff\n/k") }]
+    })
   })
 
   test("and values with markup stay text, and the browser would refuse markup too", async ({ faults, go, page }) => {

@@ -8,7 +8,7 @@ export const of = async ({ rest }: Stage): Promise<ReadonlyArray<{ name: string;
     ["cluster", "cluster", "3 of 3 voters up"],
     ["folder", "keys?prefix=config/", "log-level"],
     ["key", "keys?key=config/checkout", "sandbox"],
-    ["history", "keys?key=config/checkout&view=history", "Version 1"],
+    ["history", "keys?key=config/checkout&view=history", "Version 3"],
     ["new-key", "keys?prefix=config/&view=new", "Save"],
     ["locks", "coordination", "Waiting 2"],
     ["leases", "coordination?view=leases", "services/web/web-3"],

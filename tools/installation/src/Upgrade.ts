@@ -56,6 +56,7 @@ export const run = (
         await member.stop()
         member.start(dkv, ...args)
         await until(async () => (await call(old, member.endpoint, "get", "before")).trim() === "the upgrade")
+        if (isFirst && dkv === today.dkv && member === members[0]) await until(() => seesOlderMembers(member.endpoint))
       }
     }
 
@@ -94,6 +95,14 @@ export const run = (
     await until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
     await (isFirst ? Secure.run(members, today, options) : Backups.check(old, today, options))
   })
+
+/** The console must not show members as dead because they are older. */
+const seesOlderMembers = async (endpoint: string): Promise<boolean> => {
+  const { members } = await (await fetch(`http://${endpoint}/v1/cluster`)).json() as {
+    readonly members: ReadonlyArray<{ readonly hasAnswered: boolean; readonly error?: string }>
+  }
+  return members.every(({ hasAnswered }) => hasAnswered) && members.some(({ error }) => error?.includes("older"))
+}
 
 /** The old program ends with an error on data of a higher level, and leaves the data as it is. */
 const refuses = async (dkv: Members.Command, dataDirectory: string, options: Shell.Options): Promise<void> => {

@@ -16,13 +16,13 @@ export interface Live<A> {
   readonly isOld: boolean
 }
 
-const refreshes = new Store(0)
+const refreshes = new Store<"change" | "return">("return")
 
-/** Makes all views read again, after a change. */
-export const refresh = (): void => refreshes.set(refreshes.value + 1)
+/** Makes the views read again: after a change of the user, or when the user or the member has returned. */
+export const refresh = (after: "change" | "return"): void => refreshes.set(after)
 
-document.addEventListener("visibilitychange", refresh)
-Session.state.listen(refresh)
+document.addEventListener("visibilitychange", () => refresh("return"))
+Session.state.listen(() => refresh("return"))
 
 /** `name` says what `load` reads. With another name, the data of the earlier one is gone at once. A hidden tab reads nothing. */
 export const useLive = <A>(
@@ -69,7 +69,8 @@ const poll = <A>(
   }
 
   read()
-  const stop = refreshes.listen(read)
+  // No change in the console starts an application, so its search need not run after one.
+  const stop = refreshes.listen(() => (refreshes.value === "return" || everyMillis < Limits.searchPollMillis) && read())
   return () => {
     state = "ended"
     clearTimeout(next)

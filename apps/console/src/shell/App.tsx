@@ -61,7 +61,7 @@ export const App = (): JSX.Element => {
   const isServing = !status.isOld && member?.leader !== null
   const wasServing = useRef(isServing)
   useEffect(() => {
-    if (isServing && !wasServing.current) refresh()
+    if (isServing && !wasServing.current) refresh("return")
     wasServing.current = isServing
   }, [isServing])
   // A link that is gone with its view would leave the keyboard at the top of the page.

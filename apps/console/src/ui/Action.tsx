@@ -36,9 +36,10 @@ interface ActionProps extends Omit<ChangeProps, "onCancel" | "submit"> {
   readonly symbol?: string
 }
 
+/** The change is the one from when the dialog was opened. It must not act on data that has arrived behind the dialog. */
 export const Action = ({ label, run, symbol, title, ...form }: ActionProps): JSX.Element => {
-  const [isOpen, setOpen] = useState(false)
-  const close = (): void => setOpen(false)
+  const [opened, setOpened] = useState<Pick<ActionProps, "run">>()
+  const close = (): void => setOpened(undefined)
   return (
     <>
       <button
@@ -46,13 +47,13 @@ export const Action = ({ label, run, symbol, title, ...form }: ActionProps): JSX
         class={symbol && "symbol"}
         title={title}
         aria-label={symbol && title}
-        onClick={() => setOpen(true)}
+        onClick={() => setOpened({ run })}
       >
         {symbol ?? label}
       </button>
-      {isOpen && (
+      {opened && (
         <Dialog title={title} onClose={close}>
-          <ChangeForm {...form} submit={label} run={(values) => run(values).then(close)} onCancel={close} />
+          <ChangeForm {...form} submit={label} run={(values) => opened.run(values).then(close)} onCancel={close} />
         </Dialog>
       )}
     </>

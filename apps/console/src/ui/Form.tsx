@@ -102,7 +102,7 @@ export const ChangeForm = (
     } catch (error) {
       setState({ error: error as Error })
     }
-    refresh()
+    refresh("change")
   }
   return (
     <form class="stack" onSubmit={onSubmit}>

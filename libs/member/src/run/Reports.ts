@@ -16,7 +16,7 @@ export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.C
           { _tag: "Report", version: ControlMessage.version, clusterId: clusterOf(self) },
           timeoutMillis
         ).pipe(
-          Effect.mapError(({ message }) => message),
+          Effect.mapError(({ message }) => ({ reason: message, hasAnswered: false })),
           Effect.flatMap((answer) => reportOf(answer, id)),
           Effect.provideService(Control.Control, control)
         ),
@@ -46,13 +46,16 @@ export const answer = (
 
 const clusterOf = (self: MemberIdentity): string => Option.getOrElse(self.record().clusterId, () => "")
 
-const reportOf = (answer: ControlMessage.Answer, id: string): Effect.Effect<Survey.Report, string> => {
+const reportOf = (answer: ControlMessage.Answer, id: string): Effect.Effect<Survey.Report, Survey.NoReport> => {
   if (answer._tag === "Reported") {
-    return answer.status.id === id
-      ? Effect.succeed(answer)
-      : Effect.fail(`another member has its address: ${answer.status.name} with the id ${answer.status.id}`)
+    const { status } = answer
+    const reason = `another member has its address: ${status.name} with the id ${status.id}`
+    return status.id === id ? Effect.succeed(answer) : Effect.fail({ reason, hasAnswered: false })
   }
+  // A member that is starting, or is in another cluster, does not lead or vote in this one.
   return Effect.fail(
-    answer._tag === "Refused" && answer.reason !== "Unsupported" ? answer.message : "it runs an older version of dkv"
+    answer._tag === "Refused" && answer.reason !== "Unsupported"
+      ? { reason: answer.message, hasAnswered: false }
+      : { reason: "it runs an older version of dkv", hasAnswered: true }
   )
 }

@@ -16,24 +16,37 @@ export interface Report {
   readonly activity: Activity.Activity
 }
 
+export interface NoReport {
+  readonly reason: string
+  /** The member runs, but has refused. An older version always does. */
+  readonly hasAnswered: boolean
+}
+
+export interface Member extends Findings.MemberState {
+  readonly activity: Activity.Activity | undefined
+  readonly hasAnswered: boolean
+}
+
 export interface Survey {
   /** The member that has asked. */
   readonly self: Admin.StatusView
   readonly isJoint: boolean
-  readonly members: ReadonlyArray<Findings.MemberState & { readonly activity: Activity.Activity | undefined }>
+  readonly members: ReadonlyArray<Member>
   readonly findings: ReadonlyArray<Findings.Finding>
 }
 
 /** The way to the other members. The program that composes the member supplies it. */
 export interface Peers {
-  /** Fails with the reason why there is no report. */
-  readonly ask: (member: Configuration.Member, timeoutMillis: number) => Effect.Effect<Report, string>
+  readonly ask: (member: Configuration.Member, timeoutMillis: number) => Effect.Effect<Report, NoReport>
   /** Gives the others this report when they ask, until the scope closes. */
   readonly serve: (own: Effect.Effect<Report, RaftError>) => Effect.Effect<void, never, Scope.Scope>
 }
 
 export const Peers: Context.Reference<Peers> = Context.Reference<Peers>("@dkv/server/SurveyPeers", {
-  defaultValue: () => ({ ask: () => Effect.fail("this member cannot ask others"), serve: () => Effect.void })
+  defaultValue: () => ({
+    ask: () => Effect.fail({ reason: "this member cannot ask others", hasAnswered: false }),
+    serve: () => Effect.void
+  })
 })
 
 export const ownStatus = Effect.fnUntraced(function*(
@@ -78,16 +91,17 @@ export const make = Effect.fnUntraced(function*(
     const list = listOf(yield* status)
     const answers = Array.from(
       reports,
-      ([id, report]) => [id, Result.isSuccess(report) ? report.success.status : { error: report.failure }] as const
+      ([id, report]) =>
+        [id, Result.isSuccess(report) ? report.success.status : { error: report.failure.reason }] as const
     )
     const { findings, members } = Findings.of(list, new Map<string, (typeof answers)[number][1]>(answers))
-    const activityOf = (id: string) => Result.getOrUndefined(reports.get(id) ?? Result.fail(""))?.activity
-    return {
-      self: self.status,
-      isJoint: list.isJoint,
-      members: members.map((state) => ({ ...state, activity: activityOf(state.member.id) })),
-      findings
+    const memberOf = (state: Findings.MemberState): Member => {
+      const report = reports.get(state.member.id)
+      return report === undefined || Result.isFailure(report)
+        ? { ...state, activity: undefined, hasAnswered: report?.failure.hasAnswered ?? false }
+        : { ...state, activity: report.success.activity, hasAnswered: true }
     }
+    return { self: self.status, isJoint: list.isJoint, members: members.map(memberOf), findings }
   })
   // A caller that leaves must not interrupt the survey of the others.
   return Effect.uninterruptible(yield* Effect.cachedWithTTL(survey, Limits.surveySharedMillis))

@@ -31,9 +31,8 @@ export const cluster: Handlers<typeof Api.groups.cluster> = {
     Effect.map(orAdminStatus(calls.maintenance.survey()), ({ findings, isJoint, members, self }) => ({
       answeredBy: self.id,
       isJoint,
-      members: members.map(({ activity, behindEntries, error, member, presence, silentMillis, status }) => ({
-        member,
-        presence,
+      members: members.map(({ activity, behindEntries, error, silentMillis, status, ...others }) => ({
+        ...others,
         ...silentMillis !== undefined && { silentMillis },
         ...behindEntries !== undefined && { behindEntries },
         ...status && activity && { status, activity },

@@ -47,6 +47,9 @@ const Cluster = Schema.Struct({
   members: Schema.Array(Schema.Struct({
     member: Member,
     presence: Schema.Literals(["active", "silent", "unknown"]),
+    hasAnswered: Boolean.annotate({
+      description: "It has answered this survey. An older version does so without a status"
+    }),
     silentMillis: optionalKey(Int),
     behindEntries: optional(Int, "Committed entries that are not in its log"),
     status: optionalKey(MemberStatus),

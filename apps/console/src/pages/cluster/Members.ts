@@ -2,9 +2,9 @@
 import type { Cluster, MemberState } from "../../api/Types.ts"
 import type { Voter } from "./Majority.ts"
 
-/** A dead leader counts as active until the others have begun an election. It gives no status from its death on. */
-export const isMissing = ({ member, presence, status }: MemberState): boolean =>
-  presence === "silent" || (status === undefined && (member.isLeader || presence === "unknown"))
+/** A dead leader counts as active until the others have begun an election. It gives no answer from its death on. */
+export const isMissing = ({ hasAnswered, member, presence }: MemberState): boolean =>
+  presence === "silent" || (!hasAnswered && (member.isLeader || presence === "unknown"))
 
 export const votersOf = (members: Cluster["members"]): ReadonlyArray<Voter> =>
   members.filter(({ member }) => member.role !== "learner").map((state) => ({

@@ -1,25 +1,37 @@
 /** Edits a value. Saving is a compare-and-swap with the version that the edit began with. */
 import type { JSX } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
+import * as Bytes from "../../text/Bytes.ts"
 import * as Json from "../../text/Json.ts"
 import { ChangeForm, Field, type Values } from "../../ui/Form.tsx"
 import { Notice } from "../../ui/Parts.tsx"
 import { Difference } from "./Difference.tsx"
 import * as Draft from "./Draft.ts"
 import * as Keys from "./Keys.ts"
+import * as Unsaved from "./Unsaved.ts"
 
 interface Props {
   /** For a new key, the start of its name, which the user completes. */
   readonly name: string
+  readonly isNew: boolean
   readonly base: Keys.Version | undefined
   readonly onSaved: (key: string) => void
   readonly onCancel: () => void
 }
 
-export const Editor = ({ base: given, name, onCancel, onSaved }: Props): JSX.Element => {
+export const Editor = ({ base: given, isNew, name, onCancel, onSaved }: Props): JSX.Element => {
   // Later readings of the key must not become the base.
-  const [base] = useState(given)
-  const [draft, setDraft] = useState(() => Draft.of(base?.value ?? ""))
+  const [{ base, draft }, setEdit] = useState(() =>
+    Unsaved.find(name, isNew) ?? { base: given, draft: Draft.of(given?.value ?? "") }
+  )
+  const setDraft = (draft: Draft.Draft): void => {
+    Unsaved.set(name, isNew, { base, draft })
+    setEdit({ base, draft })
+  }
+  /** Only its own button overwrites, so that a second Enter cannot. */
+  const isForced = useRef(false)
+  // A field would change bytes and line ends in the name of the folder.
+  const start = Bytes.printable(name)
   const [conflict, setConflict] = useState<{ readonly key: string; readonly present: Keys.Version | undefined }>()
   const area = useRef<HTMLTextAreaElement>(null)
   const value = useMemo(() => Draft.valueOf(draft), [draft])
@@ -33,32 +45,42 @@ export const Editor = ({ base: given, name, onCancel, onSaved }: Props): JSX.Ele
   useEffect(() => {
     const keyField = area.current!.form!.querySelector("input")
     ;(keyField ?? area.current!).focus()
-    keyField?.setSelectionRange(name.length, name.length)
+    keyField?.setSelectionRange(start.length, start.length)
   }, [])
 
-  const save = async ({ key: typed }: Values): Promise<void> => {
+  const save = async ({ key: typed = start }: Values): Promise<void> => {
+    const key = typed.startsWith(start) ? name + typed.slice(start.length) : typed
+    const expected = isForced.current && conflict?.key === key ? conflict.present : base
     if (value === undefined) {
       throw new Error("the value is not hex: write each byte as two of the digits 0 to 9 and a to f")
     }
-    const key = base === undefined ? typed! : name
-    const written = await Keys.write(key, conflict?.key === key ? conflict.present : base, value)
-    if (written.isDone) onSaved(key)
-    else setConflict({ key, present: written.present })
+    const written = await Keys.write(key, expected, value)
+    if (!written.isDone) return setConflict({ key, present: written.present })
+    Unsaved.set(name, isNew, undefined)
+    onSaved(key)
+  }
+
+  const overwrite = (): void => {
+    isForced.current = true
+    area.current!.form!.requestSubmit()
+    isForced.current = false
   }
 
   return (
     <ChangeForm
-      submit={conflict === undefined ? "Save" : conflict.present === undefined ? "Create again" : "Overwrite"}
-      isDangerous={conflict?.present !== undefined}
+      submit="Save"
       run={save}
-      onCancel={onCancel}
+      onCancel={() => {
+        Unsaved.set(name, isNew, undefined)
+        onCancel()
+      }}
       others={other !== undefined && other.form !== draft.form && (
         <button type="button" class="first" onClick={() => setDraft(other)}>
           Edit as {other.form === "hex" ? "hex" : "text"}
         </button>
       )}
     >
-      {base === undefined && <Field label="Key" name="key" initial={name} />}
+      {isNew && <Field label="Key" name="key" initial={start} />}
       <label class="field">
         {draft.form === "hex" ? "Value in hex" : "Value"}
         <textarea
@@ -71,24 +93,29 @@ export const Editor = ({ base: given, name, onCancel, onSaved }: Props): JSX.Ele
         />
       </label>
       {jsonFault !== undefined && <Notice tone="warning">The value was JSON, and is not any more: {jsonFault}</Notice>}
-      {conflict !== undefined && <Conflict present={conflict.present} isNew={base === undefined} value={value ?? ""} />}
+      {conflict !== undefined && (
+        <>
+          <Conflict base={base} present={conflict.present} value={value ?? ""} />
+          <div class="actions">
+            <button type="button" class="primary danger" onClick={overwrite}>
+              {conflict.present === undefined ? "Create again" : "Overwrite"}
+            </button>
+          </div>
+        </>
+      )}
     </ChangeForm>
   )
 }
 
 const Conflict = (
-  { isNew, present, value }: {
-    readonly present: Keys.Version | undefined
-    readonly isNew: boolean
-    readonly value: string
-  }
+  { base, present, value }: Record<"base" | "present", Keys.Version | undefined> & { readonly value: string }
 ): JSX.Element => (
   <>
     <Notice tone="bad">
       <strong>Conflict: nothing was saved.</strong> {present === undefined
-        ? "The key was deleted meanwhile."
+        ? `The key was deleted meanwhile. ${base?.lease === undefined ? "" : Keys.leaseWarning}`
         : `${
-          isNew ? "The key exists already" : "The key was changed meanwhile"
+          base === undefined ? "The key exists already" : "The key was changed meanwhile"
         }, at revision ${present.modRevision}. Overwriting it makes this change:`}
     </Notice>
     {present !== undefined && <Difference before={present.value} after={value} />}

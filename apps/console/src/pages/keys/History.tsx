@@ -6,7 +6,7 @@ import { useLive } from "../../api/Live.ts"
 import * as Limits from "../../Limits.ts"
 import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
-import { Badge, Pager } from "../../ui/Parts.tsx"
+import { Badge, Notice, Pager } from "../../ui/Parts.tsx"
 import { Difference } from "./Difference.tsx"
 import * as Keys from "./Keys.ts"
 
@@ -27,7 +27,7 @@ export const History = ({ from: newest, name, params, present }: Props): JSX.Ele
     <Current live={live}>
       {({ end, versions }) => (
         <>
-          {newest > from && (
+          {params.revision === undefined && present !== undefined && present.modRevision > from && (
             <div class="actions">
               <span>The key has changed since.</span>
               <button type="button" onClick={() => setFrom(newest)}>Show the newest versions</button>
@@ -48,11 +48,12 @@ export const History = ({ from: newest, name, params, present }: Props): JSX.Ele
               </li>
             ))}
           </ol>
+          {versions.length === 0 && end === "created" && <p class="muted">The key did not exist at revision {from}.</p>}
           {end === "compacted" && <p class="muted">The store has no earlier versions: they were compacted.</p>}
           <Pager
             first={params.revision && present && Address.href("keys", { ...params, revision: undefined })}
             next={end === "limit"
-              ? Address.href("keys", { ...params, revision: versions.at(-1)!.modRevision })
+              ? Address.href("keys", { ...params, revision: versions.at(-2)!.modRevision - 1 })
               : undefined}
           />
         </>
@@ -72,6 +73,7 @@ const Restore = (
     title={`Restore version ${version.version}`}
     run={async () => onDone(await Keys.change(name, present, version.value))}
   >
+    {present === undefined && version.lease !== undefined && <Notice tone="warning">{Keys.leaseWarning}</Notice>}
     <p>This writes its value as a new version:</p>
     <Difference before={present?.value ?? ""} after={version.value} />
   </Action>

@@ -1,6 +1,6 @@
 /** One key: its value or its history, and the ways to change it. */
 import type { JSX } from "preact"
-import { useMemo, useRef, useState } from "preact/hooks"
+import { useMemo, useState } from "preact/hooks"
 import * as Address from "../../api/Address.ts"
 import { useLive } from "../../api/Live.ts"
 import * as Bytes from "../../text/Bytes.ts"
@@ -12,6 +12,7 @@ import { Value } from "../../ui/Value.tsx"
 import { Editor } from "./Editor.tsx"
 import { History } from "./History.tsx"
 import * as Keys from "./Keys.ts"
+import * as Unsaved from "./Unsaved.ts"
 
 interface Props {
   readonly name: string
@@ -19,13 +20,10 @@ interface Props {
 }
 
 export const KeyCard = ({ name, params }: Props): JSX.Element => {
-  const live = useLive<Keys.Version | undefined>(`key ${name}`, (known) => Keys.read(name, known))
-  const [isEditing, setEditing] = useState(false)
-  const present = live.reading?.data
-  /** The last version that this card has seen. After a delete, the history begins there. */
-  const seen = useRef<number>(undefined)
-  seen.current = present?.modRevision ?? seen.current
-  const from = Number(params.revision) || seen.current
+  const live = useLive<Keys.Reading>(`key ${name}`, (known) => Keys.read(name, known))
+  const [isEditing, setEditing] = useState(() => Unsaved.find(name, false) !== undefined)
+  const { lastRevision, present } = live.reading?.data ?? {}
+  const from = Number(params.revision) || lastRevision
   const isHistory = params.view === "history"
   const href = (changes: Address.Params): string => Address.href("keys", { ...params, ...changes })
   const close = (): void => setEditing(false)
@@ -53,7 +51,7 @@ export const KeyCard = ({ name, params }: Props): JSX.Element => {
       <Current live={live}>
         {() =>
           isEditing ?
-            <Editor name={name} base={present} onSaved={close} onCancel={close} /> :
+            <Editor name={name} isNew={false} base={present} onSaved={close} onCancel={close} /> :
             from === undefined ?
             <Empty>There is no such key.</Empty> :
             (

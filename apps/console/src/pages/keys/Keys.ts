@@ -28,16 +28,50 @@ const explain = (deed: string) => (error: unknown): never => {
     : error
 }
 
-const get = async (key: string, options: object = {}): Promise<Version | undefined> =>
-  versionOf(
-    await Rest.ask<Outcome>("txn", { then: [{ get: { ...Bytes.field("key", key), ...options } }] }).catch(
-      explain("read")
-    )
-  )
+/** `revision` is that of the store. */
+const get = async (
+  key: string,
+  options: object = {}
+): Promise<{ readonly found: Version | undefined; readonly revision: number }> => {
+  const step = { get: { ...Bytes.field("key", key), ...options } }
+  const outcome = await Rest.ask<Outcome>("txn", { then: [step] }).catch(explain("read"))
+  return { found: versionOf(outcome), revision: outcome.revision }
+}
 
-/** Undefined if there is no such key. The value travels only if it differs from the known one. */
-export const read = async (key: string, known: Version | undefined): Promise<Version | undefined> =>
-  known !== undefined && (await get(key, { keysOnly: true }))?.modRevision === known.modRevision ? known : get(key)
+const getAt = (key: string, revision: number, keysOnly = false): Promise<Version | undefined | "compacted"> =>
+  get(key, { revision, keysOnly }).then(({ found }) => found, (error: unknown) => {
+    if (error instanceof Rest.RestError && error.code === "out_of_range") return "compacted"
+    throw error
+  })
+
+export interface Reading {
+  /** Undefined if there is no such key. */
+  readonly present: Version | undefined
+  /** The last revision at which the key has existed, if a reading has found it. Its own `modRevision` may be compacted. */
+  readonly lastRevision: number | undefined
+}
+
+/** The value travels only if it differs from the known one. */
+export const read = async (key: string, known: Reading | undefined): Promise<Reading> => {
+  if (known?.present !== undefined) {
+    const { found, revision } = await get(key, { keysOnly: true })
+    if (found?.modRevision === known.present.modRevision) return { present: known.present, lastRevision: revision }
+    if (found === undefined) {
+      return { present: undefined, lastRevision: await lastBetween(key, known.lastRevision!, revision) }
+    }
+  }
+  const { found, revision } = await get(key)
+  return { present: found, lastRevision: found === undefined ? known?.lastRevision : revision }
+}
+
+/** Finds the revision before a delete, because the key may have changed between two readings. */
+const lastBetween = async (key: string, existed: number, missing: number): Promise<number> => {
+  if (missing - existed <= 1) return existed
+  const middle = Math.floor((existed + missing) / 2)
+  return await getAt(key, middle, true) === undefined
+    ? lastBetween(key, existed, middle)
+    : lastBetween(key, middle, missing)
+}
 
 export type Written = { readonly isDone: true; readonly revision: number } | {
   readonly isDone: false
@@ -65,7 +99,7 @@ export const write = async (key: string, base: Version | undefined, value: strin
 export const change = async (key: string, base: Version | undefined, value: string | undefined): Promise<number> => {
   const written = await write(key, base, value)
   if (written.isDone) return written.revision
-  throw new Error("the key was changed meanwhile, so nothing was done: check it, and try again")
+  throw new Error("the key was changed meanwhile, so nothing was done: close this dialog, check the key, and try again")
 }
 
 export interface History {
@@ -80,13 +114,8 @@ export const history = async (key: string, from: number): Promise<History> => {
   const versions: Array<Version> = []
   // One more is read, so that the oldest of a page has its differences.
   for (let revision = from; versions.length <= Limits.historyVersions;) {
-    let found: Version | undefined
-    try {
-      found = await get(key, { revision })
-    } catch (error) {
-      if (error instanceof Rest.RestError && error.code === "out_of_range") return { versions, end: "compacted" }
-      throw error
-    }
+    const found = await getAt(key, revision)
+    if (found === "compacted") return { versions, end: "compacted" }
     if (found !== undefined) versions.push(found)
     if (found === undefined || found.version === 1) return { versions, end: "created" }
     revision = found.modRevision - 1
@@ -95,3 +124,6 @@ export const history = async (key: string, from: number): Promise<History> => {
 }
 
 export const folderOf = (key: string): string => key.slice(0, key.lastIndexOf("/") + 1)
+
+export const leaseWarning =
+  "The key had a lease or a time to live. If you write it again, it has none, and never expires."

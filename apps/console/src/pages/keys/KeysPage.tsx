@@ -21,7 +21,9 @@ export const KeysPage = ({ me, params }: PageProps): JSX.Element => {
           ? (
             <Card title="New key">
               <Editor
+                key={folder}
                 name={folder}
+                isNew
                 base={undefined}
                 onSaved={(key) => Address.go("keys", { key })}
                 onCancel={() => Address.go("keys", { prefix })}

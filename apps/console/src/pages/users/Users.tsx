@@ -9,16 +9,16 @@ import { Table } from "../../ui/Table.tsx"
 
 type User = Answer<"access", "list">["users"][number]
 
-const passwordFields = (
+const PasswordFields = ({ isOptional }: { readonly isOptional: boolean }): JSX.Element => (
   <>
     <Field
       label="Password"
       name="password"
       kind="new-password"
-      hint="Without one, the user logs in only with a certificate."
-      isOptional
+      isOptional={isOptional}
+      {...isOptional && { hint: "Without one, the user logs in only with a certificate." }}
     />
-    <Field label="Password again" name="again" kind="new-password" isOptional />
+    <Field label="Password again" name="again" kind="new-password" isOptional={isOptional} />
   </>
 )
 
@@ -41,7 +41,7 @@ export const Users = (
           Rest.change("POST", "users", { name: values.name?.trim(), password: passwordOf(values) })}
       >
         <Field label="Name" name="name" />
-        {passwordFields}
+        <PasswordFields isOptional />
       </Action>
     }
   >
@@ -72,7 +72,7 @@ export const Users = (
                 run={async (values) => Rest.change("PATCH", Rest.path`users/${name}`, { password: passwordOf(values) })}
               >
                 <p>All logins with the old password end.</p>
-                {passwordFields}
+                <PasswordFields isOptional={false} />
               </Action>
               <Action
                 label="Delete"

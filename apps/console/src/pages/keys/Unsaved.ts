@@ -1,0 +1,23 @@
+/** Edits that are neither saved nor cancelled. They outlast a visit to another view, and the browser asks before the tab closes. */
+import type { Draft } from "./Draft.ts"
+import type { Version } from "./Keys.ts"
+
+export interface Edit {
+  /** The version that the edit began with. */
+  readonly base: Version | undefined
+  readonly draft: Draft
+}
+
+const edits = new Map<string, Edit>()
+
+/** A new key goes by its folder. */
+export const find = (name: string, isNew: boolean): Edit | undefined => edits.get(`${isNew} ${name}`)
+
+export const set = (name: string, isNew: boolean, edit: Edit | undefined): void => {
+  if (edit === undefined) edits.delete(`${isNew} ${name}`)
+  else edits.set(`${isNew} ${name}`, edit)
+}
+
+addEventListener("beforeunload", (event) => {
+  if (edits.size > 0) event.preventDefault()
+})
