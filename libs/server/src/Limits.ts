@@ -308,7 +308,7 @@ export const listedLeasesAtOnce = 128
 export const listedLocksAtOnce = 8
 
 /** A member that has not given its status in this time has none in the survey of the cluster. Callers share a survey for the second time. */
-export const surveyMillis = 1000
+export const surveyMillis = 750
 export const surveySharedMillis = 250
 
 /** Changes in one event of a watch. The other changes of the revision follow in further events. */

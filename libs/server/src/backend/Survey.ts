@@ -2,7 +2,7 @@
 import { Findings } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import type { Configuration, RaftError } from "@dkv/raft"
-import { Context, Effect, Result } from "effect"
+import { Context, Duration, Effect, Exit, Result } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import * as Activity from "./Activity.ts"
@@ -103,6 +103,11 @@ export const make = Effect.fnUntraced(function*(
     }
     return { self: self.status, isJoint: list.isJoint, members: members.map(memberOf), findings }
   })
+  const shared = yield* Effect.cachedWithTTL(
+    Effect.timed(survey),
+    // The time counts from its start. A survey that has waited for a silent member is old when it ends.
+    (exit) => Exit.isSuccess(exit) ? Math.max(0, Limits.surveySharedMillis - Duration.toMillis(exit.value[0])) : 0
+  )
   // A caller that leaves must not interrupt the survey of the others.
-  return Effect.uninterruptible(yield* Effect.cachedWithTTL(survey, Limits.surveySharedMillis))
+  return Effect.uninterruptible(Effect.map(shared, ([, found]) => found))
 })
