@@ -27,8 +27,15 @@ export const rowsMax = 100
 /** The versions of a key that are read at a time. */
 export const historyVersions = 10
 
-/** The view in hex ends after so many bytes. The editor has all. */
+/** A view of a value ends after so many characters, and in hex after the second number of bytes. Longer values are not compared. */
+export const shownLength: number = 256 * 1024
 export const hexBytesMax: number = 64 * 1024
+
+/** The editor refuses a longer value in hex, because each key stroke would take seconds. Text has no limit. */
+export const editedHexLength: number = 64 * 1024
+
+/** The path to a folder shows so many of its last names. */
+export const pathNamesMax = 12
 
 /** A comparison of two values ends after this time, and shows both whole. Lines further from a change are folded. */
 export const diffMillis = 200

@@ -34,9 +34,9 @@ it.each([
     assert.deepStrictEqual(Majority.outlook(voters(before), voters(after)), { isRisky, sentences })
 )
 
-it("a leader without a status is missing, unless it is only older and has answered", () => {
-  const leader = (hasAnswered: boolean): any => ({ member: { isLeader: true }, presence: "active", hasAnswered })
-  assert.deepStrictEqual([leader(false), leader(true)].map(isMissing), [true, false])
+it("a member without a status is missing, unless it is only older and has answered", () => {
+  const member = (hasAnswered: boolean): any => ({ presence: "active", hasAnswered })
+  assert.deepStrictEqual([member(false), member(true)].map(isMissing), [true, false])
 })
 
 describe("the charts", () => {

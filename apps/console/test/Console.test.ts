@@ -101,7 +101,7 @@ describe("the login", () => {
       await page.getByRole("alert").filter({ hasText: /may not read/ }).waitFor()
     }
     await go("coordination")
-    await see(page, "No lock is held")
+    await Promise.all([see(page, "There are no locks to show"), see(page, "You see only the locks")])
     await go("cluster")
     await see(page, "3 of 3 voters up")
     assert.strictEqual(await page.getByRole("button", { name: "Remove" }).count(), 0)
@@ -234,6 +234,15 @@ describe("keys", () => {
     await eventually(() => stored("safe/a")).toMatchObject({ value: "draft" })
   })
 
+  test("of the largest size are shown in part", async ({ go, page }) => {
+    const valueBase64 = Buffer.alloc(1.5 * 2 ** 20, "\u00ff\u0000a", "latin1").toString("base64")
+    await stage.rest("PUT /v1/kv/large", { valueBase64 })
+    await go("keys?key=large")
+    await Promise.all(["1.5 MiB", "This is only the start", "Too large to edit"].map((text) => see(page, text)))
+    await page.getByRole("link", { name: "History" }).click()
+    await see(page, "too large to compare")
+  })
+
   test("keep their bytes through an address and an edit", async ({ go, page }) => {
     const keyBase64 = btoa("bytes/\xff%+#")
     await stage.rest("POST /v1/txn", { then: [{ put: { keyBase64, valueBase64: btoa("\x00\xfe") } }] })
@@ -330,6 +339,11 @@ test("users and roles are changed, and authorization is turned off and on", asyn
   })
   await act("Turn authorization off")
   await page.evaluate(`sessionStorage.clear()`)
+  await page.getByTitle("Turn authorization on").click()
+  await page.getByLabel("Password of root").fill("wrong")
+  await press(page, "Turn on")
+  await page.getByRole("dialog", { name: "Turn authorization on" }).getByRole("alert").waitFor()
+  await press(page, "Cancel")
   await act("Turn authorization on", { "Password of root": "root-secret" })
   await page.getByTitle("Turn authorization off").waitFor()
   await stage.logInAgain()
@@ -374,6 +388,10 @@ describe("the cluster", () => {
     await page.getByTitle(`Remove ${other!.name} from the cluster`).click()
     await see(page, "That leaves no majority")
     await page.keyboard.press("Escape")
+    // The refusal comes after the leader has changed, and so after its button has gone.
+    await page.locator(".leader").getByRole("button", { name: "Remove" }).click()
+    await press(page, "Remove")
+    await page.getByRole("dialog").getByRole("alert").waitFor()
 
     await go("keys?key=config/checkout")
     await see(page, "sandbox")
@@ -385,6 +403,12 @@ describe("the cluster", () => {
       see(page, "Old data")
     ])
     assert.deepStrictEqual(await seriousFindings(page), [])
+    const stranger = await stage.open(loggedOut())
+    await stranger.go("cluster")
+    await press(stranger.page, "Show the members")
+    await stranger.logIn()
+    await card(stranger.page, other!.name, "No answer").waitFor()
+    await stranger.page.close()
     await Effect.runPromise(signal("SIGCONT"))
     await eventually(() => page.locator(".old, [role=alert]").count()).toBe(0)
 

@@ -39,6 +39,7 @@ describe("bytes", () => {
     for (const bytes of sequences) {
       const text = Bytes.read({ keyBase64: bytes.toString("base64") }, "key")
       assert.deepStrictEqual(Buffer.from(Bytes.toBytes(text)), bytes)
+      assert.strictEqual(Bytes.sizeOf(text), bytes.length)
       assert.strictEqual(Bytes.percentDecode(Bytes.percentEncode(text)), text)
       assert.strictEqual(Bytes.read(Bytes.field("key", text), "key"), text)
       const draft = Draft.of(text)

@@ -133,7 +133,9 @@ const footer = (plan: Plan.Plan, rows: ReadonlyArray<Row>): ReadonlyArray<string
   const certs = plan.options.tls === true ? ` --certs-dir=${Plan.certsDirectory(plan.options)}/${Plan.user}` : ""
   return [
     logs,
-    `Console: ${plan.options.tls === true ? "https" : "http"}://${Plan.clientAddress(first)}/ui/`,
+    `Console: ${plan.options.tls === true ? "https" : "http"}://${Plan.clientAddress(first)}/ui/${
+      plan.options.tls === true ? " (the browser needs a certificate: see docs/console.md)" : ""
+    }`,
     "Ready. Try, in another terminal:",
     `  npx dkvctl${certs} --endpoint=${Plan.clientAddress(first)} set greeting hello`,
     `  npx dkvctl${certs} --endpoint=${Plan.clientAddress(last)} get greeting`,

@@ -34,37 +34,40 @@ export const path = (parts: TemplateStringsArray, ...names: ReadonlyArray<string
     })
   )
 
-export const get = <A>(path: string, query: Query = {}, millis?: number): Promise<A> =>
-  request("GET", path + queryOf(query), undefined, "the member does not answer", millis)
+interface Options {
+  readonly body?: object | undefined
+  readonly millis?: number
+  /** In place of the token of this tab. A refusal then does not concern the tab. */
+  readonly authorization?: string
+  /** The message if no answer arrives. */
+  readonly silence?: string
+}
 
-/** A read whose question is in the body. */
-export const ask = <A>(path: string, body: object): Promise<A> =>
-  request("POST", path, body, "the member does not answer")
+export const get = <A>(path: string, query: Query = {}, options?: Options): Promise<A> =>
+  request("GET", path + queryOf(query), options)
+
+/** A request that changes no data, and whose question is in the body. */
+export const ask = <A>(path: string, body: object, options?: Options): Promise<A> =>
+  request("POST", path, { ...options, body })
 
 export const change = <A = void>(
   method: "POST" | "PUT" | "PATCH" | "DELETE",
   path: string,
   body?: object
 ): Promise<A> =>
-  request(
-    method,
-    path,
+  request(method, path, {
     body,
-    "the member has not answered, so the change may have taken effect: check before you repeat it"
-  )
+    silence: "the member has not answered, so the change may have taken effect: check before you repeat it"
+  })
 
-const request = async <A>(
-  method: string,
-  path: string,
-  body: object | undefined,
-  silence: string,
-  millis: number = Limits.requestMillis
-): Promise<A> => {
+const request = async <A>(method: string, path: string, options: Options = {}): Promise<A> => {
   const token = Session.token()
+  const { authorization = token === null ? "" : `Bearer ${token}`, body } = options
+  const { millis = Limits.requestMillis, silence = "the member does not answer" } = options
   const [response, text] = await fetch(`../v1/${path}`, {
     method,
     // With this header, the member does not make the browser ask for a password, which it would keep.
-    headers: { "x-requested-with": "dkv-console", ...token !== null && { authorization: `Bearer ${token}` } },
+    headers: { "x-requested-with": "dkv-console", ...authorization !== "" && { authorization } },
     body: body === undefined ? null : JSON.stringify(body),
     cache: "no-store",
     signal: AbortSignal.timeout(millis)
@@ -74,7 +77,10 @@ const request = async <A>(
   const { headers, ok, status } = response
   const json = text !== "" && headers.get("content-type")?.includes("json") ? JSON.parse(text) : undefined
   if (ok && (json !== undefined || status === 204)) return json
-  if (status === 401) Session.refused(token)
+  if (status === 401 && options.authorization === undefined) Session.refused(token)
+  if (status === 414 || status === 431) {
+    throw new RestError(status, "the name is too long for the address of a request: use dkvctl")
+  }
   // Any other answer is that of a proxy.
   throw typeof json?.message === "string"
     ? new RestError(status, json.message, json.code)

@@ -16,6 +16,7 @@ import { GossipPage } from "../pages/gossip/GossipPage.tsx"
 import { KeysPage } from "../pages/keys/KeysPage.tsx"
 import type { PageProps } from "../pages/PageProps.ts"
 import { UsersPage } from "../pages/users/UsersPage.tsx"
+import { Confirmation } from "../ui/Action.tsx"
 import { Badge, Empty, Links, Name, Page } from "../ui/Parts.tsx"
 import { Login } from "./Login.tsx"
 import * as Look from "./Look.tsx"
@@ -42,7 +43,7 @@ const missing = {
 export const App = (): JSX.Element => {
   const { page, params } = useStore(Address.current)
   const session = useStore(Session.state)
-  const status = useLive("status", () => Rest.get<Status>("status", {}, Limits.statusMillis))
+  const status = useLive("status", () => Rest.get<Status>("status", {}, { millis: Limits.statusMillis }))
   const slowly = Limits.navigationPollMillis
   const me = useRest<Me>("me", {}, slowly).reading?.data
   const members = useRest<Answer<"cluster", "members">>("members", { stale: true }, slowly).reading?.data.members
@@ -99,6 +100,7 @@ export const App = (): JSX.Element => {
         </div>
         <View params={params} me={me} applications={applications} />
       </main>
+      <Confirmation />
       {session !== "open" && <Login hasEnded={session === "ended"} />}
     </>
   )

@@ -31,6 +31,14 @@ export const Trouble = ({ members, status: { error, reading } }: Props): JSX.Ele
       </Notice>
     )
   }
+  if (error instanceof RestError && error.status === 503) {
+    return (
+      <Notice tone="bad">
+        <strong>The cluster has no leader,</strong>{" "}
+        or this member cannot check a login. The page of the cluster can still show the members.
+      </Notice>
+    )
+  }
   if (error !== undefined) return error instanceof RestError && error.status === 401 ? null : <Failure error={error} />
   const trouble = status && troubleOf(status)
   return trouble === undefined ?

@@ -36,6 +36,10 @@ export const read = <Name extends string>(json: Field<NoInfer<Name>>, name: Name
 export const field = <Name extends string>(name: Name, text: string): Field<Name> =>
   (text.isWellFormed() ? { [name]: text } : { [`${name}Base64`]: btoa(toBinary(text)) }) as Field<Name>
 
+export const sizeOf = (text: string): number =>
+  // The encoder makes three bytes of a lone surrogate.
+  encoder.encode(text).length - 2 * (text.length - text.replace(/\p{Cs}/gu, "").length)
+
 const hexOf = (byte: number): string => byte.toString(16).padStart(2, "0")
 
 const byteOf = (hex: string): string => String.fromCharCode(parseInt(hex, 16))

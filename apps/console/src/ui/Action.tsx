@@ -1,6 +1,8 @@
 /** A button whose change needs a confirmation, and the dialog for that. */
 import type { ComponentChildren, JSX } from "preact"
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks"
+import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks"
+import * as Address from "../api/Address.ts"
+import { Store, useStore } from "../api/Store.ts"
 import { ChangeForm, type ChangeProps } from "./Form.tsx"
 import type { Children } from "./Parts.tsx"
 
@@ -36,26 +38,46 @@ interface ActionProps extends Omit<ChangeProps, "onCancel" | "submit"> {
   readonly symbol?: string
 }
 
+interface Opened extends Omit<ActionProps, "symbol"> {
+  /** Stands for the button that has opened it. */
+  readonly opener: object
+}
+
+const opened = new Store<Opened | undefined>(undefined)
+
+Address.current.listen(() => opened.set(undefined))
+
 /** The change is the one from when the dialog was opened. It must not act on data that has arrived behind the dialog. */
-export const Action = ({ label, run, symbol, title, ...form }: ActionProps): JSX.Element => {
-  const [opened, setOpened] = useState<Pick<ActionProps, "run">>()
-  const close = (): void => setOpened(undefined)
+export const Action = ({ symbol, ...action }: ActionProps): JSX.Element => {
+  const opener = useRef(null)
+  const { children, label, title } = action
+  useEffect(() => {
+    if (opened.value?.opener === opener) opened.set({ ...opened.value, children })
+  })
   return (
-    <>
-      <button
-        type="button"
-        class={symbol && "symbol"}
-        title={title}
-        aria-label={symbol && title}
-        onClick={() => setOpened({ run })}
-      >
-        {symbol ?? label}
-      </button>
-      {opened && (
-        <Dialog title={title} onClose={close}>
-          <ChangeForm {...form} submit={label} run={(values) => opened.run(values).then(close)} onCancel={close} />
-        </Dialog>
-      )}
-    </>
+    <button
+      type="button"
+      class={symbol && "symbol"}
+      title={title}
+      aria-label={symbol && title}
+      onClick={() => opened.set({ ...action, opener })}
+    >
+      {symbol ?? label}
+    </button>
+  )
+}
+
+/** The open dialog. It is not below its button, because a change can remove that before its error has arrived. */
+export const Confirmation = (): JSX.Element | null => {
+  const action = useStore(opened)
+  if (action === undefined) return null
+  const { label, opener, run, title, ...form } = action
+  const close = (): void => {
+    if (opened.value?.opener === opener) opened.set(undefined)
+  }
+  return (
+    <Dialog key={opener} title={title} onClose={close}>
+      <ChangeForm {...form} submit={label} run={(values) => run(values).then(close)} onCancel={close} />
+    </Dialog>
   )
 }

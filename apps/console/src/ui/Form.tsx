@@ -3,14 +3,20 @@ import type { ComponentChildren, JSX } from "preact"
 import { useId, useState } from "preact/hooks"
 import * as Address from "../api/Address.ts"
 import { refresh } from "../api/Live.ts"
+import * as Bytes from "../text/Bytes.ts"
 import { type Children, Failure } from "./Parts.tsx"
 
-/** The texts of the fields by their names. A checkbox that is off is missing. */
+/** The texts of the fields by their names. */
 export type Values = Readonly<Record<string, string>>
 
+/** A field cannot hold any bytes or line ends. So it shows its initial text with escapes, and that start stands for the original. */
 const valuesOf = (event: Event): Values => {
   event.preventDefault()
-  return Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Values
+  const fields = (event.currentTarget as HTMLFormElement).querySelectorAll<HTMLInputElement>("[name]")
+  return Object.fromEntries(Array.from(fields, ({ dataset: { initial = "" }, name, value }) => {
+    const shown = Bytes.printable(initial)
+    return [name, value.startsWith(shown) ? initial + value.slice(shown.length) : value]
+  }))
 }
 
 interface FieldProps {
@@ -29,7 +35,8 @@ export const Field = ({ example, hint, initial, isOptional = false, kind, label,
   const common = {
     id,
     name,
-    defaultValue: initial ?? "",
+    defaultValue: Bytes.printable(initial ?? ""),
+    "data-initial": initial,
     placeholder: example ?? "",
     required: !isOptional,
     autocomplete: kind ?? "off",

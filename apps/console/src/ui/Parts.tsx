@@ -11,7 +11,7 @@ export interface Children {
 
 /** A key, a name or an id of a user. */
 export const Name = ({ text }: { readonly text: string }): JSX.Element => (
-  <bdi class="name">{Bytes.printable(text)}</bdi>
+  <bdi class="name">{Bytes.printable(text).replace(/^ | $/g, "\\x20")}</bdi>
 )
 
 export const Badge = ({ children, tone = "plain" }: Children & { readonly tone?: Tone }): JSX.Element => (
@@ -22,9 +22,13 @@ export const Notice = ({ children, tone = "plain" }: Children & { readonly tone?
   <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>{children}</div>
 )
 
-/** The messages of members begin in lower case, and have no full stop. */
+/** The messages of members begin in lower case, and have no full stop. One that begins with a name stays so. */
 export const sentence = (message: string): string =>
-  message.replace(/^(?!dkv)\p{Ll}(?=\p{Ll}*[ :,])/u, (letter) => letter.toUpperCase()).replace(/(?<![.?])$/, ".")
+  message.replace(
+    /^(?:the|this|there|that|an?|no|you|it|all|only|waiting|wrong) /,
+    (word) => word[0]!.toUpperCase() + word.slice(1)
+  )
+    .replace(/(?<![.?])$/, ".")
 
 export const Failure = ({ error }: { readonly error: Error | undefined }): JSX.Element | null =>
   error === undefined ? null : <Notice tone="bad">{sentence(error.message)}</Notice>

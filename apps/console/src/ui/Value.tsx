@@ -3,7 +3,6 @@ import type { JSX } from "preact"
 import { useMemo } from "preact/hooks"
 import * as Limits from "../Limits.ts"
 import * as Bytes from "../text/Bytes.ts"
-import * as Format from "../text/Format.ts"
 import * as Json from "../text/Json.ts"
 import { type Children, Empty, Links, Name, Notice } from "./Parts.tsx"
 
@@ -43,19 +42,30 @@ export const Value = ({ form: wanted = "", hrefOf, value }: Props): JSX.Element 
 
 const contentOf = (value: string, form: Form): JSX.Element => {
   if (value === "") return <Empty>The value is empty.</Empty>
-  if (form === "text") return <Code>{value.replace(/[^\t\n\r]+/g, Bytes.printable)}</Code>
+  if (form === "text") return <Start text={value} show={(start) => start.replace(/[^\t\n\r]+/g, Bytes.printable)} />
   if (form === "json") {
     const fault = Json.faultOf(value)
-    return fault === undefined ? <Code>{Json.indent(value)}</Code> : <Notice>The value is not JSON: {fault}</Notice>
+    return fault === undefined ? <Start text={Json.indent(value)} /> : <Notice>The value is not JSON: {fault}</Notice>
   }
-  const bytes = Bytes.toBytes(value)
+  const bytes = Bytes.toBytes(value.slice(0, Limits.hexBytesMax + 2))
   return (
     <>
       <Code isWide>{Bytes.dump(bytes.subarray(0, Limits.hexBytesMax))}</Code>
-      {bytes.length > Limits.hexBytesMax && <small>These are the first {Format.size(Limits.hexBytesMax)}.</small>}
+      {bytes.length > Limits.hexBytesMax && <Cut />}
     </>
   )
 }
+
+const Cut = (): JSX.Element => <small>This is only the start. dkvctl get prints a whole value.</small>
+
+const Start = (
+  { show = String, text }: { readonly text: string; readonly show?: (start: string) => string }
+): JSX.Element => (
+  <>
+    <Code>{show(text.slice(0, Limits.shownLength))}</Code>
+    {text.length > Limits.shownLength && <Cut />}
+  </>
+)
 
 /** Any JSON in a cell. A long one unfolds. */
 export const Summary = (

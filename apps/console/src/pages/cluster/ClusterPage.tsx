@@ -5,14 +5,13 @@ import * as Rest from "../../api/Rest.ts"
 import type { Cluster } from "../../api/Types.ts"
 import * as Format from "../../text/Format.ts"
 import { Current } from "../../ui/Current.tsx"
-import { Badge, Card, Page, type Tone } from "../../ui/Parts.tsx"
+import { Page } from "../../ui/Parts.tsx"
 import type { PageProps } from "../PageProps.ts"
 import { Chart } from "./Chart.tsx"
-import * as Majority from "./Majority.ts"
 import { AddMember } from "./MemberActions.tsx"
-import { isMissing, votersOf } from "./Members.ts"
-import { Picture } from "./Picture.tsx"
+import { Overview } from "./Overview.tsx"
 import * as Samples from "./Samples.ts"
+import { Snapshot } from "./Snapshot.tsx"
 
 /** They outlast a visit to another page. */
 let samples: ReadonlyArray<Samples.Sample> = []
@@ -28,6 +27,13 @@ const inMillis = (millis: number): string => `${Format.rounded(millis)} ms`
 export const ClusterPage = ({ me }: PageProps): JSX.Element => {
   const live = useLive("cluster", load)
   const mayChange = me?.mayDoAll === true
+  if (live.error instanceof Rest.RestError && live.error.status === 503) {
+    return (
+      <Page title="Cluster">
+        <Snapshot />
+      </Page>
+    )
+  }
   return (
     <Page title="Cluster" actions={mayChange && live.reading && <AddMember cluster={live.reading.data} />}>
       <Current live={live}>
@@ -36,10 +42,7 @@ export const ClusterPage = ({ me }: PageProps): JSX.Element => {
           const common = { members, samples }
           return (
             <>
-              <Findings findings={cluster.findings} />
-              <Card title="Members" actions={<Quorum cluster={cluster} />}>
-                <Picture cluster={cluster} mayChange={mayChange} />
-              </Card>
+              <Overview cluster={cluster} mayChange={mayChange} />
               <div class="columns">
                 <Chart {...common} title="Calls on keys per second" measure="calls" format={Format.rounded} />
                 <Chart {...common} title="Latency of calls, 99th percentile" measure="latency" format={inMillis} />
@@ -53,40 +56,3 @@ export const ClusterPage = ({ me }: PageProps): JSX.Element => {
     </Page>
   )
 }
-
-const Quorum = ({ cluster: { findings, isJoint, members } }: { readonly cluster: Cluster }): JSX.Element => {
-  const voters = votersOf(members)
-  const isWell = findings.every(({ severity }) => severity === "note") && !members.some(isMissing)
-  return (
-    <>
-      <span class="muted">
-        {voters.filter(({ answers }) => answers).length} of {Format.count(voters.length, "voter")} up, majority{" "}
-        {Majority.of(voters.length)}
-      </span>
-      {isJoint && <Badge tone="warning">Changing members</Badge>}
-      {isWell && <Badge tone="good">Healthy</Badge>}
-    </>
-  )
-}
-
-const severities: Readonly<Record<Cluster["findings"][number]["severity"], readonly [title: string, tone: Tone]>> = {
-  critical: ["Critical", "bad"],
-  warning: ["Warning", "warning"],
-  note: ["Note", "plain"]
-}
-
-const Findings = ({ findings }: Pick<Cluster, "findings">): JSX.Element | null =>
-  findings.length === 0 ? null : (
-    <Card title="Needs attention">
-      <ul class="findings">
-        {findings.map(({ advice, kind, members, message, severity }, at) => (
-          <li key={`${kind} ${members.join()} ${at}`}>
-            <Badge tone={severities[severity][1]}>{severities[severity][0]}</Badge>
-            <p>
-              {message} <span class="muted">{advice}</span>
-            </p>
-          </li>
-        ))}
-      </ul>
-    </Card>
-  )

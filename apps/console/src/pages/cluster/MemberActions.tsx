@@ -38,6 +38,7 @@ export const MemberActions = (
   const { id, role } = state.member
   const name = state.member.name || id
   const voters = votersOf(cluster.members)
+  const copies = cluster.members.filter(({ member }) => member.role === "voter").length
   const isLeader = leaderOf(cluster.members) === state
   return (
     <div class="actions">
@@ -68,7 +69,8 @@ export const MemberActions = (
       >
         <p>
           Its process stops. It can return only as a new member.
-          {isLeader && " The others elect a new leader."}
+          {isLeader && voters.length > 1 && " Another voter becomes the leader."}
+          {role === "voter" && copies === 2 && " Only one voter with a copy of the data remains."}
           {id === cluster.answeredBy && " It serves this console, so you will need that of another member."}
         </p>
         <Outlook cluster={cluster} after={votersOf(cluster.members.filter((each) => each !== state))} />

@@ -2,9 +2,8 @@
 import type { Cluster, MemberState } from "../../api/Types.ts"
 import type { Voter } from "./Majority.ts"
 
-/** A dead leader counts as active until the others have begun an election. It gives no answer from its death on. */
-export const isMissing = ({ hasAnswered, member, presence }: MemberState): boolean =>
-  presence === "silent" || (!hasAnswered && (member.isLeader || presence === "unknown"))
+/** After an election, the new leader counts all members as active for a moment. So the answer to the survey counts too. */
+export const isMissing = ({ hasAnswered, presence }: MemberState): boolean => presence === "silent" || !hasAnswered
 
 export const votersOf = (members: Cluster["members"]): ReadonlyArray<Voter> =>
   members.filter(({ member }) => member.role !== "learner").map((state) => ({

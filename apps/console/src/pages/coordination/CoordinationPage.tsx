@@ -1,12 +1,12 @@
 /** Locks and elections, and the leases below them. */
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
-import { Links, Page } from "../../ui/Parts.tsx"
+import { Links, Notice, Page } from "../../ui/Parts.tsx"
 import type { PageProps } from "../PageProps.ts"
 import { Lease, Leases } from "./Leases.tsx"
 import { Locks } from "./Locks.tsx"
 
-export const CoordinationPage = ({ params: { after, lease, name, view } }: PageProps): JSX.Element => {
+export const CoordinationPage = ({ params: { after, lease, name, view }, me }: PageProps): JSX.Element => {
   const isLeases = view === "leases"
   const links = [
     { title: "Locks and elections", href: Address.href("coordination"), isCurrent: !isLeases },
@@ -15,6 +15,7 @@ export const CoordinationPage = ({ params: { after, lease, name, view } }: PageP
   return (
     <Page title="Coordination">
       <Links kind="tabs" label="Views" links={links} />
+      {me?.mayDoAll === false && <Notice>You see only the locks and leases whose keys you may read.</Notice>}
       {!isLeases
         ? <Locks name={name} after={after} />
         : lease === undefined

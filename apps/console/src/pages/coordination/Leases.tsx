@@ -40,7 +40,7 @@ export const Leases = ({ after }: { readonly after: string | undefined }): JSX.E
             <Table
               rows={leases}
               keyOf={idOf}
-              empty="There are no leases. A lease deletes its keys when its client stops renewing it."
+              empty="There are no leases to show. A lease deletes its keys when its client stops renewing it."
               columns={{
                 Lease: (lease) => <LeaseLink id={idOf(lease)} />,
                 "Time left": (lease) => <TimeLeft lease={lease} />,

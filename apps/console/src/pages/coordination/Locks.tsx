@@ -28,7 +28,7 @@ export const Locks = ({ after, name }: Record<"name" | "after", string | undefin
                 {name !== undefined
                   ? "This lock is free."
                   : (next ?? after) === undefined
-                  ? "No lock is held."
+                  ? "There are no locks to show."
                   : "The leases of this page hold no lock."}
               </Empty>
             )}

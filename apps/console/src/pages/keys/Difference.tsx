@@ -8,11 +8,19 @@ import * as Format from "../../text/Format.ts"
 import * as Json from "../../text/Json.ts"
 import { Code, formOf } from "../../ui/Value.tsx"
 
-export const Difference = ({ after, before }: { readonly before: string; readonly after: string }): JSX.Element =>
-  useMemo(
-    () => before === after ? <p class="muted">The value is the same.</p> : <Code>{partsOf(before, after)}</Code>,
-    [before, after]
-  )
+/** Without `before`, it is not known, and the value is shown without marks. */
+export const Difference = (
+  { after, before }: { readonly before: string | undefined; readonly after: string }
+): JSX.Element =>
+  useMemo(() => {
+    if (before === after) return <p class="muted">The value is the same.</p>
+    const values = [before ?? "", after]
+    if (values.some((value) => value.length > (Bytes.isText(value) ? Limits.shownLength : Limits.hexBytesMax))) {
+      return <p class="muted">The values are too large to compare.</p>
+    }
+    const [old = [], now = []] = linesOf(values)
+    return <Code>{before === undefined ? marked(" ", now) : partsOf(old, now)}</Code>
+  }, [before, after])
 
 /** JSON is compared with indents, unless they would hide the difference. */
 const linesOf = (values: ReadonlyArray<string>): ReadonlyArray<Array<string>> => {
@@ -24,8 +32,7 @@ const linesOf = (values: ReadonlyArray<string>): ReadonlyArray<Array<string>> =>
 
 const marked = (mark: string, lines: ReadonlyArray<string>): string => lines.map((line) => `${mark} ${line}\n`).join("")
 
-const partsOf = (before: string, after: string): ReadonlyArray<JSX.Element> => {
-  const [old = [], now = []] = linesOf([before, after])
+const partsOf = (old: Array<string>, now: Array<string>): ReadonlyArray<JSX.Element> => {
   const parts = diffArrays(old, now, { timeout: Limits.diffMillis }) ??
     [{ removed: true, added: false, value: old }, { removed: false, added: true, value: now }]
   return parts.map(({ added, removed, value: lines }, at) => {

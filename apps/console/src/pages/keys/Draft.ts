@@ -1,4 +1,5 @@
 /** A value in the editor. A text area turns each line end into `\n`, so a draft remembers those of its value. */
+import * as Limits from "../../Limits.ts"
 import * as Bytes from "../../text/Bytes.ts"
 
 export interface Draft {
@@ -6,14 +7,19 @@ export interface Draft {
   readonly form: "text" | "crlf" | "hex"
 }
 
-/** Hex if text would not keep each byte. */
-export const of = (value: string): Draft => {
-  if (Bytes.isText(value) && !value.includes("\r")) return { text: value, form: "text" }
+/** Undefined if text would not keep each byte. */
+export const inText = (value: string): Draft | undefined => {
+  if (!Bytes.isText(value)) return undefined
+  if (!value.includes("\r")) return { text: value, form: "text" }
   const text = value.replaceAll("\r\n", "\n")
-  return Bytes.isText(value) && !text.includes("\r") && text.replaceAll("\n", "\r\n") === value
-    ? { text, form: "crlf" }
-    : inHex(value)
+  return !text.includes("\r") && text.replaceAll("\n", "\r\n") === value ? { text, form: "crlf" } : undefined
 }
+
+export const of = (value: string): Draft => inText(value) ?? inHex(value)
+
+export const fitsHex = (value: string): boolean => value.length <= Limits.editedHexLength
+
+export const isEditable = (value: string): boolean => fitsHex(value) || inText(value) !== undefined
 
 export const inHex = (value: string): Draft => ({ text: Bytes.toHex(value), form: "hex" })
 

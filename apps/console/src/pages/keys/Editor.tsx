@@ -1,7 +1,6 @@
 /** Edits a value. Saving is a compare-and-swap with the version that the edit began with. */
 import type { JSX } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
-import * as Bytes from "../../text/Bytes.ts"
 import * as Json from "../../text/Json.ts"
 import { ChangeForm, Field, type Values } from "../../ui/Form.tsx"
 import { Notice } from "../../ui/Parts.tsx"
@@ -30,26 +29,25 @@ export const Editor = ({ base: given, isNew, name, onCancel, onSaved }: Props): 
   }
   /** Only its own button overwrites, so that a second Enter cannot. */
   const isForced = useRef(false)
-  // A field would change bytes and line ends in the name of the folder.
-  const start = Bytes.printable(name)
   const [conflict, setConflict] = useState<{ readonly key: string; readonly present: Keys.Version | undefined }>()
   const area = useRef<HTMLTextAreaElement>(null)
   const value = useMemo(() => Draft.valueOf(draft), [draft])
   const wasJson = useMemo(() => Json.isStructured(base?.value ?? ""), [base])
   const jsonFault = useMemo(() => wasJson && value !== undefined ? Json.faultOf(value) : undefined, [value, wasJson])
-  const other = useMemo(
-    () => value === undefined ? undefined : (draft.form === "hex" ? Draft.of : Draft.inHex)(value),
-    [draft, value]
-  )
+  /** The form that the value can change to. */
+  const other = value === undefined
+    ? false
+    : draft.form === "hex"
+    ? Draft.inText(value) && "text"
+    : Draft.fitsHex(value) && "hex"
 
   useEffect(() => {
     const keyField = area.current!.form!.querySelector("input")
     ;(keyField ?? area.current!).focus()
-    keyField?.setSelectionRange(start.length, start.length)
+    keyField?.setSelectionRange(keyField.value.length, keyField.value.length)
   }, [])
 
-  const save = async ({ key: typed = start }: Values): Promise<void> => {
-    const key = typed.startsWith(start) ? name + typed.slice(start.length) : typed
+  const save = async ({ key = name }: Values): Promise<void> => {
     const expected = isForced.current && conflict?.key === key ? conflict.present : base
     if (value === undefined) {
       throw new Error("the value is not hex: write each byte as two of the digits 0 to 9 and a to f")
@@ -74,13 +72,17 @@ export const Editor = ({ base: given, isNew, name, onCancel, onSaved }: Props): 
         Unsaved.set(name, isNew, undefined)
         onCancel()
       }}
-      others={other !== undefined && other.form !== draft.form && (
-        <button type="button" class="first" onClick={() => setDraft(other)}>
-          Edit as {other.form === "hex" ? "hex" : "text"}
+      others={other && (
+        <button
+          type="button"
+          class="first"
+          onClick={() => setDraft((other === "hex" ? Draft.inHex : Draft.of)(value!))}
+        >
+          Edit as {other}
         </button>
       )}
     >
-      {isNew && <Field label="Key" name="key" initial={start} />}
+      {isNew && <Field label="Key" name="key" initial={name} />}
       <label class="field">
         {draft.form === "hex" ? "Value in hex" : "Value"}
         <textarea

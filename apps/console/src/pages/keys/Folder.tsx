@@ -75,16 +75,19 @@ export const Folder = ({ after, me, prefix, selected }: Props): JSX.Element => {
   )
 }
 
-export const Path = ({ folder }: { readonly folder: string }): JSX.Element => (
-  <nav class="path" aria-label="Path">
-    <a href={Address.href("keys")}>All keys</a>
-    {Array.from(folder.matchAll(/[^/]*\//g), ({ 0: name, index }) => (
-      <a key={index} href={Address.href("keys", { prefix: folder.slice(0, index + name.length) })}>
-        <Name text={name} />
-      </a>
-    ))}
-  </nav>
-)
+export const Path = ({ folder }: { readonly folder: string }): JSX.Element => {
+  const names = [...folder.matchAll(/[^/]*\//g)]
+  return (
+    <nav class="path" aria-label="Path">
+      <a href={Address.href("keys")}>All keys</a>
+      {names.slice(-Limits.pathNamesMax).map(({ 0: name, index }, at) => (
+        <a key={index} href={Address.href("keys", { prefix: folder.slice(0, index + name.length) })}>
+          <Name text={at === 0 && index > 0 ? `…/${name}` : name} />
+        </a>
+      ))}
+    </nav>
+  )
+}
 
 /** The member lists a folder only for a user who may read all of it. */
 const Readable = ({ me }: { readonly me: Me }): JSX.Element => {

@@ -44,7 +44,7 @@ export const History = ({ from: newest, name, params, present }: Props): JSX.Ele
                     ? <Badge tone="accent">Present</Badge>
                     : <Restore name={name} version={version} present={present} onDone={setFrom} />}
                 </div>
-                <Difference before={versions[at + 1]?.value ?? ""} after={version.value} />
+                <Difference before={version.version === 1 ? "" : versions[at + 1]?.value} after={version.value} />
               </li>
             ))}
           </ol>

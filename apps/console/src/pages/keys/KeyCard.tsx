@@ -1,6 +1,6 @@
 /** One key: its value or its history, and the ways to change it. */
 import type { JSX } from "preact"
-import { useMemo, useState } from "preact/hooks"
+import { useMemo, useRef, useState } from "preact/hooks"
 import * as Address from "../../api/Address.ts"
 import { useLive } from "../../api/Live.ts"
 import * as Bytes from "../../text/Bytes.ts"
@@ -9,6 +9,7 @@ import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
 import { Card, Empty, Facts, Links, Name, Notice } from "../../ui/Parts.tsx"
 import { Value } from "../../ui/Value.tsx"
+import * as Draft from "./Draft.ts"
 import { Editor } from "./Editor.tsx"
 import { History } from "./History.tsx"
 import * as Keys from "./Keys.ts"
@@ -22,15 +23,22 @@ interface Props {
 export const KeyCard = ({ name, params }: Props): JSX.Element => {
   const live = useLive<Keys.Reading>(`key ${name}`, (known) => Keys.read(name, known))
   const [isEditing, setEditing] = useState(() => Unsaved.find(name, false) !== undefined)
-  const { lastRevision, present } = live.reading?.data ?? {}
-  const from = Number(params.revision) || lastRevision
+  const { lastRevision, present, revision = 0 } = live.reading?.data ?? {}
+  const from = Math.min(Math.max(Math.floor(Number(params.revision)), 0), revision) || lastRevision
   const isHistory = params.view === "history"
   const href = (changes: Address.Params): string => Address.href("keys", { ...params, ...changes })
-  const close = (): void => setEditing(false)
+  const edit = useRef<HTMLButtonElement>(null)
+  const close = (): void => {
+    setEditing(false)
+    setTimeout(() => edit.current?.focus())
+  }
+  const isEditable = useMemo(() => Draft.isEditable(present?.value ?? ""), [present])
 
   const actions = present && !isEditing && (
     <>
-      <button type="button" onClick={() => setEditing(true)}>Edit</button>
+      {isEditable
+        ? <button ref={edit} type="button" onClick={() => setEditing(true)}>Edit</button>
+        : <small>Too large to edit in hex: use dkvctl.</small>}
       <Action label="Delete" title="Delete this key" isDangerous run={() => Keys.change(name, present, undefined)}>
         <p>
           <Name text={name} /> is deleted for all clients.
@@ -57,7 +65,13 @@ export const KeyCard = ({ name, params }: Props): JSX.Element => {
             (
               <>
                 {present === undefined
-                  ? <Notice tone="warning">The key is deleted. Its history has the way back.</Notice>
+                  ? (
+                    <Notice tone="warning">
+                      {lastRevision === undefined
+                        ? "There is no such key now."
+                        : "The key is deleted. Its history has the way back."}
+                    </Notice>
+                  )
                   : <About version={present} />}
                 <Links kind="tabs" label="Views of the key" links={tabs} />
                 {isHistory
@@ -75,7 +89,7 @@ const About = (
 ): JSX.Element => (
   <Facts
     facts={{
-      Size: useMemo(() => Format.size(Bytes.toBytes(value).length), [value]),
+      Size: useMemo(() => Format.size(Bytes.sizeOf(value)), [value]),
       Version: version,
       Created: `revision ${createRevision}`,
       Changed: `revision ${modRevision}`,

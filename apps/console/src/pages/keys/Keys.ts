@@ -49,19 +49,23 @@ export interface Reading {
   readonly present: Version | undefined
   /** The last revision at which the key has existed, if a reading has found it. Its own `modRevision` may be compacted. */
   readonly lastRevision: number | undefined
+  /** Of the store. */
+  readonly revision: number
 }
 
 /** The value travels only if it differs from the known one. */
 export const read = async (key: string, known: Reading | undefined): Promise<Reading> => {
   if (known?.present !== undefined) {
     const { found, revision } = await get(key, { keysOnly: true })
-    if (found?.modRevision === known.present.modRevision) return { present: known.present, lastRevision: revision }
+    if (found?.modRevision === known.present.modRevision) {
+      return { present: known.present, lastRevision: revision, revision }
+    }
     if (found === undefined) {
-      return { present: undefined, lastRevision: await lastBetween(key, known.lastRevision!, revision) }
+      return { present: undefined, lastRevision: await lastBetween(key, known.lastRevision!, revision), revision }
     }
   }
   const { found, revision } = await get(key)
-  return { present: found, lastRevision: found === undefined ? known?.lastRevision : revision }
+  return { present: found, lastRevision: found === undefined ? known?.lastRevision : revision, revision }
 }
 
 /** Finds the revision before a delete, because the key may have changed between two readings. */
@@ -99,7 +103,9 @@ export const write = async (key: string, base: Version | undefined, value: strin
 export const change = async (key: string, base: Version | undefined, value: string | undefined): Promise<number> => {
   const written = await write(key, base, value)
   if (written.isDone) return written.revision
-  throw new Error("the key was changed meanwhile, so nothing was done: close this dialog, check the key, and try again")
+  throw new Error(
+    "the key was changed meanwhile, so nothing was done: close this dialog, and check the key. For a key that changes all the time, use dkvctl"
+  )
 }
 
 export interface History {
