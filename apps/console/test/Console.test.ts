@@ -141,6 +141,13 @@ describe("keys", () => {
     await eventually(() => stored("config/color")).toMatchObject({ value: "green", version: 2 })
   })
 
+  test("with JSON on one line can be indented for an edit", async ({ go, page }) => {
+    await put("compact", `{"id":12345678901234567890}`)
+    await go("keys?key=compact")
+    for (const button of ["Edit", "Indent", "Save"]) await press(page, button)
+    await eventually(() => stored("compact")).toMatchObject({ value: `{\n  "id": 12345678901234567890\n}` })
+  })
+
   test("show the changes of another client", async ({ go, page }) => {
     await put("live/a", "first")
     await go("keys?key=live/a")

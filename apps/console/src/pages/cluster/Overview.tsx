@@ -1,4 +1,4 @@
-/** What needs attention, and the members. */
+/** The members, and what needs attention. That comes second, so that a new finding moves no button. */
 import type { JSX } from "preact"
 import type { Cluster } from "../../api/Types.ts"
 import * as Format from "../../text/Format.ts"
@@ -11,12 +11,12 @@ export const Overview = (
   { cluster, mayChange }: { readonly cluster: Cluster; readonly mayChange: boolean }
 ): JSX.Element => (
   <>
-    <Findings findings={cluster.findings} />
     {cluster.members.length > 0 && (
       <Card title="Members" actions={<Quorum cluster={cluster} />}>
         <Picture cluster={cluster} mayChange={mayChange} />
       </Card>
     )}
+    <Findings findings={cluster.findings} />
   </>
 )
 

@@ -56,7 +56,7 @@ const Member = ({ cluster, mayChange, state }: Props & { readonly state: MemberS
         facts={{
           Silent: isMissing(state) && silentMillis !== undefined && `for ${Format.span(silentMillis)}`,
           Term: isLeader && status?.term,
-          Lag: status?.role !== "Leader" &&
+          Lag: !isLeader &&
             (behindEntries === undefined ? "–" : Format.count(behindEntries, "entry", "entries")),
           Size: status?.spaceBytes === undefined ? "–" : Format.size(status.spaceBytes),
           Version: status?.version ?? "–"

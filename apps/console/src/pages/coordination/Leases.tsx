@@ -118,7 +118,7 @@ export const Lease = (
 const TimeLeft = ({ lease: { leftMillis, ttlMillis } }: { readonly lease: Details }): JSX.Element => (
   <span class="gauge">
     <progress value={leftMillis} max={ttlMillis} aria-hidden="true" />
-    {Format.span(leftMillis)} <span class="muted">of {Format.span(ttlMillis)}</span>
+    {Format.span(leftMillis)} <span class="muted whole">of {Format.span(ttlMillis)}</span>
   </span>
 )
 

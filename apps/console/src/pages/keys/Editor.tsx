@@ -72,15 +72,18 @@ export const Editor = ({ base: given, isNew, name, onCancel, onSaved }: Props): 
         Unsaved.set(name, isNew, undefined)
         onCancel()
       }}
-      others={other && (
-        <button
-          type="button"
-          class="first"
-          onClick={() => setDraft((other === "hex" ? Draft.inHex : Draft.of)(value!))}
-        >
-          Edit as {other}
-        </button>
-      )}
+      others={
+        <div class="actions first">
+          {other && (
+            <button type="button" onClick={() => setDraft((other === "hex" ? Draft.inHex : Draft.of)(value!))}>
+              Edit as {other}
+            </button>
+          )}
+          {wasJson && jsonFault === undefined && draft.form !== "hex" && !draft.text.trim().includes("\n") && (
+            <button type="button" onClick={() => setDraft({ ...draft, text: Json.indent(draft.text) })}>Indent</button>
+          )}
+        </div>
+      }
     >
       {isNew && <Field label="Key" name="key" initial={name} />}
       <label class="field">
