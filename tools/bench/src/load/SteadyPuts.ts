@@ -4,11 +4,15 @@ import { Clock, Effect } from "effect"
 import { warmupCallers, warmupMillis } from "../Limits.ts"
 import { keyOf, value } from "./Workload.ts"
 
-export const perSecond: (client: Client.Client["Service"], seconds: number) => Effect.Effect<number, ClientError> =
-  Effect.fnUntraced(function*(client, seconds) {
+/** The first seconds after a rest are slower, so the count begins after a warm-up. */
+export const perSecond: (
+  client: Client.Client["Service"],
+  seconds: number,
+  warmupTimeMillis?: number
+) => Effect.Effect<number, ClientError> = Effect.fnUntraced(
+  function*(client, seconds, warmupTimeMillis = warmupMillis.get) {
     const clock = yield* Clock.Clock
-    // The first seconds after a rest are slower.
-    const begin = clock.currentTimeMillisUnsafe() + warmupMillis.get
+    const begin = clock.currentTimeMillisUnsafe() + warmupTimeMillis
     const end = begin + seconds * 1000
     let puts = 0
     let counted = 0
@@ -21,4 +25,5 @@ export const perSecond: (client: Client.Client["Service"], seconds: number) => E
     })
     yield* Effect.replicateEffect(caller, warmupCallers, { concurrency: "unbounded", discard: true })
     return counted / seconds
-  })
+  }
+)

@@ -6,7 +6,7 @@ import { Client } from "@dkv/client"
 import { KeyBounds } from "@dkv/protocol"
 import { SshKeys } from "@dkv/transport/ssh"
 import type { FileSystem } from "effect"
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import type { ChildProcessSpawner } from "effect/process"
 import { BenchError } from "../BenchError.ts"
 import * as Certificates from "../clusters/Certificates.ts"
@@ -15,7 +15,7 @@ import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as Users from "../clusters/Users.ts"
 import { warmupCallers, warmupMillis } from "../Limits.ts"
 import * as Guesses from "../load/Guesses.ts"
-import { keyOf, value } from "../load/Workload.ts"
+import * as SteadyPuts from "../load/SteadyPuts.ts"
 import type { Options } from "../Options.ts"
 import { Progress } from "../Progress.ts"
 import type { Row } from "../Report.ts"
@@ -42,25 +42,8 @@ const perSecond = Effect.fnUntraced(
       yield* Users.enable(endpoints, { key: KeyBounds.zero, end: KeyBounds.zero })
       yield* Guesses.run(endpoints, guessers!)
     }
-    const clock = yield* Clock.Clock
-    return yield* Effect.flatMap(Client.Client, (client) => {
-      const begin = clock.currentTimeMillisUnsafe() + warmupMillis.put + 1000 * options.warmupSeconds
-      const end = begin + 1000 * options.seconds
-      let puts = 0
-      let counted = 0
-      const caller = Effect.whileLoop({
-        while: () => clock.currentTimeMillisUnsafe() < end,
-        body: () => client.put(keyOf(puts++), value),
-        step: () => {
-          if (clock.currentTimeMillisUnsafe() >= begin) counted++
-        }
-      })
-      return Effect.as(
-        Effect.all(Array.from({ length: warmupCallers }, () => caller), { concurrency: "unbounded", discard: true }),
-        () => counted / options.seconds
-      )
-    }).pipe(
-      Effect.map((result) => result()),
+    const warmup = warmupMillis.put + 1000 * options.warmupSeconds
+    return yield* Effect.flatMap(Client.Client, (client) => SteadyPuts.perSecond(client, options.seconds, warmup)).pipe(
       Effect.provide(Client.layer({ endpoints, tls: security.tls, login })),
       Effect.mapError(failed("a put failed"))
     )
