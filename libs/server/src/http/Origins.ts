@@ -33,8 +33,8 @@ export const guard = (
     const origin = headers.get("origin")
     const site = headers.get("sec-fetch-site")
     if (origin === undefined && site === undefined && !isBrowser(headers.get("user-agent"))) return undefined
-    // A browser remembers a password that it has asked for, and would send it with the forms of any site. A page that has its
-    // own form for the login says so with this header.
+    // A browser remembers a password that it has asked for, and would send it with the forms of any site.
+    // A page sends the header `x-requested-with` when it has its own login form.
     if (allowsAll || headers.has("x-requested-with")) exchange.extraHeaders = Challenge.onlyToken
     if (origin !== undefined && (allowsAll || origins.includes(origin))) {
       return admit(exchange, origin, origins.includes(origin))

@@ -10,7 +10,7 @@ export interface Edit {
 
 const edits = new Map<string, Edit>()
 
-/** A new key goes by its folder. */
+/** A new key has no name yet. For such a key, `name` is the name of its folder. */
 export const find = (name: string, isNew: boolean): Edit | undefined => edits.get(`${isNew} ${name}`)
 
 export const set = (name: string, isNew: boolean, edit: Edit | undefined): void => {
