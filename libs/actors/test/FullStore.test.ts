@@ -1,9 +1,10 @@
 /** Retention on a full store, where no runner gets a lock. */
+import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Effect, Layer, Option, Schema } from "effect"
+import { Effect, Layer, Logger, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
-import { Actor } from "../src/index.ts"
+import { Actor, Limits } from "../src/index.ts"
 import * as Workflows from "../src/messages/Workflows.ts"
 import * as Records from "../src/store/Records.ts"
 import * as Runners from "./Runners.ts"
@@ -72,6 +73,32 @@ test(
     yield* compact
     yield* runner.run(take)
     assert.strictEqual(yield* runner.run(Sink.state("one")), messages + 1)
+  })
+)
+
+test(
+  "a removal in a full store that fails is logged once, and is tried again",
+  Effect.fnUntraced(function*() {
+    const { client, keys, process, runner } = yield* filled
+    yield* runner.stop
+    yield* client.clusterSettings({ spaceBytesMax: 1e9 })
+    const lines: Array<string> = []
+    let refusal: ClientError | undefined
+    const around: Runners.Faulty["around"] = (commit) => Effect.suspend(() => refusal ?? commit)
+    yield* Effect.retry(Effect.delay(client.put("key", ""), 100), { times: 100 })
+    const { actors } = yield* process(program, { retention: { replies: 15_000 } }, { around }).pipe(
+      Effect.provideService(Logger.CurrentLoggers, new Set([Logger.make(({ message }) => lines.push(String(message)))]))
+    )
+    refusal = new ClientError({ reason: "Invalid", detail: "NoSpace", message: "not even a delete" })
+    yield* client.revokeLease((yield* actors.session.tenure).lease)
+    yield* Effect.sleep(15_000 + 2 * Limits.fullSweepMillis)
+    assert.deepStrictEqual(lines.filter((line) => line.includes("could not be removed")), [
+      "the store is full, and finished messages could not be removed: not even a delete"
+    ])
+    assert.lengthOf(yield* keys("finished/replies/"), messages)
+    yield* client.raiseAlarm({ kind: "NoSpace" })
+    refusal = undefined
+    yield* Runners.until(keys("finished/replies/"), (all) => all.length === 0)
   })
 )
 
