@@ -16,7 +16,7 @@ export const machinesMax = 1024
 /** The shards of all groups. Each has a lock, and a watch at its owner. More are refused. */
 export const shardsMax = 4096
 
-/** The default time of a process's lease. The shards of a killed runner move after it. */
+/** The default time of a process's lease. The shards of a silent runner move after it. */
 export const leaseMillis = 3000
 
 /** A renewal that has no answer in this time is repeated after this pause, with twice the time: this process may be the slow one. */
@@ -25,6 +25,12 @@ export const renewalRetryMillis = 100
 
 /** A runner that cannot renew its lease keeps its entities this much longer, because the cluster may only lack a leader. */
 export const doubtMillis = 10_000
+
+/** A runner watches the ports of so many others. If these watchers end together with a runner, its shards move after its lease. */
+export const watchedRunners = 2
+
+/** An eviction that has taken this long is repeated, if the port of the runner still refuses connections. */
+export const evictionMillis = 2000
 
 /** A process waits this long for the cluster when it starts. Then its layer fails. */
 export const startMillis = 60_000
@@ -164,7 +170,7 @@ export const attemptsMax = 5
 export const attemptPauseMillis = 100
 export const attemptPauseMillisMax = 10_000
 
-/** The pause before a call of an actor, or a commit that has met a conflict, is repeated. It doubles up to the second time. */
+/** The pause before a call of an actor, a commit after a conflict, or a connection is repeated. It doubles up to the second time. */
 export const repeatMillis = 10
 export const repeatMillisMax = 1000
 

@@ -25,9 +25,11 @@ import * as Routing from "./network/Routing.ts"
 import * as Rpc from "./network/Rpc.ts"
 import type { Transport } from "./network/Transport.ts"
 import type { Checked } from "./Options.ts"
+import * as Evictions from "./failover/Evictions.ts"
 import * as Registry from "./runners/Registry.ts"
 import * as Session from "./runners/Session.ts"
 import * as ShardLocks from "./runners/ShardLocks.ts"
+import * as Singletons from "./failover/Singletons.ts"
 import * as Commits from "./store/Commits.ts"
 import { Layout } from "./store/Layout.ts"
 import * as Settings from "./store/Settings.ts"
@@ -61,12 +63,22 @@ export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, run
   const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
   const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
   const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
-  const commits = yield* Metrics.ofCommits(Commits.make(store, locks ?? ShardLocks.none))
-  const inbox = yield* Inbox.make(store, commits, locks ?? ShardLocks.none)
+  const fences = locks ?? ShardLocks.none
+  const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
+  const inbox = yield* Inbox.make(store, commits, fences)
   yield* Metrics.ofSession(session)
   yield* Metrics.ofMailboxes(inbox.mailboxes)
   const runners = yield* Registry.make(store, session, locks, inbox.open)
-  return { store, secret, session, commits, inbox, runners, messages: yield* Storage.make(store, commits, inbox) }
+  return {
+    store,
+    secret,
+    session,
+    fences,
+    commits,
+    inbox,
+    runners,
+    messages: yield* Storage.make(store, commits, inbox)
+  }
 })
 
 export const make = Effect.fnUntraced(function*(
@@ -77,7 +89,7 @@ export const make = Effect.fnUntraced(function*(
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
   const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
-  const { commits, inbox, messages, runners, secret, session, store } = yield* Effect.provideContext(
+  const { commits, fences, inbox, messages, runners, secret, session, store } = yield* Effect.provideContext(
     makeStores(options),
     base
   )
@@ -96,12 +108,13 @@ export const make = Effect.fnUntraced(function*(
   const sharding = Sharding.Sharding.of({
     ...own,
     registerEntity: (entity, handlers, more) => withWarnings(own.registerEntity(entity, handlers, more)),
-    registerSingleton: (name, run, more) => own.registerSingleton(name, session.whileCertain(run), more)
+    registerSingleton: Singletons.register(own, store, session, fences)
   })
   if (options.runner !== undefined) {
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
     yield* Effect.forkScoped(Streams.endAbandoned(inbox, session, messages, sharding))
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
+    yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     yield* sharding.registerSingleton("dkv/retention", Retention.run(store, commits, options.runner.retention), {
       shardGroup

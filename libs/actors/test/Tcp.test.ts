@@ -1,6 +1,7 @@
 /** Runners and callers on real sockets. Their cluster is one member in memory. */
 import { Client } from "@dkv/client"
 import { Dkv } from "@dkv/member"
+import type { Address } from "@dkv/protocol"
 import * as FreePorts from "@dkv/testkit/free-ports"
 import { Certificate } from "@dkv/tls"
 import { assert, describe, it } from "@effect/vitest"
@@ -128,6 +129,16 @@ const listening = Effect.fnUntraced(function*(tls?: Client.TlsFiles) {
 const open = Effect.fnUntraced(function*({ address }: Effect.Success<ReturnType<typeof listening>>) {
   yield* (yield* (yield* Tcp.make(undefined, false)).connect(address, "secret")).reader
 })
+
+it.live("only a port without a listener counts as a refusal, also by a host name", () =>
+  Effect.gen(function*() {
+    const { connect, isRefusal } = yield* Tcp.make(undefined, false)
+    const refuses = (address: Address.Address, secret: string) =>
+      Effect.flatMap(connect(address, secret), ({ reader }) => Effect.map(Effect.flip(reader), isRefusal))
+    const port = yield* FreePorts.one
+    for (const host of ["127.0.0.1", "localhost"]) assert.isTrue(yield* refuses({ host, port }, "secret"))
+    assert.isFalse(yield* refuses((yield* listening()).address, "wrong"))
+  }).pipe(Effect.provide(warningsInto([]))))
 
 describe("a connection is refused, and each side logs the cause once", () => {
   const refused = Effect.fnUntraced(function*(

@@ -34,6 +34,7 @@ export class SimSockets {
   private readonly places = new Map<string, Place>()
   private readonly connections = new Set<Connection>()
   private readonly cuts = new Set<string>()
+  private readonly refusing = new Set<string>()
   private readonly clogs = new Map<string, number>()
 
   constructor(world: World, options: SocketOptions) {
@@ -70,6 +71,13 @@ export class SimSockets {
   vanish(place: string): void {
     this.places.delete(place)
     for (const end of this.endsAt(place)) end.vanish()
+  }
+
+  /** A firewall resets the connections to this place, and refuses new ones until the returned function is called. */
+  refuse(place: string): () => void {
+    this.refusing.add(place)
+    for (const connection of this.open()) if (connection.far.place === place) connection.break()
+    return () => void this.refusing.delete(place)
   }
 
   /** Returns false if it was cut already. */
@@ -111,7 +119,7 @@ export class SimSockets {
     this.connections.add(connection)
     connection.dial(() => {
       const { listener, machine } = this.places.get(to)!
-      if (listener === undefined) return far.refuse()
+      if (listener === undefined || this.refusing.has(to)) return far.refuse()
       far.accept(machine)
       this.links.world.schedule(() => listener(far), machine)
     })

@@ -95,8 +95,14 @@ export const make = Effect.fnUntraced(function*(
       )
     )
 
-  return { listen, connect }
+  return { listen, connect, isRefusal: ({ reason }) => isRefused(reason) }
 })
+
+/** Of the addresses of a host name, the runner has listened on only one. */
+const isRefused = (error: unknown): boolean =>
+  error instanceof AggregateError
+    ? error.errors.some(isRefused)
+    : error instanceof Error && ((error as NodeJS.ErrnoException).code === "ECONNREFUSED" || isRefused(error.cause))
 
 /** A socket that sends all writes of one turn of the event loop in one system call. */
 const batching = (

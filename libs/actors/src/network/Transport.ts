@@ -1,4 +1,4 @@
-/** Connections to runners. Only volatile messages, and calls of actors, use them. */
+/** Connections to runners. They carry volatile messages and calls of actors, and show when a runner has ended. */
 import type { Address, Loopback } from "@dkv/protocol"
 import { Address as Addresses } from "@dkv/protocol"
 import { Effect } from "effect"
@@ -17,10 +17,13 @@ export interface Transport {
   ) => Effect.Effect<void, ActorsError, Scope.Scope>
   /** A socket that connects each time its reader is acquired. */
   readonly connect: (address: Address.Address, secret: string) => Effect.Effect<Socket.Socket>
+  /** Whether such a socket has failed because nothing listens at its address. */
+  readonly isRefusal: (error: Socket.SocketError) => boolean
 }
 
 /** Within one process, where no secret is needed. */
 export const ofLoopback = (loopback: Loopback.Loopback["Service"]): Transport => ({
   listen: (address, _, handler) => loopback.serve(Addresses.format(address), handler),
-  connect: (address) => Effect.sync(() => loopback.connect(Addresses.format(address)))
+  connect: (address) => Effect.sync(() => loopback.connect(Addresses.format(address))),
+  isRefusal: ({ reason }) => reason._tag === "SocketOpenError"
 })

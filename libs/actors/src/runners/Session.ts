@@ -25,6 +25,8 @@ export interface Session {
   readonly tenure: Effect.Effect<Tenure>
   /** Why the lease could not be renewed, until a renewal succeeds. */
   readonly trouble: () => string | undefined
+  /** Ends this lease for this reason, if it is the one of the session. */
+  readonly end: (lease: number, why: string) => Effect.Effect<void>
   /** Runs an effect while the lease is certain: interrupts it at a doubt, and starts it again afterwards. */
   readonly whileCertain: <E, R>(
     effect: Effect.Effect<void, E, R>
@@ -43,6 +45,7 @@ export const make = Effect.fnUntraced(function*(
   const doubt = Effect.andThen(certain.close, doubtful.open)
   let next = Deferred.makeUnsafe<Tenure>()
   let trouble: string | undefined
+  let current: { readonly lease: number; readonly ended: Deferred.Deferred<string> } | undefined
 
   /** Returns why the lease is over. */
   const renew = Effect.fnUntraced(function*(lease: number, grantedAt: number, ttlMillis: number) {
@@ -80,13 +83,14 @@ export const make = Effect.fnUntraced(function*(
       ({ id }) => Effect.ignore(client.revokeLease(id, { timeout: ttlMillis })),
       { interruptible: true }
     )
+    const { ended } = current = { lease: granted.id, ended: yield* Deferred.make<string>() }
     const begin = Effect.gen(function*() {
       const machine = yield* claimMachine(store, granted.id)
       yield* generator.setMachineId(MachineId.make(machine))
       const scope = yield* Effect.scope
       yield* Effect.addFinalizer(() => Effect.sync(() => next = Deferred.makeUnsafe()))
       yield* Deferred.succeed(next, { lease: granted.id, machine, scope })
-      return yield* Effect.never
+      return yield* Deferred.await(ended)
     })
     const why = yield* Effect.raceFirst(renew(granted.id, grantedAt, granted.ttlMillis), Effect.scoped(begin))
     yield* Effect.logWarning(`this process has lost its lease and its shards, and takes a new lease: ${why}`)
@@ -103,6 +107,10 @@ export const make = Effect.fnUntraced(function*(
   return {
     tenure: Effect.suspend(() => Deferred.await(next)),
     trouble: () => trouble,
+    end: (lease, why) =>
+      Effect.suspend(() =>
+        current?.lease === lease ? Effect.asVoid(Deferred.succeed(current.ended, why)) : Effect.void
+      ),
     whileCertain: (effect) =>
       Effect.forever(
         Effect.andThen(

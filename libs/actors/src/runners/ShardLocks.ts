@@ -4,7 +4,7 @@
  * One fiber does all writes: it takes the free locks that are wanted, and deletes the locks of this lease that the runner does not
  * hold. So a call that has timed out, or whose outcome is unknown, leaves no lock behind.
  */
-import { Transaction } from "@dkv/client"
+import { type Client, type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Deferred, Effect, Exit, Fiber, FiberHandle, Latch, Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { stepsOf } from "../store/Changes.ts"
@@ -40,7 +40,7 @@ export const make = Effect.fnUntraced(function*(
   let wanted: ReadonlyArray<string> = []
   let hasTaken = Deferred.makeUnsafe<void>()
   const work = Latch.makeUnsafe(false)
-  const view = yield* View.make(store, layout.locks, work.open)
+  const view = yield* View.make(store, layout.locks, () => work.open)
   const keyOf = (shard: string): string => layout.locks + part(shard)
   const isMissing = (shard: string): boolean => !held.has(shard) && !taken.has(shard)
 
@@ -66,15 +66,7 @@ export const make = Effect.fnUntraced(function*(
     const strays = [...keys].filter(([key, { createRevision, lease }]) =>
       lease === tenure.lease && own.get(key) !== createRevision
     )
-    for (const some of Arr.chunksOf(strays, Limits.batchMax)) {
-      const steps = some.map(([key, { createRevision }]) =>
-        Transaction.nested({
-          if: [Transaction.createRevision(key, "=", createRevision)],
-          then: { remove: Transaction.remove(key) }
-        })
-      )
-      yield* client.transact({ then: stepsOf(steps) })
-    }
+    yield* removeUnchanged(store, strays.map(([, stray]) => stray))
     const free = wanted.filter((shard) => isMissing(shard) && !keys.has(keyOf(shard)))
     for (const some of Arr.chunksOf(free, Limits.batchMax)) yield* take(tenure, some)
     const waiting = hasTaken
@@ -127,5 +119,20 @@ export const make = Effect.fnUntraced(function*(
       )
   }
 })
+
+/** Deletes these keys in their order, except those that were created again since they were read. */
+export const removeUnchanged = (
+  { client }: Store,
+  all: ReadonlyArray<Client.KeyValue>
+): Effect.Effect<void, ClientError> =>
+  Effect.forEach(Arr.chunksOf(all, Limits.batchMax), (some) => {
+    const steps = some.map(({ createRevision, key }) =>
+      Transaction.nested({
+        if: [Transaction.createRevision(key, "=", createRevision)],
+        then: { remove: Transaction.remove(key) }
+      })
+    )
+    return client.transact({ then: stepsOf(steps) })
+  }, { discard: true })
 
 const drop = ({ scope }: HeldLock): Effect.Effect<void> => Scope.close(scope, Exit.void)

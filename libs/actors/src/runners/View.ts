@@ -15,7 +15,7 @@ export interface View {
 export const make = Effect.fnUntraced(function*(
   { client }: Store,
   prefix: string,
-  onChange: Effect.Effect<unknown> = Effect.void
+  onChange: (keys: Keys) => Effect.Effect<unknown> = () => Effect.void
 ): Effect.fn.Return<View, never, Scope.Scope> {
   let known: Keys | undefined
   let next = Deferred.makeUnsafe<Keys>()
@@ -23,7 +23,7 @@ export const make = Effect.fnUntraced(function*(
     const waiting = next
     known = keys
     next = Deferred.makeUnsafe()
-    return Effect.andThen(Deferred.succeed(waiting, keys), onChange)
+    return Effect.andThen(Deferred.succeed(waiting, keys), onChange(keys))
   }
   yield* Effect.forkScoped(persistently(`watch ${prefix}`)(Stream.runForEach(client.follow({ prefix }), changed)))
   const until: View["until"] = (isMet) =>

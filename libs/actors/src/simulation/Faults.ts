@@ -76,6 +76,11 @@ export class Faults {
         return this.hit(fault, runners, pause)
       case "cut runner":
         return this.hit(fault, runners, cutProcess)
+      case "firewall runner":
+        return this.hit(fault, runners, ({ place }) => {
+          const ends = [this.stage.sockets.refuse(place), this.cut([place], this.prng.pick([[], store]))]
+          return () => ends.forEach((end) => end())
+        })
       case "cut caller":
         return this.hit(fault, callers, cutProcess)
       case "kill leader":

@@ -31,6 +31,7 @@ export const faults = [
   "stop runner",
   "pause runner",
   "cut runner",
+  "firewall runner",
   "cut caller",
   "kill leader",
   "pause leader",

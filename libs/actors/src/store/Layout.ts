@@ -31,6 +31,7 @@ export class Layout {
   readonly runners: string
   readonly machines: string
   readonly locks: string
+  readonly evicted: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -38,6 +39,7 @@ export class Layout {
     this.runners = `${prefix}runner/`
     this.machines = `${prefix}machine/`
     this.locks = `${prefix}lock/`
+    this.evicted = `${prefix}evicted/`
   }
 
   /** All that the owner of a shard watches. */

@@ -1,0 +1,113 @@
+/**
+ * Moves the shards of a runner whose process has ended, before its lease does. Each runner keeps a connection to the next ones in the
+ * order of their addresses. If it breaks, and the port then refuses a new one, that runner is _evicted_: its locks and its entry are
+ * deleted.
+ *
+ * A firewall can cause the same. Commits are fenced, so they stay safe. Singletons are not, so an eviction leaves the lease alone, and
+ * puts a mark on it. No singleton starts while a mark exists. A runner that finds its own mark ends its lease, and takes a new one.
+ */
+import { Client, type ClientError, Transaction } from "@dkv/client"
+import { Address } from "@dkv/protocol"
+import { Effect, FiberMap, Stream } from "effect"
+import type { Scope } from "effect"
+import { Runner } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import type { Transport } from "../network/Transport.ts"
+import * as Records from "../store/Records.ts"
+import { persistently, type Store } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
+import type { Entry } from "../runners/Registry.ts"
+import type { Session } from "../runners/Session.ts"
+import { removeUnchanged } from "../runners/ShardLocks.ts"
+import * as View from "../runners/View.ts"
+
+export interface Network {
+  readonly transport: Transport
+  readonly secret: string
+  readonly own: Address.Address
+}
+
+/** Watches the next runners, and the mark of this one, until the scope closes. */
+export const start = Effect.fnUntraced(function*(
+  store: Store,
+  session: Session,
+  network: Network
+): Effect.fn.Return<void, never, Scope.Scope> {
+  const { layout } = store
+  /** By the leases of their runners. */
+  const watchers = yield* FiberMap.make<number>()
+  const ownKey = `${layout.runners}${network.own.host}:${network.own.port}`
+  yield* View.make(store, layout.runners, (entries) =>
+    Effect.gen(function*() {
+      const next = nextAfter(ownKey, entries)
+      for (const [lease] of [...watchers]) {
+        if (!next.some((entry) => entry.lease === lease)) yield* FiberMap.remove(watchers, lease)
+      }
+      for (const entry of next) {
+        yield* FiberMap.run(watchers, entry.lease, watch(store, network, entry), { onlyIfMissing: true })
+      }
+    }))
+  yield* View.make(store, layout.evicted, (marks) =>
+    Effect.forEach(
+      marks.values(),
+      (mark) => session.end(mark.lease, `the runner ${Client.text(mark.value)} could not connect to it any more`)
+    ))
+})
+
+/** Waits until no evicted runner may still run a singleton. */
+export const over = ({ client, layout }: Store): Effect.Effect<void> =>
+  persistently("look for evicted runners")(
+    Stream.runDrain(Stream.takeUntil(client.follow({ prefix: layout.evicted }), ({ size }) => size === 0))
+  )
+
+const nextAfter = (ownKey: string, entries: View.Keys): Array<Client.KeyValue> => {
+  const keys = [...entries.keys()].sort()
+  const ring = [...keys.filter((key) => key > ownKey), ...keys.filter((key) => key < ownKey)]
+  return ring.slice(0, Limits.watchedRunners).map((key) => entries.get(key)!)
+}
+
+/** A runner that was never reached may only have a wrong address. It would be evicted again with each new lease. */
+const watch = Effect.fnUntraced(function*(store: Store, { own, secret, transport }: Network, entry: Client.KeyValue) {
+  const { address } = Runner.Runner.decodeSync(Records.decode<Entry>(entry).runner)
+  const socket = yield* transport.connect(address, secret)
+  let [wasReached, pauseMillis]: [boolean, number] = [false, Limits.repeatMillis]
+  const connection = Effect.scoped(Effect.flatMap(socket.reader, ({ pull }) => {
+    wasReached = true
+    pauseMillis = Limits.repeatMillis
+    return Effect.forever(pull)
+  }))
+  for (;; pauseMillis = Math.min(2 * pauseMillis, Limits.repeatMillisMax)) {
+    if (transport.isRefusal(yield* Effect.flip(connection)) && wasReached) {
+      // Each attempt follows a new refusal, so that an old one does not count after an outage.
+      yield* evict(store, entry, address, own).pipe(
+        Effect.timeout(Limits.evictionMillis),
+        Effect.catch(({ message }) =>
+          Warnings.warn(
+            "a failed eviction",
+            `could not evict the runner ${Address.format(address)}, and tries again: ${message}`
+          )
+        )
+      )
+    }
+    yield* Effect.sleep(pauseMillis)
+  }
+})
+
+/** The entry goes last, because its watchers stop then. */
+const evict = Effect.fnUntraced(function*(
+  store: Store,
+  entry: Client.KeyValue,
+  address: Address.Address,
+  by: Address.Address
+): Effect.fn.Return<void, ClientError> {
+  const { client, layout } = store
+  const { key, lease } = entry
+  const { succeeded } = yield* client.transact({
+    if: [Transaction.lease(key, "=", lease)],
+    then: { mark: Transaction.put(`${layout.evicted}${lease}`, Address.format(by), { lease }) }
+  })
+  if (!succeeded) return
+  yield* Effect.logWarning(`the runner ${Address.format(address)} refuses connections, so its shards move now`)
+  const locks = yield* Stream.runCollect(client.stream({ prefix: layout.locks, keysOnly: true }))
+  yield* removeUnchanged(store, [...locks.filter((lock) => lock.lease === lease), entry])
+})
