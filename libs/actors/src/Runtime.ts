@@ -94,6 +94,7 @@ export const make = Effect.fnUntraced(function*(
     base
   )
   const subscribe = yield* Waiting.make(store)
+  // The port must close after `Sharding` has stopped. Otherwise a runner that stops in order would be evicted.
   const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret))
   const routing = yield* Effect.provideContext(
     Routing.make(messages, subscribe),

@@ -105,6 +105,22 @@ test(
 )
 
 test(
+  "a runner that stops in order closes its port only when it has no shards and is not listed",
+  Effect.fnUntraced(function*() {
+    const { keys, owners, process } = yield* Runners.make
+    let left: ReadonlyArray<ReadonlyArray<string>> | undefined
+    const look = Effect.map(Effect.orDie(Effect.all([keys("runner/"), keys("lock/")])), (found) => left = found)
+    const transport = (sound: Transport.Transport): Transport.Transport => ({
+      ...sound,
+      listen: (...given) => Effect.andThen(sound.listen(...given), Effect.addFinalizer(() => look))
+    })
+    const { stop } = yield* process(counters, {}, { transport })
+    yield* Effect.andThen(owners, stop)
+    assert.deepStrictEqual(left, [[], []])
+  })
+)
+
+test(
   "a runner with a new lease does not start the singletons of its old locks again",
   Effect.fnUntraced(function*() {
     const { client, first, lease, running } = yield* pair

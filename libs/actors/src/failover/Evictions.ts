@@ -34,8 +34,9 @@ export const start = Effect.fnUntraced(function*(
   network: Network
 ): Effect.fn.Return<void, never, Scope.Scope> {
   const { layout } = store
-  /** By the leases of their runners. */
+  /** The key is the lease of the watched runner. */
   const watchers = yield* FiberMap.make<number>()
+  // Effect writes an address in this form, without brackets for IPv6.
   const ownKey = `${layout.runners}${network.own.host}:${network.own.port}`
   yield* View.make(store, layout.runners, (entries) =>
     Effect.gen(function*() {
@@ -55,7 +56,7 @@ export const start = Effect.fnUntraced(function*(
 })
 
 /** Waits until no evicted runner may still run a singleton. */
-export const over = ({ client, layout }: Store): Effect.Effect<void> =>
+export const awaitNone = ({ client, layout }: Store): Effect.Effect<void> =>
   persistently("look for evicted runners")(
     Stream.runDrain(Stream.takeUntil(client.follow({ prefix: layout.evicted }), ({ size }) => size === 0))
   )
@@ -66,7 +67,7 @@ const nextAfter = (ownKey: string, entries: View.Keys): Array<Client.KeyValue> =
   return ring.slice(0, Limits.watchedRunners).map((key) => entries.get(key)!)
 }
 
-/** A runner that was never reached may only have a wrong address. It would be evicted again with each new lease. */
+/** Evicts only a runner that it has reached before. Otherwise a runner with a wrong address would be evicted with each new lease. */
 const watch = Effect.fnUntraced(function*(store: Store, { own, secret, transport }: Network, entry: Client.KeyValue) {
   const { address } = Runner.Runner.decodeSync(Records.decode<Entry>(entry).runner)
   const socket = yield* transport.connect(address, secret)
@@ -93,7 +94,7 @@ const watch = Effect.fnUntraced(function*(store: Store, { own, secret, transport
   }
 })
 
-/** The entry goes last, because its watchers stop then. */
+/** Deletes the runner's entry last, because that stops the fibers that watch it. */
 const evict = Effect.fnUntraced(function*(
   store: Store,
   entry: Client.KeyValue,

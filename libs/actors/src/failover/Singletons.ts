@@ -1,4 +1,4 @@
-/** A singleton is not fenced. So it runs only while no other runner can have begun it, and begins only when no other can still run it. */
+/** A singleton is not fenced. So it runs only while the lease is certain, and does not start while an evicted runner has a lease. */
 import { Effect } from "effect"
 import { EntityId, type Sharding } from "effect/cluster"
 import type { Fences } from "../store/Commits.ts"
@@ -16,7 +16,7 @@ export const register =
     const ifOwner = Effect.suspend(() => locks.held(shard) === undefined ? Effect.void : Effect.asVoid(run))
     return sharding.registerSingleton(
       name,
-      session.whileCertain(Effect.andThen(Evictions.over(store), ifOwner)),
+      session.whileCertain(Effect.andThen(Evictions.awaitNone(store), ifOwner)),
       options
     )
   }

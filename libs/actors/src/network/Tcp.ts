@@ -98,7 +98,7 @@ export const make = Effect.fnUntraced(function*(
   return { listen, connect, isRefusal: ({ reason }) => isRefused(reason) }
 })
 
-/** Of the addresses of a host name, the runner has listened on only one. */
+/** A host name may have several addresses. One refusal is enough, because the others may not be reachable at all. */
 const isRefused = (error: unknown): boolean =>
   error instanceof AggregateError
     ? error.errors.some(isRefused)
