@@ -74,9 +74,9 @@ console.log(\`\${RaftNode.RaftNode.key} \${none.voters.length}\`)
   it("a strict program can import each entry point of dkv with the packages that come with it", () => {
     const outside = mkdtempSync(join(tmpdir(), "dkv-outside-"))
     try {
-      run(process.execPath, [tsc, "-b"], join(workspace, "libs", "member"))
-      const modules = join(outside, "node_modules")
       const libraries = Distribution.libraries(Project.loadAll(workspace))
+      run(process.execPath, [tsc, "-b", ...libraries.map(({ root }) => root)], workspace)
+      const modules = join(outside, "node_modules")
       Distribution.assemble(workspace, libraries, join(modules, "dkv", "dist"))
       cpSync(join(workspace, "package.json"), join(modules, "dkv", "package.json"))
       const { dependencies, exports, peerDependencies } = Distribution.wantedManifest(libraries)
