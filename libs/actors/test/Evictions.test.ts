@@ -12,8 +12,8 @@ const Counter = Actor.make("Counter", { state: Schema.Int, initial: 0, calls: [R
 const counters = Counter.toLayer((self) => ({ Add: () => self.set(self.state + 1) }))
 const ids = Array.from({ length: 24 }, (_, at) => String(at))
 
-/** Two runners with enough singletons for both. The port of the first can be closed and opened. */
-const pair = Effect.gen(function*() {
+/** A cluster, and a program with enough singletons for all its runners. */
+const rig = Effect.fnUntraced(function*(stopMillis: number = 0) {
   const cluster = yield* Runners.make
   const scope = yield* Effect.scope
   /** The names of the singletons that run, and of those that were started while they ran. */
@@ -26,18 +26,35 @@ const pair = Effect.gen(function*() {
           if (running.includes(name)) doubled.push(name)
           running.push(name)
         }),
-        () => Effect.sync(() => running.splice(running.indexOf(name), 1))
+        () => Effect.delay(Effect.sync(() => running.splice(running.indexOf(name), 1)), stopMillis)
       )
     )
   const program = Layer.mergeAll(counters, ...ids.map(singleton))
-  let port = yield* Scope.fork(scope)
-  let listen: ReturnType<Transport.Transport["listen"]>
-  const transport = (sound: Transport.Transport): Transport.Transport => ({
-    ...sound,
-    listen: (...given) => Scope.provide(listen = sound.listen(...given), port)
+
+  /** Starts a runner whose port can be closed and opened. */
+  const runner = Effect.gen(function*() {
+    let port = yield* Scope.fork(scope)
+    let listen: ReturnType<Transport.Transport["listen"]>
+    const transport = (sound: Transport.Transport): Transport.Transport => ({
+      ...sound,
+      listen: (...given) => Scope.provide(listen = sound.listen(...given), port)
+    })
+    const started = yield* cluster.process(program, {}, { transport })
+    const closePort = Effect.suspend(() => Scope.close(port, Exit.void))
+    return {
+      ...started,
+      closePort,
+      openPort: Effect.flatMap(Scope.fork(scope), (next) => Scope.provide(listen, port = next)),
+      kill: Effect.andThen(started.setCut(true), closePort)
+    }
   })
-  const first = yield* cluster.process(program, {}, { transport })
-  const second = yield* cluster.process(program)
+  return { ...cluster, runner, running, doubled }
+})
+
+/** Two runners that share the shards. The faults are those of the first. */
+const pair = Effect.fnUntraced(function*(stopMillis?: number) {
+  const cluster = yield* rig(stopMillis)
+  const [first, second] = [yield* cluster.runner, yield* cluster.runner]
   const shared = Effect.andThen(Runners.until(cluster.owners, ({ size }) => size === 2), Effect.sleep(2000))
   yield* shared
   return {
@@ -45,11 +62,7 @@ const pair = Effect.gen(function*() {
     first,
     second,
     shared,
-    running,
-    doubled,
     lease: Effect.map(first.actors.session.tenure, ({ lease }) => lease),
-    closePort: Effect.suspend(() => Scope.close(port, Exit.void)),
-    openPort: Effect.flatMap(Scope.fork(scope), (next) => Scope.provide(listen, port = next)),
     addAll: second.run(Effect.forEach(ids, (id) => Counter.call(id).Add(), { concurrency: "unbounded" })),
     counts: second.run(Effect.forEach(ids, Counter.state))
   }
@@ -58,9 +71,9 @@ const pair = Effect.gen(function*() {
 test(
   "the actors of a runner that has ended answer long before its lease ends",
   Effect.fnUntraced(function*() {
-    const { addAll, closePort, counts, first } = yield* pair
+    const { addAll, counts, first } = yield* pair()
     yield* addAll
-    yield* Effect.andThen(first.setCut(true), closePort)
+    yield* first.kill
     assert.isBelow(yield* millisOf(addAll), Limits.leaseMillis / 4)
     assert.deepStrictEqual(yield* counts, ids.map(() => 2))
   })
@@ -69,8 +82,8 @@ test(
 test(
   "the singletons of an evicted runner that is cut off move only when its lease has ended",
   Effect.fnUntraced(function*() {
-    const { closePort, doubled, first, keys, running } = yield* pair
-    yield* Effect.andThen(first.setCut(true), closePort)
+    const { doubled, first, keys, running } = yield* pair()
+    yield* first.kill
     yield* Runners.until(keys("evicted/"), (all) => all.length === 1)
     yield* Effect.sleep(Limits.leaseMillis + 1500)
     assert.isEmpty(doubled)
@@ -81,9 +94,9 @@ test(
 test(
   "a runner behind a firewall is evicted only once, and gets its shards again with a new lease",
   Effect.fnUntraced(function*() {
-    const { closePort, doubled, keys, lease, running, shared } = yield* pair
+    const { doubled, first, keys, lease, running, shared } = yield* pair()
     const before = yield* lease
-    yield* closePort
+    yield* first.closePort
     const after = yield* Runners.until(lease, (now) => now !== before)
     yield* shared
     yield* Effect.sleep(2 * Limits.leaseMillis)
@@ -96,9 +109,9 @@ test(
 test(
   "a connection that breaks while the port stays open evicts no runner",
   Effect.fnUntraced(function*() {
-    const { closePort, lease, openPort } = yield* pair
+    const { first, lease } = yield* pair()
     const before = yield* lease
-    yield* Effect.andThen(closePort, openPort)
+    yield* Effect.andThen(first.closePort, first.openPort)
     yield* Effect.sleep(Limits.leaseMillis)
     assert.strictEqual(yield* lease, before)
   })
@@ -123,7 +136,7 @@ test(
 test(
   "a runner with a new lease does not start the singletons of its old locks again",
   Effect.fnUntraced(function*() {
-    const { client, first, lease, running } = yield* pair
+    const { client, first, lease, running } = yield* pair()
     const before = yield* lease
     yield* client.revokeLease(before)
     yield* first.actors.session.end(before, "it has ended")
@@ -132,5 +145,53 @@ test(
       assert.sameMembers(running, [...new Set(running)])
       yield* Effect.sleep(10)
     }
+  })
+)
+
+test(
+  "the singletons of a live runner that is evicted move only when they have stopped",
+  Effect.fnUntraced(function*() {
+    const { doubled, first, lease, running, shared } = yield* pair(500)
+    const before = yield* lease
+    yield* first.closePort
+    yield* Runners.until(lease, (now) => now !== before)
+    yield* Effect.andThen(shared, Effect.sleep(Limits.leaseMillis))
+    assert.isEmpty(doubled)
+    assert.sameMembers(running, ids)
+  }, Runners.withDelay(20))
+)
+
+test(
+  "a singleton does not wait for a runner that was evicted after its shard was taken",
+  Effect.fnUntraced(function*() {
+    const { client, owners, runner, running } = yield* rig()
+    yield* client.put("actors/evicted/1", "")
+    yield* Effect.andThen(runner, owners)
+    yield* Effect.andThen(client.put("actors/evicted/2", ""), Effect.sleep(1000))
+    assert.isEmpty(running)
+    yield* Effect.andThen(client.delete("actors/evicted/1"), Effect.sleep(1000))
+    assert.sameMembers(running, ids)
+  })
+)
+
+test(
+  "a watcher with an old list does not evict a runner that has left",
+  Effect.fnUntraced(function*() {
+    const { client, first, keys, second } = yield* pair()
+    yield* Effect.andThen(first.setCut(true), second.deafen)
+    yield* client.delete(`actors/runner/${first.address}`)
+    yield* Effect.andThen(first.closePort, Effect.sleep(Limits.leaseMillis / 4))
+    assert.isEmpty(yield* keys("evicted/"))
+  })
+)
+
+test(
+  "two neighbours that end together are both evicted, also at the end of the list",
+  Effect.fnUntraced(function*() {
+    const { keys, runner } = yield* rig()
+    const runners = yield* Effect.replicateEffect(runner, 5)
+    yield* Effect.andThen(Runners.until(keys("runner/"), (all) => all.length === 5), Effect.sleep(2000))
+    yield* Effect.all([runners[4]!.kill, runners[0]!.kill, Effect.sleep(Limits.leaseMillis / 4)])
+    assert.deepStrictEqual(yield* keys("runner/"), runners.slice(1, 4).map(({ address }) => address))
   })
 )

@@ -7,6 +7,7 @@ import { Certificate } from "@dkv/tls"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
@@ -130,15 +131,28 @@ const open = Effect.fnUntraced(function*({ address }: Effect.Success<ReturnType<
   yield* (yield* (yield* Tcp.make(undefined, false)).connect(address, "secret")).reader
 })
 
-it.live("only a port without a listener counts as a refusal, also by a host name", () =>
+it.live("only a port without a listener counts as a refusal, also by a host name and with TLS", () =>
   Effect.gen(function*() {
-    const { connect, isRefusal } = yield* Tcp.make(undefined, false)
-    const refuses = (address: Address.Address, secret: string) =>
-      Effect.flatMap(connect(address, secret), ({ reader }) => Effect.map(Effect.flip(reader), isRefusal))
-    const port = yield* FreePorts.one
-    for (const host of ["127.0.0.1", "localhost"]) assert.isTrue(yield* refuses({ host, port }, "secret"))
-    assert.isFalse(yield* refuses((yield* listening()).address, "wrong"))
+    for (const tls of [undefined, yield* (yield* authority)("runner")]) {
+      const { connect, isRefusal } = yield* Tcp.make(tls, false)
+      const refuses = (address: Address.Address, secret: string) =>
+        Effect.flatMap(connect(address, secret), ({ reader }) => Effect.map(Effect.flip(reader), isRefusal))
+      const port = yield* FreePorts.one
+      for (const host of ["127.0.0.1", "localhost"]) assert.isTrue(yield* refuses({ host, port }, "secret"))
+      assert.isFalse(yield* refuses((yield* listening(tls)).address, "wrong"))
+    }
   }).pipe(Effect.provide(warningsInto([]))))
+
+it.effect("a refusal does not count if another address of the host was only slow", () =>
+  Effect.gen(function*() {
+    const { isRefusal } = yield* Tcp.make(undefined, false)
+    const withCodes = (...codes: ReadonlyArray<string>): boolean => {
+      const cause = new AggregateError(codes.map((code) => Object.assign(new Error(code), { code })))
+      return isRefusal(new Socket.SocketError({ reason: new Socket.SocketOpenError({ kind: "Unknown", cause }) }))
+    }
+    assert.isTrue(withCodes("ENETUNREACH", "ECONNREFUSED"))
+    assert.isFalse(withCodes("ETIMEDOUT", "ECONNREFUSED"))
+  }))
 
 describe("a connection is refused, and each side logs the cause once", () => {
   const refused = Effect.fnUntraced(function*(

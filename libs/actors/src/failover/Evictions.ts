@@ -4,7 +4,7 @@
  * deleted.
  *
  * A firewall can cause the same. Commits are fenced, so they stay safe. Singletons are not, so an eviction leaves the lease alone, and
- * puts a mark on it. No singleton starts while a mark exists. A runner that finds its own mark ends its lease, and takes a new one.
+ * puts a mark on it. Singletons wait for the end of the mark. A runner that finds its own mark ends its lease, and takes a new one.
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Address } from "@dkv/protocol"
@@ -13,12 +13,12 @@ import type { Scope } from "effect"
 import { Runner } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import type { Transport } from "../network/Transport.ts"
+import { removeUnchanged } from "../store/Commits.ts"
 import * as Records from "../store/Records.ts"
-import { persistently, type Store } from "../store/Store.ts"
+import type { Store } from "../store/Store.ts"
 import * as Warnings from "../Warnings.ts"
 import type { Entry } from "../runners/Registry.ts"
 import type { Session } from "../runners/Session.ts"
-import { removeUnchanged } from "../runners/ShardLocks.ts"
 import * as View from "../runners/View.ts"
 
 export interface Network {
@@ -55,12 +55,6 @@ export const start = Effect.fnUntraced(function*(
     ))
 })
 
-/** Waits until no evicted runner may still run a singleton. */
-export const awaitNone = ({ client, layout }: Store): Effect.Effect<void> =>
-  persistently("look for evicted runners")(
-    Stream.runDrain(Stream.takeUntil(client.follow({ prefix: layout.evicted }), ({ size }) => size === 0))
-  )
-
 const nextAfter = (ownKey: string, entries: View.Keys): Array<Client.KeyValue> => {
   const keys = [...entries.keys()].sort()
   const ring = [...keys.filter((key) => key > ownKey), ...keys.filter((key) => key < ownKey)]
@@ -94,7 +88,7 @@ const watch = Effect.fnUntraced(function*(store: Store, { own, secret, transport
   }
 })
 
-/** Deletes the runner's entry last, because that stops the fibers that watch it. */
+/** Does nothing if the runner has left since its entry was read. */
 const evict = Effect.fnUntraced(function*(
   store: Store,
   entry: Client.KeyValue,
@@ -110,5 +104,6 @@ const evict = Effect.fnUntraced(function*(
   if (!succeeded) return
   yield* Effect.logWarning(`the runner ${Address.format(address)} refuses connections, so its shards move now`)
   const locks = yield* Stream.runCollect(client.stream({ prefix: layout.locks, keysOnly: true }))
+  // The entry goes last, because its end stops the fibers that watch the runner.
   yield* removeUnchanged(store, [...locks.filter((lock) => lock.lease === lease), entry])
 })

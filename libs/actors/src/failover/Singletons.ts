@@ -1,10 +1,9 @@
-/** A singleton is not fenced. So it runs only while the lease is certain, and does not start while an evicted runner has a lease. */
-import { Effect } from "effect"
+/** A singleton is not fenced. So it runs only while the lease is certain, and does not start while an evicted runner may still run it. */
+import { Effect, Stream } from "effect"
 import { EntityId, type Sharding } from "effect/cluster"
-import type { Fences } from "../store/Commits.ts"
-import type { Store } from "../store/Store.ts"
-import * as Evictions from "./Evictions.ts"
 import type { Session } from "../runners/Session.ts"
+import type { Fences, Lock } from "../store/Commits.ts"
+import { persistently, type Store } from "../store/Store.ts"
 
 type Service = Sharding.Sharding["Service"]
 
@@ -12,11 +11,20 @@ export const register =
   (sharding: Service, store: Store, session: Session, locks: Fences): Service["registerSingleton"] =>
   (name, run, options) => {
     const shard = String(sharding.getShardId(EntityId.make(name), options?.shardGroup ?? "default"))
-    // The session may have a new lease before `Sharding` has noticed that the lock has ended with the old one.
-    const ifOwner = Effect.suspend(() => locks.held(shard) === undefined ? Effect.void : Effect.asVoid(run))
-    return sharding.registerSingleton(
-      name,
-      session.whileCertain(Effect.andThen(Evictions.awaitNone(store), ifOwner)),
-      options
-    )
+    const asOwner: typeof run = Effect.gen(function*() {
+      // The session may have a new lease before `Sharding` has noticed that the lock has ended with the old one.
+      for (let lock = locks.held(shard); lock !== undefined; lock = locks.held(shard)) {
+        yield* awaitEarlierEvictions(store, lock)
+        if (locks.held(shard) === lock) return yield* run
+      }
+    })
+    return sharding.registerSingleton(name, session.whileCertain(asOwner), options)
   }
+
+/** A runner that was evicted later has not lost this shard that way. So one that crashes often delays a singleton only once. */
+const awaitEarlierEvictions = ({ client, layout }: Store, { revision }: Lock): Effect.Effect<void> =>
+  client.follow({ prefix: layout.evicted }).pipe(
+    Stream.takeUntil((marks) => [...marks.values()].every(({ createRevision }) => createRevision > revision)),
+    Stream.runDrain,
+    persistently("look for evicted runners")
+  )

@@ -98,11 +98,13 @@ export const make = Effect.fnUntraced(function*(
   return { listen, connect, isRefusal: ({ reason }) => isRefused(reason) }
 })
 
-/** A host name may have several addresses. One refusal is enough, because the others may not be reachable at all. */
-const isRefused = (error: unknown): boolean =>
+/** A host name may have several addresses. Some may not be reachable at all, but the runner may listen on one that was only slow. */
+const isRefused = (error: unknown): boolean => hasCode(error, "ECONNREFUSED") && !hasCode(error, "ETIMEDOUT")
+
+const hasCode = (error: unknown, code: string): boolean =>
   error instanceof AggregateError
-    ? error.errors.some(isRefused)
-    : error instanceof Error && ((error as NodeJS.ErrnoException).code === "ECONNREFUSED" || isRefused(error.cause))
+    ? error.errors.some((each) => hasCode(each, code))
+    : error instanceof Error && ((error as NodeJS.ErrnoException).code === code || hasCode(error.cause, code))
 
 /** A socket that sends all writes of one turn of the event loop in one system call. */
 const batching = (

@@ -43,6 +43,13 @@ export const make = Effect.fnUntraced(function*(
   const now = yield* Monotonic.reader
   const [certain, doubtful] = [Latch.makeUnsafe(false), Latch.makeUnsafe(true)]
   const doubt = Effect.andThen(certain.close, doubtful.open)
+  /** Open while no effect of `whileCertain` runs, with its finalizers. */
+  const stopped = Latch.makeUnsafe(true)
+  let running = 0
+  const counted = Effect.acquireRelease(
+    Effect.sync(() => running++ === 0 && stopped.closeUnsafe()),
+    () => Effect.sync(() => --running === 0 && stopped.openUnsafe())
+  )
   let next = Deferred.makeUnsafe<Tenure>()
   let trouble: string | undefined
   let current: { readonly lease: number; readonly ended: Deferred.Deferred<string> } | undefined
@@ -94,6 +101,8 @@ export const make = Effect.fnUntraced(function*(
     })
     const why = yield* Effect.raceFirst(renew(granted.id, grantedAt, granted.ttlMillis), Effect.scoped(begin))
     yield* Effect.logWarning(`this process has lost its lease and its shards, and takes a new lease: ${why}`)
+    // Once the lease is revoked, other runners start what this one may still be stopping.
+    yield* Effect.timeoutOption(stopped.await, granted.ttlMillis)
   }).pipe(Effect.scoped)
 
   const failed = yield* Deferred.make<never, ActorsError | ClientError>()
@@ -115,7 +124,7 @@ export const make = Effect.fnUntraced(function*(
       Effect.forever(
         Effect.andThen(
           certain.await,
-          Effect.raceFirst(Effect.scoped(Effect.andThen(effect, Effect.never)), doubtful.await)
+          Effect.raceFirst(Effect.scoped(Effect.all([counted, effect, Effect.never])), doubtful.await)
         )
       )
   }

@@ -4,11 +4,11 @@
  * One fiber does all writes: it takes the free locks that are wanted, and deletes the locks of this lease that the runner does not
  * hold. So a call that has timed out, or whose outcome is unknown, leaves no lock behind.
  */
-import { type Client, type ClientError, Transaction } from "@dkv/client"
+import { Transaction } from "@dkv/client"
 import { Array as Arr, Deferred, Effect, Exit, Fiber, FiberHandle, Latch, Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { stepsOf } from "../store/Changes.ts"
-import type { Fences, Lock } from "../store/Commits.ts"
+import { type Fences, type Lock, removeUnchanged } from "../store/Commits.ts"
 import { part } from "../store/Layout.ts"
 import { persistently, type Store } from "../store/Store.ts"
 import type { Session, Tenure } from "./Session.ts"
@@ -119,20 +119,5 @@ export const make = Effect.fnUntraced(function*(
       )
   }
 })
-
-/** Deletes these keys in their order, except those that were created again since they were read. */
-export const removeUnchanged = (
-  { client }: Store,
-  all: ReadonlyArray<Client.KeyValue>
-): Effect.Effect<void, ClientError> =>
-  Effect.forEach(Arr.chunksOf(all, Limits.batchMax), (some) => {
-    const steps = some.map(({ createRevision, key }) =>
-      Transaction.nested({
-        if: [Transaction.createRevision(key, "=", createRevision)],
-        then: { remove: Transaction.remove(key) }
-      })
-    )
-    return client.transact({ then: stepsOf(steps) })
-  }, { discard: true })
 
 const drop = ({ scope }: HeldLock): Effect.Effect<void> => Scope.close(scope, Exit.void)

@@ -2,8 +2,8 @@
  * Writes `Changes` to the store. The commit of an owner has the condition that the lock of its shard still has the create revision
  * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
  */
-import { type ClientError, Transaction } from "@dkv/client"
-import { Context, Data, Effect, Option } from "effect"
+import { type Client, type ClientError, Transaction } from "@dkv/client"
+import { Array as Arr, Context, Data, Effect, Option } from "effect"
 import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
@@ -100,6 +100,21 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
 
   return { commit, attempt, whileOwner }
 }
+
+/** Deletes these keys in their order, except those that were created again since they were read. */
+export const removeUnchanged = (
+  { client }: Store,
+  all: ReadonlyArray<Client.KeyValue>
+): Effect.Effect<void, ClientError> =>
+  Effect.forEach(Arr.chunksOf(all, Limits.batchMax), (some) => {
+    const steps = some.map(({ createRevision, key }) =>
+      Transaction.nested({
+        if: [Transaction.createRevision(key, "=", createRevision)],
+        then: { remove: Transaction.remove(key) }
+      })
+    )
+    return client.transact({ then: Changes.stepsOf(steps) })
+  }, { discard: true })
 
 const conflict = new NotCommitted({ reason: "Conflict", message: "a key has changed since the handler read it" })
 
