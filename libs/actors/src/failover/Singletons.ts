@@ -14,7 +14,7 @@ export const register =
     const asOwner: typeof run = Effect.gen(function*() {
       // The session may have a new lease before `Sharding` has noticed that the lock has ended with the old one.
       for (let lock = locks.held(shard); lock !== undefined; lock = locks.held(shard)) {
-        yield* awaitEarlierEvictions(store, lock)
+        yield* awaitEarlierEvictions(store, lock, name)
         if (locks.held(shard) === lock) return yield* run
       }
     })
@@ -22,9 +22,14 @@ export const register =
   }
 
 /** A runner that was evicted later has not lost this shard that way. So one that crashes often delays a singleton only once. */
-const awaitEarlierEvictions = ({ client, layout }: Store, { revision }: Lock): Effect.Effect<void> =>
+const awaitEarlierEvictions = ({ client, layout }: Store, { revision }: Lock, name: string): Effect.Effect<void> =>
   client.follow({ prefix: layout.evicted }).pipe(
-    Stream.takeUntil((marks) => [...marks.values()].every(({ createRevision }) => createRevision > revision)),
-    Stream.runDrain,
+    Stream.takeWhile((marks) => [...marks.values()].some(({ createRevision }) => createRevision < revision)),
+    Stream.zipWithIndex,
+    Stream.runForEach(([, at]) =>
+      at === 0
+        ? Effect.logInfo(`the singleton ${name} starts when the lease of an evicted runner has ended`)
+        : Effect.void
+    ),
     persistently("look for evicted runners")
   )
