@@ -77,7 +77,7 @@ export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, run
     commits,
     inbox,
     runners,
-    messages: yield* Storage.make(store, commits, inbox)
+    messages: yield* Storage.make(store, commits, fences, inbox)
   }
 })
 

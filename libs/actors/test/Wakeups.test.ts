@@ -53,7 +53,7 @@ test(
     const runs = new Map<number, number>()
     const { run } = yield* open(Flow.toLayer(({ id }) => {
       runs.set(id, (runs.get(id) ?? 0) + 1)
-      return DurableDeferred.await(gate("go"))
+      return Effect.delay(DurableDeferred.await(gate("go")), 150)
     }))
     const one = Effect.fnUntraced(function*(id: number) {
       const execution = yield* Flow.execute({ id }, { discard: true })

@@ -112,10 +112,10 @@ export const interrupt = Effect.fnUntraced(function*(store: Store, which: Execut
       requestId: String(generator.nextUnsafe()),
       address: run.envelope.address,
       tag: "deferred",
-      payload: { name: interruptSignal, exit: { _tag: "Success", value: null } },
+      payload: { name: Workflows.interruptSignal, exit: { _tag: "Success", value: null } },
       headers: {}
     },
-    key: interruptSignal
+    key: Workflows.interruptSignal
   }
   const [name, value] = [Records.nameOf(record), Records.encode(record)]
   // At a conflict, the workflow has the signal already.
@@ -138,8 +138,6 @@ export const purge = Effect.fnUntraced(function*(store: Store, which: Execution)
   yield* change(store, (commits) => Workflows.remove(store, commits, run))
   yield* store.client.delete(Keys.finished(store.layout, "workflows", exit))
 })
-
-const interruptSignal = "Workflow/InterruptSignal"
 
 /** A sleep ends by a deferred of its own. */
 const isWakeUp = (tag: string, key = ""): boolean => tag === "deferred" && key.startsWith("DurableClock/")

@@ -3,8 +3,9 @@ import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
 import type { Inbox } from "../inbox/Inbox.ts"
 import * as Changes from "../store/Changes.ts"
-import { type Commits, orPersistenceError } from "../store/Commits.ts"
+import { type Commits, type Fences, orPersistenceError } from "../store/Commits.ts"
 import type { Store } from "../store/Store.ts"
+import * as Interrupts from "./Interrupts.ts"
 import * as Replying from "./Replying.ts"
 import * as Retention from "./Retention.ts"
 import * as Sending from "./Sending.ts"
@@ -13,10 +14,13 @@ import * as Stored from "./Stored.ts"
 export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
+  fences: Fences,
   inbox: Inbox
 ): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator> {
+  const interrupts = Interrupts.make(store, fences)
   const storage = yield* MessageStorage.makeEncoded({
     ...inbox.claims,
+    unprocessedMessages: (...wish) => Effect.tap(inbox.claims.unprocessedMessages(...wish), interrupts.readAhead),
     ...Replying.make(store, commits, inbox),
     saveEnvelope: Sending.make(store, commits),
     repliesFor: (ids) => orPersistenceError(Stored.unacknowledged(store, ids)),
@@ -40,7 +44,8 @@ export const make = Effect.fnUntraced(function*(
       Effect.flatMap(Changes.current, (transaction) => {
         const key = store.layout.keyed(address, tag, id)
         const own = transaction?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
-        return own !== undefined ? Effect.succeedSome(Snowflake.Snowflake(own.requestId)) : Effect.map(
+        if (own !== undefined) return Effect.succeedSome(Snowflake.Snowflake(own.requestId))
+        return interrupts.isMissing(key) ? Effect.succeedNone : Effect.map(
           orPersistenceError(Stored.request(store, address, tag, id)),
           Option.map(({ envelope }) => Snowflake.Snowflake(envelope.requestId))
         )

@@ -1,4 +1,4 @@
-/** How Effect's `ClusterWorkflowEngine` stores a workflow, as far as its removal depends on that. */
+/** How Effect's `ClusterWorkflowEngine` stores a workflow, as far as this library depends on that. */
 import type { ClientError } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
 import type { ClusterError, Reply } from "effect/cluster"
@@ -10,6 +10,8 @@ import type { Store } from "../store/Store.ts"
 
 export const typePrefix = "Workflow/"
 export const clockType = "Workflow/-/DurableClock"
+/** The name of the deferred that interrupts a workflow. */
+export const interruptSignal = "Workflow/InterruptSignal"
 const parentField = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
 interface Parent {
@@ -20,8 +22,9 @@ interface Parent {
 /** Whether an entity is a workflow, or has its sleeps. */
 export const isPart = ({ entityType }: Entity): boolean => entityType.startsWith(typePrefix)
 
-export const isRun = ({ address, tag }: Pick<Name, "address" | "tag">): boolean =>
-  tag === "run" && isPart(address) && address.entityType !== clockType
+export const isWorkflow = (entity: Entity): boolean => isPart(entity) && entity.entityType !== clockType
+
+export const isRun = ({ address, tag }: Pick<Name, "address" | "tag">): boolean => tag === "run" && isWorkflow(address)
 
 export const isSuspended = ({ exit }: Reply.WithExitEncoded): boolean =>
   exit._tag === "Success" && (exit.value as { readonly _tag?: unknown } | null)?._tag === "Suspended"

@@ -1,0 +1,46 @@
+/**
+ * `Sharding` delivers messages one at a time, and waits while an entity starts. A workflow starts with a lookup of its interrupt, so
+ * each would hold up all messages of its runner for a round trip. One read before a batch of deliveries answers those lookups.
+ *
+ * An answer holds until the next batch, while the same lock is held. So it can lack only an interrupt that is still to be delivered.
+ */
+import { Effect, Option } from "effect"
+import type { Delivery } from "../inbox/Mailboxes.ts"
+import type { Fences, Lock } from "../store/Commits.ts"
+import * as Layout from "../store/Layout.ts"
+import type { Store } from "../store/Store.ts"
+import * as Workflows from "./Workflows.ts"
+
+export interface Interrupts {
+  /** Runs before each batch. */
+  readonly readAhead: (deliveries: ReadonlyArray<Delivery>) => Effect.Effect<void>
+  /** Whether this key is that of an interrupt that is known not to exist. */
+  readonly isMissing: (key: string) => boolean
+}
+
+export const make = ({ client, layout }: Store, fences: Fences): Interrupts => {
+  let missing = new Map<string, Lock>()
+  return {
+    readAhead: (deliveries) =>
+      Effect.suspend(() => {
+        missing.clear()
+        const wanted = new Map<string, Lock>()
+        for (const { envelope } of deliveries) {
+          const { address } = envelope
+          // The request of an activity comes from a workflow that runs already.
+          if (envelope._tag !== "Request" || envelope.tag === "activity" || !Workflows.isWorkflow(address)) continue
+          const lock = fences.held(Layout.shardOf(address))
+          if (lock !== undefined) wanted.set(layout.keyed(address, "deferred", Workflows.interruptSignal), lock)
+        }
+        return wanted.size === 0 ? Effect.void : Effect.match(client.getMany([...wanted.keys()]), {
+          onSuccess: ({ kvs }) => void (missing = new Map([...wanted].filter((_, at) => Option.isNone(kvs[at]!)))),
+          // Each lookup then reads for itself, and deals with its own failure.
+          onFailure: () => {}
+        })
+      }),
+    isMissing: (key) => {
+      const lock = missing.get(key)
+      return lock !== undefined && fences.held(lock.shard) === lock
+    }
+  }
+}
