@@ -18,17 +18,17 @@ const rig = Effect.fnUntraced(function*(stopMillis: number = 0) {
   const scope = yield* Effect.scope
   /** The names of the singletons that run, and of those that were started while they ran. */
   const [running, doubled]: [Array<string>, Array<string>] = [[], []]
-  const singleton = (name: string) =>
-    Singleton.make(
-      name,
-      Effect.acquireRelease(
-        Effect.sync(() => {
-          if (running.includes(name)) doubled.push(name)
-          running.push(name)
-        }),
-        () => Effect.delay(Effect.sync(() => running.splice(running.indexOf(name), 1)), stopMillis)
-      )
+  const work = (name: string) =>
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        if (running.includes(name)) doubled.push(name)
+        running.push(name)
+      }),
+      () => Effect.delay(Effect.sync(() => running.splice(running.indexOf(name), 1)), stopMillis)
     )
+  /** A child fiber ends even later than the scope of its parent. */
+  const singleton = (name: string) =>
+    Singleton.make(name, Effect.forkChild(Effect.scoped(Effect.andThen(work(name), Effect.never))))
   const program = Layer.mergeAll(counters, ...ids.map(singleton))
 
   /** Starts a runner whose port can be closed and opened. */

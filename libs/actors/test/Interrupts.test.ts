@@ -1,7 +1,7 @@
 /** The interrupts of the workflows in a batch of deliveries are read together. */
 import { assert } from "@effect/vitest"
-import { Effect, Option, Schema } from "effect"
-import { Workflow } from "effect/workflow"
+import { Effect, Latch, Option, Schema } from "effect"
+import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import type { Delivery } from "../src/inbox/Mailboxes.ts"
 import { Layout, Workflows } from "../src/internal.ts"
 import * as Interrupts from "../src/messages/Interrupts.ts"
@@ -19,6 +19,50 @@ test(
     yield* Effect.andThen(owners, run(Flow.execute({ id: -1 })))
     const all = Array.from({ length: 200 }, (_, id) => Flow.execute({ id }))
     assert.isBelow(yield* millisOf(run(Effect.all(all, { concurrency: "unbounded" }))), 20 * delayMillis)
+  }, Runners.withDelay(delayMillis))
+)
+
+/** Three workflows that have started in one batch. Each waits for `go`, and then runs an activity. */
+const waiting = Effect.gen(function*() {
+  const { keys, process } = yield* Runners.make
+  const go = yield* Latch.make()
+  const acted: Array<number> = []
+  const flow = Flow.toLayer(({ id }) =>
+    Effect.andThen(go.await, Activity.make({ name: "act", execute: Effect.sync(() => void acted.push(id)) }))
+  )
+  const options = { sharding: { shardsPerGroup: 1 } }
+  const { run } = yield* process(undefined, options)
+  const ids = yield* run(Effect.forEach([1, 2, 3], (id) => Flow.execute({ id }, { discard: true })))
+  const runner = process(flow, options)
+  const first = yield* runner
+  yield* Effect.sleep(2000)
+  const ended = Runners.until(keys("finished/workflows/"), ({ length }) => length === ids.length)
+  return { acted, ended, first, go, ids, run, runner }
+})
+
+test(
+  "a workflow does not go on if it is interrupted while its runner stops",
+  Effect.fnUntraced(function*() {
+    const { acted, ended, first, go, ids, run, runner } = yield* waiting
+    yield* Effect.all([Effect.forkChild(first.stop), runner, Effect.sleep(500)])
+    yield* run(Effect.forEach(ids, (id) => Flow.interrupt(id)))
+    yield* Effect.all([Effect.sleep(500), go.open, ended])
+    assert.isEmpty(acted)
+  }, Runners.withDelay(delayMillis))
+)
+
+test(
+  "a workflow ends if it is interrupted at once while it runs",
+  Effect.fnUntraced(function*() {
+    const { acted, ended, go, ids, run } = yield* waiting
+    yield* run(
+      Effect.flatMap(
+        WorkflowEngine.WorkflowEngine,
+        (engine) => Effect.forEach(ids, (id) => engine.interruptUnsafe(Flow, id))
+      )
+    )
+    yield* Effect.all([Effect.sleep(500), go.open, ended])
+    assert.isEmpty(acted)
   }, Runners.withDelay(delayMillis))
 )
 
@@ -50,7 +94,7 @@ test(
   "an interrupt counts as missing only if it was looked for and not found",
   Effect.fnUntraced(function*() {
     const { isMissing } = yield* afterBatch
-    assert.deepStrictEqual(["plain", "interrupted", "other"].map(isMissing), [true, false, false])
+    assert.deepStrictEqual(yield* Effect.forEach(["plain", "interrupted", "other"], isMissing), [true, false, false])
   })
 )
 
@@ -59,7 +103,7 @@ test(
   Effect.fnUntraced(function*() {
     const { isMissing, readAhead } = yield* afterBatch
     yield* readAhead([])
-    assert.isFalse(isMissing("plain"))
+    assert.isFalse(yield* isMissing("plain"))
   })
 )
 
@@ -68,6 +112,6 @@ test(
   Effect.fnUntraced(function*() {
     const { isMissing, owner } = yield* afterBatch
     owner.lock = { ...owner.lock, revision: 2 }
-    assert.isFalse(isMissing("plain"))
+    assert.isFalse(yield* isMissing("plain"))
   })
 )

@@ -21,7 +21,7 @@ export const register =
     return sharding.registerSingleton(name, session.whileCertain(asOwner), options)
   }
 
-/** A runner that was evicted later has not lost this shard that way. So one that crashes often delays a singleton only once. */
+/** Only a runner that was evicted before this lock was taken can still run the singleton. So a crash loop delays it only once. */
 const awaitEarlierEvictions = ({ client, layout }: Store, { revision }: Lock, name: string): Effect.Effect<void> =>
   client.follow({ prefix: layout.evicted }).pipe(
     Stream.takeWhile((marks) => [...marks.values()].some(({ createRevision }) => createRevision < revision)),

@@ -2,9 +2,11 @@
  * `Sharding` delivers messages one at a time, and waits while an entity starts. A workflow starts with a lookup of its interrupt, so
  * each would hold up all messages of its runner for a round trip. One read before a batch of deliveries answers those lookups.
  *
- * An answer holds until the next batch, while the same lock is held. So it can lack only an interrupt that is still to be delivered.
+ * An answer holds until the next batch, while the same lock is held. So it has every interrupt that an owner has handled, and a start
+ * needs no others. A run that exits also looks for an interrupt that was not delivered, so it always reads the store.
  */
 import { Effect, Option } from "effect"
+import { WorkflowEngine } from "effect/workflow"
 import type { Delivery } from "../inbox/Mailboxes.ts"
 import type { Fences, Lock } from "../store/Commits.ts"
 import * as Layout from "../store/Layout.ts"
@@ -14,8 +16,8 @@ import * as Workflows from "./Workflows.ts"
 export interface Interrupts {
   /** Runs before each batch. */
   readonly readAhead: (deliveries: ReadonlyArray<Delivery>) => Effect.Effect<void>
-  /** Whether this key is that of an interrupt that is known not to exist. */
-  readonly isMissing: (key: string) => boolean
+  /** Whether a workflow that starts may take the interrupt with this key as missing. */
+  readonly isMissing: (key: string) => Effect.Effect<boolean>
 }
 
 export const make = ({ client, layout }: Store, fences: Fences): Interrupts => {
@@ -32,15 +34,17 @@ export const make = ({ client, layout }: Store, fences: Fences): Interrupts => {
           const lock = fences.held(Layout.shardOf(address))
           if (lock !== undefined) wanted.set(layout.keyed(address, "deferred", Workflows.interruptSignal), lock)
         }
-        return wanted.size === 0 ? Effect.void : Effect.match(client.getMany([...wanted.keys()]), {
+        // A single workflow gains nothing, and may be in memory already.
+        return wanted.size < 2 ? Effect.void : Effect.match(client.getMany([...wanted.keys()]), {
           onSuccess: ({ kvs }) => void (missing = new Map([...wanted].filter((_, at) => Option.isNone(kvs[at]!)))),
           // Each lookup then reads for itself, and deals with its own failure.
           onFailure: () => {}
         })
       }),
-    isMissing: (key) => {
-      const lock = missing.get(key)
-      return lock !== undefined && fences.held(lock.shard) === lock
-    }
+    isMissing: (key) =>
+      Effect.map(Effect.serviceOption(WorkflowEngine.WorkflowInstance), (run) => {
+        const lock = missing.get(key)
+        return Option.isNone(run) && lock !== undefined && fences.held(lock.shard) === lock
+      })
   }
 }

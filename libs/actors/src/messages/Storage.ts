@@ -40,15 +40,13 @@ export const make = Effect.fnUntraced(function*(
   return {
     ...storage,
     // Effect joins the parts with slashes, and they may have slashes of their own.
-    requestIdForPrimaryKey: ({ address, id, tag }) =>
-      Effect.flatMap(Changes.current, (transaction) => {
-        const key = store.layout.keyed(address, tag, id)
-        const own = transaction?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
-        if (own !== undefined) return Effect.succeedSome(Snowflake.Snowflake(own.requestId))
-        return interrupts.isMissing(key) ? Effect.succeedNone : Effect.map(
-          orPersistenceError(Stored.request(store, address, tag, id)),
-          Option.map(({ envelope }) => Snowflake.Snowflake(envelope.requestId))
-        )
-      })
+    requestIdForPrimaryKey: Effect.fnUntraced(function*({ address, id, tag }) {
+      const key = store.layout.keyed(address, tag, id)
+      const own = (yield* Changes.current)?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
+      if (own !== undefined) return Option.some(Snowflake.Snowflake(own.requestId))
+      if (yield* interrupts.isMissing(key)) return Option.none()
+      const stored = yield* orPersistenceError(Stored.request(store, address, tag, id))
+      return Option.map(stored, ({ envelope }) => Snowflake.Snowflake(envelope.requestId))
+    })
   }
 })

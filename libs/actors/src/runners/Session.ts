@@ -120,13 +120,11 @@ export const make = Effect.fnUntraced(function*(
       Effect.suspend(() =>
         current?.lease === lease ? Effect.asVoid(Deferred.succeed(current.ended, why)) : Effect.void
       ),
-    whileCertain: (effect) =>
-      Effect.forever(
-        Effect.andThen(
-          certain.await,
-          Effect.raceFirst(Effect.scoped(Effect.all([counted, effect, Effect.never])), doubtful.await)
-        )
-      )
+    whileCertain: (effect) => {
+      // The race also waits for the child fibers of the effect.
+      const once = Effect.raceFirst(Effect.scoped(Effect.andThen(effect, Effect.never)), doubtful.await)
+      return Effect.forever(Effect.scoped(Effect.all([certain.await, counted, once])))
+    }
   }
 })
 
