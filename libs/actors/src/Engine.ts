@@ -7,7 +7,8 @@
  */
 import { Context, Effect, Equal, Layer } from "effect"
 import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
-import type { WorkflowEngine } from "effect/workflow"
+import { WorkflowEngine } from "effect/workflow"
+import * as Compensation from "./Compensation.ts"
 import type { Subscribe } from "./messages/Waiting.ts"
 import type { Commits } from "./store/Commits.ts"
 import { persistently } from "./store/Store.ts"
@@ -43,7 +44,11 @@ export const layer = (
   const reset: typeof sharding.reset = (requestId, options) =>
     Effect.isSuccess(storage.clearReplies(requestId, options))
 
-  return Layer.provide(ClusterWorkflowEngine.layer, [
+  const engine = Layer.provide(
+    Layer.effect(WorkflowEngine.WorkflowEngine, Effect.map(WorkflowEngine.WorkflowEngine, Compensation.always)),
+    ClusterWorkflowEngine.layer
+  )
+  return Layer.provide(engine, [
     Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true, reset }),
     Layer.succeed(MessageStorage.MessageStorage, {
       ...storage,

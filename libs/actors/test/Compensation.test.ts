@@ -1,0 +1,70 @@
+/** The compensation of a workflow runs, however the workflow and its interrupt meet. */
+import { assert } from "@effect/vitest"
+import { Effect, Latch, Layer, Option } from "effect"
+import { Activity, DurableClock, Workflow } from "effect/workflow"
+import * as Runners from "./Runners.ts"
+import { test } from "./Virtual.ts"
+
+const options = { payload: {}, idempotencyKey: () => "one" }
+const [Flow, Child] = [Workflow.make("Flow", options), Workflow.make("Child", options)]
+const nap = DurableClock.sleep({ name: "nap", duration: "1 hour" })
+
+type Step = Effect.Effect<void, never, Effect.Services<typeof nap>>
+
+/** Starts a workflow that has a compensation, and then waits in this step. */
+const start = Effect.fnUntraced(function*(step: Step, around: (undo: Step) => Step = (undo) => undo) {
+  const { process } = yield* Runners.make
+  let undone = 0
+  const undo = around(Activity.make({ name: "undo", execute: Effect.sync(() => void undone++) }))
+  const { run } = yield* process(Layer.mergeAll(
+    Child.toLayer(() => nap),
+    Flow.toLayer(() => Effect.andThen(Flow.withCompensation(Effect.void, () => undo), step))
+  ))
+  const id = yield* run(Flow.execute({}, { discard: true }))
+  yield* Effect.sleep(2000)
+  const endsUndone = Effect.gen(function*() {
+    yield* Effect.sleep(2000)
+    assert.strictEqual(Option.getOrUndefined(yield* run(Flow.poll(id)))?._tag, "Complete")
+    assert.strictEqual(undone, 1)
+  })
+  return { endsUndone, interrupt: run(Flow.interrupt(id)), run }
+})
+
+test(
+  "a workflow whose activity fails after an interrupt runs its compensation",
+  Effect.fnUntraced(function*() {
+    const fail = yield* Latch.make()
+    const execute = Effect.andThen(fail.await, Effect.die("it has failed"))
+    const { endsUndone, interrupt } = yield* start(Activity.make({ name: "fail", execute }))
+    yield* Effect.all([interrupt, Effect.sleep(500), fail.open, endsUndone])
+  }, Runners.withDelay(20))
+)
+
+test(
+  "a workflow that is interrupted together with its child runs its compensation",
+  Effect.fnUntraced(function*() {
+    const { endsUndone, interrupt, run } = yield* start(Child.execute({}))
+    yield* run(Effect.flatMap(Child.executionId({}), (id) => Child.interrupt(id)))
+    yield* Effect.andThen(interrupt, endsUndone)
+  }, Runners.withDelay(20))
+)
+
+test(
+  "an interrupted workflow runs a compensation that has an activity within an activity",
+  Effect.fnUntraced(function*() {
+    const { endsUndone, interrupt } = yield* start(nap, (execute) => Activity.make({ name: "outer", execute }))
+    yield* Effect.andThen(interrupt, endsUndone)
+  }, Runners.withDelay(20))
+)
+
+test(
+  "an interrupted workflow starts no further activity of its body",
+  Effect.fnUntraced(function*() {
+    const go = yield* Latch.make()
+    let hasActed = false
+    const act = Activity.make({ name: "act", execute: Effect.sync(() => void (hasActed = true)) })
+    const { endsUndone, interrupt } = yield* start(Effect.andThen(go.await, act))
+    yield* Effect.all([interrupt, Effect.sleep(500), go.open, endsUndone])
+    assert.isFalse(hasActed)
+  }, Runners.withDelay(20))
+)
