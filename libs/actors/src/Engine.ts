@@ -45,7 +45,7 @@ export const layer = (
     Effect.isSuccess(storage.clearReplies(requestId, options))
 
   const engine = Layer.provide(
-    Layer.effect(WorkflowEngine.WorkflowEngine, Effect.map(WorkflowEngine.WorkflowEngine, Compensation.always)),
+    Layer.effect(WorkflowEngine.WorkflowEngine, Effect.map(WorkflowEngine.WorkflowEngine, Compensation.ensure)),
     ClusterWorkflowEngine.layer
   )
   return Layer.provide(engine, [

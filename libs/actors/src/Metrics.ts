@@ -2,11 +2,10 @@
 import { Monotonic } from "@dkv/protocol"
 import { Durations, Metrics } from "@dkv/telemetry"
 import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
-import { ClusterSchema } from "effect/cluster"
 import type { Mailboxes } from "./inbox/Mailboxes.ts"
 import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"
-import type { Commits, Failure } from "./store/Commits.ts"
+import { type Commits, type Failure, isAbandoned } from "./store/Commits.ts"
 
 const results = ["committed", "conflict", "fenced", "failed"] as const
 type Result = (typeof results)[number]
@@ -48,7 +47,7 @@ const resultOfCommit = (exit: Exit.Exit<void, Failure>): Result => {
 
 const resultOfAttempt = (exit: Exit.Exit<boolean, unknown>): Result => {
   if (Exit.isSuccess(exit)) return exit.value ? "committed" : "conflict"
-  return exit.cause.reasons.some(({ annotations }) => annotations.has(ClusterSchema.Abandon.key)) ? "fenced" : "failed"
+  return isAbandoned(exit.cause) ? "fenced" : "failed"
 }
 
 export const ofMailboxes = (mailboxes: Mailboxes): Effect.Effect<void, never, Scope.Scope> =>

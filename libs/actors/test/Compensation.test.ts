@@ -68,3 +68,30 @@ test(
     assert.isFalse(hasActed)
   }, Runners.withDelay(20))
 )
+
+for (const stepsReplayed of [0, 1]) {
+  test(
+    `an interrupted workflow whose shard moves after the replay of ${stepsReplayed} of 2 steps undoes both, the last one first`,
+    Effect.fnUntraced(function*() {
+      const { process } = yield* Runners.make
+      const replay = yield* Latch.make(true)
+      const undone: Array<number> = []
+      const step = (at: number) =>
+        Flow.withCompensation(
+          Effect.andThen(
+            at === stepsReplayed ? replay.await : Effect.void,
+            Activity.make({ name: `step ${at}`, execute: Effect.void })
+          ),
+          () => Effect.sync(() => void undone.push(at))
+        )
+      const options = { sharding: { shardsPerGroup: 1 } }
+      const runner = process(Flow.toLayer(() => Effect.all([step(0), step(1), nap], { discard: true })), options)
+      const [first, { run }] = [yield* runner, yield* process(undefined, options)]
+      const id = yield* run(Flow.execute({}, { discard: true }))
+      yield* Effect.all([Effect.sleep(2000), replay.close, run(Flow.interrupt(id)), Effect.sleep(1000)])
+      yield* Effect.all([Effect.forkChild(first.stop), runner, Effect.sleep(500), replay.open, Effect.sleep(5000)])
+      assert.strictEqual(Option.getOrUndefined(yield* run(Flow.poll(id)))?._tag, "Complete")
+      assert.deepStrictEqual(undone, [1, 0])
+    }, Runners.withDelay(20))
+  )
+}

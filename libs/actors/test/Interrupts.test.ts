@@ -99,6 +99,17 @@ test(
 )
 
 test(
+  "a run takes no answer that was read ahead",
+  Effect.fnUntraced(function*() {
+    const { isMissing } = yield* afterBatch
+    const { WorkflowInstance } = WorkflowEngine
+    assert.isFalse(
+      yield* Effect.provideService(isMissing("plain"), WorkflowInstance, WorkflowInstance.initial(Flow, "plain"))
+    )
+  })
+)
+
+test(
   "an answer ends with the next batch, which may bring the interrupt",
   Effect.fnUntraced(function*() {
     const { isMissing, readAhead } = yield* afterBatch

@@ -5,7 +5,7 @@
  * An answer holds until the next batch, while the same lock is held. So it has every interrupt that an owner has handled, and a start
  * needs no others. A run that exits also looks for an interrupt that was not delivered, so it always reads the store.
  */
-import { Effect, Option } from "effect"
+import { Effect, Option, Predicate } from "effect"
 import { WorkflowEngine } from "effect/workflow"
 import type { Delivery } from "../inbox/Mailboxes.ts"
 import type { Fences, Lock } from "../store/Commits.ts"
@@ -19,6 +19,16 @@ export interface Interrupts {
   /** Whether a workflow that starts may take the interrupt with this key as missing. */
   readonly isMissing: (key: string) => Effect.Effect<boolean>
 }
+
+/** Moves interrupts to the front. Otherwise a workflow that has waited in a backlog would start an activity before it sees its interrupt. */
+export const first = (deliveries: ReadonlyArray<Delivery>): Array<Delivery> => [
+  ...deliveries.filter(isInterrupt),
+  ...deliveries.filter((delivery) => !isInterrupt(delivery))
+]
+
+const isInterrupt = ({ envelope }: Delivery): boolean =>
+  envelope._tag === "Request" && envelope.tag === "deferred" && Workflows.isWorkflow(envelope.address) &&
+  Predicate.hasProperty(envelope.payload, "name") && envelope.payload.name === Workflows.interruptSignal
 
 export const make = ({ client, layout }: Store, fences: Fences): Interrupts => {
   let missing = new Map<string, Lock>()

@@ -20,7 +20,8 @@ export const make = Effect.fnUntraced(function*(
   const interrupts = Interrupts.make(store, fences)
   const storage = yield* MessageStorage.makeEncoded({
     ...inbox.claims,
-    unprocessedMessages: (...wish) => Effect.tap(inbox.claims.unprocessedMessages(...wish), interrupts.readAhead),
+    unprocessedMessages: (...wish) =>
+      inbox.claims.unprocessedMessages(...wish).pipe(Effect.map(Interrupts.first), Effect.tap(interrupts.readAhead)),
     ...Replying.make(store, commits, inbox),
     saveEnvelope: Sending.make(store, commits),
     repliesFor: (ids) => orPersistenceError(Stored.unacknowledged(store, ids)),

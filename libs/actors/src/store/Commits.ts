@@ -3,7 +3,7 @@
  * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
  */
 import { type Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Context, Data, Effect, Option } from "effect"
+import { Array as Arr, type Cause, Context, Data, Effect, Option } from "effect"
 import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
@@ -138,6 +138,10 @@ const abandon: Effect.Effect<never> = Effect.andThen(
     return Effect.interruptible(Effect.never)
   })
 )
+
+/** Whether a handler was interrupted so that its message stays for the next owner. */
+export const isAbandoned = ({ reasons }: Cause.Cause<unknown>): boolean =>
+  reasons.some(({ annotations }) => annotations.has(ClusterSchema.Abandon.key))
 
 /** Effect's error has no message of its own. */
 export const persistenceError = (cause: { readonly message: string }): ClusterError.PersistenceError =>
