@@ -54,6 +54,7 @@ export const layer = (
       ...storage,
       registerReplyHandler,
       requestIdForPrimaryKey: (key) => whileOwner(storage.requestIdForPrimaryKey(key)),
+      requestsForAddress: (options) => whileOwner(storage.requestsForAddress(options)),
       repliesForUnfiltered: (ids) => whileOwner(storage.repliesForUnfiltered(ids)),
       unprocessedMessagesById: (ids) => whileOwner(storage.unprocessedMessagesById(ids))
     })

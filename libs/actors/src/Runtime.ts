@@ -102,10 +102,12 @@ export const make = Effect.fnUntraced(function*(
   )
   const shared = Context.add(Context.make(MessageStorage.MessageStorage, messages), Runners.Runners, routing)
   const below = Context.add(Context.merge(base, shared), RunnerStorage.RunnerStorage, runners)
+  const withWarnings = yield* Warnings.forSharding
   // A runner without a lease is not listed, so each listed one is alive.
-  const built = yield* build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
+  const built = yield* withWarnings(
+    build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
+  )
   const own = Context.get(built, Sharding.Sharding)
-  const withWarnings = yield* Warnings.forEntities
   const sharding = Sharding.Sharding.of({
     ...own,
     registerEntity: (entity, handlers, more) => withWarnings(own.registerEntity(entity, handlers, more)),

@@ -11,6 +11,9 @@ const Gate = Context.Reference<Gate>("@dkv/actors/Warnings", { defaultValue: () 
 /** Effect logs it for each entity whose commit has failed, at each attempt. */
 const restartMessage = "Defect in entity, restarting"
 
+/** Effect logs it ten times a second while the list of runners is empty. */
+const noRunnersMessage = "No healthy runners available"
+
 /** Logs a warning, unless this process has logged its cause within `Limits.warningMillis`. The cause is an error or a name. */
 export const warn = (cause: { readonly message: string } | string, warning: string): Effect.Effect<void> =>
   Effect.withFiber((fiber) =>
@@ -25,15 +28,19 @@ export const limited = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
   Effect.suspend(() => Effect.provideService(effect, Gate, makeGate()))
 
 /**
- * Returns a wrapper for the registration of entities, which gives them the memory of this process. Their loggers get Effect's line
- * about a restart once for each failure of the store. All other lines pass.
+ * Returns a wrapper for `Sharding` and the registration of entities, which gives them the memory of this process. Their loggers get
+ * the two lines that Effect repeats once for each cause. All other lines pass.
  */
-export const forEntities: Effect.Effect<typeof limited> = Effect.withFiber((fiber) => {
+export const forSharding: Effect.Effect<typeof limited> = Effect.withFiber((fiber) => {
   const gate = fiber.getRef(Gate)
   const filtered = (loggers: ReadonlySet<Logger.Logger<unknown, unknown>>) =>
     Logger.make((options) => {
-      const isRestart = Array.isArray(options.message) && options.message[0] === restartMessage
-      const cause = isRestart ? causeInStore(Cause.squash(options.cause)) : undefined
+      const line: unknown = Array.isArray(options.message) ? options.message[0] : undefined
+      const cause = line === restartMessage
+        ? causeInStore(Cause.squash(options.cause))
+        : line === noRunnersMessage
+        ? line
+        : undefined
       if (cause === undefined || gate(cause, options.date.getTime())) loggers.forEach((logger) => logger.log(options))
     })
   return Effect.succeed<typeof limited>((registration) =>

@@ -1,7 +1,7 @@
 /** An outage of the store delays a running workflow, and never becomes its result or blocks its shard. */
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Deferred, Effect, Layer, Option, Schema } from "effect"
+import { Deferred, Effect, Fiber, Layer, Option, Schema } from "effect"
 import { Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
@@ -81,5 +81,46 @@ test(
     yield* run(Runners.until(Flow.poll(yield* run(Flow.execute({}, { discard: true }))), Option.isSome))
     yield* (yield* run(Waker.client))("one").Wake(undefined, { discard: true })
     yield* Deferred.await(ended)
+  })
+)
+
+const act = Activity.make({ name: "act", execute: Effect.void })
+const nextSteps = {
+  "ends": Effect.void,
+  "starts an activity": act,
+  "starts its compensation": Effect.andThen(Flow.withCompensation(Effect.void, () => act), Effect.die("it fails"))
+}
+
+for (const [name, step] of Object.entries(nextSteps)) {
+  test(
+    `a runner stops without a majority, although a workflow ${name} just then`,
+    Effect.fnUntraced(function*() {
+      const { process } = yield* Runners.make
+      const cut = yield* Deferred.make<void>()
+      const { run, setCut, stop } = yield* process(
+        Flow.toLayer(() => Effect.as(Effect.andThen(Deferred.await(cut), step), "done"))
+      )
+      yield* Effect.andThen(run(Flow.execute({}, { discard: true })), Effect.sleep(2000))
+      yield* Effect.all([setCut(true), Deferred.succeed(cut, undefined), Effect.sleep(100)])
+      const stopping = yield* Effect.forkChild(stop)
+      const hasStopped = Option.isSome(yield* Effect.timeoutOption(Fiber.await(stopping), 45_000))
+      yield* setCut(false)
+      assert.isTrue(hasStopped)
+    })
+  )
+}
+
+test(
+  "a workflow that succeeds while its runner loses the shard is not compensated",
+  Effect.fnUntraced(function*() {
+    const { process } = yield* Runners.make
+    const cut = yield* Deferred.make<void>()
+    let undone = 0
+    const step = Flow.withCompensation(Deferred.await(cut), () => Effect.sync(() => void undone++))
+    const { run, setCut } = yield* process(Flow.toLayer(() => Effect.as(step, "done")))
+    yield* Effect.andThen(run(Flow.execute({}, { discard: true })), Effect.sleep(2000))
+    yield* Effect.all([setCut(true), Deferred.succeed(cut, undefined), Effect.sleep(25_000), setCut(false)])
+    assert.strictEqual(yield* run(Flow.execute({})), "done")
+    assert.strictEqual(undone, 0)
   })
 )

@@ -5,6 +5,7 @@
 import { type Client, type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, type Cause, Context, Data, Effect, Option } from "effect"
 import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
+import { WorkflowEngine } from "effect/workflow"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
 import * as Layout from "./Layout.ts"
@@ -38,8 +39,8 @@ export interface Commits {
     fill: (changes: Changes.Changes) => void
   ) => Effect.Effect<boolean, ClusterError.PersistenceError>
   /**
-   * Repeats a step of a handler in an outage, while this runner holds the lock of its shard. After that, the failure cannot be stored
-   * as a reply. Outside of a handler, the step runs once.
+   * Repeats a step of a handler in an outage, while this runner holds the lock of its shard. After that, the handler is abandoned.
+   * Outside of a handler, the step runs once.
    */
   readonly whileOwner: <A, E, R>(step: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
@@ -93,8 +94,11 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
       const address = Context.getOrUndefined(context, Entity.CurrentAddress)
       return address === undefined ? step : Effect.catchIf(
         step,
-        (error) => isOutage(error) && fences.held(Layout.shardOf(address)) !== undefined,
-        () => Effect.delay(whileOwner(step), Limits.retryMillis)
+        isOutage,
+        () =>
+          fences.held(Layout.shardOf(address)) === undefined
+            ? abandon
+            : Effect.delay(whileOwner(step), Limits.retryMillis)
       )
     })
 
@@ -134,6 +138,9 @@ const fenced = (shard: string): NotCommitted =>
 const abandon: Effect.Effect<never> = Effect.andThen(
   Effect.sleep(Limits.lockCheckMillis),
   Effect.withFiber((fiber) => {
+    // The engine does not notice it while a run exits, and would compensate a workflow that has succeeded.
+    const run = Context.getOrUndefined(fiber.context, WorkflowEngine.WorkflowInstance)
+    if (run !== undefined) run.abandoned = true
     fiber.interruptUnsafe(fiber.id, ClusterSchema.Abandon.annotation)
     return Effect.interruptible(Effect.never)
   })
