@@ -5,7 +5,8 @@ import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
 import type { Mailboxes } from "./inbox/Mailboxes.ts"
 import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"
-import { type Commits, type Failure, isAbandoned } from "./store/Commits.ts"
+import { isAbandoned } from "./store/Abandon.ts"
+import type { Commits, Failure } from "./store/Commits.ts"
 
 const results = ["committed", "conflict", "fenced", "failed"] as const
 type Result = (typeof results)[number]

@@ -34,8 +34,8 @@ import * as Commits from "./store/Commits.ts"
 import { Layout } from "./store/Layout.ts"
 import * as Settings from "./store/Settings.ts"
 import { isTemporary, type Store } from "./store/Store.ts"
-import * as Engine from "./Engine.ts"
 import * as Warnings from "./Warnings.ts"
+import * as Engine from "./workflows/Engine.ts"
 
 /** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
 export class Actors extends Context.Service<Actors, {

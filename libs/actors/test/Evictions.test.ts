@@ -1,6 +1,6 @@
 /** What happens when the port of a runner closes: because its process has ended, or because of a firewall. */
 import { assert } from "@effect/vitest"
-import { Effect, Exit, Layer, Schema, Scope } from "effect"
+import { Effect, Exit, Layer, Logger, Schema, Scope } from "effect"
 import { Singleton } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Actor, Limits } from "../src/index.ts"
@@ -166,9 +166,12 @@ test(
   Effect.fnUntraced(function*() {
     const { client, owners, runner, running } = yield* rig()
     yield* client.put("actors/evicted/1", "")
-    yield* Effect.andThen(runner, owners)
+    const lines: Array<string> = []
+    const logger = Logger.make(({ message }) => void lines.push(String(message)))
+    yield* Effect.andThen(Effect.provideService(runner, Logger.CurrentLoggers, new Set([logger])), owners)
     yield* Effect.andThen(client.put("actors/evicted/2", ""), Effect.sleep(1000))
     assert.isEmpty(running)
+    assert.lengthOf(lines.filter((line) => line.startsWith(`the singleton ${ids[0]} starts when`)), 1)
     yield* Effect.andThen(client.delete("actors/evicted/1"), Effect.sleep(1000))
     assert.sameMembers(running, ids)
   })

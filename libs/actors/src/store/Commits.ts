@@ -3,10 +3,10 @@
  * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
  */
 import { type Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, type Cause, Context, Data, Effect, Option } from "effect"
-import { ClusterError, ClusterSchema, Entity } from "effect/cluster"
-import { WorkflowEngine } from "effect/workflow"
+import { Array as Arr, Context, Data, Effect, Option } from "effect"
+import { ClusterError, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
+import { abandon } from "./Abandon.ts"
 import * as Changes from "./Changes.ts"
 import * as Layout from "./Layout.ts"
 import { isOutage, type Store } from "./Store.ts"
@@ -130,25 +130,6 @@ export const replyTooLarge = (bytes: number): NotCommitted =>
 
 const fenced = (shard: string): NotCommitted =>
   new NotCommitted({ reason: "Fenced", message: `this runner does not own the shard ${shard} any more` })
-
-/**
- * Interrupts a handler so that Effect leaves its message for the next owner. An error would not do: the workflow engine repeats
- * what fails, also where it cannot be interrupted. The pause lets `Sharding` notice the loss first.
- */
-const abandon: Effect.Effect<never> = Effect.andThen(
-  Effect.sleep(Limits.lockCheckMillis),
-  Effect.withFiber((fiber) => {
-    // The engine does not notice it while a run exits, and would compensate a workflow that has succeeded.
-    const run = Context.getOrUndefined(fiber.context, WorkflowEngine.WorkflowInstance)
-    if (run !== undefined) run.abandoned = true
-    fiber.interruptUnsafe(fiber.id, ClusterSchema.Abandon.annotation)
-    return Effect.interruptible(Effect.never)
-  })
-)
-
-/** Whether a handler was interrupted so that its message stays for the next owner. */
-export const isAbandoned = ({ reasons }: Cause.Cause<unknown>): boolean =>
-  reasons.some(({ annotations }) => annotations.has(ClusterSchema.Abandon.key))
 
 /** Effect's error has no message of its own. */
 export const persistenceError = (cause: { readonly message: string }): ClusterError.PersistenceError =>

@@ -1,9 +1,10 @@
 /** Closes two gaps in Effect's engine, in each of which a workflow with an interrupt would miss its compensation. */
 import { Cause, Context, Effect, Scope } from "effect"
 import { WorkflowEngine } from "effect/workflow"
-import { isAbandoned } from "./store/Commits.ts"
+import { isAbandoned } from "../store/Abandon.ts"
 
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
+type Instance = WorkflowEngine.WorkflowInstance["Service"]
 
 export const ensure = (engine: Engine): Engine => ({
   ...engine,
@@ -11,8 +12,8 @@ export const ensure = (engine: Engine): Engine => ({
   register: (workflow, execute) => engine.register(workflow, (payload, id) => leaveIfAbandoned(execute(payload, id)))
 })
 
-/** Whether this is an activity of a finalizer. */
-const IsWithin = Context.Reference<boolean>("@dkv/actors/Compensation", { defaultValue: () => false })
+/** True within an activity of a finalizer. The scope of the workflow cannot be seen there, because an activity has its own. */
+const IsInFinalizer = Context.Reference<boolean>("@dkv/actors/Compensation", { defaultValue: () => false })
 
 /**
  * The engine starts no activity of a workflow with an interrupt, until it has applied that interrupt. It applies none to a run that has
@@ -25,9 +26,9 @@ const inFinalizers = <A, E, R>(
     Effect.flatMap(
       WorkflowEngine.WorkflowInstance,
       (instance) =>
-        instance.scope.state._tag !== "Closed" && !fiber.getRef(IsWithin) ? activity : activity.pipe(
+        instance.scope.state._tag !== "Closed" && !fiber.getRef(IsInFinalizer) ? activity : activity.pipe(
           Effect.provideService(WorkflowEngine.WorkflowInstance, { ...instance, interrupted: true }),
-          Effect.provideService(IsWithin, true)
+          Effect.provideService(IsInFinalizer, true)
         )
     )
   )
@@ -39,22 +40,21 @@ const inFinalizers = <A, E, R>(
 const leaveIfAbandoned = <A, E, R>(
   run: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R | WorkflowEngine.WorkflowInstance> =>
-  Effect.onError(
-    run,
-    (cause) =>
-      !isAbandoned(cause) ?
-        Effect.void :
-        Effect.flatMap(
-          WorkflowEngine.WorkflowInstance,
-          (instance) =>
-            Scope.addFinalizer(
-              instance.scope,
-              Effect.suspend(() => {
-                if (!instance.interrupted) return Effect.void
-                instance.interrupted = false
-                instance.abandoned = true
-                return Effect.failCause(Cause.fromReasons(cause.reasons.filter(Cause.isInterruptReason)))
-              })
-            )
-        )
+  Effect.flatMap(
+    WorkflowEngine.WorkflowInstance,
+    (instance) =>
+      Effect.onError(
+        run,
+        (cause) =>
+          isAbandoned(cause) ? Scope.addFinalizer(instance.scope, withdrawInterrupt(instance, cause)) : Effect.void
+      )
   )
+
+/** The failure keeps the engine from storing the result that it has already made. */
+const withdrawInterrupt = (instance: Instance, { reasons }: Cause.Cause<unknown>): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if (!instance.interrupted) return Effect.void
+    instance.interrupted = false
+    instance.abandoned = true
+    return Effect.failCause(Cause.fromReasons(reasons.filter(Cause.isInterruptReason)))
+  })

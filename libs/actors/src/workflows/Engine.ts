@@ -9,10 +9,10 @@ import { Context, Effect, Equal, Layer } from "effect"
 import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
 import * as Compensation from "./Compensation.ts"
-import type { Subscribe } from "./messages/Waiting.ts"
-import type { Commits } from "./store/Commits.ts"
-import { persistently } from "./store/Store.ts"
-import * as Workflows from "./messages/Workflows.ts"
+import type { Subscribe } from "../messages/Waiting.ts"
+import type { Commits } from "../store/Commits.ts"
+import { persistently } from "../store/Store.ts"
+import * as Workflows from "../messages/Workflows.ts"
 
 export const layer = (
   sharding: Sharding.Sharding["Service"],
