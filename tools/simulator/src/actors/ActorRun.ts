@@ -82,6 +82,7 @@ const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: 
     }),
     always: ledger.always,
     eventually: Effect.gen(function*() {
+      yield* ledger.pollTrips
       for (const id of [...ledger.orders]) {
         const result = Option.getOrUndefined(yield* Program.Order.poll(yield* Program.Order.executionId({ id })))
         const exit = result?._tag === "Complete" ? result.exit : undefined
@@ -91,6 +92,7 @@ const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: 
       }
       yield* ledger.isComplete
       yield* isEmpty("drained", "shard")
+      ledger.checkTrips()
       if (isRemoved) {
         for (const folder of ["request", "reply", "result", "finished"]) {
           yield* isEmpty("removed", folder)

@@ -1,7 +1,7 @@
 /** What the callers of one run were promised, and the rules that compare it with the store. */
 import { Actors, Commit } from "@dkv/actors"
 import { Client } from "@dkv/client"
-import { Effect, Option } from "effect"
+import { Effect, type Exit, Option } from "effect"
 import * as Program from "./Program.ts"
 
 export const rules = {
@@ -14,9 +14,17 @@ export const rules = {
   fence: "an old owner commits nothing",
   isolated: "no transaction overwrites another",
   workflow: "every workflow ends",
+  undone: "a workflow undoes all its steps if it fails, and none if it succeeds",
   drained: "no message stays in an inbox",
   removed: "finished work is removed"
 } as const
+
+/** A workflow with compensations. The child of an interrupted one need not start. */
+interface Trip {
+  readonly mayFail: boolean
+  isStarted: boolean
+  exit?: Exit.Exit<unknown, unknown>
+}
 
 /** Mutable. */
 export class Ledger {
@@ -25,6 +33,7 @@ export class Ledger {
   readonly refused: Set<string> = new Set()
   /** Workflows that were started, and are not known to have ended. */
   readonly orders: Set<string> = new Set()
+  readonly trips: Map<string, Trip> = new Map()
   readonly checks: Record<string, number> = {}
   /** By lane, the number of its entries. */
   private readonly applied = new Map<string, number>()
@@ -74,6 +83,30 @@ export class Ledger {
     const counter = Number(Option.getOrElse(yield* Commit.getString(Program.counterKey), () => "0"))
     this.check("isolated", counter === counts, () => `the counter is ${counter} after ${counts} additions`)
   })
+
+  /** Notes the result of each trip that has ended, because retention removes it later. */
+  readonly pollTrips: Effect.Effect<void, never, Actors.Services> = Effect.gen({ self: this }, function*() {
+    for (const [id, trip] of this.trips) {
+      if (trip.exit !== undefined) continue
+      const execution = yield* Program.Trip.executionId({ id, fails: false, hasChild: false })
+      const result = Option.getOrUndefined(yield* Program.Trip.poll(execution))
+      if (result?._tag === "Complete") trip.exit = result.exit
+      else if (result !== undefined) trip.isStarted = true
+    }
+  })
+
+  /** The inboxes must be empty. */
+  checkTrips(): void {
+    for (const [id, { exit, isStarted, mayFail }] of this.trips) {
+      const hasSucceeded = exit?._tag === "Success"
+      const outcome = () => `${id} ${exit === undefined ? "has no result" : `has ended with ${exit}`}`
+      this.check("workflow", exit === undefined ? !isStarted : hasSucceeded || mayFail, outcome)
+      for (const lane of Program.bookingsOf(id)) {
+        const entries = this.applied.get(lane) ?? 0
+        this.check("undone", (entries === 1) === hasSucceeded, () => `${outcome()}, and ${lane} has ${entries} entries`)
+      }
+    }
+  }
 
   private apply(entry: string): void {
     const [lane, number] = entry.split("=") as [string, string]

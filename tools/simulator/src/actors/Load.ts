@@ -3,7 +3,7 @@ import type { Actors } from "@dkv/actors"
 import { Effect, Exit, Random, Schedule, Stream } from "effect"
 import { DurableDeferred } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
-import { Approval, Clerk, Journal, journalOf, Order, orderSteps, Relay } from "./Program.ts"
+import { Approval, childOf, Clerk, Journal, journalOf, Order, orderSteps, Relay, Trip } from "./Program.ts"
 
 const below = (count: number) => Random.nextIntBetween(0, count - 1)
 const clerk = Effect.zipWith(Clerk.client, below(4), (make, at) => make(`clerk${at}`))
@@ -27,7 +27,8 @@ export const kinds = [
   "count",
   "sign",
   "stream",
-  "order"
+  "order",
+  "trip"
 ] as const
 
 export type Kind = (typeof kinds)[number]
@@ -99,6 +100,15 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
       const token = yield* DurableDeferred.tokenFromPayload(Approval, { workflow: Order, payload: { id } })
       yield* DurableDeferred.succeed(Approval, { token, value: "approved" })
       if ((yield* below(3)) === 0) yield* expect(yield* Order.execute({ id }), `${id} approved`)
+    }),
+    trip: Effect.fnUntraced(function*(id: string) {
+      const [fails, hasChild] = [(yield* below(3)) === 0, (yield* below(3)) === 0]
+      const execution = yield* insist(Trip.execute({ id, fails, hasChild }, { discard: true }))
+      const isInterrupted = (yield* below(4)) > 0
+      ledger.trips.set(id, { isStarted: true, mayFail: fails || isInterrupted })
+      if (hasChild) ledger.trips.set(childOf(id), { isStarted: false, mayFail: isInterrupted })
+      yield* Effect.sleep(yield* below(1500))
+      if (isInterrupted) yield* insist(Trip.interrupt(execution))
     })
   }
 }

@@ -46,6 +46,11 @@ const ofWorkflow = {
 }
 export const Order = Workflow.make("Order", ofWorkflow)
 const Parcel = Workflow.make("Parcel", ofWorkflow)
+export const Trip = Workflow.make("Trip", {
+  payload: { id: Schema.String, fails: Schema.Boolean, hasChild: Schema.Boolean },
+  error: Refused,
+  idempotencyKey: ({ id }) => id
+})
 export const Approval = DurableDeferred.make("Approval", { success: Schema.String })
 
 export const journals = ["j0", "j1", "j2", "j3", "j4"]
@@ -133,10 +138,29 @@ const ParcelLive = Parcel.toLayer(Effect.fnUntraced(function*({ id }) {
   return id
 }))
 
+/** The lanes of the steps of a trip. Each gets the entry 1 when its step is done, and 2 when it is undone. */
+export const bookingsOf = (id: string): ReadonlyArray<string> =>
+  ["flight", "hotel", "car"].map((step) => `${id}.${step}`)
+
+export const childOf = (id: string): string => `${id}.child`
+
+const TripLive = Trip.toLayer(Effect.fnUntraced(function*({ fails, hasChild, id }) {
+  const [flight, hotel, car] = bookingsOf(id).map((lane) =>
+    Trip.withCompensation(step(lane, lane, 1), () => step(`undo ${lane}`, lane, 2))
+  )
+  yield* flight!
+  if (hasChild) yield* Trip.execute({ id: childOf(id), fails: false, hasChild: false })
+  yield* hotel!
+  yield* DurableClock.sleep({ name: "waiting", duration: 700, inMemoryThreshold: 0 })
+  yield* car!
+  if (fails) yield* Activity.make({ name: "pay", error: Refused, execute: Effect.andThen(work, new Refused()) })
+}))
+
 export const layer: Layer.Layer<never, never, Actors.Services> = Layer.mergeAll(
   JournalLive,
   RelayLive,
   ClerkLive,
   OrderLive,
-  ParcelLive
+  ParcelLive,
+  TripLive
 )
