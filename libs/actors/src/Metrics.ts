@@ -5,7 +5,7 @@ import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
 import type { Mailboxes } from "./inbox/Mailboxes.ts"
 import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"
-import { isAbandoned } from "./store/Abandon.ts"
+import * as Abandon from "./store/Abandon.ts"
 import type { Commits, Failure } from "./store/Commits.ts"
 
 const results = ["committed", "conflict", "fenced", "failed"] as const
@@ -48,7 +48,7 @@ const resultOfCommit = (exit: Exit.Exit<void, Failure>): Result => {
 
 const resultOfAttempt = (exit: Exit.Exit<boolean, unknown>): Result => {
   if (Exit.isSuccess(exit)) return exit.value ? "committed" : "conflict"
-  return isAbandoned(exit.cause) ? "fenced" : "failed"
+  return Abandon.isCause(exit.cause) ? "fenced" : "failed"
 }
 
 export const ofMailboxes = (mailboxes: Mailboxes): Effect.Effect<void, never, Scope.Scope> =>

@@ -123,7 +123,7 @@ export const make = Effect.fnUntraced(function*(
       shardGroup
     })
   }
-  return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits))).pipe(
+  return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
     Context.add(Sharding.Sharding, sharding),
     Context.add(Actors, { store, commits, inbox, session, sharding, sentTo: new Map() })
   )

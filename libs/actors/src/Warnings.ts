@@ -28,8 +28,8 @@ export const limited = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
   Effect.suspend(() => Effect.provideService(effect, Gate, makeGate()))
 
 /**
- * Returns a wrapper for `Sharding` and the registration of entities, which gives them the memory of this process. Their loggers get
- * the two lines that Effect repeats once for each cause. All other lines pass.
+ * Returns a wrapper for `Sharding` and the registration of entities, which gives them the memory of this process. Effect repeats two
+ * of its lines. Their loggers get these only once for each cause, and all other lines as they come.
  */
 export const forSharding: Effect.Effect<typeof limited> = Effect.withFiber((fiber) => {
   const gate = fiber.getRef(Gate)

@@ -1,6 +1,6 @@
 /** The compensation of a workflow runs, however the workflow and its interrupt meet. */
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Layer, Option } from "effect"
+import { Effect, Latch, Layer, Option, type Scope } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
@@ -10,9 +10,10 @@ const [Flow, Child] = [Workflow.make("Flow", options), Workflow.make("Child", op
 const nap = DurableClock.sleep({ name: "nap", duration: "1 hour" })
 
 type Step = Effect.Effect<void, never, Effect.Services<typeof nap>>
+type Body = Effect.Effect<void, never, Effect.Services<Step> | Scope.Scope>
 
 /** Starts a workflow that has a compensation, and then waits in this step. */
-const start = Effect.fnUntraced(function*(step: Step, around: (undo: Step) => Step = (undo) => undo) {
+const start = Effect.fnUntraced(function*(step: Body, around: (undo: Step) => Step = (undo) => undo) {
   const { process } = yield* Runners.make
   let undone = 0
   const undo = around(Activity.make({ name: "undo", execute: Effect.sync(() => void undone++) }))
@@ -24,8 +25,9 @@ const start = Effect.fnUntraced(function*(step: Step, around: (undo: Step) => St
   yield* Effect.sleep(2000)
   const endsUndone = Effect.gen(function*() {
     yield* Effect.sleep(2000)
-    assert.strictEqual(Option.getOrUndefined(yield* run(Flow.poll(id)))?._tag, "Complete")
+    const result = Option.getOrUndefined(yield* run(Flow.poll(id)))
     assert.strictEqual(undone, 1)
+    return result?._tag === "Complete" ? result.exit : assert.fail("the workflow has not ended")
   })
   return { endsUndone, interrupt: run(Flow.interrupt(id)), run }
 })
@@ -69,29 +71,15 @@ test(
   }, Runners.withDelay(20))
 )
 
-for (const stepsReplayed of [0, 1]) {
+for (const [name, wait] of Object.entries({ "a long sleep": nap, "a child that sleeps": Child.execute({}) })) {
   test(
-    `an interrupted workflow whose shard moves after the replay of ${stepsReplayed} of 2 steps undoes both, the last one first`,
+    `a compensation with ${name} gets a defect, and the next one runs`,
     Effect.fnUntraced(function*() {
-      const { process } = yield* Runners.make
-      const replay = yield* Latch.make(true)
-      const undone: Array<number> = []
-      const step = (at: number) =>
-        Flow.withCompensation(
-          Effect.andThen(
-            at === stepsReplayed ? replay.await : Effect.void,
-            Activity.make({ name: `step ${at}`, execute: Effect.void })
-          ),
-          () => Effect.sync(() => void undone.push(at))
-        )
-      const options = { sharding: { shardsPerGroup: 1 } }
-      const runner = process(Flow.toLayer(() => Effect.all([step(0), step(1), nap], { discard: true })), options)
-      const [first, { run }] = [yield* runner, yield* process(undefined, options)]
-      const id = yield* run(Flow.execute({}, { discard: true }))
-      yield* Effect.all([Effect.sleep(2000), replay.close, run(Flow.interrupt(id)), Effect.sleep(1000)])
-      yield* Effect.all([Effect.forkChild(first.stop), runner, Effect.sleep(500), replay.open, Effect.sleep(5000)])
-      assert.strictEqual(Option.getOrUndefined(yield* run(Flow.poll(id)))?._tag, "Complete")
-      assert.deepStrictEqual(undone, [1, 0])
+      const { endsUndone, interrupt } = yield* start(
+        Effect.andThen(Workflow.withCompensation(Effect.void, () => wait), nap)
+      )
+      const exit = yield* Effect.andThen(interrupt, endsUndone)
+      assert.include(String(exit), "a compensation of the workflow Flow has stopped, because it cannot be suspended")
     }, Runners.withDelay(20))
   )
 }

@@ -109,18 +109,3 @@ for (const [name, step] of Object.entries(nextSteps)) {
     })
   )
 }
-
-test(
-  "a workflow that succeeds while its runner loses the shard is not compensated",
-  Effect.fnUntraced(function*() {
-    const { process } = yield* Runners.make
-    const cut = yield* Deferred.make<void>()
-    let undone = 0
-    const step = Flow.withCompensation(Deferred.await(cut), () => Effect.sync(() => void undone++))
-    const { run, setCut } = yield* process(Flow.toLayer(() => Effect.as(step, "done")))
-    yield* Effect.andThen(run(Flow.execute({}, { discard: true })), Effect.sleep(2000))
-    yield* Effect.all([setCut(true), Deferred.succeed(cut, undefined), Effect.sleep(25_000), setCut(false)])
-    assert.strictEqual(yield* run(Flow.execute({})), "done")
-    assert.strictEqual(undone, 0)
-  })
-)

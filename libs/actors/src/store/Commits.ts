@@ -6,7 +6,7 @@ import { type Client, type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Context, Data, Effect, Option } from "effect"
 import { ClusterError, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
-import { abandon } from "./Abandon.ts"
+import * as Abandon from "./Abandon.ts"
 import * as Changes from "./Changes.ts"
 import * as Layout from "./Layout.ts"
 import { isOutage, type Store } from "./Store.ts"
@@ -84,7 +84,7 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
           error.reason === "Conflict"
             ? Effect.succeed(false)
             : error.reason === "Fenced"
-            ? abandon
+            ? Abandon.afterLoss
             : Effect.fail(persistenceError(error))
       })
     })
@@ -97,7 +97,7 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
         isOutage,
         () =>
           fences.held(Layout.shardOf(address)) === undefined
-            ? abandon
+            ? Abandon.afterLoss
             : Effect.delay(whileOwner(step), Limits.retryMillis)
       )
     })

@@ -10,7 +10,8 @@ import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/
 import { WorkflowEngine } from "effect/workflow"
 import * as Compensation from "./Compensation.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
-import type { Commits } from "../store/Commits.ts"
+import type { Commits, Fences } from "../store/Commits.ts"
+import * as Layout from "../store/Layout.ts"
 import { persistently } from "../store/Store.ts"
 import * as Workflows from "../messages/Workflows.ts"
 
@@ -18,7 +19,8 @@ export const layer = (
   sharding: Sharding.Sharding["Service"],
   storage: MessageStorage.MessageStorage["Service"],
   subscribe: Subscribe,
-  { whileOwner }: Commits
+  { whileOwner }: Commits,
+  fences: Fences
 ): Layer.Layer<WorkflowEngine.WorkflowEngine> => {
   const untilEnded = Effect.fnUntraced(
     function*(requestId: string) {
@@ -44,8 +46,16 @@ export const layer = (
   const reset: typeof sharding.reset = (requestId, options) =>
     Effect.isSuccess(storage.clearReplies(requestId, options))
 
+  const ownership = Effect.withFiber(({ context }) => {
+    const shard = Layout.shardOf(Context.getUnsafe(context, Entity.CurrentAddress))
+    return Effect.succeed(() => fences.held(shard) !== undefined)
+  })
+
   const engine = Layer.provide(
-    Layer.effect(WorkflowEngine.WorkflowEngine, Effect.map(WorkflowEngine.WorkflowEngine, Compensation.ensure)),
+    Layer.effect(
+      WorkflowEngine.WorkflowEngine,
+      Effect.map(WorkflowEngine.WorkflowEngine, (own) => Compensation.ensure(own, ownership))
+    ),
     ClusterWorkflowEngine.layer
   )
   return Layer.provide(engine, [
