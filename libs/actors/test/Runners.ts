@@ -10,6 +10,8 @@ import { Options, Runtime, Transport } from "../src/internal.ts"
 export interface Faulty {
   /** Wraps each transaction. */
   readonly around?: <A>(commit: Effect.Effect<A, ClientError>) => Effect.Effect<A, ClientError>
+  /** Holds up each delivery of a watch. */
+  readonly watchDelay?: Effect.Effect<void>
   readonly transport?: (sound: Transport.Transport) => Transport.Transport
 }
 
@@ -34,11 +36,12 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit } = faulty
+    const { around = (commit) => commit, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...connected.client,
-        transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions))
+        transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
+        ...watchDelay && { watch: (watched) => Stream.tap(connected.client.watch(watched), () => watchDelay) }
       })
     )
     return {

@@ -9,9 +9,8 @@
 import { Context, Effect, Exit, Option, Scope } from "effect"
 import { DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Abandon from "../store/Abandon.ts"
-import { guardFlags, type Instance, isClosing } from "./Flags.ts"
+import { type Engine, guardFlags, type Instance, isClosing } from "./Flags.ts"
 
-type Engine = WorkflowEngine.WorkflowEngine["Service"]
 type InRun<A, E, R> = Effect.Effect<A, E, R | WorkflowEngine.WorkflowInstance>
 
 /** @param ownership gives a test of whether this runner still owns the shard of the present handler. */

@@ -8,12 +8,13 @@
 import { Context, Effect, Equal, Layer } from "effect"
 import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
-import * as Compensation from "./Compensation.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
 import type { Commits, Fences } from "../store/Commits.ts"
 import * as Layout from "../store/Layout.ts"
 import { persistently } from "../store/Store.ts"
 import * as Workflows from "../messages/Workflows.ts"
+import * as Compensation from "./Compensation.ts"
+import * as Waits from "./Waits.ts"
 
 export const layer = (
   sharding: Sharding.Sharding["Service"],
@@ -54,7 +55,7 @@ export const layer = (
   const engine = Layer.provide(
     Layer.effect(
       WorkflowEngine.WorkflowEngine,
-      Effect.map(WorkflowEngine.WorkflowEngine, (own) => Compensation.ensure(own, ownership))
+      Effect.map(WorkflowEngine.WorkflowEngine, (own) => Compensation.ensure(Waits.hideEnded(own), ownership))
     ),
     ClusterWorkflowEngine.layer
   )

@@ -1,6 +1,7 @@
 /** Effect's engine keeps the state of a run in mutable flags, and has no hook where it sets them. So two of them become accessors. */
 import type { WorkflowEngine } from "effect/workflow"
 
+export type Engine = WorkflowEngine.WorkflowEngine["Service"]
 export type Instance = WorkflowEngine.WorkflowInstance["Service"]
 
 /** Whether the run has come to its finalizers. */
