@@ -61,5 +61,26 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/actors/src/actor/Activation.ts",
     find: "      this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)\n",
     replace: ""
+  },
+  {
+    name: "refuse the activities of a compensation",
+    breaks: [rules.workflow, rules.drained, rules.undone],
+    file: "libs/actors/src/workflows/Compensation.ts",
+    find: "{ ...instance, interrupted: true }",
+    replace: "instance"
+  },
+  {
+    name: "store a result for an abandoned run",
+    breaks: [rules.undone],
+    file: "libs/actors/src/workflows/Compensation.ts",
+    find: "if (instance.abandoned) return Abandon.now",
+    replace: "if (instance.abandoned) return Effect.void"
+  },
+  {
+    name: "forget that a compensation has begun",
+    breaks: [rules.undone],
+    file: "libs/actors/src/workflows/Compensation.ts",
+    find: "Option.isSome(begun)",
+    replace: "Option.isSome(begun) && false"
   }
 ]

@@ -103,12 +103,15 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
     }),
     trip: Effect.fnUntraced(function*(id: string) {
       const [fails, hasChild] = [(yield* below(3)) === 0, (yield* below(3)) === 0]
-      const execution = yield* insist(Trip.execute({ id, fails, hasChild }, { discard: true }))
+      const executionId = yield* insist(Trip.execute({ id, fails, hasChild }, { discard: true }))
       const isInterrupted = (yield* below(4)) > 0
       ledger.trips.set(id, { isStarted: true, mayFail: fails || isInterrupted })
       if (hasChild) ledger.trips.set(childOf(id), { isStarted: false, mayFail: isInterrupted })
       yield* Effect.sleep(yield* below(1500))
-      if (isInterrupted) yield* insist(Trip.interrupt(execution))
+      if (isInterrupted) yield* insist(Trip.interrupt(executionId))
+      yield* Effect.sleep(yield* below(200))
+      const token = DurableDeferred.tokenFromExecutionId(Approval, { workflow: Trip, executionId })
+      yield* DurableDeferred.succeed(Approval, { token, value: "approved" })
     })
   }
 }

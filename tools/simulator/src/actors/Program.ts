@@ -151,8 +151,10 @@ const TripLive = Trip.toLayer(Effect.fnUntraced(function*({ fails, hasChild, id 
   yield* flight!
   if (hasChild) yield* Trip.execute({ id: childOf(id), fails: false, hasChild: false })
   yield* hotel!
-  yield* DurableClock.sleep({ name: "waiting", duration: 700, inMemoryThreshold: 0 })
+  yield* DurableClock.sleep({ name: "waiting", duration: 300, inMemoryThreshold: 0 })
   yield* car!
+  if (id.endsWith(childOf(""))) return
+  yield* DurableDeferred.await(Approval)
   if (fails) yield* Activity.make({ name: "pay", error: Refused, execute: Effect.andThen(work, new Refused()) })
 }))
 
