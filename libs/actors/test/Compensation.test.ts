@@ -79,7 +79,10 @@ for (const [name, wait] of Object.entries({ "a long sleep": nap, "a child that s
         Effect.andThen(Workflow.withCompensation(Effect.void, () => wait), nap)
       )
       const exit = yield* Effect.andThen(interrupt, endsUndone)
-      assert.include(String(exit), "a compensation of the workflow Flow has stopped, because it cannot be suspended")
+      assert.include(
+        String(exit),
+        "a compensation or finalizer of the workflow Flow has stopped, because it cannot be suspended"
+      )
     }, Runners.withDelay(20))
   )
 }

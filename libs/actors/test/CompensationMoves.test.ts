@@ -1,11 +1,12 @@
 /** Only the owner of a workflow compensates it, and the next owner ends what it has begun. */
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Latch, Option } from "effect"
+import { Effect, Fiber, Latch, Layer, Option } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 
-const Flow = Workflow.make("Flow", { payload: {}, idempotencyKey: () => "one" })
+const ofWorkflow = { payload: {}, idempotencyKey: () => "one" }
+const [Flow, Child] = [Workflow.make("Flow", ofWorkflow), Workflow.make("Child", ofWorkflow)]
 const Event = DurableDeferred.make("Event")
 const nap = DurableClock.sleep({ name: "nap", duration: "1 hour" })
 
@@ -27,7 +28,12 @@ const start = Effect.fnUntraced(function*(steps: (parts: Parts) => ReadonlyArray
   const options = { sharding: { shardsPerGroup: 1 } }
   const runner = (number: number) => {
     const note = (name: string) => Effect.sync(() => void notes.push(`${name} on ${number}`))
-    return process(Flow.toLayer(() => Effect.all(steps({ gate, note }), { discard: true })), options)
+    const pause = DurableClock.sleep({ name: "pause", duration: 4000, inMemoryThreshold: 0 })
+    const child = Child.toLayer(() => Effect.andThen(pause, act("work", note("child"))))
+    return process(
+      Layer.merge(child, Flow.toLayer(() => Effect.all(steps({ gate, note }), { discard: true }))),
+      options
+    )
   }
   const [first, { run }] = [yield* runner(1), yield* process(undefined, options)]
   const executionId = yield* run(Flow.execute({}, { discard: true }))
@@ -102,6 +108,41 @@ for (const [how, runner] of [["move", "stops"], ["cut", "is cut off"]] as const)
     }, Runners.withDelay(20))
   )
 }
+
+test(
+  "a compensation cannot hide that its runner stops",
+  Effect.fnUntraced(function*() {
+    const { ends, interrupt, move } = yield* start(({ gate, note }) => [
+      undoneBy(note("first")),
+      undoneBy(Effect.andThen(gate.await, Effect.ignoreCause(Effect.timeout(act("second", note("second")), 20_000)))),
+      nap
+    ])
+    yield* Effect.all([interrupt, move, ends("Failure", ["second on 2", "first on 2"])])
+  }, Runners.withDelay(20))
+)
+
+test(
+  "a step cannot hide that its runner stops",
+  Effect.fnUntraced(function*() {
+    const { ends, move } = yield* start(({ gate, note }) => [
+      gate.await,
+      Effect.ignoreCause(Effect.timeout(act("step", note("step")), 20_000))
+    ])
+    yield* Effect.andThen(move, ends("Success", ["step on 2"]))
+  }, Runners.withDelay(20))
+)
+
+test(
+  "the replay of a compensation does not interrupt the child that it has started",
+  Effect.fnUntraced(function*() {
+    const { ends, interrupt, move } = yield* start(({ gate }) => [
+      undoneBy(Effect.andThen(gate.await, act("last"))),
+      undoneBy(Effect.asVoid(Child.execute({}, { discard: true }))),
+      nap
+    ])
+    yield* Effect.all([interrupt, move, ends("Failure", ["child on 2"])])
+  }, Runners.withDelay(20))
+)
 
 test(
   "a runner that is cut off does not compensate a timeout that the next owner does not have",

@@ -73,14 +73,14 @@ export const planted: ReadonlyArray<Planted> = [
     name: "store a result for an abandoned run",
     breaks: [rules.undone],
     file: "libs/actors/src/workflows/Compensation.ts",
-    find: "if (instance.abandoned) return Abandon.now",
-    replace: "if (instance.abandoned) return Effect.void"
+    find: "if (abandoned) return Abandon.now",
+    replace: "if (abandoned) return Effect.void"
   },
   {
     name: "forget that a compensation has begun",
     breaks: [rules.undone],
     file: "libs/actors/src/workflows/Compensation.ts",
-    find: "Option.isSome(begun)",
-    replace: "Option.isSome(begun) && false"
+    find: "if (hasFinalizers && ",
+    replace: "if (false && "
   }
 ]

@@ -1,11 +1,15 @@
 /** How a handler ends when its shard moves. A persisted message then stays for the next owner. */
-import { type Cause, Effect } from "effect"
+import { type Cause, Effect, type Fiber } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 
-/** Interrupts the handler. An error would not do: the workflow engine repeats what fails, also where it cannot be interrupted. */
-export const now: Effect.Effect<never> = Effect.withFiber((fiber) => {
+/** An error would not end a handler: the workflow engine repeats what fails, also where it cannot be interrupted. */
+export const interrupt = (fiber: Fiber.Fiber<unknown, unknown>): void =>
   fiber.interruptUnsafe(fiber.id, ClusterSchema.Abandon.annotation)
+
+/** Ends the present fiber, also if it is uninterruptible. */
+export const now: Effect.Effect<never> = Effect.withFiber((fiber) => {
+  interrupt(fiber)
   return Effect.interruptible(Effect.never)
 })
 

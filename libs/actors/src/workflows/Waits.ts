@@ -5,7 +5,7 @@
  */
 import { Effect, Option } from "effect"
 import { WorkflowEngine } from "effect/workflow"
-import type { Engine, Instance } from "./Flags.ts"
+import type { Engine, Instance } from "./Run.ts"
 
 export const hideEnded = (engine: Engine): Engine => ({
   ...engine,
