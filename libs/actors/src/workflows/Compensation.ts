@@ -40,8 +40,8 @@ const suspendIfBegun = Effect.fnUntraced(function*(engine: Engine, { hasFinalize
 })
 
 /**
- * Adds the finalizer that runs first. It stores `Begun`. It also ends an abandoned run, of which the engine would make a result if it has
- * an interrupt or an error. Such a run may not have replayed all steps, so their compensations would be missing.
+ * Adds the finalizer that runs first. It stores `Begun`, and it ends an abandoned run. The engine would store a result for such a run if
+ * it has an interrupt or an error. But the run may not have replayed all steps, so their compensations would be missing.
  */
 const prepareFinalizers = (engine: Engine, run: Run): Effect.Effect<void> =>
   Scope.addFinalizerExit(run.instance.scope, (exit) =>
@@ -55,7 +55,7 @@ const prepareFinalizers = (engine: Engine, run: Run): Effect.Effect<void> =>
       return interrupted ? engine.deferredDone(Begun, begun) : Effect.void
     }))
 
-/** An activity or a child. If it is abandoned, so is its run, although a timeout, a race or a finalizer may hide that from the engine. */
+/** Runs an activity or a child, and abandons the run together with it. A timeout, a race or a finalizer could hide that from the engine. */
 const step = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   inFinalizer: (effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
