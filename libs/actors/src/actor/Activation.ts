@@ -88,9 +88,8 @@ export class Activation<A> {
     return Effect.gen({ self: this }, function*() {
       yield* this.inOrder()
       this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)
-      ;(yield* Changes.current)!.onCommit.push(() => this.unconfirmed = undefined)
       const handled = message.key === undefined ? this.handle(message) : this.once(message, requestId, true)
-      return yield* savepoint(handled).pipe(
+      const outcome = yield* savepoint(handled).pipe(
         Effect.sandbox,
         Effect.tapError((cause) =>
           Cause.hasInterrupts(cause)
@@ -109,6 +108,9 @@ export class Activation<A> {
             : Effect.void
         )
       )
+      // A defect is stored after the transaction, so its message stays unconfirmed until it has ended.
+      ;(yield* Changes.current)!.onCommit.push(() => this.unconfirmed = undefined)
+      return outcome
     })
   }
 

@@ -25,7 +25,7 @@
  * ```
  */
 import type { ClientError } from "@dkv/client"
-import { Effect, Option, Stream } from "effect"
+import { Cause, Deferred, Effect, Option, Stream } from "effect"
 import type { Duration, Layer, Schema, Scope } from "effect"
 import { Entity, type Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
@@ -171,11 +171,13 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         const activation = new Activation(yield* Actors, behaviour, address)
         activation.handlers = build(selfOf(address.entityId, activation)) as unknown as AnyHandlers
         return {
-          call: ({ headers, payload }) => activation.call(payload, payload.id, repeatHeader in headers),
-          send: ({ payload, requestId }) => activation.send(payload, String(requestId), payload.isAwaited === true)
+          call: ({ headers, payload }) =>
+            withDefectAsReply(activation.call(payload, payload.id, repeatHeader in headers)),
+          send: ({ payload, requestId }) =>
+            withDefectAsReply(activation.send(payload, String(requestId), payload.isAwaited === true))
         }
       }),
-      { maxIdleTime, disableFatalDefects: true, defectRetryPolicy: Calling.repeats }
+      { maxIdleTime, defectRetryPolicy: Calling.repeats }
     )
 
   const keyOf = ({ store }: Actors["Service"], entityId: string): string =>
@@ -200,3 +202,16 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     toLayer
   }
 }
+
+/**
+ * A defect ends only its own message: Effect restarts no entity for a deferred reply. The option `disableFatalDefects` would also
+ * prevent the restart after a failed commit, which repeats the messages in their order.
+ */
+const withDefectAsReply = <A, E, R>(
+  handler: Effect.Effect<A, E, R>
+): Effect.Effect<A | Deferred.Deferred<A, E>, E, R> =>
+  Effect.catchCauseIf(
+    handler,
+    (cause) => Cause.hasDies(cause) && !Cause.hasInterrupts(cause),
+    (cause) => Effect.tap(Deferred.make<A, E>(), (reply) => Deferred.failCause(reply, cause))
+  )

@@ -1,6 +1,7 @@
 /** Saves the replies of an owner, alone or in the transaction of their handler. */
 import { Effect, Option } from "effect"
 import { type MessageStorage, type Reply, Snowflake } from "effect/cluster"
+import * as SqlError from "effect/sql/SqlError"
 import type { Inbox } from "../inbox/Inbox.ts"
 import type { Entry } from "../inbox/Mailboxes.ts"
 import * as Limits from "../Limits.ts"
@@ -97,9 +98,17 @@ export const make = (
         transaction !== undefined && reply._tag === "WithExit"
           ? Effect.sync(() => void transaction.replies.push(reply))
           : orPersistenceError(untilRoom(Effect.suspend(() => commit(new Changes.Changes(), [reply]))))),
-    withTransaction: (effect) => Changes.collect(effect, (changes) => Effect.orDie(commit(changes, changes.replies)))
+    withTransaction: (effect) =>
+      Changes.collect(effect, (changes) => Effect.catch(commit(changes, changes.replies), dieRetryably))
   }
 }
+
+/**
+ * A message runs again after a failed commit. For an entity with `disableFatalDefects`, Effect does that only after a retryable
+ * `SqlError`, and stores any other defect as the reply (`ClusterSchema.WithTransaction`).
+ */
+const dieRetryably = (cause: Failure): Effect.Effect<never> =>
+  Effect.die(new SqlError.SqlError({ reason: new SqlError.SerializationError({ cause, message: cause.message }) }))
 
 /**
  * Repeats a commit while the store refuses puts. Effect gives a reply up after a second, and its request would then wait until its

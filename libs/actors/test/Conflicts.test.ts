@@ -1,0 +1,53 @@
+import type { Client } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
+import { Actor, Commit } from "../src/index.ts"
+import * as Runners from "./Runners.ts"
+import { test } from "./Virtual.ts"
+
+/** The first runs read a key and change it, so that their commits fail. Returns the number of the run. */
+const conflicts = (client: Client.Client["Service"], count: number) => {
+  let runs = 0
+  return Effect.gen(function*() {
+    yield* Commit.get("stock")
+    if (++runs <= count) yield* Effect.orDie(client.put("stock", "changed"))
+    return runs
+  })
+}
+
+const List = Actor.make("List", {
+  state: Schema.Array(Schema.String),
+  initial: [],
+  calls: [Rpc.make("Add", { payload: { item: Schema.String }, success: Schema.Array(Schema.String) })]
+})
+
+test("a sent message runs again after each conflict, and no later one overtakes it", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* Runners.make
+    const conflicting = conflicts(client, 3)
+    const { run } = yield* process(List.toLayer((self) => ({
+      Add: Effect.fnUntraced(function*({ item }) {
+        if (item === "first") yield* conflicting
+        yield* self.set([...self.state, item])
+        return self.state
+      })
+    }), { attempts: 1 }))
+    for (const item of ["first", "second"]) yield* run(List.send("one").Add({ item }))
+    assert.deepStrictEqual(yield* run(List.call("one").Add({ item: "third" })), ["first", "second", "third"])
+  }))
+
+const Shop = Entity.make("Shop", [Rpc.make("Sell", { success: Schema.Int })])
+  .annotateRpcs(ClusterSchema.Persisted, true)
+  .annotateRpcs(ClusterSchema.WithTransaction, true)
+
+for (const disableFatalDefects of [false, true]) {
+  test(`the message of an entity runs again after a conflict, with disableFatalDefects ${disableFatalDefects}`, () =>
+    Effect.gen(function*() {
+      const { client, process } = yield* Runners.make
+      const conflicting = conflicts(client, 1)
+      const { run } = yield* process(Shop.toLayer({ Sell: () => conflicting }, { disableFatalDefects }))
+      assert.strictEqual(yield* run(Effect.flatMap(Shop.client, (shop) => shop("one").Sell())), 2)
+    }))
+}
