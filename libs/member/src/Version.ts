@@ -1,2 +1,2 @@
-/** The version of this library. A test compares it with `package.json`. */
-export const version = "0.1.0"
+/** The version of dkv. `npm run fix` copies it from the package.json of the root. */
+export const version: string = "0.2.0"

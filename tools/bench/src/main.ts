@@ -2,6 +2,7 @@
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Effect, FileSystem, Layer, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
+import { createRequire } from "node:module"
 import * as Os from "node:os"
 import * as Bench from "./Bench.ts"
 import { BenchError } from "./BenchError.ts"
@@ -136,7 +137,7 @@ const bench = Command.make(
   ])
 )
 
-Command.run(bench, { version: "0.1.0" }).pipe(
+Command.run(bench, { version: createRequire(import.meta.url)("../package.json").version }).pipe(
   Effect.provide(Layer.mergeAll(Progress.layer, NodeServices.layer)),
   NodeRuntime.runMain
 )

@@ -4,6 +4,7 @@ import { NodeDisk } from "@dkv/storage/node"
 import { NodeServices } from "@effect/platform-node"
 import { Clock, Console, Effect, Layer, Queue, Runtime } from "effect"
 import { Command, Flag } from "effect/cli"
+import { createRequire } from "node:module"
 import { dirname, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import * as ClientProbe from "./ClientProbe.ts"
@@ -121,7 +122,7 @@ const runMain = Runtime.makeRunMain(({ fiber, teardown }) => {
   fiber.addObserver((exit) => teardown(exit, (code) => process.exit(code === 0 ? process.exitCode : code)))
 })
 
-Command.run(command, { version: "0.1.0" }).pipe(
+Command.run(command, { version: createRequire(import.meta.url)("../package.json").version }).pipe(
   Effect.catchTag("ClusterError", (error) =>
     Effect.andThen(
       Console.error(error.message),

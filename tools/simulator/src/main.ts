@@ -3,6 +3,7 @@ import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Options, type Run } from "@dkv/testkit/simulator"
 import { Clock, Console, Effect, Option, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
+import { createRequire } from "node:module"
 import * as Os from "node:os"
 import * as ActorsPlanted from "./ActorsPlanted.ts"
 import * as Attempt from "./Attempt.ts"
@@ -245,4 +246,7 @@ const sim = Command.make(
   ])
 )
 
-Command.run(sim, { version: "0.1.0" }).pipe(Effect.provide(NodeServices.layer), NodeRuntime.runMain)
+Command.run(sim, { version: createRequire(import.meta.url)("../package.json").version }).pipe(
+  Effect.provide(NodeServices.layer),
+  NodeRuntime.runMain
+)

@@ -38,8 +38,6 @@ export const wantedManifest = (
       .filter(([name]) => !members.some((project) => project.manifest.name === name))
       .sort(([a], [b]) => a < b ? -1 : 1)
   )
-  const pick = (isPeer: boolean) =>
-    Object.fromEntries(Object.entries(external).filter(([name]) => Package.peers.includes(name) === isPeer))
   return {
     exports: Object.fromEntries([
       ...members.filter(({ id }) => !internal.includes(id)).flatMap((project) =>
@@ -52,8 +50,7 @@ export const wantedManifest = (
       ),
       ["./package.json", "./package.json"]
     ]),
-    dependencies: pick(false),
-    peerDependencies: pick(true)
+    ...Package.publishedDependencies(external)
   }
 }
 

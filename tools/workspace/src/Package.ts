@@ -27,17 +27,27 @@ export const publishedExports = (
   )
 
 /** Packages whose types and services are part of the API. A program and its dkv must use the same copy of them. */
-export const peers: ReadonlyArray<string> = ["effect", "@effect/platform-node"]
+const peers: ReadonlyArray<string> = ["effect", "@effect/platform-node"]
+
+/** The versions of these that users may have. The unstable modules of Effect change between its minor versions. */
+const peerRange = "~4.2.1"
+
+/** Divides the packages that libraries use into the two fields of a published manifest. */
+export const publishedDependencies = (
+  used: Readonly<Record<string, string>>
+): Required<Pick<Manifest, "dependencies" | "peerDependencies">> => ({
+  dependencies: Object.fromEntries(Object.entries(used).filter(([name]) => !peers.includes(name))),
+  peerDependencies: Object.fromEntries(
+    Object.keys(used).filter((name) => peers.includes(name)).map((name) => [name, peerRange])
+  )
+})
 
 export const publishedManifest = (manifest: Manifest, engines: unknown): unknown => {
   const { dependencies, devDependencies: _, nx: __, ...rest } = manifest as Manifest & { readonly nx?: unknown }
-  const pick = (isPeer: boolean) =>
-    Object.fromEntries(Object.entries(dependencies ?? {}).filter(([name]) => peers.includes(name) === isPeer))
   return {
     ...rest,
     exports: publishedExports(manifest.exports ?? {}),
-    dependencies: pick(false),
-    peerDependencies: pick(true),
+    ...publishedDependencies(dependencies ?? {}),
     files: ["dist"],
     engines
   }

@@ -19,6 +19,7 @@ import * as Folders from "./Folders.ts"
 import * as Gateways from "./Gateways.ts"
 import * as Lockfile from "./Lockfile.ts"
 import * as Project from "./Project.ts"
+import * as Version from "./Version.ts"
 
 const root = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)))))
 
@@ -32,6 +33,10 @@ const check = (): number => {
     ...Conventions.checkTopLevel(readdirSync(root)),
     ...Conventions.checkVersions("package.json", Project.dependenciesOf(manifest)),
     ...[...projects, ...Project.loadExamples(root)].flatMap((each) => Conventions.checkVersionsAgree(each, manifest)),
+    ...Version.outdated(root, manifest.version!).map(({ path }) => ({
+      at: path,
+      message: `names another version of dkv than ${manifest.version}: run \`npm run fix\``
+    })),
     ...Conventions.checkRoot(manifest, projects),
     ...projects.flatMap((project) => Conventions.checkManifest(project)),
     ...projects.flatMap((project) => Conventions.checkFiles(project, projects)),
@@ -56,6 +61,7 @@ const fix = (): number => {
     const path = `${project.root}/package.json`
     write(path, Conventions.aligned(readFileSync(join(root, path), "utf8"), manifest))
   }
+  for (const { content, path } of Version.outdated(root, manifest.version!)) write(path, content)
   const projects = Project.loadAll(root)
   if (Conventions.checkRoot(manifest, projects).length > 0) {
     write("package.json", `${JSON.stringify(Conventions.wantedRoot(manifest, projects), undefined, 2)}\n`)

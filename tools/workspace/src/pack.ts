@@ -1,7 +1,7 @@
 /**
  * Packs one built library for publishing.
  *
- *     node tools/workspace/src/pack.ts libs/raft    writes .nx/packages/dkv-raft-0.1.0.tgz
+ *     node tools/workspace/src/pack.ts libs/raft    writes .nx/packages/dkv-raft-VERSION.tgz
  */
 import { basename, dirname, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url"
 import * as Conventions from "../src/Conventions.ts"
 import * as Distribution from "../src/Distribution.ts"
 import * as Project from "../src/Project.ts"
+import * as Version from "../src/Version.ts"
 
 const workspace = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)))))
 const projects = Project.loadAll(workspace)
@@ -67,17 +68,21 @@ describe("Distribution", () => {
     assert.deepStrictEqual(Conventions.misaligned(JSON.parse(Conventions.aligned(text, root)), root), [])
   })
 
+  it("a new version of the root reaches the programs, the pages and the image", () => {
+    const copies = new Map(Version.outdated(workspace, "9.8.7").map(({ content, path }) => [path, content]))
+    for (const project of ["apps/ctl", "apps/node", "libs/member"]) {
+      assert.include(copies.get(`${project}/src/Version.ts`), `= "9.8.7"`)
+    }
+    assert.include(copies.get("README.md"), "dkv-client-9.8.7.tgz")
+    assert.include(copies.get("tools/deploy/kubernetes/kustomization.yaml"), "newTag: 9.8.7\n")
+  })
+
   it("the README and CONTRIBUTING.md name the present versions", () => {
     const read = (path: string) => readFileSync(join(workspace, path), "utf8")
     const root: Project.Manifest & { readonly engines: { readonly node: string } } = JSON.parse(read("package.json"))
-    const versions: Readonly<Record<string, string>> = { ...Project.dependenciesOf(root), dkv: root.version! }
+    const versions = Project.dependenciesOf(root)
     const readme = read("README.md")
-    const named = [...readme.matchAll(/(?:\b(dkv)-(?:client-)?|(?<=\s)((?:@\w+\/)?[\w-]+)@)(\d+\.\d+\.\d+)/g)]
-    assert.sameMembers(
-      [...new Set(named.map(([, dkv, name]) => dkv ?? name))],
-      ["dkv", "effect", "@effect/platform-node"]
-    )
-    for (const [text, dkv, name, version] of named) assert.strictEqual(version, versions[dkv ?? name!], text)
+    assert.include(readme, `effect@${root.peerDependencies!.effect}`)
     assert.include(readme, `Node ${/\d+\.\d+/.exec(root.engines.node)![0]} or newer`)
     for (const [, name, version] of read("CONTRIBUTING.md").matchAll(/^\| `([^`]+)` +\| (\d[\d.]*) /gm)) {
       assert.isTrue(`${versions[name!]}.`.startsWith(`${version}.`), `${name} ${version}`)

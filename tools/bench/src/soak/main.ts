@@ -2,6 +2,7 @@
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Console, Effect, Layer, Option } from "effect"
 import { Command, Flag } from "effect/cli"
+import { createRequire } from "node:module"
 import * as Os from "node:os"
 import { join } from "node:path"
 import { BenchError } from "../BenchError.ts"
@@ -70,7 +71,7 @@ const soak = Command.make(
   })
 ).pipe(Command.withDescription("Runs three members under a mixed load and faults, and shows whether they grow"))
 
-Command.run(soak, { version: "0.1.0" }).pipe(
+Command.run(soak, { version: createRequire(import.meta.url)("../../package.json").version }).pipe(
   Effect.provide(Layer.mergeAll(Progress.layer, NodeServices.layer)),
   NodeRuntime.runMain
 )
