@@ -112,10 +112,14 @@ const bundle = async (name) => {
   }
 }
 
-/** Makes `dist/console` again if a source has changed. */
+/** Makes `dist/console` again if a source has changed. Without the bundler, a member runs with no console. */
 export const bundleConsole = async () => {
   const sources = "apps/console/src"
   if (!existsSync(join(root, sources)) || isFresh("console", join(consoleFolder, "index.html"))) return
+  if (!existsSync(join(root, "node_modules", "vite"))) {
+    console.error("this clone has no console: vite, a development dependency, is not installed")
+    return
+  }
   mkdirSync(folder, { recursive: true })
   const { build } = await import("vite")
   const inputs = readdirSync(join(root, sources), { recursive: true }).map((path) => join(sources, path))

@@ -1,5 +1,6 @@
 /** The console in Chromium, on three real members. The tests share the cluster, so those that harm it come last. */
-import * as Chromium from "@dkv/testkit/fixtures/Chromium"
+import { need } from "@dkv/testing/Programs"
+import * as Chromium from "@dkv/testing/Chromium"
 import Axe from "axe-core"
 import { Effect, Exit, Option, Scope } from "effect"
 import type { Page } from "playwright-core"
@@ -7,13 +8,11 @@ import { afterAll, assert, beforeAll, describe, expect, it } from "vitest"
 import * as Stage from "./Stage.ts"
 import * as Views from "./Views.ts"
 
-/** In CI, a missing browser is a failure. */
-const isSkipped = Chromium.path === undefined && process.env.CI !== "true"
 const scope = Scope.makeUnsafe()
 let stage: Stage.Stage
 
 beforeAll(async () => {
-  if (!isSkipped) stage = await Effect.runPromise(Scope.provide(Stage.start, scope))
+  if (Chromium.path !== undefined) stage = await Effect.runPromise(Scope.provide(Stage.start, scope))
 }, 240_000)
 afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
@@ -23,8 +22,8 @@ const test = (
   body: (tab: Stage.Tab) => Promise<unknown>,
   options?: () => Parameters<Stage.Stage["open"]>[0]
 ) =>
-  it(name, async ({ skip }) => {
-    skip(isSkipped, Chromium.missing)
+  it(name, async (context) => {
+    need(context, "chromium")
     const tab = await stage.open(options?.())
     try {
       await body(tab)

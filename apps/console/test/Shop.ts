@@ -2,7 +2,7 @@
 import { Actor, Actors } from "@dkv/actors"
 import { Client } from "@dkv/client"
 import { Entity, type GossipClient } from "@dkv/gossip/client"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"

@@ -1,8 +1,9 @@
 /** Three real members with authorization, gossip and the shop, and a browser. */
 import { Entity, GossipClient } from "@dkv/gossip/client"
-import { ProcessCluster, ProcessDriver } from "@dkv/testkit"
-import * as Chromium from "@dkv/testkit/fixtures/Chromium"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as ProcessDriver from "@dkv/fixtures/ProcessDriver"
+import * as Chromium from "@dkv/testing/Chromium"
+import { webOf } from "@dkv/testing/Web"
 import { Effect, Scope } from "effect"
 import * as Fs from "node:fs"
 import type { BrowserContextOptions, Page } from "playwright-core"

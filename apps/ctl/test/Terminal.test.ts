@@ -1,5 +1,6 @@
 /** Programs below a lock, on a real terminal that `script` makes, and without one. */
-import { assert, describe, it } from "@effect/vitest"
+import { need } from "@dkv/testing/Programs"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import * as Fs from "node:fs"
@@ -56,6 +57,8 @@ echo went on
 `
 
 describe("a program below a lock", () => {
+  beforeEach((test) => need(test, "script"))
+
   const cases = [
     ["lock job", "on a terminal", true],
     ["elect job me", "on a terminal", true],
@@ -102,8 +105,9 @@ describe("a program below a lock", () => {
 })
 
 describe("the list of processes", () => {
-  it.live("from ps has the parent and the variables of a process, as on macOS", () =>
+  it.live("from ps has the parent and the variables of a process, as on macOS", (test) =>
     Effect.gen(function*() {
+      need(test, "ps")
       const child = yield* Effect.acquireRelease(
         Effect.sync(() => spawn("sleep", ["300"], { env: { ...env, MARK: "4711" }, detached: true })),
         (child) => Effect.sync(() => child.kill())

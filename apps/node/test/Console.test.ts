@@ -1,7 +1,8 @@
 /** What a member serves for the console: its files, and the state of all members. */
 import { Entity } from "@dkv/gossip/client"
-import { ProcessCluster, ProcessDriver } from "@dkv/testkit"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as ProcessDriver from "@dkv/fixtures/ProcessDriver"
+import { webOf } from "@dkv/testing/Web"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import * as Fs from "node:fs"

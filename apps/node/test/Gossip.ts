@@ -1,5 +1,5 @@
 /** Gossip members and commands as processes, in a directory that has the key pairs root, friend and stranger. */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Entity, GossipClient, RemoteCalls } from "@dkv/gossip/client"
 import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"

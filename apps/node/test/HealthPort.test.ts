@@ -1,4 +1,4 @@
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { execFileSync } from "node:child_process"

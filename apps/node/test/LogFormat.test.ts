@@ -1,4 +1,4 @@
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Fs from "node:fs"

@@ -1,5 +1,5 @@
 /** The command lines of dkv.v0 and dkv.v1. Their examples run as written, except that each port is a free one. */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result, Schedule } from "effect"
 import { execFileSync } from "node:child_process"

@@ -1,4 +1,4 @@
-import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
 import { Rpc } from "effect/rpc"

@@ -1,6 +1,6 @@
 /** The locks, the inboxes and the retention of an owner, without `Sharding`. */
 import { Transaction } from "@dkv/client"
-import { inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"

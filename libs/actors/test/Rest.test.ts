@@ -1,8 +1,8 @@
 /** `/v1/actors` of an embedded member. The tests of the console use the other routes. */
 import { Client } from "@dkv/client"
 import { DkvNode } from "@dkv/member/node"
-import { webOf } from "@dkv/testkit/fixtures/Web"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import { webOf } from "@dkv/testing/Web"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, expect, it } from "@effect/vitest"
 import { Context, Effect, FileSystem, Layer, Logger } from "effect"

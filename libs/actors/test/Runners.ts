@@ -1,7 +1,7 @@
 /** Runners in this process on one member in memory, in virtual time. */
 import { Client, type ClientError } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { connect, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, start } from "@dkv/fixtures/MemoryMembers"
 import { Context, Effect, Exit, Layer, Schedule, Scope, Stream } from "effect"
 import type { Actors } from "../src/index.ts"
 import { Options, Runtime, Transport } from "../src/internal.ts"

@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Dkv } from "@dkv/member"
 import type { Address } from "@dkv/protocol"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Certificate } from "@dkv/tls"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Layer, Logger, Schema } from "effect"

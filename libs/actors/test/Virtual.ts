@@ -1,5 +1,5 @@
 /** Tests in virtual time that may run workflows. */
-import { inVirtualTime, type world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { inVirtualTime, type world } from "@dkv/fixtures/MemoryMembers"
 import { it } from "@effect/vitest"
 import { Cause, Duration, Effect, Exit, type Layer, type Scope } from "effect"
 import { WebCrypto } from "effect/crypto"

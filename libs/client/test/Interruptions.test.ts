@@ -4,8 +4,8 @@ import { DkvKeyValueStore } from "@dkv/client/persistence"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import type { Scope } from "effect"
-import { Interruptions } from "@dkv/testkit"
-import { connect, inVirtualTime, type Service, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import * as Interruptions from "@dkv/testing/Interruptions"
+import { connect, inVirtualTime, type Service, start } from "@dkv/fixtures/MemoryMembers"
 
 describe("the helper", () => {
   it.effect("finds the step between a change and the effect that undoes it", () =>

@@ -7,7 +7,8 @@ import { Context, Effect, Layer, Option, Random, type Scope } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { RocksDbCrash, StateMachineContract } from "@dkv/testkit"
+import * as RocksDbCrash from "@dkv/contracts/RocksDbCrash"
+import * as StateMachineContract from "@dkv/contracts/StateMachineContract"
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 

@@ -4,7 +4,7 @@ import { SshKeys } from "@dkv/transport/ssh"
 import { Effect, Logger, Schedule } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 
 export const fast = { electionTimeout: 300, heartbeatInterval: 30 }
 

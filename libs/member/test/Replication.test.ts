@@ -3,8 +3,8 @@ import { Client } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Dkv from "../src/Dkv.ts"
-import { makeFaultyDisk } from "@dkv/testkit/fixtures/Members"
-import { keysOf, outcomeOf, three, valueOf, virtual } from "@dkv/testkit/fixtures/Stores"
+import { makeFaultyDisk } from "@dkv/fixtures/Members"
+import { keysOf, outcomeOf, three, valueOf, virtual } from "@dkv/fixtures/Stores"
 
 const positions = [0, 1, 2]
 const atOnce = { concurrency: "unbounded" } as const

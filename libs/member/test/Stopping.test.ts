@@ -3,7 +3,7 @@ import { StateMachine } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger } from "effect"
 import * as Dkv from "../src/Dkv.ts"
-import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/fixtures/Members"
 import { runBeside } from "./StoppedExample.ts"
 
 /** A disk whose state throws once `throws` is set. */

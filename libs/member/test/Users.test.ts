@@ -3,7 +3,7 @@ import { Access } from "@dkv/kv"
 import type { Admin } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { isUp, listOf, makeDisk, names, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, names, passing, services, stop, until, world } from "@dkv/fixtures/Members"
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 const put = { _tag: "Put", key: bytes("k"), value: bytes("v") } as const

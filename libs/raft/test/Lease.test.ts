@@ -1,4 +1,4 @@
-/** Whole members under virtual time, with leader leases on. A paused process is in `simulated/`. */
+/** Whole members under virtual time, with leader leases on. A paused process is in `libs/testkit/test/raft`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Option } from "effect"
 import { TestClock } from "effect/testing"

@@ -9,8 +9,8 @@ import { Context, Effect, Layer } from "effect"
 import * as Net from "node:net"
 import { buffer } from "node:stream/consumers"
 import { info, node } from "./Ports.ts"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
-import { type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import { served } from "@dkv/fixtures/TcpMember"
+import { type Web, webOf } from "@dkv/testing/Web"
 
 type Test = (name: string, body: (web: Web, address: string) => Promise<void>) => void
 

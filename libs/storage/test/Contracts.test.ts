@@ -7,7 +7,10 @@ import { Context, Effect, Layer, Random } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { DiskContract, LogStoreContract, RocksDbCrash, StorageContract } from "@dkv/testkit"
+import * as DiskContract from "@dkv/contracts/DiskContract"
+import * as LogStoreContract from "@dkv/contracts/LogStoreContract"
+import * as RocksDbCrash from "@dkv/contracts/RocksDbCrash"
+import * as StorageContract from "@dkv/contracts/StorageContract"
 
 const temporaryDirectory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-storage-"))),

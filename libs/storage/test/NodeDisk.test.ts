@@ -1,6 +1,6 @@
 import type { LogStore } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Option } from "effect"
+import { Context, Effect, Layer, Logger } from "effect"
 import { execFileSync, spawn } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Process from "node:process"
@@ -8,6 +8,7 @@ import * as AtomicFile from "../src/AtomicFile.ts"
 import * as DataDirectory from "../src/DataDirectory.ts"
 import { Disk } from "../src/Disk.ts"
 import * as NodeDisk from "../src/NodeDisk.ts"
+import * as SmallFileSystem from "./SmallFileSystem.ts"
 import { append, dump, failureOf, openLog, temporaryDirectory, withLog } from "./support.ts"
 
 const nodeDisk = Effect.map(Layer.build(NodeDisk.layer), (context) => Context.get(context, Disk))
@@ -31,20 +32,6 @@ const holder = (path: string) =>
     }),
     (child) => Effect.sync(() => child.kill("SIGKILL"))
   )
-
-/** Mounts a file system of two megabytes, if this process has the right to. */
-const smallFileSystem = Effect.acquireRelease(
-  Effect.flatMap(temporaryDirectory, (directory) =>
-    Effect.sync(() => {
-      try {
-        execFileSync("mount", ["-t", "tmpfs", "-o", "size=2m", "tmpfs", directory], { stdio: "ignore" })
-        return Option.some(directory)
-      } catch {
-        return Option.none<string>()
-      }
-    })),
-  (directory) => Effect.sync(() => Option.isSome(directory) && execFileSync("umount", [directory.value]))
-)
 
 describe("NodeDisk", () => {
   it.live.skipIf(Process.platform !== "linux")(
@@ -133,13 +120,12 @@ describe("NodeDisk", () => {
       }
     }))
 
-  it.live("a write to a full file system fails with Full, and the log opens again with all acknowledged entries", () =>
+  it.live("a write to a full file system fails with Full, and the log opens again with all acknowledged entries", (test) =>
     Effect.gen(function*() {
-      const mounted = yield* smallFileSystem
-      // Without the right to mount, the same rule is tested only on MemoryDisk.
-      if (Option.isNone(mounted)) return
+      const mounted = yield* temporaryDirectory
+      yield* SmallFileSystem.mount(test, mounted, 2)
       const disk = yield* nodeDisk
-      const options = { directory: `${mounted.value}/log`, segmentBytes: 600_000 }
+      const options = { directory: `${mounted}/log`, segmentBytes: 600_000 }
       let acknowledged = 0
       yield* Effect.scoped(Effect.gen(function*() {
         const log = yield* openLog(disk, options)
@@ -157,7 +143,7 @@ describe("NodeDisk", () => {
         withLog(disk, (log) => log.write([append(acknowledged + 1, acknowledged + 2000, 1, 1000)]), options)
       )
       assert.strictEqual((again as LogStore.LogStoreError).reason, "Full")
-      execFileSync("mount", ["-o", "remount,size=8m", mounted.value])
+      execFileSync("mount", ["-o", "remount,size=8m", mounted])
       const entries = yield* withLog(disk, (log) =>
         Effect.gen(function*() {
           const entries = yield* dump(log)

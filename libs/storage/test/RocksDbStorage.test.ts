@@ -9,6 +9,7 @@ import * as Limits from "../src/Limits.ts"
 import * as Handle from "../src/RocksDbHandle.ts"
 import * as RocksDbStorage from "../src/RocksDbStorage.ts"
 import { Storage, type StorageError } from "../src/Storage.ts"
+import * as SmallFileSystem from "./SmallFileSystem.ts"
 import { failureOf, temporaryDirectory } from "./support.ts"
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -297,22 +298,10 @@ describe("RocksDbStorage", () => {
       assert.isDefined(scan.pollUnsafe())
     }))
 
-  it.live("a write to a full file system fails with Full, and acknowledged data is kept", () =>
+  it.live("a write to a full file system fails with Full, and acknowledged data is kept", (test) =>
     Effect.gen(function*() {
       const base = yield* temporaryDirectory
-      // This test needs the right to mount a small file system.
-      const mounted = yield* Effect.acquireRelease(
-        Effect.sync(() => {
-          try {
-            execFileSync("mount", ["-t", "tmpfs", "-o", "size=4m", "tmpfs", base], { stdio: "ignore" })
-            return true
-          } catch {
-            return false
-          }
-        }),
-        (mounted) => Effect.sync(() => mounted && execFileSync("umount", [base]))
-      )
-      if (!mounted) return
+      yield* SmallFileSystem.mount(test, base, 4)
       let acknowledged = 0
       yield* withStorage(
         base,

@@ -6,8 +6,8 @@ import { Context, Effect, Exit, Layer, Random } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { SnapshotStoreContract as Contract } from "@dkv/testkit"
-import * as BootDisk from "@dkv/testkit/fixtures/BootDisk"
+import * as Contract from "@dkv/contracts/SnapshotStoreContract"
+import * as BootDisk from "@dkv/contracts/BootDisk"
 
 const temporaryDirectory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-snapshot-"))),

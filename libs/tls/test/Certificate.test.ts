@@ -1,5 +1,6 @@
 /** Certificates, checked by Node's TLS and by OpenSSL. */
-import { assert, describe, it } from "@effect/vitest"
+import { need } from "@dkv/testing/Programs"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { spawnSync } from "node:child_process"
 import * as Crypto from "node:crypto"
@@ -102,7 +103,9 @@ const openssl = (directory: string, ...args: ReadonlyArray<string>): string => {
   return status === 0 ? stdout : `${status} ${stderr}${stdout}`
 }
 
-describe.runIf(spawnSync("openssl", ["version"]).status === 0)("with OpenSSL, a certificate", () => {
+describe("with OpenSSL, a certificate", () => {
+  beforeEach((test) => need(test, "openssl"))
+
   const directory = Effect.acquireRelease(
     Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-tls-"))),
     (path) => Effect.sync(() => Fs.rmSync(path, { recursive: true }))

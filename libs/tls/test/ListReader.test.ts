@@ -1,6 +1,7 @@
 /** Lists of revoked certificates as the authorities of companies write them (RFC 5280, §5). */
+import { need } from "@dkv/testing/Programs"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { X509Certificate } from "node:crypto"
 import * as Fs from "node:fs"
@@ -12,6 +13,8 @@ import { checkedUntil, logging } from "./files.ts"
 import * as Foreign from "./foreign.ts"
 import { company } from "./openssl.ts"
 import type { Made } from "./openssl.ts"
+
+beforeEach((test) => need(test, "openssl"))
 
 const isRevoked = ({ revoked }: Credentials.Material, { certificate }: Pick<Made, "certificate">) =>
   RevocationList.has(revoked, new X509Certificate(certificate))

@@ -1,4 +1,5 @@
 /** Certificates and keys as people save them. */
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import * as Crypto from "node:crypto"
@@ -86,8 +87,9 @@ describe("a file", () => {
       assert.isTrue(Result.getOrThrow(read).equals(rsa))
     }))
 
-  it.live("is read as YAML, JSON, variables and shells have changed it", () =>
+  it.live("is read as YAML, JSON, variables and shells have changed it", (test) =>
     Effect.gen(function*() {
+      need(test, "openssl")
       const { authority, list, run } = yield* company
       const made = authority("a", { key: "RSA" })
       const revoked = list(made, [])
@@ -114,8 +116,9 @@ describe("a file", () => {
       }
     }))
 
-  it.live("in another format is refused with a command that converts it", () =>
+  it.live("in another format is refused with a command that converts it", (test) =>
     Effect.gen(function*() {
+      need(test, "openssl")
       const { authority, cwd, run, server } = yield* company
       const { certFile, certificate, key, keyFile } = server("db1", authority("a"))
       const path = `${cwd}/Ann's $file`

@@ -1,6 +1,7 @@
 /** Who is trusted under the authorities of a company. `openssl` makes the certificates. */
+import { need } from "@dkv/testing/Programs"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as Tls from "node:tls"
@@ -12,6 +13,8 @@ import { checkedUntil, logging, save } from "./files.ts"
 import * as Foreign from "./foreign.ts"
 import { company } from "./openssl.ts"
 import { listen, messageOf, side, until } from "./sides.ts"
+
+beforeEach((test) => need(test, "openssl"))
 
 /** A root with one authority for members and one for web servers. */
 const family = Effect.map(company, (tools) => {

@@ -10,7 +10,7 @@ import { TestClock } from "effect/testing"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { TransportContract } from "@dkv/testkit"
+import * as TransportContract from "@dkv/contracts/TransportContract"
 
 const { announcing, cases } = TransportContract
 type Subject = TransportContract.Subject

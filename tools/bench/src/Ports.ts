@@ -1,5 +1,5 @@
 /** Finds free TCP ports on the loopback address, and waits until a port accepts connections. Uses `node:net`. */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect, Schedule } from "effect"
 import * as Net from "node:net"
 import { BenchError } from "./BenchError.ts"

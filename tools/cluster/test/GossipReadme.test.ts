@@ -1,4 +1,4 @@
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { NodeServices } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"

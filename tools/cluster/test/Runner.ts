@@ -1,5 +1,5 @@
 /** Runs the runner in a test with real files, ports and processes, and collects its output. */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Deferred, Effect, Fiber, FileSystem } from "effect"
 import * as Cluster from "../src/Cluster.ts"
 import { nodesMax } from "../src/Limits.ts"

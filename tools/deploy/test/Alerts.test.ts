@@ -1,3 +1,4 @@
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, it } from "@effect/vitest"
 import * as Yaml from "yaml"
 import { read } from "./Files.ts"
@@ -13,7 +14,7 @@ const names = Monitoring.rules.map(({ alert }) => alert)
 
 describe("the alert rules", () => {
   it("pass their cases in promtool", (context) => {
-    Programs.need(context, "promtool")
+    need(context, "promtool")
     assert.include(Programs.output("promtool", "test", "rules", "prometheus/alerts.test.yml"), "SUCCESS")
   })
 

@@ -8,7 +8,7 @@
  * - Intervals and the `for` of the alert rules are short.
  * - A small server takes the place of Alertmanager.
  */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
 import { once } from "node:events"

@@ -3,7 +3,7 @@
  * Volumes become temporary directories, ports become free ports, and each start of a pod gets a new loopback address.
  * The service for clients always leads to the first pod.
  */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect } from "effect"
 import type { IContainer } from "kubernetes-models/v1/Container"
 import { execFile } from "node:child_process"

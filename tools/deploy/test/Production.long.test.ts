@@ -1,9 +1,9 @@
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, it } from "@effect/vitest"
 import { afterAll, beforeEach, expect } from "vitest"
 import { eventually } from "./Eventually.ts"
 import * as Machines from "./Machines.ts"
 import * as Monitoring from "./Monitoring.ts"
-import * as Programs from "./Programs.ts"
 
 let machines: Machines.Machines
 let installation: Promise<void> | undefined
@@ -31,7 +31,7 @@ const query = async (expression: string): Promise<ReadonlyArray<Machines.Labels>
 describe.skipIf(process.platform !== "linux")("the commands of docs/production.md", () => {
   // The tests share one cluster, and each leaves all members running.
   beforeEach(async (context) => {
-    Programs.need(context, "prometheus", "promtool")
+    need(context, "prometheus", "promtool")
     context.onTestFailed(() => void process.stderr.write(machines.log()))
     await (installation ??= install())
     await eventually(async () => assert.lengthOf(await query("etcd_server_has_leader == 1"), 3))

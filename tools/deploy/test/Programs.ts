@@ -1,15 +1,6 @@
-/** Programs of other projects that tests need. `.ci/run` gets them. */
+/** Runs the programs of other projects that check our files. */
 import { spawnSync } from "node:child_process"
-import { assert, type TestContext } from "vitest"
-
-/** Skips the test if a program is missing. In CI, the test fails instead. */
-export const need = ({ skip }: TestContext, ...programs: ReadonlyArray<string>): void => {
-  const missing = programs.filter((program) => spawnSync(program, ["--version"]).error !== undefined)
-  if (missing.length === 0) return
-  const reason = `needs ${missing.join(" and ")} on the PATH`
-  if (process.env.CI === "true") assert.fail(`this test ${reason}`)
-  skip(reason)
-}
+import { assert } from "vitest"
 
 /** Runs a program in `tools/deploy`, and returns all that it has printed. Fails unless the exit code is 0. */
 export const output = (program: string, ...args: ReadonlyArray<string>): string => {

@@ -1,3 +1,4 @@
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, it } from "@effect/vitest"
 import * as Files from "./Files.ts"
 import * as Programs from "./Programs.ts"
@@ -7,13 +8,13 @@ const path = "systemd/dkv.service"
 
 describe("the systemd unit", () => {
   it("passes systemd-analyze verify without a remark", (context) => {
-    Programs.need(context, "systemd-analyze")
+    need(context, "systemd-analyze")
     // The program also remarks on other units of the machine.
     assert.notInclude(Programs.output("systemd-analyze", "verify", path), "dkv.service")
   })
 
   it("has an exposure of at most 1.5 of 10", (context) => {
-    Programs.need(context, "systemd-analyze")
+    need(context, "systemd-analyze")
     const report = Programs.output("systemd-analyze", "security", "--offline=true", path)
     assert.isAtMost(Number(/exposure level for dkv.service: ([\d.]+)/.exec(report)![1]), 1.5)
   })

@@ -1,5 +1,6 @@
 /** The scripts in `scripts/`. Each drives one program as its users do, and has a point at which the leader is killed. */
-import { ProcessCluster, ProcessDriver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as ProcessDriver from "@dkv/fixtures/ProcessDriver"
 import { Effect, FileSystem, Schedule } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import { fileURLToPath } from "node:url"

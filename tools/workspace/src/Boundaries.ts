@@ -32,6 +32,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "http2", "telemetry"],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
   "libs/actors": ["client", "protocol", "tls", "http2", "server", "member", "telemetry", "world"],
+  "libs/testing": [],
+  "libs/contracts": ["raft", "storage"],
+  "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
   "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry"],
@@ -77,6 +80,9 @@ export const check = (projects: ReadonlyArray<Project>): ReadonlyArray<Problem> 
     ...circles(projects, byName)
   ]
 }
+
+/** Their sources may take outside packages from `devDependencies`, which `npm install --omit=dev` leaves out. */
+export const isForDevelopers = ({ kind, root }: Project): boolean => kind === "tools" || root === "libs/testing"
 
 const mayImport = (from: Project, to: Project, shipped: boolean): boolean => {
   if (from.kind === "tools") return true
@@ -153,10 +159,13 @@ const checkImport = (
   if (target !== undefined && !mayImport(project, target, shipped)) {
     return problem(`${project.root} may not import ${target.root}`)
   }
-  const declared = shipped ? project.manifest.dependencies ?? {} : dependenciesOf(project.manifest)
+  const isForUsers = shipped && (target !== undefined || !isForDevelopers(project))
+  const declared = isForUsers ? project.manifest.dependencies ?? {} : dependenciesOf(project.manifest)
   if (!Object.hasOwn(declared, name) && (shipped || !testing.includes(name))) {
     return problem(
-      `${name} is imported but is not in the ${shipped ? "dependencies" : "package.json"} of ${project.manifest.name}`
+      `${name} is imported but is not in the ${
+        isForUsers ? "dependencies" : "package.json"
+      } of ${project.manifest.name}`
     )
   }
   return target === undefined ? [] : checkExported(at, specifier, target)

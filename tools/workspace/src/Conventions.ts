@@ -6,7 +6,7 @@
 import * as Distribution from "./Distribution.ts"
 import { dependenciesOf, packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
-import type { Problem } from "./Boundaries.ts"
+import { isForDevelopers, type Problem } from "./Boundaries.ts"
 
 /** The allowed files and folders at the top level of the workspace, besides dot-files. */
 export const topLevel: ReadonlyArray<string> = [
@@ -50,6 +50,18 @@ export const checkManifest = (project: Project): ReadonlyArray<Problem> => {
   if (manifest.type !== "module") problems.push({ at, message: "the type must be module" })
   problems.push(...checkVersions(at, dependenciesOf(manifest)))
   return problems
+}
+
+/** Checks that `npm install --omit=dev` installs no package that only tools and tests use. */
+export const checkProduction = (projects: ReadonlyArray<Project>): ReadonlyArray<Problem> => {
+  const namesOf = ({ manifest }: Project) => Object.keys(manifest.dependencies ?? {})
+  const needed = new Set(projects.filter((project) => !isForDevelopers(project)).flatMap(namesOf))
+  return projects.flatMap((project) =>
+    namesOf(project).filter((name) => !name.startsWith("@dkv/") && !needed.has(name)).map((name) => ({
+      at: `${project.root}/package.json`,
+      message: `only developers need ${name}: move it to devDependencies`
+    }))
+  )
 }
 
 export interface Misaligned {

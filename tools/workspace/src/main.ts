@@ -38,6 +38,7 @@ const check = (): number => {
       message: `names another version of dkv than ${manifest.version}: run \`npm run fix\``
     })),
     ...Conventions.checkRoot(manifest, projects),
+    ...Conventions.checkProduction(projects),
     ...projects.flatMap((project) => Conventions.checkManifest(project)),
     ...projects.flatMap((project) => Conventions.checkFiles(project, projects)),
     ...Lockfile.check(JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as Lockfile.Lockfile),

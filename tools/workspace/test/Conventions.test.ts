@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
-import * as Boundaries from "../src/Boundaries.ts"
 import * as Conventions from "../src/Conventions.ts"
 import * as Project from "../src/Project.ts"
 
@@ -46,16 +45,17 @@ describe("Conventions", () => {
   it("only the tsconfig file of the tests references what only they use", () => {
     const projects = Project.loadAll(workspace)
     const ctl = projects.find((project) => project.root === "apps/ctl")!
-    const files = Conventions.wantedFiles(ctl, projects).filter(({ content }) => content.includes("libs/testkit"))
+    const files = Conventions.wantedFiles(ctl, projects).filter(({ content }) => content.includes("libs/fixtures"))
     assert.deepStrictEqual(files.map(({ path }) => path), ["apps/ctl/test/tsconfig.json"])
   })
 
-  it("each listed library may be imported by another project, except the test kit", () => {
-    const imported = new Set(Object.values(Boundaries.allowed).flat())
-    for (const root of Object.keys(Boundaries.allowed)) {
-      const id = root.split("/")[1]!
-      if (root.startsWith("libs/") && id !== "testkit") assert.isTrue(imported.has(id), root)
-    }
+  it("a package that only a tool uses must be a development dependency", () => {
+    const tool = Project.load(workspace, "tools", "workspace")
+    const manifest = { ...tool.manifest, dependencies: { effect: "4.2.2", vite: "8.4.4" } }
+    const problems = Conventions.checkProduction([Project.load(workspace, "libs", "cli"), { ...tool, manifest }])
+    assert.deepStrictEqual(problems.map(({ message }) => message), [
+      "only developers need vite: move it to devDependencies"
+    ])
   })
 
   it("the root has the same Node version as the lock file", () => {

@@ -1,6 +1,6 @@
 import { Actor, Limits } from "@dkv/actors"
 import type { Views } from "@dkv/actors/internal/admin"
-import { inVirtualTime } from "@dkv/testkit/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Latch, Schema } from "effect"
 import { Rpc } from "effect/rpc"

@@ -1,6 +1,6 @@
 /** They run in real time, because the ids of workflows come from an asynchronous digest. */
 import type { Executions, Views } from "@dkv/actors/internal/admin"
-import { world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { world } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"

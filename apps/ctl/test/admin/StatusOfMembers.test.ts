@@ -1,4 +1,4 @@
-import { ProcessCluster } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { dkvctl } from "../Programs.ts"

@@ -1,4 +1,4 @@
-import { ProcessCluster } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Fs from "node:fs"

@@ -1,6 +1,6 @@
 /** `dkvctl mirror` between two members in memory. The etcd API of one is the source. */
 import { Client, Transaction } from "@dkv/client"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger, Option, Schedule, type Scope, Stream } from "effect"

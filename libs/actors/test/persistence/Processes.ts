@@ -1,6 +1,6 @@
 /** Processes with a client each, on one member in memory. */
 import { Client, ClientError } from "@dkv/client"
-import { connect, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, start } from "@dkv/fixtures/MemoryMembers"
 import { Effect, Layer, Stream } from "effect"
 
 type Service = Client.Client["Service"]

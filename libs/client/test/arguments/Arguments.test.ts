@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import type { Scope } from "effect"
 import { runInNewContext } from "node:vm"
-import { connect, inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 
 const test = (name: string, run: (client: any) => Effect.Effect<void, unknown, Client.Client | Scope.Scope>) =>
   it.effect(name, () =>

@@ -2,7 +2,7 @@
 import { Transaction } from "@dkv/client"
 import type { Kv } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
-import { bytes, connect, inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { bytes, connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { passing, setUp } from "../Parts.ts"

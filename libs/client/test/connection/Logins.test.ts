@@ -4,7 +4,7 @@ import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Option, Stream } from "effect"
 import { Worker } from "node:worker_threads"
-import { bytes, connect, inVirtualTime, secure, start, tokenOfAnn, world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { bytes, connect, inVirtualTime, secure, start, tokenOfAnn, world } from "@dkv/fixtures/MemoryMembers"
 
 const names = ["a", "b", "c"]
 

@@ -1,4 +1,4 @@
-import { connect, inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 

@@ -1,6 +1,6 @@
 /** Counters, puts that keep something, reads of many keys, alarms and hashes, on a member over TCP. */
 import { type Client, connect, text, Transaction } from "@dkv/client/promise"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 

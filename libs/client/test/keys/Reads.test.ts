@@ -1,6 +1,6 @@
 /** Reads that take a transaction or several pages, from members in this process. */
 import { Client, Transaction } from "@dkv/client"
-import { connect, inVirtualTime, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 

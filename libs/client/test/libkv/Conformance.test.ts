@@ -3,7 +3,7 @@ import type { StoreError } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option } from "effect"
 import type { Scope } from "effect"
-import { keysOf, outcomeOf, reading, type Service, three, valueOf, virtual } from "@dkv/testkit/fixtures/Stores"
+import { keysOf, outcomeOf, reading, type Service, three, valueOf, virtual } from "@dkv/fixtures/Stores"
 
 /** `other` has another connection than `store`, and `key` is unused. */
 type Case = (store: Service, key: string, other: Service) => Effect.fn.Return<void, StoreError, Scope.Scope>

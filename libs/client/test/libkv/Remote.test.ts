@@ -4,7 +4,7 @@ import { Hello } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Layer } from "effect"
 import { Duplex } from "node:stream"
-import { outcomeOf, virtual } from "@dkv/testkit/fixtures/Stores"
+import { outcomeOf, virtual } from "@dkv/fixtures/Stores"
 
 /** A connection that answers the hello of the client with these bytes. */
 const answering = (bytes: Uint8Array): Duplex => {

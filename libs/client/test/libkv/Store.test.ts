@@ -1,7 +1,7 @@
 /** What a `Store` promises beyond the cases of libkv, on three members under virtual time. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Option, Stream } from "effect"
-import { keysOf, outcomeOf, reading, three, valueOf, virtual } from "@dkv/testkit/fixtures/Stores"
+import { keysOf, outcomeOf, reading, three, valueOf, virtual } from "@dkv/fixtures/Stores"
 
 const upTo = (count: number): Array<number> => Array.from({ length: count }, (_, at) => at)
 const atOnce = { concurrency: "unbounded" } as const

@@ -5,7 +5,7 @@ import { assert, describe, expect, expectTypeOf, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { getEventListeners, once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 
 const test = (name: string, body: (client: Client, endpoints: ReadonlyArray<string>) => Promise<void>) =>
   it.live(name, () =>

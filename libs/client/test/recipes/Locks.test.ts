@@ -4,7 +4,7 @@ import { Loopback } from "@dkv/protocol"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Option, Queue, Stream } from "effect"
-import { connect, inVirtualTime, secure, type Service, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, inVirtualTime, secure, type Service, start } from "@dkv/fixtures/MemoryMembers"
 
 const names = ["a", "b", "c"]
 

@@ -1,6 +1,6 @@
 /** Progress of watches, from the client to members in this process. */
 import type { Watch } from "@dkv/client"
-import { connect, inVirtualTime, secure, type Service, start } from "@dkv/testkit/fixtures/MemoryMembers"
+import { connect, inVirtualTime, secure, type Service, start } from "@dkv/fixtures/MemoryMembers"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Queue, Stream } from "effect"

@@ -7,7 +7,7 @@ import { TestClock } from "effect/testing"
 import * as BackupDirectory from "../../src/backup/BackupDirectory.ts"
 import * as Limits from "../../src/Limits.ts"
 import * as PeriodicBackup from "../../src/backup/PeriodicBackup.ts"
-import { isUp, listOf, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, passing, services, stop, until, world } from "@dkv/fixtures/Members"
 
 const content = (byte: number) => Stream.make(new Uint8Array(700).fill(byte), new Uint8Array(700).fill(byte))
 

@@ -12,8 +12,8 @@ import * as MemberOptions from "../../src/config/MemberOptions.ts"
 import * as MemberRecordFile from "../../src/node/MemberRecordFile.ts"
 import * as NodeRestore from "../../src/node/NodeRestore.ts"
 import * as Restore from "../../src/backup/Restore.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
-import type { FaultyDisk } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { FaultyDisk } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)

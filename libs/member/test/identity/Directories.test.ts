@@ -4,8 +4,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option } from "effect"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
-import type { Disk, Running } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { Disk, Running } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)

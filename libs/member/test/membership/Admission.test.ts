@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const list = listOf(names)

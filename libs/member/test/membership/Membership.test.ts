@@ -8,8 +8,8 @@ import type { MemberIdentity } from "../../src/identity/MemberIdentity.ts"
 import * as LeaderLog from "../../src/run/LeaderLog.ts"
 import * as Relocation from "../../src/membership/Relocation.ts"
 import { FakeCluster, settled } from "../FakeCluster.ts"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
-import type { Running } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { Running } from "@dkv/fixtures/Members"
 
 /**
  * Runs `upkeep` for five minutes on a member whose wall clock stands still, as if it were set back again and again.

@@ -1,7 +1,7 @@
 /** Priorities, from the client call to the election. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { names, passing, peers, running, until } from "@dkv/testkit/fixtures/Members"
+import { names, passing, peers, running, until } from "@dkv/fixtures/Members"
 
 describe("member-update", () => {
   for (const distance of [1, 2]) {

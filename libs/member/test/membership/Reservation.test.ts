@@ -1,17 +1,6 @@
 import { ClusterLevel, type Configuration } from "@dkv/raft"
-import {
-  isUp,
-  listOf,
-  makeDisk,
-  names,
-  passing,
-  running,
-  services,
-  stop,
-  until,
-  world
-} from "@dkv/testkit/fixtures/Members"
-import type { Services } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeDisk, names, passing, running, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { Services } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { TestClock } from "effect/testing"

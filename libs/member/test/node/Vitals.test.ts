@@ -1,7 +1,7 @@
 /** The status has the certificates and backups of its own member, although the program has several. */
 import { Client } from "@dkv/client"
 import { DkvNode } from "@dkv/member/node"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Certificate } from "@dkv/tls"
 import { assert, it } from "@effect/vitest"
 import { Clock, Context, Effect, Layer } from "effect"

@@ -8,18 +8,8 @@ import { TestClock } from "effect/testing"
 import * as ControlMessage from "../../src/control/ControlMessage.ts"
 import { MemberRecord } from "../../src/identity/MemberRecord.ts"
 import * as Peers from "../../src/control/Peers.ts"
-import {
-  isUp,
-  listen,
-  listOf,
-  makeFaultyDisk,
-  passing,
-  services,
-  stop,
-  until,
-  world
-} from "@dkv/testkit/fixtures/Members"
-import type { FaultyDisk, Running } from "@dkv/testkit/fixtures/Members"
+import { isUp, listen, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { FaultyDisk, Running } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)

@@ -7,8 +7,8 @@ import { TestClock } from "effect/testing"
 import * as ControlMessage from "../../src/control/ControlMessage.ts"
 import * as Limits from "../../src/Limits.ts"
 import * as StateComparison from "../../src/repair/StateComparison.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
-import type { Running } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { Running } from "@dkv/fixtures/Members"
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 

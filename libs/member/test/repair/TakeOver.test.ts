@@ -5,8 +5,8 @@ import { Effect, Exit, Layer, Option } from "effect"
 import { TestClock } from "effect/testing"
 import { MemberRecord } from "../../src/identity/MemberRecord.ts"
 import * as TakeOver from "../../src/repair/TakeOver.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/testkit/fixtures/Members"
-import type { FaultyDisk } from "@dkv/testkit/fixtures/Members"
+import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import type { FaultyDisk } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)

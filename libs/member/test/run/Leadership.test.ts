@@ -1,7 +1,7 @@
 /** The notices about leadership that members send on batch connections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { listen, names, passing, running, stop, until } from "@dkv/testkit/fixtures/Members"
+import { listen, names, passing, running, stop, until } from "@dkv/fixtures/Members"
 
 const cluster = Effect.gen(function*() {
   const { all, leads, loopback, members } = yield* running

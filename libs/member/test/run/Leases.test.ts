@@ -3,7 +3,7 @@ import { Client, Lease, Transaction } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Scope } from "effect"
 import * as Dkv from "../../src/Dkv.ts"
-import { passing, peers, running } from "@dkv/testkit/fixtures/Members"
+import { passing, peers, running } from "@dkv/fixtures/Members"
 
 /** A lease whose scope closes while virtual time passes. */
 const held = Effect.fnUntraced(function*(client: Client.Client["Service"]) {

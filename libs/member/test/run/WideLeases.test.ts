@@ -2,7 +2,7 @@
 import { Client, Lock, Transaction } from "@dkv/client"
 import { BatchReply, BatchRequest, Bytes, Frame, Hello, LeaseId, Limits, WatchCodec } from "@dkv/protocol"
 import type { Loopback, Operation } from "@dkv/protocol"
-import { passing, running } from "@dkv/testkit/fixtures/Members"
+import { passing, running } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { Socket } from "effect/socket"

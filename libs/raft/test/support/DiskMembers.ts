@@ -8,7 +8,7 @@ import { Disk, SegmentLog, SnapshotFile } from "@dkv/storage"
 import { MemoryNetwork, TransportMemory } from "@dkv/transport"
 import { Context, Effect, Exit, Fiber, Layer, Option, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import * as BootDisk from "@dkv/testkit/fixtures/BootDisk"
+import * as BootDisk from "@dkv/contracts/BootDisk"
 import { bytes, Journal } from "./VolatileJournal.ts"
 
 export const idOf = (number: number): MemberId => number.toString(16).padStart(16, "0")

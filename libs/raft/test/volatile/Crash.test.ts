@@ -8,7 +8,7 @@ import { MemoryNetwork, TransportMemory } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Option, Random, References } from "effect"
 import { TestClock } from "effect/testing"
-import * as BootDisk from "@dkv/testkit/fixtures/BootDisk"
+import * as BootDisk from "@dkv/contracts/BootDisk"
 import { bytes, Journal } from "../support/VolatileJournal.ts"
 
 const address = { peerAddress: "alone:2380", clientAddress: "" }

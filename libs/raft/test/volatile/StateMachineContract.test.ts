@@ -2,8 +2,8 @@ import { Limits, SnapshotStore, StateMachine, VolatileStateMachine } from "@dkv/
 import { Disk, MemorySnapshot, SnapshotFile } from "@dkv/storage"
 import { describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random } from "effect"
-import { StateMachineContract } from "@dkv/testkit"
-import * as BootDisk from "@dkv/testkit/fixtures/BootDisk"
+import * as StateMachineContract from "@dkv/contracts/StateMachineContract"
+import * as BootDisk from "@dkv/contracts/BootDisk"
 import { bytes, Journal } from "../support/VolatileJournal.ts"
 
 const openMachine = (store: Layer.Layer<SnapshotStore.SnapshotStore, StateMachine.StateMachineError>) =>

@@ -7,7 +7,7 @@ import { Entry, EntryKind, StateMachine, VolatileStateMachine, WitnessStateMachi
 import { Disk, MemorySnapshot, SnapshotFile } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer, Option, Random } from "effect"
-import * as BootDisk from "@dkv/testkit/fixtures/BootDisk"
+import * as BootDisk from "@dkv/contracts/BootDisk"
 import { bytes, Journal, text } from "../support/VolatileJournal.ts"
 
 type Machine = StateMachine.StateMachine["Service"]

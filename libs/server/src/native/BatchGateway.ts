@@ -3,7 +3,7 @@
  *
  * Each socket read starts one fiber per group, and all replies that are ready together take one system call. With a map in
  * place of the cluster and 256 B values, a put costs 55 µs of CPU alone, 2.3 µs among 100 and 2.0 µs among 1000; a get 50, 1.5
- * and 1.0 µs (`libs/server/benchmark/Serve.ts` with `libs/client/benchmark/Throughput.ts`, on two shared cores).
+ * and 1.0 µs (`libs/server/bench/Serve.ts` with `libs/client/bench/Throughput.ts`, on two shared cores).
  */
 import { Effect, Layer, Stream } from "effect"
 import * as Caller from "../auth/Caller.ts"

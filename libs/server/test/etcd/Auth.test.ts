@@ -1,5 +1,5 @@
 import { Auth, Cluster, KV, Lease, Lock, Maintenance } from "@dkv/protocol/internal/etcd"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import { webOf } from "@dkv/testing/Web"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { bytes, errorOf, member } from "./Clients.ts"

@@ -1,7 +1,7 @@
 /** A member in this process, and a client of its etcd API. */
 import { GrpcClient, type GrpcError } from "@dkv/http2"
 import { KV, Watch, type WatchRequest, type WatchResponse } from "@dkv/protocol/internal/etcd"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 import { Effect, Queue, Stream } from "effect"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

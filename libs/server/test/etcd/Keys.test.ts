@@ -1,7 +1,7 @@
 /** What the comparison with etcd does not reach: sizes, renewals, alarms, and a member that is behind. */
 import type { Kv } from "@dkv/kv"
 import { KV, Lease, Maintenance } from "@dkv/protocol/internal/etcd"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import { webOf } from "@dkv/testing/Web"
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { portOver } from "../HttpPorts.ts"

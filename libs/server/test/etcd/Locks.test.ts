@@ -1,5 +1,5 @@
 import { Election, KV, Lease, Lock } from "@dkv/protocol/internal/etcd"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import { webOf } from "@dkv/testing/Web"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Queue, Stream } from "effect"
 import { bytes, errorOf, member, text } from "./Clients.ts"

@@ -13,7 +13,7 @@ import * as Path from "node:path"
 import { text } from "node:stream/consumers"
 import * as Tls from "node:tls"
 import { breathing, until, untilAlone } from "../Ports.ts"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import { webOf } from "@dkv/testing/Web"
 import { portOver } from "../HttpPorts.ts"
 
 const origin = "https://app.example"

@@ -1,9 +1,10 @@
 /** What HTTP clients and proxies expect of the answers, and what they send. */
+import { need } from "@dkv/testing/Programs"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { run, type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import { run, type Web, webOf } from "@dkv/testing/Web"
 import { asJson, exchange, onBothVersions } from "../HttpPorts.ts"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 
 const login = (password: string) => ({ authorization: `Basic ${btoa(`root:${password}`)}` })
 
@@ -168,8 +169,9 @@ it.live("a name whose bytes are not percent-encoded is not taken for another", (
     })
   }))
 
-it.live("a client that waits for a challenge logs in", () =>
+it.live("a client that waits for a challenge logs in", (test) =>
   Effect.gen(function*() {
+    need(test, "curl")
     const address = yield* served
     const web = yield* webOf(address)
     yield* Effect.promise(async () => {

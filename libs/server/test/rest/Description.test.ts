@@ -6,8 +6,8 @@ import * as Os from "node:os"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
 import generate, { astToString } from "openapi-typescript"
-import { run, webOf } from "@dkv/testkit/fixtures/Web"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { run, webOf } from "@dkv/testing/Web"
+import { served } from "@dkv/fixtures/TcpMember"
 
 const described = Effect.gen(function*() {
   const address = yield* served

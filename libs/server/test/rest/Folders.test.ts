@@ -1,8 +1,8 @@
 /** `/v1/folder`: keys as a tree. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
-import { webOf } from "@dkv/testkit/fixtures/Web"
+import { served } from "@dkv/fixtures/TcpMember"
+import { webOf } from "@dkv/testing/Web"
 import * as Folders from "../../src/backend/Folders.ts"
 
 /** A string has one character for each byte. */

@@ -4,7 +4,7 @@ import { RaftError } from "@dkv/raft"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Http from "node:http"
-import { type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import { type Web, webOf } from "@dkv/testing/Web"
 import { onBothVersions, portOver } from "../HttpPorts.ts"
 
 const lineOf = async ({ ok }: Web): Promise<Array<number>> =>

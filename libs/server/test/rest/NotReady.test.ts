@@ -2,10 +2,10 @@
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
-import * as FreePorts from "@dkv/testkit/free-ports"
-import { type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import * as FreePorts from "@dkv/testing/FreePorts"
+import { type Web, webOf } from "@dkv/testing/Web"
 import { asJson } from "../HttpPorts.ts"
-import { secure, start, world } from "@dkv/testkit/fixtures/MemoryMembers"
+import { secure, start, world } from "@dkv/fixtures/MemoryMembers"
 
 const names = ["a", "b", "c"]
 

@@ -2,8 +2,8 @@
 import { Limits } from "@dkv/server"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
-import { type Web, webOf } from "@dkv/testkit/fixtures/Web"
+import { served } from "@dkv/fixtures/TcpMember"
+import { type Web, webOf } from "@dkv/testing/Web"
 
 const test = (name: string, body: (web: Web) => Promise<void>) =>
   it.live(name, () => Effect.flatMap(Effect.flatMap(served, webOf), (web) => Effect.promise(() => body(web))))

@@ -1,6 +1,7 @@
 /** The REST interfaces of one member, on both versions of HTTP. */
 import { Client, Lock } from "@dkv/client"
 import { Apis } from "@dkv/server"
+import { need } from "@dkv/testing/Programs"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
@@ -8,9 +9,9 @@ import { HttpApiClient } from "effect/http-api"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
 import { text } from "node:stream/consumers"
-import { run } from "@dkv/testkit/fixtures/Web"
+import { run } from "@dkv/testing/Web"
 import { asJson, onBothVersions } from "../HttpPorts.ts"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
+import { served } from "@dkv/fixtures/TcpMember"
 
 const basic = (pair: string) => ({ authorization: `Basic ${btoa(pair)}` })
 const keysOf = (page: any) => page.kvs.map(({ key }: any) => key)
@@ -307,8 +308,9 @@ it.live("a client that is derived from the description works", () =>
     expect(events[1]).toMatchObject({ data: { changes: [{ key: "a b/c" }] } })
   }).pipe(Effect.provide(FetchHttpClient.layer)))
 
-it.live("each command of docs/api.md and docs/coming-from.md succeeds", () =>
+it.live("each command of docs/api.md and docs/coming-from.md succeeds", (test) =>
   Effect.gen(function*() {
+    need(test, "curl")
     const page = ["api.md", "coming-from.md"]
       .map((name) => Fs.readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8")).join("")
     const commands = page.match(/(?<=```sh\n)[^`]+/g)!.join("").replaceAll("localhost:3000", yield* served)

@@ -1,9 +1,9 @@
 /** Parts that users of the simulator provide. The examples of the README pass, and broken parts are found. */
+import * as StateMachineContract from "@dkv/contracts/StateMachineContract"
 import { LogStore, SnapshotStore, StateMachine, Transport, VolatileStateMachine } from "@dkv/raft"
 import { MemoryLog, MemorySnapshot } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
-import * as StateMachineContract from "../../src/contract/StateMachineContract.ts"
 import { Run, Stack } from "../../src/simulator/index.ts"
 import { counter, load } from "../examples/Counter.ts"
 

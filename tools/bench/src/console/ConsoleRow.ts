@@ -1,6 +1,6 @@
 /** Measures the console in Chromium: the size of its first page, the time to open a folder, and what an open page costs writers. */
 import type { Client } from "@dkv/client"
-import * as Chromium from "@dkv/testkit/fixtures/Chromium"
+import * as Chromium from "@dkv/testing/Chromium"
 import { Effect } from "effect"
 import { Missing, toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"

@@ -4,7 +4,8 @@
  */
 import { GrpcClient } from "@dkv/http2"
 import { KV, Lease, Watch } from "@dkv/protocol/internal/etcd"
-import { Prng } from "@dkv/testkit/simulator"
+import { need } from "@dkv/testing/Programs"
+import * as Prng from "@dkv/world/Prng"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Stream } from "effect"
 import { inspect, isDeepStrictEqual } from "node:util"
@@ -111,12 +112,9 @@ const assertSameEvents = (ours: Map<bigint, Array<Fields>>, theirs: typeof ours,
   }
 }
 
-if (!Servers.hasEtcd) {
-  console.warn("NOT TESTED: answers beside those of etcd. On Debian, apt-get install etcd-server brings it")
-}
-
-it.live.skipIf(!Servers.hasEtcd)("dkv answers as etcd does", () =>
+it.live("dkv answers as etcd does", (test) =>
   Effect.gen(function*() {
+    need(test, "etcd")
     const connect = (address: string) => GrpcClient.make({ host: "127.0.0.1", port: Number(address.split(":")[1]) })
     const clients = yield* Effect.forEach([yield* Servers.dkv, yield* Servers.etcd], connect)
     const atBoth = <A, E, R>(use: (client: GrpcClient.GrpcClient) => Effect.Effect<A, E, R>) =>

@@ -3,16 +3,13 @@
  * those that call no server, and `check`, which takes minutes.
  */
 import { DkvNode } from "@dkv/member/node"
-import * as FreePorts from "@dkv/testkit/free-ports"
-import { assert, describe, it } from "@effect/vitest"
+import { need } from "@dkv/testing/Programs"
+import * as FreePorts from "@dkv/testing/FreePorts"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import { Effect, Layer, type Scope } from "effect"
 import * as Programs from "./Programs.ts"
 import { dkvctl, etcdctl, eventually, outputOf } from "./Programs.ts"
 import * as Servers from "./Servers.ts"
-
-if (!Servers.hasEtcd || !Programs.hasEtcdctl) {
-  console.warn("NOT TESTED: etcdctl. On Debian, apt-get install etcd-server etcd-client brings it, and etcd")
-}
 
 /** Hides what may differ: ids, addresses, times, sizes, and the places in the log. */
 const masked = (text: string): string =>
@@ -153,7 +150,9 @@ const users = (session: Session) =>
 
 type Script = (session: Session) => Effect.Effect<void, unknown, Scope.Scope>
 
-describe.skipIf(!Servers.hasEtcd || !Programs.hasEtcdctl)("etcdctl", () => {
+describe("etcdctl", () => {
+  beforeEach((test) => need(test, "etcd", "etcdctl"))
+
   it.live.each<[string, Script]>([
     ["keys, watches and mirrors", keys],
     ["leases, locks and elections", leases],

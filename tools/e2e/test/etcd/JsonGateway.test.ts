@@ -1,9 +1,9 @@
 /** Two members in memory get the same random requests: one over gRPC, and the other through the JSON gateway. */
 import { GrpcClient, Message, Status } from "@dkv/http2"
 import { KV, Lease, Watch } from "@dkv/protocol/internal/etcd"
-import { served } from "@dkv/testkit/fixtures/TcpMember"
-import { webOf } from "@dkv/testkit/fixtures/Web"
-import { Prng } from "@dkv/testkit/simulator"
+import { served } from "@dkv/fixtures/TcpMember"
+import { webOf } from "@dkv/testing/Web"
+import * as Prng from "@dkv/world/Prng"
 import { assert, it } from "@effect/vitest"
 import { Effect, Result, Stream } from "effect"
 import { createInterface } from "node:readline"

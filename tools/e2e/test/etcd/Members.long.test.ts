@@ -1,19 +1,19 @@
 /** Real processes that are started as kubeadm starts etcd, and changed with `etcdctl member`. */
-import * as FreePorts from "@dkv/testkit/free-ports"
+import { need } from "@dkv/testing/Programs"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { dkv, dkvctl, etcdctl, eventually, hasEtcdctl, outputOf } from "./Programs.ts"
+import { dkv, dkvctl, etcdctl, eventually, outputOf } from "./Programs.ts"
 import * as Servers from "./Servers.ts"
-
-if (!hasEtcdctl) console.warn("NOT TESTED: etcdctl member. On Debian, apt-get install etcd-client brings it")
 
 const urls = (count: number, scheme: string) =>
   Effect.map(FreePorts.take(count), (ports) => ports.map((port) => `${scheme}://127.0.0.1:${port}`))
 
-it.live.skipIf(!hasEtcdctl)(
+it.live(
   "a cluster with the flags of etcd grows, moves a member, and shrinks",
-  () =>
+  (test) =>
     Effect.gen(function*() {
+      need(test, "etcdctl")
       const directory = yield* Servers.directory
       const certs = `${directory}/certs`
       yield* outputOf(dkvctl(`cert create --dir=${certs} a=127.0.0.1 b=127.0.0.1 c=127.0.0.1`))

@@ -1,6 +1,7 @@
 /** The real `dkvctl mirror` copies a real etcd under load, and is killed meanwhile. */
 import { GrpcClient } from "@dkv/http2"
 import { KV, Lease } from "@dkv/protocol/internal/etcd"
+import { need } from "@dkv/testing/Programs"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Schedule, Stream } from "effect"
 import { spawn } from "node:child_process"
@@ -31,14 +32,11 @@ const launch = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
   return { ended, kill, prints }
 })
 
-if (!Servers.hasEtcd) {
-  console.warn("NOT TESTED: dkvctl mirror with a real etcd. On Debian, apt-get install etcd-server brings it")
-}
-
-it.live.skipIf(!Servers.hasEtcd)(
+it.live(
   "a mirror that is killed under load ends with the keys and leases of etcd",
-  () =>
+  (test) =>
     Effect.gen(function*() {
+      need(test, "etcd")
       const [from, endpoint] = yield* Effect.all([Servers.etcd, Servers.dkv], { concurrency: 2 })
       const [etcd, dkv] = [yield* connect(from), yield* connect(endpoint)]
       const mirror = (...flags: ReadonlyArray<string>) =>

@@ -1,6 +1,7 @@
 /** The npm client `etcd3` on a real member, over TLS and with users. */
-import { ProcessCluster, ProcessDriver } from "@dkv/testkit"
-import { run } from "@dkv/testkit/fixtures/Web"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as ProcessDriver from "@dkv/fixtures/ProcessDriver"
+import { run } from "@dkv/testing/Web"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Etcd3, EtcdAuthenticationFailedError, EtcdLockFailedError, EtcdPermissionDeniedError } from "etcd3"

@@ -1,10 +1,8 @@
 /** Runs `etcdctl`, `dkvctl` and `dkv` as processes. The scope ends them. */
-import { ProcessCluster } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
 import { Deferred, Effect, Schedule } from "effect"
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
-
-export const hasEtcdctl = spawnSync("etcdctl", ["version"]).status === 0
 
 export interface Ended {
   readonly code: number | null

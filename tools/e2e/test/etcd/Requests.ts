@@ -1,7 +1,7 @@
 /** Random requests of the etcd API, with every field, and some that are not valid. */
 import type { Message } from "@dkv/http2"
 import { KV, Lease } from "@dkv/protocol/internal/etcd"
-import type { Prng } from "@dkv/testkit/simulator"
+import type * as Prng from "@dkv/world/Prng"
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the test handles all messages alike
 export type Fields = any

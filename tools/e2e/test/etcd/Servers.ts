@@ -1,13 +1,11 @@
 /** One real etcd and one member of dkv, each with an empty store. Both return their client address. */
 import { DkvNode } from "@dkv/member/node"
-import * as FreePorts from "@dkv/testkit/free-ports"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect, Layer, Schedule } from "effect"
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-
-export const hasEtcd = spawnSync("etcd", ["--version"]).status === 0
 
 export const directory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-etcd-"))),

@@ -1,7 +1,9 @@
 /** A cluster with real processes, disks and sockets under the operations of a person, and under failures. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Option, Random } from "effect"
-import { CutProxy, ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as CutProxy from "@dkv/fixtures/CutProxy"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 
 const minutes = (count: number) => count * 60_000
 

@@ -1,13 +1,15 @@
 /** dkv.v1 and dkv.v0 on real processes, with grpc-js, curl and h2load as clients. */
 import { GrpcClient, GrpcHealth, Message } from "@dkv/http2"
 import { V0, V1 } from "@dkv/protocol/grpc"
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, expect, it } from "@effect/vitest"
 import * as GrpcJs from "@grpc/grpc-js"
 import { Effect, Option, Result } from "effect"
 import * as Fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
-import { run, webOf } from "@dkv/testkit/fixtures/Web"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
+import { run, webOf } from "@dkv/testing/Web"
 
 const dkvctl = fileURLToPath(new URL("../../../../apps/ctl/bin/dkvctl.mjs", import.meta.url))
 const { delete: remove, get, set } = V1.DkvAPI.method
@@ -148,8 +150,9 @@ describe("three members", () => {
     }))
 })
 
-it.live("001.1, 001.2: grpc-js, curl and h2load work on one port, with TLS and without", () =>
+it.live("001.1, 001.2: grpc-js, curl and h2load work on one port, with TLS and without", (test) =>
   Effect.gen(function*() {
+    need(test, "curl", "h2load")
     const cluster = yield* ProcessCluster.make({ members: 1 })
     const [seat, certs] = [cluster.seats[0]!, `${cluster.directory}/certs`]
     yield* Effect.promise(() =>

@@ -1,5 +1,6 @@
 /** Real processes: what an operator reads in the logs while members fail, change and are recovered. */
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { execFile } from "node:child_process"

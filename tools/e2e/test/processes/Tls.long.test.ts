@@ -5,7 +5,8 @@ import * as ChildProcess from "node:child_process"
 import * as Fs from "node:fs"
 import * as Path from "node:path"
 import { fileURLToPath } from "node:url"
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 
 const minutes = (count: number) => count * 60_000
 

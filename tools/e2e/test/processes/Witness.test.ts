@@ -3,7 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Fs from "node:fs"
 import * as Path from "node:path"
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 
 const bytesIn = (directory: string): number =>
   Fs.readdirSync(directory, { recursive: true, withFileTypes: true })

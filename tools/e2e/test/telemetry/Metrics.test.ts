@@ -1,5 +1,6 @@
 /** `/metrics` of real processes. */
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import * as Fs from "node:fs"

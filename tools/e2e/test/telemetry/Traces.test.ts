@@ -1,5 +1,6 @@
 /** Real processes send their spans and metrics to a collector. */
-import { ProcessCluster, ProcessDriver as Driver } from "@dkv/testkit"
+import * as ProcessCluster from "@dkv/fixtures/ProcessCluster"
+import * as Driver from "@dkv/fixtures/ProcessDriver"
 import { afterEach, assert, beforeEach, it, vi } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { FetchHttpClient } from "effect/http"

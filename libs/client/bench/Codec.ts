@@ -1,6 +1,6 @@
 /**
  * Size and time of a put in the client protocol, and in JSON with Base64. Each batch of 100 puts is encoded and decoded.
- * Run `node libs/client/benchmark/Codec.ts [batches]`.
+ * Run `node libs/client/bench/Codec.ts [batches]`.
  */
 import { BatchRequest, Frame, Limits } from "@dkv/protocol"
 

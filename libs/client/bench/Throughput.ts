@@ -1,6 +1,6 @@
 /**
  * Calls per second of one client by number of concurrent callers, and the CPU time per call in the client's process.
- * Run `node libs/server/benchmark/Serve.ts` in one shell, then `node libs/client/benchmark/Throughput.ts [host:port]
+ * Run `node libs/server/bench/Serve.ts` in one shell, then `node libs/client/bench/Throughput.ts [host:port]
  * [seconds]` in another.
  *
  * Measured with values of 256 B on one connection, both processes on two shared cores:

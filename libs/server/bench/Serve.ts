@@ -1,7 +1,7 @@
 /**
  * A client port over a map instead of a cluster. It measures the cost of the port alone, with
- * `libs/client/benchmark/Throughput.ts` as the client.
- * `node libs/server/benchmark/Serve.ts [host:port]` prints operations, groups and its CPU time per operation for each
+ * `libs/client/bench/Throughput.ts` as the client.
+ * `node libs/server/bench/Serve.ts [host:port]` prints operations, groups and its CPU time per operation for each
  * second with traffic.
  */
 import { Kv } from "@dkv/kv"

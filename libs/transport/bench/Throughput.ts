@@ -1,6 +1,6 @@
 /**
  * Frames per second between two members in this process, over loopback TCP and over `TransportMemory`. Sender and
- * receiver share one core, so two members on two machines are faster. Run: node libs/transport/benchmark/Throughput.ts
+ * receiver share one core, so two members on two machines are faster. Run: node libs/transport/bench/Throughput.ts
  *
  * The best of several runs on one core of a shared two-core Xeon. On a busy machine, large frames were half as fast:
  *

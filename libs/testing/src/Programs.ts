@@ -1,0 +1,56 @@
+/** The programs that some tests need besides Node, npm, git and the basic tools of a shell. `.ci/run` installs them all. */
+// @effect-diagnostics processEnv:off
+import { accessSync, constants } from "node:fs"
+import { delimiter, resolve } from "node:path"
+
+/** The package of Debian that has each program. */
+export const packages = {
+  chromium: "chromium",
+  curl: "curl",
+  etcd: "etcd-server",
+  etcdctl: "etcd-client",
+  h2load: "nghttp2-client",
+  openssl: "openssl",
+  prometheus: "prometheus",
+  promtool: "prometheus",
+  ps: "procps",
+  script: "bsdutils",
+  "systemd-analyze": "systemd"
+} as const
+
+export type Program = keyof typeof packages
+
+/** The context that vitest passes to a test and to `beforeEach`. */
+export interface Skippable {
+  readonly skip: (reason: string) => never
+}
+
+/**
+ * Skips the test if a program is missing. The end of the run lists it. With `DKV_TEST_STRICT=1`, as under `.ci/run`, the
+ * test fails instead.
+ */
+export const need = (test: Skippable, ...programs: ReadonlyArray<Program>): void => {
+  const missing = programs.filter((program) => find(program) === undefined)
+  if (missing.length === 0) return
+  const reason = `needs ${missing.map((each) => `${each} (Debian: ${packages[each]})`).join(" and ")} on the PATH`
+  if (process.env.DKV_TEST_STRICT === "1") throw new Error(`this test ${reason}`)
+  test.skip(reason)
+}
+
+/** Returns the file of a program. The variable `CHROMIUM` names a browser that is not on the PATH. */
+export const find = (program: Program): string | undefined => {
+  const { CHROMIUM, PATH = "" } = process.env
+  const browsers = CHROMIUM ? [CHROMIUM] : ["chromium", "chromium-browser", "google-chrome"]
+  return (program === "chromium" ? browsers : [program])
+    .flatMap((name) => PATH.split(delimiter).map((folder) => resolve(folder, name)))
+    .find(isExecutable)
+}
+
+const isExecutable = (file: string): boolean => {
+  try {
+    accessSync(file, constants.X_OK)
+    return true
+  } catch {
+    return false
+  }
+}
