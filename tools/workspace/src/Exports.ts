@@ -7,17 +7,33 @@ import * as Project from "./Project.ts"
 /** The names by module: `@dkv/raft/core/Core` for an entry point, `@dkv/kv Command` for a namespace in one. */
 export type Exports = ReadonlyMap<string, ReadonlyArray<string>>
 
-/** Only the tests of this workspace use these files, so their names may change. */
-const fixtures = "@dkv/testkit/fixtures/*"
+/** The place where an exported name is declared. */
+export interface Origin {
+  /** Undefined if it comes from another package. */
+  readonly file: string | undefined
+  /** Its name in that file, or `*` if the file is exported as a namespace. */
+  readonly name: string
+}
 
-export const of = (workspaceRoot: string): Exports => {
-  const modules = new Map<string, ReadonlyArray<string>>()
+type Origins = ReadonlyMap<string, Origin>
+
+/** Only this workspace uses these entry points, so they may change. */
+const unpromised = /\/(?:internal|fixtures|telemetry|world)(?:\/|$)/
+
+export const of = (workspaceRoot: string): Exports =>
+  new Map([...origins(workspaceRoot)].map(([module, names]) => [module, [...names.keys()].sort()]))
+
+/** The origin of each name, by module. */
+export const origins = (workspaceRoot: string): ReadonlyMap<string, Origins> => {
+  const modules = new Map<string, Origins>()
   const visit = (module: string, file: string): void => {
     const names = namesOf(file)
-    modules.set(module, [...names.keys()].sort())
-    for (const [name, namespace] of names) if (namespace !== undefined) visit(`${module} ${name}`, namespace)
+    modules.set(module, names)
+    for (const [name, origin] of names) {
+      if (origin.name === "*" && origin.file !== undefined) visit(`${module} ${name}`, origin.file)
+    }
   }
-  for (const project of Project.loadAll(workspaceRoot)) {
+  for (const project of Project.loadAll(workspaceRoot).filter(({ kind }) => kind !== "tools")) {
     for (const [entry, file] of entryPoints(workspaceRoot, project)) visit(entry, file)
   }
   return modules
@@ -36,23 +52,40 @@ export const without = (exports: Exports, others: Exports): ReadonlyArray<string
     names.filter((name) => others.get(module)?.includes(name) !== true).map((name) => `${module}: ${name}`)
   )
 
-/** The names that a source file exports, each with its file if it is a namespace. */
-const namesOf = (file: string): ReadonlyMap<string, string | undefined> => {
+/** The names that a source file exports. It follows re-exports through all projects. */
+const namesOf = (file: string | undefined): Origins => {
+  const found = new Map<string, Origin>()
+  if (file === undefined) return found
   const text = readFileSync(file, "utf8")
-  const found = new Map<string, string | undefined>()
-  const declared = /^export (?:declare |abstract )?(?:const|let|class|interface|type|namespace|function\*?) (\w+)/gm
-  for (const [, name] of text.matchAll(declared)) found.set(name!, undefined)
-  for (const [, name, path] of text.matchAll(/^export (?:type )?\* as (\w+) from "([^"]+)"/gm)) {
-    found.set(name!, /^(?:\.|@dkv\/)/.test(path!) ? createRequire(file).resolve(path!) : undefined)
+  const fileOf = (path: string): string | undefined =>
+    /^(?:\.|@dkv\/)/.test(path) ? createRequire(file).resolve(path) : undefined
+  const originOf = (path: string, name: string): Origin =>
+    name === "*" ? { file: fileOf(path), name } : namesOf(fileOf(path)).get(name) ?? { file: undefined, name }
+  const imported = new Map<string, readonly [path: string, name: string]>()
+  for (const [, list, path] of text.matchAll(/^import (?:type )?(\{[^}]*\}|\* as \w+) from "([^"]+)"/gm)) {
+    for (const [original, name] of namesIn(list!)) imported.set(name, [path!, original])
   }
-  for (const [, names] of text.matchAll(/^export (?:type |const )?\{([^}]*)\}/gm)) {
-    for (const [, name] of names!.replace(/\/\*.*?\*\//gs, "").matchAll(/(\w+)\s*(?:,|$)/g)) found.set(name!, undefined)
+  for (const [, path] of text.matchAll(/^export (?:type )?\* from "([^"]+)"/gm)) {
+    for (const [name, origin] of namesOf(fileOf(path!))) found.set(name, origin)
   }
-  for (const [, path] of text.matchAll(/^export (?:type )?\* from "(\.[^"]+)"/gm)) {
-    for (const [name, namespace] of namesOf(join(dirname(file), path!))) found.set(name, namespace)
+  const declared =
+    /^export (?:declare |abstract |async )?(?:const|let|class|interface|type|namespace|function\*?) (\w+)/gm
+  for (const [, name] of text.matchAll(declared)) found.set(name!, { file, name: name! })
+  for (const [, list, path] of text.matchAll(/^export (?:type |const )?(\{[^}]*\}|\* as \w+)(?: from "([^"]+)")?/gm)) {
+    for (const [original, name] of namesIn(list!)) {
+      const source = path === undefined ? imported.get(original) : [path, original] as const
+      found.set(name, source === undefined ? { file, name } : originOf(...source))
+    }
   }
   return found
 }
+
+/** Reads `{ a, b as c }` and `* as d`. */
+const namesIn = (list: string): ReadonlyArray<readonly [original: string, name: string]> =>
+  Array.from(
+    list.replace(/\/\*.*?\*\//gs, "").matchAll(/(?:(\w+|\*) as )?(\w+)\s*(?:[,}]|$)/g),
+    ([, original, name]) => [original ?? name!, name!]
+  )
 
 const entryPoints = (
   workspaceRoot: string,
@@ -60,7 +93,7 @@ const entryPoints = (
 ): ReadonlyArray<readonly [name: string, file: string]> =>
   Object.entries(manifest.exports ?? {}).flatMap(([entry, path]) => {
     const name = manifest.name + entry.slice(1)
-    if (path === null || name === fixtures) return []
+    if (path === null || unpromised.test(name)) return []
     const file = join(workspaceRoot, root, path)
     return entry.endsWith("*")
       ? readdirSync(dirname(file)).sort().map((each) =>
