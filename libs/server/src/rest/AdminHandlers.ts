@@ -1,5 +1,4 @@
 /** Serves members, settings, alarms, backups, users and roles. */
-import { Status } from "@dkv/http2"
 import { Admin } from "@dkv/protocol"
 import { Effect, Option, Pull, Stream } from "effect"
 import { userOf } from "../auth/Caller.ts"
@@ -8,22 +7,12 @@ import { adminStatusOf, invalid } from "../http/Failures.ts"
 import { orAdminStatus, orStatus } from "../http/HttpCalls.ts"
 import { loginOf } from "../http/HttpPeer.ts"
 import * as Joining from "../http/Joining.ts"
-import { failure } from "../http/RestCall.ts"
 import { permissionExample } from "./AccessApi.ts"
 import type { Api } from "./Api.ts"
 import { type Handled, type Handlers, Ready } from "./Handler.ts"
 import * as Json from "./Json.ts"
 import * as Mistakes from "./Mistakes.ts"
 import { millisOf } from "./Schemas.ts"
-
-const needsChunks = failure(
-  Status.make(
-    "Unimplemented",
-    "this request came as HTTP/1.0, where a backup that breaks off looks complete: use HTTP/1.1 or HTTP/2. " +
-      "For nginx, add proxy_http_version 1.1"
-  ),
-  505
-)
 
 export const cluster: Handlers<typeof Api.groups.cluster> = {
   status: ({ calls }) => orAdminStatus(calls.maintenance.status()),
@@ -56,8 +45,7 @@ export const cluster: Handlers<typeof Api.groups.cluster> = {
   disarmAlarm: ({ calls, params: { kind }, query: { member = Admin.noMember } }) =>
     Effect.map(orAdminStatus(calls.maintenance.disarm({ kind, member })), (changed) => ({ changed })),
   hash: ({ calls, query }) => orStatus(calls.maintenance.hash(Option.fromUndefinedOr(query.revision))),
-  backup: Effect.fnUntraced(function*({ call, calls, query }) {
-    if (call.exchange.isHttp10 === true) return new Ready(needsChunks)
+  backup: Effect.fnUntraced(function*({ calls, query }) {
     const pull = yield* Stream.toPull(Stream.mapError(calls.maintenance.backup(query.stale), adminStatusOf))
     // A refusal comes before the first bytes, and gets its status.
     const first = yield* Pull.catchDone(pull, () => Effect.die("the backup is empty"))

@@ -3,7 +3,7 @@ import { Admin } from "@dkv/protocol"
 import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
 import { Activity } from "../backend/Activity.ts"
-import { about, Count, error, needsHttp11, optional, Text } from "./Schemas.ts"
+import { about, Count, error, optional, Text } from "./Schemas.ts"
 
 const { Boolean, Int, optionalKey, String } = Schema
 const leader = Schema.OptionFromNullOr(String)
@@ -152,7 +152,7 @@ export const group = HttpApiGroup.make("cluster").add(
   HttpApiEndpoint.get("backup", "/backup", {
     query: { stale: optional(Boolean, "Do not ask the leader. The backup may miss recent writes") },
     success: HttpApiSchema.StreamUint8Array(),
-    error: [...error, needsHttp11]
+    error
   })
     .annotateMerge(about("Download a backup for dkv restore"))
 )

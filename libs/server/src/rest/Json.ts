@@ -163,7 +163,7 @@ const lifetimeOf = (json: typeof KeyApi.Content.Type): Read<Pick<Put, "lease" | 
   }
   const ttl = Math.ceil(millisOf(json.ttl) / 1000)
   if (ttl === 0) return refuse("ttl is 0: leave it out to keep the key")
-  return lease === undefined || isOfTtl ? Effect.succeed({ ttl }) : refuse("give lease or ttl, not both")
+  return Effect.succeed(lease === undefined || isOfTtl ? { ttl } : { lease })
 }
 
 export const leaseMillisOf = ({ ttl, ttlMillis }: typeof KeyApi.Grant.Type): Read<number> => {

@@ -113,5 +113,3 @@ export const error = [
   errorOf(503, "Nothing was changed. Try again, perhaps on another member."),
   errorOf(504, "The outcome is unknown: a change may have taken effect.")
 ]
-
-export const needsHttp11 = errorOf(505, "The request came as HTTP/1.0, perhaps from a proxy.", ["Unimplemented"])

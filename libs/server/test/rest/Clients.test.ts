@@ -2,6 +2,7 @@
 import { need } from "@dkv/testing/Programs"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { hash } from "node:crypto"
 import { run, type Web, webOf } from "@dkv/testing/Web"
 import { asJson, exchange, onBothVersions } from "../HttpPorts.ts"
 import { served } from "@dkv/fixtures/TcpMember"
@@ -82,6 +83,15 @@ onBothVersions((test) => {
     assert.isEmpty((await ok("GET /v1/access")).roles[0].permissions)
   })
 
+  test("a put with a lease and a ttl takes the lease", async ({ ok }) => {
+    await ok("POST /v1/leases", { id: 7, ttl: "1h" })
+    const both = { value: "1", lease: 7, ttl: "2h" }
+    await ok("PUT /v1/kv/body", both)
+    await ok("PUT /v1/kv/query?raw&lease=7&ttl=2h", "1")
+    await ok("POST /v1/txn", { then: [{ put: { key: "step", ...both } }] })
+    expect((await ok("GET /v1/kv")).kvs).toMatchObject([{ lease: 7 }, { lease: 7 }, { lease: 7 }])
+  })
+
   test("a mistake is explained with its field, its step and an example", async ({ ask, ok }) => {
     const get = { get: { key: "a" } }
     const cases: ReadonlyArray<readonly [string, unknown, string]> = [
@@ -90,7 +100,6 @@ onBothVersions((test) => {
       ["PUT /v1/kv/a", { Value: "" }, `there is no field "Value": write value.`],
       ["PUT /v1/kv/a", [], "the body must be an object, not a list."],
       ["PUT /v1/kv/a", { value: "", modRevision: 2 }, "the field modRevision is no condition"],
-      ["PUT /v1/kv/a", { value: "", lease: 1, ttl: "1h" }, "give lease or ttl, not both."],
       ["POST /v1/leases", { ttl: 30 }, "the field ttl must be a time with its unit"],
       ["POST /v1/roles", {}, "the field name is missing."],
       [
@@ -185,11 +194,13 @@ it.live("a client that waits for a challenge logs in", (test) =>
     })
   }))
 
-it.live("on HTTP/1.0 an answer has its length, and a backup is refused with advice", () =>
+it.live("on HTTP/1.0 an answer has its length, and a backup arrives whole", () =>
   Effect.gen(function*() {
     const address = yield* served
     yield* Effect.promise(async () => {
-      assert.match(await exchange(address, "GET /v1/backup HTTP/1.0"), /^HTTP\/1.1 505 .*proxy_http_version 1.1/s)
+      const [, file] = /^HTTP\/1.1 200 .*?\r\n\r\n(dkvB.*)/s.exec(await exchange(address, "GET /v1/backup HTTP/1.0"))!
+      const backup = Buffer.from(file!, "latin1")
+      assert.strictEqual(hash("sha256", backup.subarray(0, -32)), backup.subarray(-32).toString("hex"))
       const connect = ["/grpc.health.v1.Health/Check", "/dkv.v1.DkvAPI/Get"]
         .map((path) => `POST ${path} HTTP/1.0\r\ncontent-type: application/proto`)
       for (const head of ["GET /docs HTTP/1.0", "GET /openapi.json HTTP/1.0", "GET /v1/kv HTTP/1.0", ...connect]) {
