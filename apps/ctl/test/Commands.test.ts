@@ -265,6 +265,20 @@ describe("txn", () => {
       assert.deepStrictEqual([condition!.key, condition!.expected], [Buffer.from("a) = b"), Buffer.from("f(x) = 1")])
     }))
 
+  it.effect("takes a flag as the key or value if the line would lack one", () =>
+    Effect.gen(function*() {
+      const cluster = new FakeCluster()
+      const input = "\nput a --keep-lease\nput --revision=3 b\nget --keep-value\ndel --prefix --prefix"
+      yield* type(cluster, ["txn"], { input: new TextEncoder().encode(input) })
+      const [, sent] = cluster.calls[0] as [string, Operation.Transaction]
+      assert.deepStrictEqual(
+        sent.success.map((step) =>
+          Object.values(step).filter((field) => field instanceof Uint8Array).map((bytes) => String(Buffer.from(bytes)))
+        ),
+        [["a", "--keep-lease"], ["--revision=3", "b"], ["--keep-value", ""], ["--prefix", "--prefiy"]]
+      )
+    }))
+
   it.effect("takes the flags of a put before and after the key, and as text if they are in quotes", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster()
@@ -299,7 +313,6 @@ describe("txn", () => {
       ["put a b", /line 1: put a b is no condition/],
       ["\nput a", /line 2: put a is no operation/],
       ["\nput a b --keep-value", /is no operation/],
-      ["\nput a --keep-lease", /is no operation/],
       ["\nget \"a", /a quote is not closed/],
       ["mod(a) = x", /x is no number/],
       ["\n\n\nget a", /line 4 comes after/]

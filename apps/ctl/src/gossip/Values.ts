@@ -58,6 +58,7 @@ export const write = Effect.fnUntraced(function*(
   if (isReplaced) yield* Effect.logWarning(`a later write has already replaced this one at ${key}`)
   const answer = table(["key", "time"], [[key, iso(time)]], { key, time: iso(time), isReplaced })
   yield* Answer.printChange(format, { ...answer, simple: "OK\n" })
+  return undefined
 })
 
 /** With `showsDirty`, it also prints that a new version is announced. */

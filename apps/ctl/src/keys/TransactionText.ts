@@ -107,19 +107,30 @@ const isKeepFlag = ({ bytes, isQuoted }: Word): boolean => !isQuoted && keepFlag
 const isFlag = (word: Word): boolean =>
   isKeepFlag(word) || (word.isQuoted ? /^--prefix$/ : /^--(prefix|revision=\d+)$/).test(textOf(word.bytes))
 
+/** If a line is no operation with its flags, they are read as its key or value: `get --keep-value` reads that key. */
 const stepOf = (line: string): Parsed<Operation.Step> =>
-  Result.flatMap(wordsOf(line), ([command, ...given]): Parsed<Operation.Step> => {
-    const keyAt = given.findIndex((word) => !isFlag(word))
-    const key = given[keyAt]?.bytes ?? none
-    if (key.length === 0) return Result.fail(`${line}: the key is missing`)
-    const flags = given.filter((word, at) => at < keyAt || isKeepFlag(word))
-      .map(({ bytes }) => textOf(bytes).replace("ignore", "keep"))
-    const rest = given.filter((word, at) => at > keyAt && !isKeepFlag(word)).map(({ bytes }) => bytes)
-    const step = operationOf(textOf(command!.bytes).toLowerCase(), flags, key, rest)
-    return step !== undefined ? Result.succeed(step) : Result.fail(
-      `${line} is no operation: write put KEY VALUE, put KEY --keep-value, increment KEY, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
-    )
-  })
+  Result.flatMap(
+    wordsOf(line),
+    (words) =>
+      Result.orElse(
+        stepOfWords(line, words),
+        (fault) => Result.mapError(stepOfWords(line, words.map((word) => ({ ...word, isQuoted: true }))), () => fault)
+      )
+  )
+
+const stepOfWords = (line: string, [command, ...given]: ReadonlyArray<Word>): Parsed<Operation.Step> => {
+  // In `get --prefix "--prefix"`, the last word is the key.
+  const keyAt = given.findIndex((word, at) => !isFlag(word) || (at > 0 && at === given.length - 1 && word.isQuoted))
+  const key = given[keyAt]?.bytes ?? none
+  if (key.length === 0) return Result.fail(`${line}: the key is missing`)
+  const flags = given.filter((word, at) => at < keyAt || isKeepFlag(word))
+    .map(({ bytes }) => textOf(bytes).replace("ignore", "keep"))
+  const rest = given.filter((word, at) => at > keyAt && !isKeepFlag(word)).map(({ bytes }) => bytes)
+  const step = operationOf(textOf(command!.bytes).toLowerCase(), flags, key, rest)
+  return step !== undefined ? Result.succeed(step) : Result.fail(
+    `${line} is no operation: write put KEY VALUE, put KEY --keep-value, increment KEY, get KEY, del KEY, get --prefix KEY or del --prefix KEY`
+  )
+}
 
 /** Undefined if the command does not take these flags, or these words after its key. */
 const operationOf = (

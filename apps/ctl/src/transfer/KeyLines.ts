@@ -63,7 +63,8 @@ const decode = (line: string, isNamed: boolean): Result.Result<ImportRecord, str
     const key = yield* bytesOf(fields, "key")
     if (key.length === 0) return yield* Result.fail(`the key is empty: ${example}`)
     const value = yield* bytesOf(fields, "value")
-    return yield* checked({ key, value, ...yield* lastingOf(fields.ttl), warnings: unknownFields(fields, known) })
+    const { warnings, ...lasting } = lastingOf(fields.ttl)
+    return yield* checked({ key, value, ...lasting, warnings: [...warnings, ...unknownFields(fields, known)] })
   })
 
 /** The bytes of the field `name`, or of `nameBase64`. */
@@ -83,12 +84,13 @@ const bytesOf = (fields: Fields, name: "key" | "value"): Result.Result<Uint8Arra
 /** How exports say that a key stays. */
 const forever: ReadonlyArray<unknown> = [undefined, null, "", 0, -1]
 
-/** A number alone is refused, as in `set --ttl`: it means seconds in most stores, and milliseconds in dkv. */
-const lastingOf = (ttl: unknown): Result.Result<Pick<ImportRecord, "ttlMillis">, string> => {
-  if (forever.includes(ttl)) return Result.succeed({})
-  const time = TimeText.parse(String(ttl))
-  if (time?.hasUnit === false) return Result.fail(`the ttl has no unit: write "ttl":"${time.millis}s" for seconds`)
-  return typeof ttl === "string" && time !== undefined && time.millis > 0 && time.millis <= Limits.ttlMillisMax
-    ? Result.succeed({ ttlMillis: time.millis })
-    : Result.fail("the ttl is no time to live: write for example \"ttl\":\"30s\", or leave it out")
+/** A number alone means seconds in most stores, and milliseconds in dkv. A wrong guess would delete keys, so they stay. */
+const lastingOf = (ttl: unknown): Pick<ImportRecord, "ttlMillis" | "warnings"> => {
+  if (forever.includes(ttl)) return { warnings: [] }
+  const time = typeof ttl === "string" || typeof ttl === "number" ? TimeText.parse(String(ttl)) : undefined
+  if (time?.hasUnit === true && time.millis > 0 && time.millis <= Limits.ttlMillisMax) {
+    return { ttlMillis: time.millis, warnings: [] }
+  }
+  const fault = time?.hasUnit === false ? "has no unit" : "is no valid time to live"
+  return { warnings: [`a ttl ${fault}, so its key will not expire: write for example "ttl":"30s", and import again`] }
 }

@@ -34,27 +34,33 @@ describe("JSON Lines", () => {
       const { cwd, endpoint } = yield* member
       const run = (args: ReadonlyArray<string>, input = "") =>
         dkvctl(cwd, [`--endpoint=${endpoint}`, ...args], Buffer.from(input))
-      const ttls = { brief: "1s", long: `${Limits.ttlMillisMax}ms`, none: null }
+      const ttls = { brief: "1s", long: `${Limits.ttlMillisMax}ms`, none: null, number: 1 }
       const ran = yield* run(["import"], jsonLines(Object.entries(ttls).map(([key, ttl]) => ({ key, value: "", ttl }))))
-      assert.deepStrictEqual([ran.exitCode, ran.error], [0, ""])
+      assert.strictEqual(ran.exitCode, 0)
+      assert.match(ran.error, /^.*a ttl has no unit.*\n$/)
       const keys = Effect.map(run(["range", "--keys-only"]), ({ output }) => String(output))
-      assert.strictEqual(yield* Effect.repeat(keys, { while: (text) => text.includes("brief") }), "long\nnone\n")
+      assert.strictEqual(
+        yield* Effect.repeat(keys, { while: (text) => text.includes("brief") }),
+        "long\nnone\nnumber\n"
+      )
     }))
 
-  it.effect("a ttl without a unit, and fields that contradict each other, are refused", () =>
+  it.effect("a ttl that is no time with a unit gets one warning, and its keys are imported", () =>
     Effect.gen(function*() {
-      const refusals: ReadonlyArray<readonly [fields: object, why: RegExp]> = [
-        [{ ttl: 60 }, /the ttl has no unit: write "ttl":"60s" for seconds/],
-        [{ ttl: "60" }, /the ttl has no unit/],
-        [{ ttl: "soon" }, /no time to live/],
-        [{ ttl: `${Limits.ttlMillisMax + 1}ms` }, /no time to live/],
-        [{ keyBase64: "/w==" }, /key and keyBase64 differ/]
-      ]
-      for (const [fields, why] of refusals) {
-        const { error, exitCode, rows } = yield* imported(jsonLines([{ key: "a", value: "1", ...fields }]))
-        assert.deepStrictEqual([exitCode, rows], [1, {}])
-        assert.match(error, why)
+      for (const ttl of [30, "30", "soon", true, { seconds: 30 }, `${Limits.ttlMillisMax + 1}ms`]) {
+        const { error, exitCode, rows } = yield* imported(
+          jsonLines(["a", "b"].map((key) => ({ key, value: "1", ttl })))
+        )
+        assert.deepStrictEqual([exitCode, rows], [0, { a: "1", b: "1" }])
+        assert.lengthOf(error.match(/will not expire/g)!, 1)
       }
+    }))
+
+  it.effect("fields that contradict each other are refused", () =>
+    Effect.gen(function*() {
+      const { error, exitCode, rows } = yield* imported(jsonLines([{ key: "a", value: "1", keyBase64: "/w==" }]))
+      assert.deepStrictEqual([exitCode, rows], [1, {}])
+      assert.match(error, /key and keyBase64 differ/)
     }))
 
   it.effect("each unknown field gets one warning, up to a limit", () =>
