@@ -32,7 +32,7 @@ import type { CallOptions, Consistency, ReadOptions } from "./arguments/CallOpti
 import type { IncrementOptions, PutOptions } from "./keys/Put.ts"
 import { millisOf, timeoutOf } from "./arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "./arguments/CallOptions.ts"
-import * as ClientArguments from "./calls/ClientArguments.ts"
+import * as ClientArguments from "./ClientArguments.ts"
 import * as ClientConfig from "./ClientConfig.ts"
 import { ClientError } from "./ClientError.ts"
 import { Client, type Options } from "./ClientService.ts"
@@ -221,7 +221,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     timeoutOf: (options) => timeoutOf(options, timeoutMillis)
   })
 
-  return ClientArguments.checking(Client.of({
+  return ClientArguments.checking({
     ...AccessCalls.make(admin),
     put: (key, value, options) =>
       Known.flatMap(
@@ -280,7 +280,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     ),
     status: admin(false, undefined, (client) => client.Status()),
     ...MemberCalls.make(admin)
-  }))
+  })
 })
 
 /**

@@ -8,6 +8,7 @@ import type { ClientError } from "./ClientError.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import type * as LoginOptions from "./connection/LoginOptions.ts"
 import type * as Transaction from "./keys/Transaction.ts"
+import * as PartialClient from "./PartialClient.ts"
 import type * as Watch from "./watch/Watch.ts"
 import type { Bytes, CountOptions, DeleteRangeOptions, PageOptions, RangeOptions, StreamOptions } from "./keys/Range.ts"
 
@@ -253,7 +254,12 @@ export class Client extends Context.Service<Client, AccessCalls & {
     to: Option.Option<string>,
     options?: CallOptions
   ) => Effect.Effect<Admin.MemberView, ClientError>
-}>()("@dkv/client/Client") {}
+}>()("@dkv/client/Client") {
+  /** A client from some or all of its calls, such as a mock. A missing call ends with a defect that names it. */
+  static override of(this: void, calls: PartialClient.Calls): Client["Service"] {
+    return PartialClient.complete(calls)
+  }
+}
 
 export interface Options {
   /**

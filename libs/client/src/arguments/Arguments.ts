@@ -68,6 +68,9 @@ export const optional = (check: Check): Check => (value) => value === undefined 
 export const nullable = (check: Check): Check => (value) =>
   value === undefined || value === null ? undefined : check(value)
 
+/** For a second parameter: `Effect.forEach(keys, client.get)` and `keys.map(client.get)` pass an index there. */
+export const orIndex = (check: Check): Check => (value) => Number.isInteger(value) ? undefined : check(value)
+
 /** `instanceof` alone would refuse the arrays of another realm, such as those in a test under Jest. */
 const isBytes = (value: unknown): boolean =>
   typeof value === "string" || value instanceof Uint8Array ||
@@ -146,15 +149,31 @@ export const range: Check = object(
   rangeExample
 )
 
-/** A range without bounds has all keys, so a misspelled bound would delete them all. */
+const hasBound = (range: Record<string, unknown>): boolean =>
+  Object.keys(bounds).some((name) => range[name] !== undefined)
+
+const noBound = " has no bound: write { prefix }, or { from, to }. To delete all keys, write { prefix: \"\" }"
+
+/** A range without bounds has all keys, so a bound that is misspelled or undefined would delete them all. */
 export const rangeToDelete: Check = (given) => {
   const fault = range(given)
   const fields = given as Record<string, unknown>
-  if (fault !== undefined || Object.keys(bounds).some((name) => fields[name] !== undefined)) return fault
-  const unknown = Object.keys(fields).find((name) => !(name in bounds) && !/^(timeout|signal$)/.test(name))
+  if (fault !== undefined || hasBound(fields)) return fault
+  if (Object.keys(bounds).some((name) => name in fields)) return noBound
+  const unknown = Object.keys(fields).find((name) => !/^(timeout|signal$)/.test(name))
   return unknown === undefined
     ? undefined
     : ` has the unknown field "${unknown}" and no bound, so it would delete all keys: write prefix, or from and to`
+}
+
+/** The client with promises also refuses to delete `{}`, and a range with one undefined side. */
+export const bounded: Check = (given) => {
+  const fields = (given ?? {}) as Record<string, unknown>
+  if (!hasBound(fields)) return noBound
+  const unset = ["from", "to"].find((name) => name in fields && fields[name] === undefined)
+  return unset === undefined || fields.prefix !== undefined
+    ? undefined
+    : `.${unset} is undefined: set it, or leave it out to delete all keys on that side`
 }
 
 export const watched: Check = object(

@@ -4,100 +4,35 @@
  */
 import { Effect, Predicate, Record, Stream } from "effect"
 import * as Is from "../arguments/Arguments.ts"
-import type { KeyRange } from "../Client.ts"
+import * as ClientArguments from "../ClientArguments.ts"
 import type { ClientError } from "../ClientError.ts"
-import * as Put from "../keys/Put.ts"
 import type { Client } from "./Client.ts"
 import * as Run from "./Run.ts"
 
 type Calls = Omit<Client, "close" | typeof Symbol.asyncDispose>
 
-/** The options of a call are its last parameter. */
-type OptionsOf<Call extends (...given: never) => unknown> = Required<Parameters<Call>> extends
-  [...Array<unknown>, infer Last] ? NonNullable<Last>
-  : never
-
-const signal = { signal: true } as const
-const call = { ...signal, timeout: true, timeoutMillis: true } as const
-const read = { ...call, consistency: true, revision: true } as const
-export const bounds = { prefix: true, from: true, to: true } as const
-const filters = {
-  ...bounds,
-  limit: true,
-  reverse: true,
-  keysOnly: true,
-  minModRevision: true,
-  maxModRevision: true,
-  minCreateRevision: true,
-  maxCreateRevision: true
-} as const
-export const paged = { ...filters, sortBy: true, count: true, revision: true } as const
-const watched = { ...bounds, ...signal, key: true, timeout: true, maxSilence: true } as const
-const lease = { ...signal, ttl: true, grace: true, renewUntil: true } as const
+const { any, options } = Is
+const isFunction = Is.must("a function", Predicate.isFunction)
+const lease = { ttl: true, grace: true, renewUntil: true } as const
 const lock = { ...lease, lease: true } as const
 
-/** The type makes sure that no call and no option is missing. */
-const known: { readonly [Name in keyof Calls]: Record<keyof OptionsOf<Calls[Name]> & string, true> } = {
-  put: { ...call, ...Put.optionNames },
-  get: read,
-  getString: read,
-  getMany: read,
-  increment: { ...call, ...Put.countingNames },
-  delete: call,
-  deleteRange: { ...call, ...bounds },
-  deleteAll: { ...call, ...bounds },
-  stream: { ...read, ...filters, pageSize: true, sortBy: true },
-  page: { ...read, ...paged },
-  count: { ...read, ...bounds },
-  compareAndSwap: { ...call, ...Put.optionNames },
-  compareAndDelete: call,
-  transact: { ...call, consistency: true },
-  modify: call,
-  grantLease: { ...call, id: true },
-  revokeLease: call,
-  renewLease: call,
-  lease: call,
-  leases: call,
-  allLeases: call,
-  watch: { ...watched, afterRevision: true, withPrevious: true, withProgress: true, only: true },
-  requestProgress: call,
-  follow: { ...watched, ...call },
-  keepLease: lease,
-  lock,
-  tryLock: lock,
-  withLock: lock,
-  campaign: lock,
-  tryCampaign: lock,
-  leader: signal,
-  observe: signal,
-  compact: call,
-  alarms: call,
-  skipTo: call,
-  raiseAlarm: call,
-  disarmAlarm: call,
-  hash: call,
-  backup: { ...signal, stale: true },
-  status: signal,
-  members: { ...call, stale: true },
-  joinMember: {
-    ...call,
-    name: true,
-    peerAddress: true,
-    clientAddress: true,
-    id: true,
-    learnerOnly: true,
-    witness: true
-  },
-  leaveMember: { ...call, force: true },
-  promoteMember: { ...call, force: true },
-  updateMember: call,
-  clusterSettings: call,
-  transferLeader: call,
-  access: call,
-  changeAccess: call,
-  logIn: { ...call, user: true, password: true, ttl: true },
-  logOut: call
+/** The calls that the Effect client lacks, or has without parameters. */
+const own: ClientArguments.Table<Omit<Calls, keyof typeof ClientArguments.table>> = {
+  deleteAll: ClientArguments.table.deleteRange,
+  modify: [{ key: any, change: isFunction, options }, ClientArguments.call],
+  keepLease: [{ options }, lease],
+  lock: [{ name: any, options }, lock],
+  tryLock: [{ name: any, options }, lock],
+  withLock: [{ name: any, work: isFunction, options }, lock],
+  campaign: [{ name: any, value: any, options }, lock],
+  tryCampaign: [{ name: any, value: any, options }, lock],
+  leader: [{ name: any, options }, {}],
+  observe: [{ name: any, options }, {}],
+  backup: [{ options }, { stale: true }],
+  status: [{ options }, {}]
 }
+
+const table = { ...ClientArguments.table, ...own }
 
 /** An object that has no other fields than these. */
 export const only = (fields: Readonly<Record<string, true>>): Is.Check => {
@@ -111,41 +46,27 @@ export const only = (fields: Readonly<Record<string, true>>): Is.Check => {
   })
 }
 
-/** A bound from a variable that is not set must not delete more keys. */
-export const bounded: Is.Check = (value) => {
-  const range = (value ?? {}) as KeyRange
-  if (range.prefix !== undefined) return undefined
-  if ((range.from ?? range.to) === undefined) {
-    return " has no bound: write { prefix }, or { from, to }. To delete all keys, write { prefix: \"\" }"
-  }
-  const unset = (["from", "to"] as const).find((name) => name in range && range[name] === undefined)
-  return unset === undefined
-    ? undefined
-    : `.${unset} is undefined: set it, or leave it out to delete all keys on that side`
-}
-
-const isFunction = Is.must("a function", Predicate.isFunction)
 export const surplus: Is.Check = Is.optional(() => " is one too many: the options are one object")
 
-/** Checks of the parameters that come before the options. */
-const others: { readonly [Name in keyof Calls]?: Is.Checks } = {
-  withLock: { name: Is.any, work: isFunction },
-  modify: { key: Is.any, change: isFunction }
-}
-
-const loops: ReadonlySet<string> = new Set<keyof Calls>(["stream", "watch", "follow", "observe", "backup"])
+const loops: ReadonlySet<string> = new Set([...ClientArguments.streams, "observe", "backup"])
 
 export const strict = (calls: Calls): Calls =>
-  Record.map(calls, (f: (...given: never) => unknown, name) => {
-    const options = only(known[name])
-    const before = others[name] ??
-      Object.fromEntries(Array.from({ length: f.length - 1 }, (_, at) => [`argument ${at + 1}`, Is.any]))
-    const parameters: Is.Checks = {
-      ...before,
-      options: name === "deleteRange" || name === "deleteAll" ? (value) => options(value) ?? bounded(value) : options,
-      [`argument ${f.length + 1}`]: surplus
+  Record.map(calls, (f: (...given: never) => unknown, name): unknown => {
+    const [parameters, names] = table[name]
+    const before = Object.entries(parameters).slice(0, -1)
+    const known = only({ signal: true, ...names })
+    const checks: Is.Checks = {
+      // The Effect client checks the arguments of its calls itself.
+      ...Object.fromEntries(before.map(([parameter, check]) => [parameter, name in own ? check : any])),
+      options: parameters.range === Is.rangeToDelete ? (value) => known(value) ?? Is.bounded(value) : known,
+      [`argument ${before.length + 2}`]: surplus
     }
     const refuse = (error: ClientError) =>
       loops.has(name) ? Run.iterable(Stream.fail(error)) : Run.promise(Effect.fail(error))
-    return Is.guard(name, parameters, refuse, f)
+    const guarded = Is.guard(name, checks, refuse, f as (...given: ReadonlyArray<unknown>) => unknown)
+    return (...given: ReadonlyArray<unknown>) => isFromMap(given) ? guarded(given[0]) : guarded(...given)
   }) as Calls
+
+/** `keys.map(client.get)` passes an index and the array too. A number alone may be meant as an option, and is refused. */
+const isFromMap = ([element, index, array]: ReadonlyArray<unknown>): boolean =>
+  typeof index === "number" && Array.isArray(array) && array[index] === element

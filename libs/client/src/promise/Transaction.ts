@@ -1,27 +1,25 @@
 /** The conditions and operations of the Effect client, with the checks of `Strictness` where a caller may expect options. */
 import { Effect, Option } from "effect"
 import * as Is from "../arguments/Arguments.ts"
+import { bounds, paged } from "../ClientArguments.ts"
 import * as Put from "../keys/Put.ts"
 import type { PageOptions } from "../keys/Range.ts"
 import * as Effects from "../keys/Transaction.ts"
-import { bounded, bounds, only, paged, surplus } from "./Strictness.ts"
+import { only, surplus } from "./Strictness.ts"
 
 export * from "../keys/Transaction.ts"
-
-/** `keys.map(Transaction.get)` passes an index too. */
-const surplusOrIndex: Is.Check = (value) => typeof value === "number" ? undefined : surplus(value)
 
 /** The result serves as a condition and as an operation. It fails its transaction. */
 const strict = <F extends (...given: never) => unknown>(name: string, parameters: Is.Checks, f: F): F =>
   Is.guard(
     `Transaction.${name}`,
-    { ...parameters, [`argument ${Object.keys(parameters).length + 1}`]: surplusOrIndex },
+    { ...parameters, [`argument ${Object.keys(parameters).length + 1}`]: Is.orIndex(surplus) },
     (error) => ({ condition: Effect.fail(error), operation: Effect.fail(error), read: Option.none }),
     f
   )
 
 const range = only(bounds)
-const toDelete: Is.Checks = { range: (value) => range(value) ?? bounded(value) }
+const toDelete: Is.Checks = { range: (value) => range(value) ?? Is.bounded(value) }
 const toPut: Is.Checks = { key: Is.any, value: Is.any, options: only(Put.optionNames) }
 
 /** The same condition on every key of a range. A range without keys is like a key that does not exist. */

@@ -264,7 +264,7 @@ type Patience = "wait" | "once"
 /** Checks the arguments, and names the keys if the caller lacks the right to use them. */
 const checking = Is.checked(
   "a lock or election",
-  { name: Is.name, value: Is.value, options: Is.leaseOptions },
+  { name: Is.name, value: Is.value, options: Is.orIndex(Is.leaseOptions) },
   <A>(name: string, _value: Bytes, _options: Options, take: () => Taking<A>): Taking<A> =>
     name === ""
       ? Effect.fail(new ClientError({ reason: "Invalid", message: "the name is empty" }))

@@ -1,5 +1,5 @@
 /** Arguments as they come from JavaScript and `JSON.parse`, and keys that are not UTF-8. */
-import { Client, Election, Lease, Lock, SchemaStore, Store, Transaction } from "@dkv/client"
+import { Client, deleteAll, Election, Lease, Lock, SchemaStore, Store, Transaction } from "@dkv/client"
 import { DkvKeyValueStore } from "@dkv/client/persistence"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
@@ -41,6 +41,11 @@ describe("a wrong argument", () => {
         [client.deleteRange("k"), /^deleteRange: range is a string/],
         [client.deleteRange({ key: "k" }), /unknown field "key" and no bound/],
         [then(loose.removeRange({ prefx: "k" })), /unknown field "prefx" and no bound/],
+        [client.deleteRange({ prefix: undefined }), /^deleteRange: range has no bound/],
+        [client.deleteRange({ from: undefined, to: undefined, timeout: 1000 }), /has no bound/],
+        [deleteAll(client, { prefix: undefined }), /has no bound/],
+        [then(loose.removeRange({ prefix: undefined })), /has no bound/],
+        [then(loose.take({ to: undefined })), /has no bound/],
         [client.page({ prefix: 1 }), /^page: range.prefix is a number/],
         [client.page({ sortBy: "name" }), /^page: range.sortBy must be one of "key"/],
         [drain(client.stream({ to: {} })), /^stream: range.to is an object/],
@@ -97,6 +102,35 @@ describe("a wrong argument", () => {
         concurrency: 3
       })
       assert.deepStrictEqual(exits.map(Exit.isSuccess), [true, false, true])
+    }) as Effect.Effect<void>)
+})
+
+describe("the Effect client", () => {
+  test("ignores the index that Effect.forEach passes in place of options", (client) =>
+    Effect.gen(function*() {
+      const each = (elements: ReadonlyArray<unknown>, call: (element: any) => Effect.Effect<any, unknown, any>) =>
+        Effect.forEach(elements, call)
+      const keys = ["a", "b"]
+      for (const key of keys) yield* client.put(key, key)
+      assert.deepStrictEqual(yield* each(keys, client.getString), keys.map(Option.some))
+      yield* each([keys, keys], client.getMany)
+      yield* each([{}, {}], client.transact)
+      const records = yield* SchemaStore.makeString(Schema.String, { prefix: "" })
+      const store = yield* Store.make
+      for (const call of [client.get, store.get, records.get, records.delete, client.delete, Lock.make, Lock.tryMake]) {
+        yield* each(keys, call)
+      }
+      const ids = (yield* each(["1 minute", "1 hour"], client.grantLease)).map(({ id }) => id)
+      for (const call of [client.lease, client.renewLease, client.revokeLease]) yield* each(ids, call)
+      yield* each([1, 2], client.compact)
+    }) as Effect.Effect<void>)
+
+  test("deletes a range with an unknown option or an open side, and all keys for {}", (client) =>
+    Effect.gen(function*() {
+      for (const key of ["a", "b", "c"]) yield* client.put(key, "")
+      for (const range of [{ prefix: "a", note: 1 }, { from: "c", to: undefined }, {}]) {
+        assert.strictEqual((yield* client.deleteRange(range)).deleted, 1)
+      }
     }) as Effect.Effect<void>)
 })
 

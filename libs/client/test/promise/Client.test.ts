@@ -89,6 +89,13 @@ describe("the client with promises", () => {
     assert.strictEqual(await other.count(), 0)
   })
 
+  test("has calls that an array can map over", async (client) => {
+    const each = (call: any): Promise<unknown> => Promise.all(["a", "b"].map(call))
+    assert.deepStrictEqual(await each(client.increment), [1, 1])
+    assert.deepStrictEqual(await each(client.getString), ["1", "1"])
+    await expect(client.delete("a", 1 as never)).rejects.toThrow(/options is a number/)
+  })
+
   test("ends calls and loops with the reason of their signal, and leaves no listener on it", async (client) => {
     const controller = new AbortController()
     const { signal } = controller
