@@ -18,7 +18,7 @@ export interface Origin {
 type Origins = ReadonlyMap<string, Origin>
 
 /** Only this workspace uses these entry points, so they may change. */
-const unpromised = /\/(?:internal|fixtures|telemetry|world)(?:\/|$)/
+const unpromised = /\/(?:internal|contracts|fixtures|testing|telemetry|world)(?:\/|$)/
 
 export const of = (workspaceRoot: string): Exports =>
   new Map([...origins(workspaceRoot)].map(([module, names]) => [module, [...names.keys()].sort()]))

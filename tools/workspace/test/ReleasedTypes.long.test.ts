@@ -1,0 +1,70 @@
+/**
+ * Programs that compile against a release must compile against every later version. `released/Compare.ts` explains the
+ * reported changes, and `released/knownChanges.txt` lists those that are accepted.
+ */
+import { afterAll, assert, beforeAll, describe, it } from "@effect/vitest"
+import { cpSync, globSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { basename, join } from "node:path"
+import * as Declarations from "./released/Declarations.ts"
+import * as TypeChanges from "./released/TypeChanges.ts"
+
+const commits = [
+  "5e49b9eaba8ac0eb97e093303a3e9b12171fa35a",
+  "614d6dd162788a4e05892cf7dd04831d76d5ac73",
+  "821c39692b0ab3bfbfe42bc40034cda853483adf"
+]
+
+const planted: ReadonlyArray<readonly [module: string, name: string, from: RegExp, to: string, change: string]> = [
+  ["client Client", "Client", /readonly put:/, "readonly more: () => void; $&", "writing more"],
+  ["client Client", "Client", /(readonly get: \(key:) Bytes/, "$1 string", "reading get"],
+  ["client Client", "Client", /readonly stale\?/, "readonly old?", "reading members"],
+  ["client Client", "Options", /endpoints\?/, "endpoints", "writing endpoints"],
+  ["client Client", "Granted", /id: Id;\s+readonly ttlMillis: number/, "$& | bigint", "reading ttlMillis"],
+  ["client Client", "layer", /(const layer: \(options)\?/, "$1", "reading it"],
+  ["client Client", "text", /const text: .*=> string/, "$& | undefined", "reading it"],
+  ["protocol Bytes", "Writer", /(uint8\(\w+:) number/, "$1 0 | 1", "reading uint8"],
+  ["protocol Bytes", "Reader", /(class Reader .*?constructor\()/s, "$1more: string, ", "constructing it"]
+]
+
+describe("the types of all releases", { timeout: 600_000 }, () => {
+  let folder: string
+  let today: Declarations.Declarations
+  let releases: ReadonlyArray<Declarations.Declarations>
+  let comparisons: ReadonlyArray<TypeChanges.Comparison>
+
+  beforeAll(() => {
+    folder = realpathSync(mkdtempSync(join(tmpdir(), "dkv-types-")))
+    ;[today, ...releases] = Declarations.write(join(import.meta.dirname, "../../.."), commits, folder)
+    comparisons = releases.flatMap((release) => TypeChanges.comparisons(release, today))
+  }, 600_000)
+
+  afterAll(() => rmSync(folder, { recursive: true }))
+
+  /** Copies the example programs of a release to a place where they import today's declarations. */
+  const examplesOf = (release: Declarations.Declarations): ReadonlyArray<string> =>
+    globSync("docs/examples/*/{*.ts,package.json}", { cwd: release.folder }).map((path) => {
+      const file = join(today.folder, basename(release.folder), path)
+      cpSync(join(release.folder, path), file)
+      Declarations.edit(file, (text) => text.replaceAll("from \"dkv/", "from \"@dkv/"))
+      return file
+    }).filter((file) => file.endsWith(".ts"))
+
+  it("have only the known changes, and their example programs compile", () => {
+    const known = readFileSync(join(import.meta.dirname, "released/knownChanges.txt"), "utf8").match(/^\w.*/gm) ?? []
+    const examples = releases.flatMap(examplesOf)
+    assert.isNotEmpty(examples)
+    assert.deepStrictEqual(TypeChanges.find(folder, comparisons, examples), known.toSorted())
+  })
+
+  // It changes today's declarations, so it comes last.
+  it("differ from declarations with planted changes", () => {
+    const changes = planted.map(([module, name, from, to, change]) => {
+      const { file } = today.origins.get(`@dkv/${module}`)!.get(name)!
+      Declarations.edit(Declarations.fileOf(file!), (text) => text.replace(from, to))
+      return `${commits.at(-1)!.slice(0, 7)} @dkv/${module} ${name}: ${change}`
+    })
+    const affected = comparisons.filter(({ name }) => changes.some((change) => change.startsWith(`${name}:`)))
+    assert.includeMembers([...TypeChanges.find(folder, affected)], changes)
+  })
+})
