@@ -3,7 +3,6 @@ import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { expect, until } from "./Load.ts"
 import * as Members from "./Members.ts"
-import type * as OldRelease from "./OldRelease.ts"
 import * as Shell from "./Shell.ts"
 
 /** The files in the folder of the upgrade: of the old cluster, of the new programs with `--keep-level`, and of the end. */
@@ -11,19 +10,24 @@ export const files = { old: "old.dkv", kept: "kept.dkv", raised: "raised.dkv" } 
 
 /** Today's program restores an old backup. The old one restores a backup of its level, and refuses one of a higher level. */
 export const check = async (
-  old: OldRelease.Programs,
-  today: OldRelease.Programs,
+  old: Members.Programs,
+  today: Members.Programs,
+  hasLevelRisen: boolean,
   options: Shell.Options
 ): Promise<void> => {
-  const restore = async ({ dkv: [name, ...args] }: OldRelease.Programs, file: string): Promise<Shell.Options> => {
+  const restore = async ({ dkv: [name, ...args] }: Members.Programs, file: string): Promise<Shell.Options> => {
     const cwd = join(options.cwd, `from-${file}`)
     mkdirSync(cwd)
     await Shell.run(name, [...args, "restore", file, "--name=a", `--data-dir=${join(cwd, "data-a")}`], options)
     return { ...options, cwd }
   }
   await restore(old, files.kept)
-  const refusal = await restore(old, files.raised).then(() => "it was restored", (error: Error) => error.message)
-  expect(/has layout version \d+, this program reads/.test(refusal), `the old program on a newer backup: ${refusal}`)
+  if (hasLevelRisen) {
+    const refusal = await restore(old, files.raised).then(() => "it was restored", (error: Error) => error.message)
+    expect(/has layout version \d+, this program reads/.test(refusal), `the old program on a newer backup: ${refusal}`)
+  } else {
+    await restore(old, files.raised)
+  }
   await Members.withMembers(today.dkv, await restore(today, files.old), async ([member]) => {
     const [name, ...args] = today.dkvctl
     const get = () => Shell.run(name, [...args, `--endpoint=${member!.endpoint}`, "get", "before"], options)

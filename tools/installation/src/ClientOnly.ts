@@ -1,10 +1,11 @@
 /** A project that installs the package with only the client, as the README says. */
 import { existsSync, globSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import * as Clone from "./Clone.ts"
 import * as Docs from "./Docs.ts"
-import type * as Members from "./Members.ts"
 import * as Project from "./Project.ts"
 import * as Shell from "./Shell.ts"
+import type { Site } from "./Site.ts"
 import * as Snippets from "./Snippets.ts"
 
 /** The type of each result is checked, and a wrong call is an error, so `any` does not pass. */
@@ -25,15 +26,14 @@ const tsconfig = JSON.stringify({
   files: ["required.cts"]
 })
 
-/** `dkv` is the command of a member from the whole package. */
-export const tryIt = async (clone: string, dkv: Members.Command, options: Shell.Options): Promise<void> => {
+export const tryIt = async ({ folder, newest }: Site): Promise<void> => {
+  const options = Project.create(folder("client"))
   const { cwd } = options
   const npm = (...args: ReadonlyArray<string>) => Shell.run("npm", args, options)
-  Project.create(cwd)
-  const tarball = (await npm("run", "--silent", "pack-client", "--prefix", clone)).trim()
-  await npm("install", ...Project.quiet, `./${tarball}`)
-  // What the project has saved gives the same packages again.
-  await npm("ci", ...Project.quiet, "--prefer-offline")
+  const tarball = (await npm("run", "--silent", "pack-client", "--prefix", Clone.root)).trim()
+  await npm("install", "--package-lock-only", `./${tarball}`)
+  // What the project has saved is enough to install the packages.
+  await npm("ci", "--prefer-offline")
   const native = globSync("node_modules/**/*.node", { cwd })
   if (existsSync(join(cwd, "node_modules", "rocksdb-native")) || native.length > 0) {
     throw new Error(`RocksDB or other native code is installed: ${native.join(", ")}`)
@@ -41,13 +41,17 @@ export const tryIt = async (clone: string, dkv: Members.Command, options: Shell.
 
   writeFileSync(join(cwd, "tsconfig.json"), tsconfig)
   writeFileSync(join(cwd, "required.cts"), commonJs)
-  await Project.compile(clone, options)
+  await Project.compile(options)
   const output = await Shell.run("node", ["out/required.cjs"], options)
   if (output !== "function function\n") throw new Error(`the program with require printed ${JSON.stringify(output)}`)
 
-  const installed = join(cwd, "node_modules", "dkv")
-  Docs.check(clone, installed)
+  const installed = Project.packageOf(options)
+  Docs.check(installed)
   await Shell.run(join(cwd, "node_modules", ".bin", "dkvctl"), ["gossip", "--help"], options)
   const firstOf = (page: string) => Docs.snippetsOf(installed, page)[0]!
-  await Snippets.tryAll(clone, ["docs/promises.md", "libs/client/README.md"].map(firstOf), dkv, options)
+  await Snippets.tryAll(
+    ["docs/promises.md", "libs/client/README.md"].map(firstOf),
+    Project.programsOf(newest).dkv,
+    options
+  )
 }

@@ -1,6 +1,7 @@
 /** The documentation as it is in an installed package: its pages, their links, and the comments of its code. */
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import * as Clone from "./Clone.ts"
 
 /** A block of TypeScript that imports something. */
 export interface Snippet {
@@ -33,9 +34,17 @@ export const snippets = (installed: string): ReadonlyArray<Snippet> => {
   return [...new Map(all.map((snippet) => [snippet.source, snippet])).values()]
 }
 
+/** The shell command on a page of the clone that begins with `start`. */
+export const command = (page: string, start: string): string => {
+  const lines = readFileSync(join(Clone.root, page), "utf8").replaceAll("\\\n", "").split("\n")
+  const found = lines.find((line) => line.startsWith(`${start} `))
+  if (found === undefined) throw new Error(`${page} has no command that begins with "${start}"`)
+  return found
+}
+
 /** Fails if a page or a `.proto` file of the clone is missing, or a link leads to no file or heading of the package. */
-export const check = (clone: string, installed: string): void => {
-  const wanted = globSync(["*.md", "docs/*.md", "libs/*/README.md", "libs/*/proto/**/*.proto"], { cwd: clone })
+export const check = (installed: string): void => {
+  const wanted = globSync(["*.md", "docs/*.md", "libs/*/README.md", "libs/*/proto/**/*.proto"], { cwd: Clone.root })
   const problems = [
     ...wanted.filter((file) => !existsSync(join(installed, file))).map((file) => `${file} is not in the package`),
     ...filesIn(installed, "**/*.md").flatMap((page) =>

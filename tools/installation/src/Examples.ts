@@ -4,10 +4,12 @@
  */
 import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
+import * as Clone from "./Clone.ts"
 import { clusterMillisMax } from "./Limits.ts"
 import * as Ports from "./Ports.ts"
 import * as Project from "./Project.ts"
 import * as Shell from "./Shell.ts"
+import type { Site } from "./Site.ts"
 
 /** Commands that do not end by themselves. */
 const serverCommands: ReadonlySet<string> = new Set(["npx dkv", "npm start", "node main.ts 1", "node main.ts 2"])
@@ -19,10 +21,9 @@ interface Command {
 }
 
 /** The folders in `docs/examples`. */
-export const names = (clone: string): ReadonlyArray<string> =>
-  readdirSync(join(clone, "docs", "examples"), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => name)
+export const names: ReadonlyArray<string> = readdirSync(join(Clone.root, "docs", "examples"), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => name)
 
 /** The commands of a README in order, with what each prints. */
 export const commands = (readme: string): ReadonlyArray<Command> =>
@@ -33,14 +34,10 @@ export const commands = (readme: string): ReadonlyArray<Command> =>
     })
   )
 
-/** Follows the README of an example in the empty folder `cwd`. Ports that the example names are replaced by free ones. */
-export const follow = async (
-  clone: string,
-  name: string,
-  tarball: string,
-  { cwd, env: given }: Shell.Options
-): Promise<void> => {
-  const source = join(clone, "docs", "examples", name)
+/** Follows the README of an example in a new folder. Ports that the example names are replaced by free ones. */
+export const follow = async (name: string, { folder, newest, tarball }: Site): Promise<void> => {
+  const { cwd, env: given } = folder(`example-${name}`)
+  const source = join(Clone.root, "docs", "examples", name)
   const [http, client, peer, ...others] = await Ports.free(9)
   const portOf = (ports: ReadonlyArray<number>): string => `[${ports.join(", ")}][number - 1]!`
   for (const file of globSync(["*.ts", "package.json", "tsconfig.json"], { cwd: source })) {
@@ -54,12 +51,15 @@ export const follow = async (
     cwd,
     env: {
       ...given,
+      // The install of `newest` has just fetched the same lists of versions.
+      npm_config_prefer_offline: "true",
       PORT: String(http),
       DKV_LISTEN_CLIENT_ADDRESS: `localhost:${client}`,
       DKV_LISTEN_PEER_ADDRESS: `localhost:${peer}`,
       DKVCTL_ENDPOINT: `localhost:${client}`
     }
   }
+  Project.linkPackages(newest, options)
   const servers: Array<Server> = []
   try {
     for (const { isServer, output, text } of commands(readFileSync(join(source, "README.md"), "utf8"))) {
@@ -71,7 +71,7 @@ export const follow = async (
       const printed = (await runOnceServed(args, options, servers)).split("\n")
       const missing = output.find((line) => !printed.includes(line))
       if (missing !== undefined) throw new Error(`"${text}" printed no line "${missing}":\n${printed.join("\n")}`)
-      if (text.startsWith("npm install")) await Project.compile(clone, options)
+      if (text.startsWith("npm install")) await Project.compile(options)
     }
   } finally {
     for (const { child } of servers) Shell.signal(child, "SIGTERM")

@@ -4,8 +4,14 @@ export const stepMillisMax = 900_000
 /** The same for one example of the documentation, which takes about a second. */
 export const snippetMillisMax = 60_000
 
-/** How much of a command's output is kept for the report of a failure; the older part is dropped. */
-export const outputCharactersMax = 20_000
+/** How much of a command's output is kept; the older part is dropped. All keys that a load has written must fit. */
+export const outputCharactersMax = 200_000
+
+/** Checks that run at the same time; the others wait. A check often waits for a cluster, so three keep two cores busy. */
+export const checksAtOnceMax = 3
+
+/** The pause between two writes of a load. Each write starts a process, so a load without pauses takes a whole core. */
+export const loadPauseMillis = 400
 
 /** Longest time for a cluster to answer its first call. */
 export const clusterMillisMax = 60_000

@@ -1,5 +1,6 @@
 /** Writes that go on while a cluster is changed. */
-import { clusterMillisMax } from "./Limits.ts"
+import { setTimeout as sleep } from "node:timers/promises"
+import { clusterMillisMax, loadPauseMillis } from "./Limits.ts"
 
 /** Writes one key after the other until it is stopped. Fails if a write fails. */
 export const startLoad = (write: (key: string) => Promise<unknown>) => {
@@ -10,6 +11,7 @@ export const startLoad = (write: (key: string) => Promise<unknown>) => {
       const key = `key-${written.length}`
       await write(key)
       written.push(key)
+      await sleep(loadPauseMillis)
     }
   })()
   // A failure counts when the load is stopped.
@@ -36,6 +38,6 @@ export const until = async (attempt: () => Promise<boolean>): Promise<void> => {
     if (performance.now() > deadline) {
       throw outcome === false ? new Error("the cluster did not get there in time") : outcome
     }
-    await new Promise((resolve) => setTimeout(resolve, 100))
+    await sleep(100)
   }
 }

@@ -8,6 +8,13 @@ import * as Shell from "./Shell.ts"
 /** A command and the arguments that come before its own: `npx` needs some. */
 export type Command = readonly [string, ...ReadonlyArray<string>]
 
+export interface Programs {
+  readonly dkv: Command
+  readonly dkvctl: Command
+}
+
+export const programsIn = (bin: string): Programs => ({ dkv: [join(bin, "dkv")], dkvctl: [join(bin, "dkvctl")] })
+
 /** One member of the cluster. It can be stopped, and started again with another program on the same data. */
 export class Member {
   readonly name: string

@@ -1,11 +1,15 @@
 /**
  * The programs of earlier releases, for members and clients of today to work with. They come from the history of this
- * clone, with the version of `effect` that they were made with.
+ * clone, with the versions of the packages that they were made with.
  */
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
+import { build } from "rolldown"
+import { Unavailable } from "./Check.ts"
 import type * as Members from "./Members.ts"
+import * as Project from "./Project.ts"
 import * as Shell from "./Shell.ts"
+import type { Site } from "./Site.ts"
 
 export interface Release {
   readonly commit: string
@@ -13,35 +17,25 @@ export interface Release {
   readonly level: number
 }
 
+/** It has no leases, users, watches or backups. */
 export const first: Release = { commit: "5e49b9eaba8ac0eb97e093303a3e9b12171fa35a", level: 1 }
 
-/** It has leases, users, watches and backups. */
-export const second: Release = { commit: "614d6dd162788a4e05892cf7dd04831d76d5ac73", level: 2 }
+export const all: ReadonlyArray<Release> = [
+  first,
+  { commit: "614d6dd162788a4e05892cf7dd04831d76d5ac73", level: 2 },
+  { commit: "821c39692b0ab3bfbfe42bc40034cda853483adf", level: 3 }
+]
 
-export interface Programs {
-  readonly dkv: Members.Command
-  readonly dkvctl: Members.Command
-}
+export const nameOf = ({ commit }: Release): string => commit.slice(0, 7)
 
-/** False when the history does not reach back to it, as in a shallow clone that cannot fetch it either. */
-export const isAvailable = async ({ commit }: Release, clone: string, env: Shell.Environment): Promise<boolean> => {
-  const options = { cwd: clone, env }
-  const has = () => Shell.run("git", ["cat-file", "-e", `${commit}^{commit}`], options).then(() => true, () => false)
-  if (await has()) return true
-  await Shell.run("git", ["fetch", "--quiet", "--depth=1", "origin", commit], options).catch(() => "")
-  return has()
-}
-
-/** Installs the release in `folder`. */
-export const install = async (
-  { commit }: Release,
-  clone: string,
-  folder: string,
-  env: Shell.Environment
-): Promise<Programs> => {
+/** Fails with `Unavailable` if the clone lacks the commit and cannot fetch it. */
+export const install = async (release: Release, site: Site): Promise<Members.Programs> => {
+  await fetchCommit(release)
+  const options = site.folder(`release-${nameOf(release)}`)
+  const folder = options.cwd
   const archive = join(folder, "sources.tar")
-  await Shell.run("git", ["archive", `--output=${archive}`, commit, "apps", "libs"], { cwd: clone, env })
-  await Shell.run("tar", ["-xf", archive], { cwd: folder, env })
+  await git("archive", `--output=${archive}`, release.commit, "apps", "libs")
+  await Shell.run("tar", ["-xf", archive], options)
   const libraries = readdirSync(join(folder, "libs")).filter((name) => name !== "testkit")
   const manifests = ["apps/ctl", "apps/node", ...libraries.map((name) => `libs/${name}`)]
   const dependencies = Object.fromEntries(
@@ -52,12 +46,32 @@ export const install = async (
       .filter(([name]) => !name.startsWith("@dkv/"))
   )
   writeFileSync(join(folder, "package.json"), JSON.stringify({ private: true, dependencies }))
-  await Shell.run("npm", ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], {
-    cwd: folder,
-    env
-  })
+  Project.linkPackages(await site.oldest(), options)
+  await Project.install(options, "--ignore-scripts")
   mkdirSync(join(folder, "node_modules", "@dkv"))
   for (const path of manifests) symlinkSync(join(folder, path), join(folder, "node_modules", "@dkv", basename(path)))
-  const program = (app: string): Members.Command => [process.execPath, join(folder, "apps", app, "src", "main.ts")]
-  return { dkv: program("node"), dkvctl: program("ctl") }
+  return { dkv: await bundle(folder, "node"), dkvctl: await bundle(folder, "ctl") }
+}
+
+const git = (...args: ReadonlyArray<string>): Promise<string> => Shell.run("git", args, Shell.inClone)
+
+const fetchCommit = ({ commit }: Release): Promise<unknown> =>
+  git("cat-file", "-e", `${commit}^{commit}`)
+    .catch(() => git("fetch", "--quiet", "--depth=1", "origin", commit))
+    .catch(({ message }: Error) => {
+      throw new Unavailable(`this clone lacks the commit; \`git fetch --unshallow\` brings it\n${message}`)
+    })
+
+/** An upgrade starts the programs about a hundred times, and a bundle starts several times faster than the sources. */
+const bundle = async (folder: string, app: string): Promise<Members.Command> => {
+  const dir = join(folder, "bundles", app)
+  await build({
+    input: join(folder, "apps", app, "src", "main.ts"),
+    platform: "node",
+    tsconfig: false,
+    external: ["@node-rs/crc32", "fs-native-extensions", "rocksdb-native", "ssh2"],
+    logLevel: "silent",
+    output: { dir, entryFileNames: "main.mjs", chunkFileNames: "[name].mjs", comments: false }
+  })
+  return [process.execPath, join(dir, "main.mjs")]
 }

@@ -4,12 +4,11 @@
 import { clusterMillisMax } from "./Limits.ts"
 import { expect, startLoad, until } from "./Load.ts"
 import * as Members from "./Members.ts"
-import type * as OldRelease from "./OldRelease.ts"
 import * as Shell from "./Shell.ts"
 
 export const run = async (
   members: ReadonlyArray<Members.Member>,
-  { dkv, dkvctl }: OldRelease.Programs,
+  { dkv, dkvctl }: Members.Programs,
   options: Shell.Options
 ): Promise<void> => {
   const ctl = (...args: ReadonlyArray<string>) => Shell.run(dkvctl[0], [...dkvctl.slice(1), ...args], options)

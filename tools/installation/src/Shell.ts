@@ -2,18 +2,19 @@
 import { spawn } from "node:child_process"
 import type { ChildProcess } from "node:child_process"
 import { delimiter } from "node:path"
+import * as Clone from "./Clone.ts"
 import { outputCharactersMax, stepMillisMax } from "./Limits.ts"
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * The environment of this process without what `npm run` adds, and with `folders` first on the PATH. `clone` and all below it leave the PATH.
+ * The environment of this process without what `npm run` adds, and with `folders` first on the PATH. The clone and all below it leave the PATH.
  */
-export const environment = (clone: string, folders: ReadonlyArray<string>): Environment => {
+export const environment = (folders: ReadonlyArray<string>): Environment => {
   const isOfNpm = (name: string) =>
     /^npm_(?!config_)/i.test(name) || /^npm_config_(?:.*prefix|user_agent|global|node_gyp)$/i.test(name) ||
     ["INIT_CWD", "NODE", "NODE_OPTIONS", "NODE_PATH"].includes(name) || name.startsWith("DKV_")
-  const path = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(clone))
+  const path = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(Clone.root))
   return {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfNpm(name))),
     PATH: [...folders, ...path].join(delimiter)
@@ -24,6 +25,10 @@ export interface Options {
   readonly cwd: string
   readonly env: Environment
 }
+
+export const inClone: Options = { cwd: Clone.root, env: environment([]) }
+
+export const withVariables = ({ cwd, env }: Options, more: Environment): Options => ({ cwd, env: { ...env, ...more } })
 
 /** Runs a command to its end and returns what it printed. Fails with the last of its output when it fails or takes too long. */
 export const run = (

@@ -3,7 +3,7 @@
  * as they are copied, with two changes: `localhost:3000` is a member without keys, and other ports on loopback are free
  * ones. The comments `// => text` of a snippet are the last lines that it prints.
  */
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Snippet } from "./Docs.ts"
 import { clusterMillisMax, snippetMillisMax } from "./Limits.ts"
@@ -14,32 +14,31 @@ import * as Shell from "./Shell.ts"
 
 /** `dkv` is the command of the member. Fails with the problems of all snippets. */
 export const tryAll = async (
-  clone: string,
   snippets: ReadonlyArray<Snippet>,
   dkv: Members.Command,
-  { cwd: project, env: given }: Shell.Options
+  project: Shell.Options
 ): Promise<void> => {
   if (snippets.length === 0) throw new Error("the package has no examples")
-  const cwd = join(project, "snippets")
-  mkdirSync(cwd)
-  Project.create(cwd)
-  for (const { at, source } of snippets) writeFileSync(join(cwd, `${at.replaceAll(/\W/g, "-")}.ts`), source)
+  const all = Project.below(project)
+  for (const { at, source } of snippets) writeFileSync(join(all.cwd, `${at.replaceAll(/\W/g, "-")}.ts`), source)
   const problems: Array<string> = []
-  await Project.compile(clone, { cwd, env: given }).catch((error: Error) => problems.push(error.message))
-  await Members.withMembers(dkv, { cwd, env: given }, async ([member]) => {
+  await Project.compile(all).catch((error: Error) => problems.push(error.message))
+  await Members.withMembers(dkv, all, async ([member]) => {
     const { endpoint } = member!
-    const env = { ...given, DKVCTL_ENDPOINT: endpoint, NODE_COMPILE_CACHE: join(cwd, "compiled") }
-    const dkvctl = join(project, "node_modules", ".bin", "dkvctl")
+    const options = Shell.withVariables(project, { DKVCTL_ENDPOINT: endpoint })
+    const [dkvctl] = Project.programsOf(project).dkvctl
     for (const { at, source } of snippets) {
-      await Shell.run(dkvctl, ["delete", "--all", `--timeout=${clusterMillisMax}ms`], { cwd, env })
-      await run(await withPorts(source, endpoint), { cwd: mkdtempSync(join(cwd, "run-")), env })
+      await Shell.run(dkvctl, ["delete", "--all", `--timeout=${clusterMillisMax}ms`], options)
+      await run(await withPorts(source, endpoint), options)
         .catch((error: Error) => problems.push(`${at}: ${error.message}`))
     }
   }, 1)
   if (problems.length > 0) throw new Error(problems.join("\n"))
 }
 
-const run = async (source: string, options: Shell.Options): Promise<void> => {
+/** Runs one program in a new folder of `project`, and compares what it prints with its comments. */
+export const run = async (source: string, project: Shell.Options): Promise<void> => {
+  const options = Project.below(project)
   writeFileSync(join(options.cwd, "main.ts"), source)
   // The oldest Node cannot parse `await using`, as the docs say.
   const node = source.includes("await using") ? process.execPath : "node"

@@ -14,7 +14,7 @@ export interface Tenants {
 
 /** Turns authorization on. `dkvctl` has the endpoints among its arguments, and `options` have no login. */
 export const begin = async ([name, ...flags]: Members.Command, options: Shell.Options): Promise<Tenants> => {
-  const asRoot = { ...options, env: { ...options.env, ...login } }
+  const asRoot = Shell.withVariables(options, login)
   const call = (...args: ReadonlyArray<string>) => Shell.run(name, [...flags, ...args], asRoot)
   const anonymous = (...args: ReadonlyArray<string>) => Shell.run(name, [...flags, ...args], options)
   await Shell.run(

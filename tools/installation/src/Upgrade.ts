@@ -1,7 +1,7 @@
 /**
  * Upgrades a cluster of an earlier release under load, one member at a time, as the manual says: first with
  * `--keep-level`, then back to the old program, then for good. No write may fail, and at the end all members hold the
- * same. After that the old program refuses the data, and changes nothing.
+ * same. If the level has risen, the old program then refuses the data, and changes nothing.
  *
  * A cluster of the first release then gets TLS and users (`Secure`). A later one has a user, a lease and a watch all the
  * time (`Tenants`), and makes backups (`Backups`).
@@ -14,8 +14,10 @@ import { expect, startLoad, until } from "./Load.ts"
 import * as Members from "./Members.ts"
 import * as OldRelease from "./OldRelease.ts"
 import * as Ports from "./Ports.ts"
+import * as Project from "./Project.ts"
 import * as Secure from "./Secure.ts"
 import * as Shell from "./Shell.ts"
+import type { Site } from "./Site.ts"
 import * as Tenants from "./Tenants.ts"
 
 interface Status {
@@ -27,22 +29,37 @@ interface Status {
 /** The level that today's programs reach. */
 const levelOfToday = 3
 
-export const run = (
+/** Uses the `dkvctl` of a release with a new cluster of today, and then upgrades a cluster of that release. */
+export const tryRelease = async (release: OldRelease.Release, site: Site): Promise<void> => {
+  const [old, today] = [await OldRelease.install(release, site), Project.programsOf(site.newest)]
+  const options = Project.below(site.newest)
+  await Members.withCluster(today.dkv, options, async (endpoints) => {
+    await Members.tryCalls(old.dkvctl, options, endpoints)
+    const [name, ...args] = old.dkvctl
+    // These use Effect's RPC.
+    for (const command of ["member-list", "cluster-settings", "status"]) {
+      await Shell.run(name, [...args, `--endpoint=${endpoints}`, command], options)
+    }
+  })
+  await upgrade(release, old, today, Project.below(site.newest))
+}
+
+const upgrade = (
   release: OldRelease.Release,
-  old: OldRelease.Programs,
-  today: OldRelease.Programs,
+  old: Members.Programs,
+  today: Members.Programs,
   anonymous: Shell.Options
 ): Promise<void> =>
   Members.withMembers(old.dkv, anonymous, async (members) => {
     const isFirst = release === OldRelease.first
     const endpoints = Members.endpointsOf(members)
     let options = anonymous
-    const ctl = ({ dkvctl }: OldRelease.Programs, endpoint: string): Members.Command => [
+    const ctl = ({ dkvctl }: Members.Programs, endpoint: string): Members.Command => [
       ...dkvctl,
       `--endpoint=${endpoint}`,
       `--timeout=${clusterMillisMax}ms`
     ]
-    const call = (programs: OldRelease.Programs, endpoint: string, ...args: ReadonlyArray<string>) => {
+    const call = (programs: Members.Programs, endpoint: string, ...args: ReadonlyArray<string>) => {
       const [name, ...flags] = ctl(programs, endpoint)
       return Shell.run(name, [...flags, ...args], options)
     }
@@ -62,7 +79,7 @@ export const run = (
 
     await until(() => call(old, endpoints, "set", "before", "the upgrade").then(() => true))
     const tenants = isFirst ? undefined : await Tenants.begin(ctl(old, endpoints), anonymous)
-    if (tenants !== undefined) options = { ...anonymous, env: { ...anonymous.env, ...Tenants.login } }
+    if (tenants !== undefined) options = Shell.withVariables(anonymous, Tenants.login)
     const load = startLoad((key) => call(old, endpoints, "set", key, `value of ${key}`))
     try {
       await save(Backups.files.old)
@@ -78,6 +95,7 @@ export const run = (
       await tenants?.check(await load.stop())
     } finally {
       tenants?.stop()
+      await load.stop().catch(() => {})
     }
     const written = await load.stop()
 
@@ -88,12 +106,15 @@ export const run = (
     const values = await call(today, endpoints, "range", "--prefix=key-")
     for (const key of written) expect(values.includes(`value of ${key}\n`), `${key} was acknowledged and is lost`)
 
-    const [first] = members
-    await first!.stop()
-    await refuses(old.dkv, first!.dataDirectory, options)
-    first!.start(today.dkv)
-    await until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
-    await (isFirst ? Secure.run(members, today, options) : Backups.check(old, today, options))
+    const hasLevelRisen = release.level < levelOfToday
+    if (hasLevelRisen) {
+      const [first] = members
+      await first!.stop()
+      await refuses(old.dkv, first!.dataDirectory, options)
+      first!.start(today.dkv)
+      await until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
+    }
+    await (isFirst ? Secure.run(members, today, options) : Backups.check(old, today, hasLevelRisen, options))
   })
 
 /** The console must not show members as dead because they are older. */

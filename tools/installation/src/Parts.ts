@@ -1,0 +1,51 @@
+/** The checks of the package, in parts that can be run alone. */
+import type { Check } from "./Check.ts"
+import * as ClientOnly from "./ClientOnly.ts"
+import * as Docs from "./Docs.ts"
+import * as EffectVersions from "./EffectVersions.ts"
+import * as Examples from "./Examples.ts"
+import * as Installers from "./Installers.ts"
+import * as OldRelease from "./OldRelease.ts"
+import * as Project from "./Project.ts"
+import * as Snippets from "./Snippets.ts"
+import * as Upgrade from "./Upgrade.ts"
+
+type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
+
+/** The longest checks come first, so that none of them runs alone at the end. */
+const byDefault: Parts = {
+  docs: [
+    {
+      title: "the examples in the docs",
+      run: ({ newest }) =>
+        Snippets.tryAll(Docs.snippets(Project.packageOf(newest)), Project.programsOf(newest).dkv, newest)
+    },
+    { title: "the files and links of the docs", run: async ({ newest }) => Docs.check(Project.packageOf(newest)) }
+  ],
+  upgrades: OldRelease.all.map((release) => ({
+    title: `the release ${OldRelease.nameOf(release)}`,
+    run: (site) => Upgrade.tryRelease(release, site)
+  })),
+  client: [{ title: "the client alone", run: ClientOnly.tryIt }],
+  examples: Examples.names.map((name) => ({
+    title: `docs/examples/${name}`,
+    run: (site) => Examples.follow(name, site)
+  })),
+  tarball: [{ title: "npm install of the tarball", run: ({ newest }) => Installers.tryProject(newest) }],
+  effect: [
+    { title: "the oldest effect", run: EffectVersions.tryOldest },
+    { title: "the newest effect", run: EffectVersions.tryNewest }
+  ]
+}
+
+export const all: Parts = {
+  default: Object.values(byDefault).flat(),
+  ...byDefault,
+  installers: [
+    { title: "npm install from git", run: Installers.tryGit },
+    { title: "npx", run: Installers.tryNpx },
+    { title: "npm install -g", run: Installers.tryGlobal },
+    { title: "pnpm add", run: Installers.tryPnpm },
+    { title: "a bundle of esbuild", run: Installers.tryEsbuild }
+  ]
+}
