@@ -78,6 +78,18 @@ export class World {
   /** Runs all runnable tasks, then the next timer. Returns false if there is no timer left. */
   step(): boolean {
     this.drain()
+    const hasFired = this.fire()
+    this.drain()
+    return hasFired
+  }
+
+  /** Runs the tasks that are runnable now, or the next timer if there are none. Unlike `step`, it returns even if a fiber never waits. */
+  turn(): void {
+    if (this.runnable.length === 0) this.fire()
+    else for (const task of this.runnable.splice(0)) this.run(task)
+  }
+
+  private fire(): boolean {
     while (true) {
       const timer = this.pop()
       if (timer === undefined) return false
@@ -86,7 +98,6 @@ export class World {
       this.mix(this.now * 1000)
       this.mix(timer.sequence)
       this.run({ run: timer.task, machine: timer.machine })
-      this.drain()
       return true
     }
   }
