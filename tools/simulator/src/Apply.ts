@@ -8,6 +8,7 @@
 import { Console, Effect, FileSystem, Path, Schema, Stream } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import * as Copy from "./Copy.ts"
+import { root } from "./Patched.ts"
 import { editsOf } from "./Planted.ts"
 import type { Patch } from "./Planted.ts"
 
@@ -63,7 +64,7 @@ export const apply = Effect.fnUntraced(function*(patches: ReadonlyArray<Patch>) 
   const bugs = planted.flat(2)
   const project = { compilerOptions: { ...(yield* compilerOptions), ...options }, files: bugs.map(({ file }) => file) }
   yield* files.writeFileString(path.join(directory, "tsconfig.json"), JSON.stringify(project))
-  const compiler = path.join(Copy.root, "tools/workspace/tsc.mjs")
+  const compiler = path.join(root, "tools/workspace/tsc.mjs")
   const handle = yield* spawner.spawn(
     ChildProcess.make(process.execPath, [compiler, "--pretty", "false", "-p", "."], {
       cwd: directory,
@@ -85,6 +86,6 @@ const Configured = Schema.fromJsonString(
 
 const compilerOptions = Effect.gen(function*() {
   const files = yield* FileSystem.FileSystem
-  const text = yield* files.readFileString(`${Copy.root}tsconfig.base.json`)
+  const text = yield* files.readFileString(`${root}tsconfig.base.json`)
   return (yield* Schema.decodeEffect(Configured)(text)).compilerOptions
 })

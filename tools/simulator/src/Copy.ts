@@ -1,27 +1,7 @@
-/** A copy of the sources with one patch, in a separate directory. Programs that run from there have the bug. */
-import { Effect, FileSystem, Path, Schema } from "effect"
-import { fileURLToPath } from "node:url"
-import { editsOf } from "./Planted.ts"
-import type { Edit, Patch } from "./Planted.ts"
-
-export const root = fileURLToPath(new URL("../../../", import.meta.url))
-
-/** The patch no longer fits the sources. Update it. */
-export class PatchError extends Schema.TaggedError<PatchError>()("PatchError", { message: Schema.String }) {}
-
-/** Returns the patched text. */
-export const patched = (
-  text: string,
-  name: string,
-  { file, find, replace }: Edit
-): Effect.Effect<string, PatchError> => {
-  const times = text.split(find).length - 1
-  return times === 1
-    ? Effect.succeed(text.replace(find, () => replace))
-    : Effect.fail(
-      new PatchError({ message: `"${name}": the text to replace occurs ${times} times in ${file}, not once` })
-    )
-}
+/** Copies of the sources, in which the compiler checks patches. */
+import { Effect, FileSystem, Path } from "effect"
+import { root, sources } from "./Patched.ts"
+import type { Patch } from "./Planted.ts"
 
 /** Creates a directory for copies, with links to the installed packages of this workspace. The scope removes it. */
 export const withModules = Effect.fnUntraced(function*() {
@@ -62,17 +42,5 @@ export const copyTo = Effect.fnUntraced(function*(copy: string) {
 export const plant = Effect.fnUntraced(function*(copy: string, bug: Patch) {
   const files = yield* FileSystem.FileSystem
   const path = yield* Path.Path
-  for (const edit of editsOf(bug)) {
-    const file = path.join(copy, edit.file)
-    yield* files.writeFileString(file, yield* patched(yield* files.readFileString(file), bug.name, edit))
-  }
-})
-
-/** Returns the worker program of a copy with one bug. */
-export const worker = Effect.fnUntraced(function*(bug: Patch) {
-  const path = yield* Path.Path
-  const copy = yield* withModules()
-  yield* copyTo(copy)
-  yield* plant(copy, bug)
-  return path.join(copy, "tools/simulator/src/worker.ts")
+  for (const [file, text] of yield* sources(bug)) yield* files.writeFileString(path.join(copy, file), text)
 })

@@ -1,5 +1,5 @@
 /**
- * Bugs that the simulator has to find. Each is a patch for a copy of the sources, so the shipped code has no switch for
+ * Bugs that the simulator has to find. Each is a patch for the sources, so the shipped code has no switch for
  * it. Many are bugs of other systems (`tools/e2e/test/known/Bugs.md`). The simulator first found the others in
  * this code.
  */

@@ -13,6 +13,9 @@ export const ownWorker = fileURLToPath(new URL("./worker.ts", import.meta.url))
 /** A run creates much garbage and keeps little. A larger space for new objects saves a tenth of the time. */
 const collection = ["--min-semi-space-size=32", "--max-semi-space-size=64"]
 
+/** The cache halves the time in which a worker starts. */
+const compiled = fileURLToPath(new URL("../../../.nx/compiled", import.meta.url))
+
 export interface Request extends Omit<Protocol.Job, "step"> {
   readonly workers: number
   /** The worker program. Default: that of this workspace. */
@@ -44,6 +47,7 @@ const work = (worker: string, job: Protocol.Job): Outcomes =>
     const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
     const argument = yield* Schema.encodeEffect(Protocol.JobLine)(job)
     const handle = yield* spawner.spawn(ChildProcess.make(process.execPath, [...collection, worker, argument], {
+      env: { NODE_COMPILE_CACHE: compiled },
       extendEnv: true,
       stderr: "inherit",
       // A worker does not react to other signals during a seed.

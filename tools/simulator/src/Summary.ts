@@ -65,6 +65,11 @@ export class Summary {
     return this.names.faults.filter((kind) => (this.faults.get(kind) ?? 0) === 0)
   }
 
+  /** Rules that no run has checked. */
+  get unchecked(): ReadonlyArray<string> {
+    return this.names.rules.filter((rule) => (this.rules.get(rule) ?? 0) === 0)
+  }
+
   /**
    * The share of histories that the checker could neither prove nor refute. These runs say nothing about
    * linearizability.

@@ -1,42 +1,24 @@
 /** `npm run sim` runs many seeds on all cores, or one seed with its trace, or finds what a failure needs. */
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Options, type Run } from "@dkv/testkit/simulator"
-import { Clock, Console, Effect, Option, Stream } from "effect"
+import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { createRequire } from "node:module"
 import * as Os from "node:os"
-import * as ActorsPlanted from "./ActorsPlanted.ts"
 import * as Attempt from "./Attempt.ts"
-import * as Copy from "./Copy.ts"
-import * as GossipPlanted from "./GossipPlanted.ts"
-import * as Planted from "./Planted.ts"
-import * as Pool from "./Pool.ts"
+import * as Bugs from "./Bugs.ts"
+import * as Exploration from "./Exploration.ts"
+import type * as Pool from "./Pool.ts"
 import * as Protocol from "./Protocol.ts"
-import * as Search from "./Search.ts"
+import * as Seeds from "./Seeds.ts"
 import * as Shrink from "./Shrink.ts"
-import { actorNames, gossipNames, raftNames, Summary } from "./Summary.ts"
-
-type Subject = Protocol.Job["subject"]
+import { all, bugsOf, replayOf, type Subject } from "./Subjects.ts"
 
 type Ending = Pick<Run.Report, "failure" | "hash" | "picture" | "virtualMillis"> & { readonly steps?: number }
 
-const subjects = {
-  raft: { names: raftNames, planted: Planted.planted },
-  gossip: { names: gossipNames, planted: GossipPlanted.planted },
-  actors: { names: actorNames, planted: ActorsPlanted.planted }
-}
-
 const isPart = (text: string): text is Options.Part => Options.parts.some((part) => part === text)
 
-const replayOf = (seed: number, without: ReadonlyArray<Options.Part>, subject?: Subject): string =>
-  `npm run sim -- ${subject === undefined ? "" : `--${subject} `}--seed ${seed}${
-    without.length === 0 ? "" : ` --without ${without.join(",")}`
-  }`
-
 const seedsDefault = 200
-
-/** A planted bug must be found within this number of seeds. */
-const plantedSeedsMax = 500
 
 const fail = Effect.sync(() => {
   process.exitCode = 1
@@ -80,68 +62,22 @@ const shrink = Effect.fnUntraced(function*(seed: number, given: ReadonlyArray<Op
   yield* Console.log(`the failure needs: ${needed.join(", ") || "none of the parts"}\n${replayOf(seed, without)}`)
 })
 
-const many = Effect.fnUntraced(function*(request: Pool.Request) {
-  const summary = new Summary(subjects[request.subject ?? "raft"].names)
-  const startedAt = yield* Clock.currentTimeMillis
-  let saidAt = startedAt
-  yield* Pool.run(request).pipe(
-    Stream.runForEach(Effect.fnUntraced(function*(outcome) {
-      summary.add(outcome)
-      if (outcome.failure !== null) {
-        yield* Console.log(
-          `seed ${outcome.seed}: ${outcome.failure.slice(0, 600)}\n  ${
-            replayOf(outcome.seed, request.without, request.subject)
-          }`
-        )
-      }
-      const now = yield* Clock.currentTimeMillis
-      if (now - saidAt < 2000) return
-      saidAt = now
-      yield* Console.error(`${summary.runs} of ${request.count} seeds, ${summary.failures.length} failed`)
-    })),
-    Effect.scoped
-  )
-  const seconds = ((yield* Clock.currentTimeMillis) - startedAt) / 1000
-  yield* Console.log(
-    `\n${summary.render()}\n\n${summary.runs} seeds from ${request.from}: ${summary.failures.length} failed; ${
-      (summary.virtualMillis / 1000 / seconds / request.workers).toFixed(0)
-    } virtual seconds per second and core`
-  )
-  if (summary.missed.length > 0) {
-    yield* Console.log(`faults that did not occur: ${summary.missed.join(", ")}. Run more seeds`)
-  }
-  if (summary.gaveUpTooOften) {
-    yield* Console.log("the checker gave up too often: the histories that it did not finish prove nothing")
-  }
-  if (summary.failures.length > 0 || summary.gaveUpTooOften) yield* fail
+const many = Effect.fnUntraced(function*(request: Pool.Request, mustCover: boolean) {
+  const { isClean, summary, verdict } = yield* Seeds.run(request)
+  yield* Console.log(`\n${summary.render()}\n\n${verdict}`)
+  const gaps = [...summary.missed, ...summary.unchecked]
+  if (gaps.length > 0) yield* Console.log(`faults and rules that did not occur: ${gaps.join(", ")}. Run more seeds`)
+  if (!isClean || (mustCover && gaps.length > 0)) yield* fail
 })
 
-/**
- * Shows for each bug how many seeds it takes to find it, and the rule that finds it. Each worker searches for one bug
- * at a time, so that the seeds of a bug run in order.
- */
-const plantedBugs = Effect.fnUntraced(function*(request: Pool.Request, only: string) {
-  const { planted } = subjects[request.subject ?? "raft"]
+const plantedBugs = Effect.fnUntraced(function*(request: Omit<Pool.Request, "count">, only: string) {
+  const planted = bugsOf(request.subject)
   const bugs = planted.filter(({ name }) => name.includes(only))
   if (bugs.length === 0) {
     yield* Console.error(`no planted bug has "${only}" in its name:\n  ${planted.map(({ name }) => name).join("\n  ")}`)
     return yield* fail
   }
-  let missed = 0
-  yield* Stream.fromIterable(bugs).pipe(
-    Stream.mapEffect((bug) =>
-      Effect.scoped(
-        Effect.flatMap(Copy.worker(bug), (worker) => Search.search(bug, { ...request, workers: 1, worker }))
-      ).pipe(Effect.map((result) => ({ bug, result }))), { concurrency: request.workers }),
-    Stream.runForEach(Effect.fnUntraced(function*({ bug, result }) {
-      if (Option.isNone(result.found)) missed++
-      for (const { failure, seed } of result.others) {
-        yield* Console.error(`"${bug.name}": seed ${seed} fails for another reason: ${failure.slice(0, 600)}`)
-      }
-      yield* Console.log(Search.row(bug.name, result, request))
-    }))
-  )
-  if (missed > 0) yield* fail
+  if ((yield* Bugs.search(bugs, request)).missed.length > 0) yield* fail
 })
 
 const positive = (flag: Flag.Flag<number>, name: string): Flag.Flag<number> =>
@@ -156,6 +92,14 @@ const sim = Command.make(
     ).pipe(Flag.optional),
     from: Flag.Int("from").pipe(Flag.withDescription("First seed"), Flag.withDefault(1)),
     seed: Flag.Int("seed").pipe(Flag.withDescription("Run one seed, with a line per event"), Flag.optional),
+    minutes: positive(
+      Flag.Finite("minutes").pipe(Flag.withDescription("Fill this time with all planted bugs and with new seeds")),
+      "minutes"
+    ).pipe(Flag.optional),
+    cover: Flag.Boolean("cover").pipe(
+      Flag.withDescription("With --seeds: fail unless each fault has occurred and each rule was checked"),
+      Flag.withDefault(false)
+    ),
     gossip: Flag.Boolean("gossip").pipe(
       Flag.withDescription("Simulate gossip and grants instead of Raft"),
       Flag.withDefault(false)
@@ -214,14 +158,26 @@ const sim = Command.make(
       yield* Console.error("--only selects planted bugs: use --planted --only TEXT")
       return yield* fail
     }
+    if (Option.isSome(options.minutes)) {
+      if (
+        Option.isSome(seeds) || Option.isSome(seed) || from !== 1 || without.length > 0 || options.planted ||
+        options.cover
+      ) {
+        yield* Console.error("--minutes chooses its own seeds: combine it only with --workers, --gossip or --actors")
+        return yield* fail
+      }
+      const subjects = subject === undefined ? all : [subject]
+      if (!(yield* Exploration.run(subjects, options.minutes.value * 60_000, workers))) yield* fail
+      return
+    }
     if (options.planted) {
       if (Option.isSome(seeds) || Option.isSome(seed)) {
         yield* Console.error(
-          `--planted takes up to ${plantedSeedsMax} seeds for each bug, and needs no --seeds or --seed`
+          `--planted takes up to ${Bugs.seedsMax} seeds for each bug, and needs no --seeds or --seed`
         )
         return yield* fail
       }
-      return yield* plantedBugs({ from, count: plantedSeedsMax, without, workers, subject }, options.only)
+      return yield* plantedBugs({ from, without, workers, subject }, options.only)
     }
     if (Option.isNone(seed)) {
       return yield* many({
@@ -230,7 +186,7 @@ const sim = Command.make(
         without,
         workers,
         subject
-      })
+      }, options.cover)
     }
     return yield* options.shrink ? shrink(seed.value, without) : one(seed.value, without, subject)
   })
@@ -238,6 +194,7 @@ const sim = Command.make(
   Command.withDescription("Runs whole clusters in virtual time, with faults, each from one seed"),
   Command.withExamples([
     { command: "sim --seeds 2000 --from 1", description: "Many seeds, over all cores" },
+    { command: "sim --minutes 30", description: "All planted bugs, and new seeds of all three simulations" },
     { command: "sim --seed 42", description: "One seed again, with its trace" },
     { command: "sim --planted", description: "Test the simulator with bugs that it has to find" },
     { command: "sim --gossip --seeds 50", description: "Gossip, with dishonest members" },

@@ -2,6 +2,7 @@
 import { NodeRuntime } from "@effect/platform-node"
 import type { Run } from "@dkv/testkit/simulator"
 import { Console, Effect, Schema } from "effect"
+import { flushCompileCache } from "node:module"
 import * as Attempt from "./Attempt.ts"
 import * as Protocol from "./Protocol.ts"
 
@@ -31,6 +32,8 @@ const program = Effect.gen(function*() {
       }))
       : Effect.map(Attempt.make(seed, { without }), outcomeOf)
     const outcome = yield* Effect.catch(attempt, (how) => Effect.succeed(Protocol.crashed(seed, how)))
+    // Node would write the cache at the exit, but a search kills its worker.
+    if (done === 0) flushCompileCache()
     yield* Console.log(yield* Schema.encodeEffect(Protocol.OutcomeLine)(outcome))
   }
 })

@@ -1,13 +1,13 @@
-/** The search for planted bugs. `nx planted`, a part of `npm run check`, checks that each bug fits the sources. */
+/** The search for planted bugs. `nx planted`, a part of `npm run check`, checks the types of the patched sources. */
 import { NodeServices } from "@effect/platform-node"
 import { Rules } from "@dkv/testkit/simulator"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Option, Stream } from "effect"
+import { Effect, Option } from "effect"
 import * as Apply from "../src/Apply.ts"
-import * as Copy from "../src/Copy.ts"
+import * as Patched from "../src/Patched.ts"
 import * as Planted from "../src/Planted.ts"
-import * as Pool from "../src/Pool.ts"
 import * as Search from "../src/Search.ts"
+import * as Subjects from "../src/Subjects.ts"
 import * as Workers from "./Workers.ts"
 
 const { planted } = Planted
@@ -43,31 +43,16 @@ describe("planted bugs", () => {
     Effect.gen(function*() {
       const edit = { file: "a.ts", find: "b", replace: "c" }
       for (const text of ["", "b b"]) {
-        const { message } = yield* Effect.flip(Copy.patched(text, "gone", edit))
+        const { message } = yield* Effect.flip(Patched.patched(text, "gone", edit))
         assert.match(message, /"gone": the text to replace occurs [02] times in a\.ts/)
       }
-      assert.strictEqual(yield* Copy.patched("a b", "gone", edit), "a c")
+      assert.strictEqual(yield* Patched.patched("a b", "gone", edit), "a c")
     }))
 
-  // Only bugs that take a few seeds. `npm run sim -- --planted` searches for all.
-  const soonFound = [
-    "skip a sync",
-    "acknowledge before the sync",
-    "send a vote before its sync",
-    "count the leader before its own sync",
-    "apply twice",
-    "truncate an acknowledged entry",
-    "send an entry to a witness before a disk has its data"
-  ]
-  for (const bug of planted.filter(({ name }) => soonFound.includes(name))) {
-    it.live(`"${bug.name}" is found`, () =>
-      Effect.gen(function*() {
-        const worker = yield* Copy.worker(bug)
-        const result = yield* Search.search(bug, { from: 1, count: 24, without: [], workers: 1, worker })
-        assert.isTrue(Option.isSome(result.found))
-        assert.deepStrictEqual(result.others, [])
-      }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)), 120_000)
-  }
+  it.live("all fit the sources", () =>
+    Effect.gen(function*() {
+      for (const bug of Subjects.all.flatMap(Subjects.bugsOf)) assert.isNotEmpty(yield* Patched.sources(bug))
+    }).pipe(Effect.provide(NodeServices.layer)))
 })
 
 describe("a search", () => {
@@ -96,22 +81,4 @@ describe("a search", () => {
       assert.strictEqual(result.others.length, 2)
       assert.match(Search.row("a bug", result, request), /^a bug +not found in 6 seeds$/)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
-})
-
-describe("a table of two client sessions", () => {
-  it.live("evicts sessions all the time, without any failure", () =>
-    Effect.gen(function*() {
-      const worker = yield* Copy.worker({
-        name: "few sessions",
-        file: "libs/raft/src/Limits.ts",
-        find: "export const sessionsMax = 4096",
-        replace: "export const sessionsMax = 2"
-      })
-      const failures = yield* Pool.run({ from: 1, count: 6, without: [], workers: 2, worker }).pipe(
-        Stream.map(({ failure }) => failure),
-        Stream.filter((failure) => failure !== null),
-        Stream.runCollect
-      )
-      assert.deepStrictEqual(failures, [])
-    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)), 120_000)
 })

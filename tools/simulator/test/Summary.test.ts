@@ -39,6 +39,11 @@ describe("a summary", () => {
     assert.deepStrictEqual(summaryOf([]).missed, [first, second, ...others])
   })
 
+  it("names the rules that no run has checked", () => {
+    const [first, second, ...others] = summaryOf([]).unchecked
+    assert.deepStrictEqual(summaryOf([{ rules: { [first!]: 1, [second!]: 0 } }]).unchecked, [second!, ...others])
+  })
+
   it("marks events that did not occur", () => {
     const events = { "logs compacted": 3, "votes of witnesses": 0 }
     const summary = summaryOf([{ events }, { events }])

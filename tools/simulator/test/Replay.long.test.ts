@@ -1,22 +1,20 @@
 /** Repeats one seed, which throws. */
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Path, Stream } from "effect"
+import { Effect, Stream } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
-import * as Copy from "../src/Copy.ts"
+import * as Patched from "../src/Patched.ts"
 
 /** The output of a simulator that throws after two seconds of each run. */
 const said = Effect.fnUntraced(
   function*(flags: ReadonlyArray<string>) {
-    const path = yield* Path.Path
     const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
-    const worker = yield* Copy.worker({
+    const main = yield* Patched.program({
       name: "throw",
       file: "libs/testkit/src/simulator/Run.ts",
       find: "      cluster.look()\n",
       replace: "      cluster.look()\n      if (world.now > 2000) throw new Error(\"planted\")\n"
-    })
-    const main = path.join(path.dirname(worker), "main.ts")
+    }, "main.ts")
     const handle = yield* spawner.spawn(ChildProcess.make(process.execPath, [main, "--seed", "2", ...flags], {
       extendEnv: true
     }))

@@ -2,7 +2,7 @@
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import * as Copy from "../src/Copy.ts"
+import * as Patched from "../src/Patched.ts"
 import * as Pool from "../src/Pool.ts"
 import * as Workers from "./Workers.ts"
 
@@ -42,7 +42,7 @@ describe("a pool of workers", () => {
     "an exception in a run is a failure of its seed, with the place",
     () =>
       Effect.gen(function*() {
-        const worker = yield* Copy.worker({
+        const worker = yield* Patched.program({
           name: "throw",
           file: "libs/testkit/src/simulator/Run.ts",
           find: "const drawn = draw(prng)",
