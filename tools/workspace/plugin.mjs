@@ -5,7 +5,7 @@
  * - `build`      compiles `src/` to `dist/` with declarations, and runs the Effect diagnostics
  * - `typecheck`  the same, and checks `test/` and `bench/`
  * - `lint`       oxlint
- * - `test`       vitest, if there is a `test/`. The named input `readByTests` lists other files that the tests read
+ * - `test`       the quick tests of `test/`. The named input `readByTests` lists other files that the tests read
  * - `test-long`  the files `*.long.test.ts`, which `test` leaves out
  * - `pack`       a publishable tarball under `dist/` (libraries)
  * - `serve`      runs the program, and restarts it when a source changes (applications)
@@ -21,15 +21,11 @@ const checked = ["test", "bench"]
 const vitest = "vitest run --config ../../tools/workspace/vitest.config.mjs --root ."
 const long = ".long.test.ts"
 
-/** The arguments and the data directory with which `nx serve` starts an application. */
-const serveArguments = {
-  "apps/node": [
-    "--name=dkv-0",
-    "--initial-cluster=dkv-0=localhost:2380",
-    "--initial-cluster-state=new",
-    "--data-dir=../../.data/serve"
-  ]
-}
+/** Each run of vitest writes a report into this folder. */
+export const reportsFolder = ".nx/reports"
+
+/** The arguments with which `nx serve` starts an application. Without `--initial-cluster`, a member listens on loopback only. */
+const serveArguments = { "apps/node": ["--name=dkv-0", "--data-dir=../../.data/serve"] }
 
 export const createNodesV2 = [
   "{apps,libs,tools}/*/package.json",
@@ -63,12 +59,21 @@ const inferred = (root, workspaceRoot) => {
     targets.typecheck = command("node ../../tools/workspace/tsc.mjs -b test", { dependsOn, inputs })
   }
   targets.lint = command("oxlint --config ../../.oxlintrc.json --deny-warnings .")
-  if (has("test")) {
-    targets.test = command(`${vitest} --exclude "**/*${long}"`, { inputs: [...inputs, "readByTests"] })
-    const files = readdirSync(join(workspaceRoot, root, "test"), { recursive: true })
-    // These files mostly wait for their processes, so two run at a time on any machine.
-    if (files.some((file) => file.endsWith(long))) targets["test-long"] = command(`${vitest} --maxWorkers 2 ${long}`)
+  const addTests = (name, args) => {
+    const report = `${reportsFolder}/${basename(root)}.${name}.json`
+    targets[name] = command(`${vitest} ${args}`, {
+      options: { cwd: "{projectRoot}", env: { DKV_TEST_REPORT: `../../${report}` } },
+      inputs: [...inputs, "readByTests", "machine"],
+      outputs: [`{workspaceRoot}/${report}`],
+      cache: true
+    })
   }
+  const files = has("test") ? readdirSync(join(workspaceRoot, root, "test"), { recursive: true }) : []
+  if (files.some((file) => file.endsWith(".test.ts") && !file.endsWith(long))) {
+    addTests("test", `--exclude "**/*${long}"`)
+  }
+  // Many of these files wait for their processes, so two run at a time on any machine.
+  if (files.some((file) => file.endsWith(long))) addTests("test-long", `--maxWorkers 2 ${long}`)
   if (kind === "libs") {
     targets.pack = command("node ../../tools/workspace/src/pack.ts .", { dependsOn: ["build"], cache: false })
   }

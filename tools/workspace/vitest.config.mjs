@@ -4,13 +4,15 @@
  */
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
-import FailedTests, { failedTestsPath } from "./FailedTests.mjs"
+import * as Reporter from "./src/report/Reporter.ts"
 
 // nx sets FORCE_COLOR. With both, each process that a test starts would print a warning.
 if (process.env.NO_COLOR !== undefined) delete process.env.FORCE_COLOR
 
 // The cache halves the time in which the processes of the tests start from their sources.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../.nx/compiled", import.meta.url))
+
+const report = process.env.DKV_TEST_REPORT
 
 export default {
   test: {
@@ -24,7 +26,7 @@ export default {
     testTimeout: 120_000,
     hookTimeout: 120_000,
     teardownTimeout: 30_000,
-    reporters: ["default", new FailedTests({ path: failedTestsPath })]
+    reporters: ["default", ...report === undefined ? [] : [Reporter.make(report)]]
   },
   cacheDir: fileURLToPath(new URL("../../.nx/vitest", import.meta.url))
 }

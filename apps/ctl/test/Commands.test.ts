@@ -1,6 +1,7 @@
 import type { Operation } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
+import { version } from "../src/Version.ts"
 import { ClusterError } from "../src/cluster/Cluster.ts"
 import { FakeCluster, type } from "./FakeCluster.ts"
 
@@ -766,7 +767,7 @@ describe("exit codes", () => {
         assert.include(help.text, command)
         assert.match(one.text, /EXAMPLES[^]*dkvctl/)
       }
-      assert.match((yield* type(new FakeCluster(), ["--version"])).text, /0\.1\.0/)
+      assert.include((yield* type(new FakeCluster(), ["--version"])).text, version)
     }))
 
   it.effect("there are completions for each shell", () =>

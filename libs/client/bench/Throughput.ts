@@ -11,7 +11,7 @@
  *       1 000  328 000       1.5 µs  429 000       1.7 µs
  */
 import { Effect } from "effect"
-import { Client } from "../src/index.ts"
+import { Client, type ClientError } from "../src/index.ts"
 
 const endpoint = process.argv[2] ?? "127.0.0.1:3900"
 const seconds = Number(process.argv[3] ?? 3)
@@ -26,7 +26,7 @@ const measure = Effect.fnUntraced(function*(kind: "put" | "get", callers: number
   const cpu = process.cpuUsage()
   const caller = Effect.whileLoop({
     while: () => performance.now() < end,
-    body: () => {
+    body: (): Effect.Effect<unknown, ClientError> => {
       const key = keys[calls++ % keys.length]!
       return kind === "put" ? client.put(key, value) : client.get(key)
     },

@@ -12,7 +12,7 @@ let operations = 0
 let groups = 0
 let revision = 0
 const map = new Map<string, Kv.KeyValue>()
-const textOf = (key: Uint8Array) => Buffer.from(key.buffer, key.byteOffset, key.byteLength).latin1Slice()
+const textOf = (key: Uint8Array) => Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1")
 
 const kv = Kv.Kv.of({
   write: (ops) =>

@@ -25,15 +25,15 @@ export interface Skippable {
   readonly skip: (reason: string) => never
 }
 
-/**
- * Skips the test if a program is missing. The end of the run lists it. With `DKV_TEST_STRICT=1`, as under `.ci/run`, the
- * test fails instead.
- */
+/** Whether a test fails if this machine lacks what it needs. `.ci/run` sets the variable. */
+export const isStrict = (): boolean => process.env.DKV_TEST_STRICT === "1"
+
+/** Skips the test if a program is missing, and the end of the run lists it. In a strict run, the test fails instead. */
 export const need = (test: Skippable, ...programs: ReadonlyArray<Program>): void => {
   const missing = programs.filter((program) => find(program) === undefined)
   if (missing.length === 0) return
   const reason = `needs ${missing.map((each) => `${each} (Debian: ${packages[each]})`).join(" and ")} on the PATH`
-  if (process.env.DKV_TEST_STRICT === "1") throw new Error(`this test ${reason}`)
+  if (isStrict()) throw new Error(`this test ${reason}`)
   test.skip(reason)
 }
 

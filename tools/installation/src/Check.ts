@@ -1,4 +1,5 @@
 /** Runs checks of the package, several at a time, and prints the outcome and the time of each. */
+import { isStrict } from "@dkv/testing/Programs"
 import { checksAtOnceMax } from "./Limits.ts"
 import type { Site } from "./Site.ts"
 
@@ -29,7 +30,7 @@ const attempt = async ({ run, title }: Check, site: Site): Promise<boolean> => {
     console.log(`works: ${title} (${seconds(started)})`)
     return true
   } catch (error) {
-    const isSkipped = error instanceof Unavailable && process.env.DKV_TEST_STRICT !== "1"
+    const isSkipped = error instanceof Unavailable && !isStrict()
     const reason = error instanceof Error ? error.message : String(error)
     console.error(`${isSkipped ? "NOT TESTED" : "FAILED"}: ${title} (${seconds(started)})\n${reason}`)
     return isSkipped

@@ -13,7 +13,14 @@ import * as Upgrade from "./Upgrade.ts"
 type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
 
 /** The longest checks come first, so that none of them runs alone at the end. */
-const byDefault: Parts = {
+export const all: Parts = {
+  installers: [
+    { title: "npm install from git", run: Installers.tryGit },
+    { title: "npx", run: Installers.tryNpx },
+    { title: "npm install -g", run: Installers.tryGlobal },
+    { title: "pnpm add", run: Installers.tryPnpm },
+    { title: "a bundle of esbuild", run: Installers.tryEsbuild }
+  ],
   docs: [
     {
       title: "the examples in the docs",
@@ -35,17 +42,5 @@ const byDefault: Parts = {
   effect: [
     { title: "the oldest effect", run: EffectVersions.tryOldest },
     { title: "the newest effect", run: EffectVersions.tryNewest }
-  ]
-}
-
-export const all: Parts = {
-  default: Object.values(byDefault).flat(),
-  ...byDefault,
-  installers: [
-    { title: "npm install from git", run: Installers.tryGit },
-    { title: "npx", run: Installers.tryNpx },
-    { title: "npm install -g", run: Installers.tryGlobal },
-    { title: "pnpm add", run: Installers.tryPnpm },
-    { title: "a bundle of esbuild", run: Installers.tryEsbuild }
   ]
 }

@@ -34,7 +34,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/actors": ["client", "protocol", "tls", "http2", "server", "member", "telemetry", "world"],
   "libs/testing": [],
   "libs/contracts": ["raft", "storage"],
-  "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member"],
+  "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member", "world"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
   "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry"],

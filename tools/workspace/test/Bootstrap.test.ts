@@ -1,9 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { fileURLToPath, pathToFileURL } from "node:url"
+import { fileURLToPath } from "node:url"
 
 const tool = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -37,10 +35,10 @@ describe("bootstrap", () => {
     assert.strictEqual(result.stdout, join(dirname(dirname(tool)), "node_modules", ".bin"))
   })
 
-  it("an unknown task prints the usage", () => {
-    const result = spawnSync(process.execPath, [join(tool, "bootstrap.mjs"), "toString"], { encoding: "utf8" })
+  it("a missing command prints the usage", () => {
+    const result = spawnSync(process.execPath, [join(tool, "bootstrap.mjs"), "--native"], { encoding: "utf8" })
     assert.strictEqual(result.status, 2)
-    assert.match(result.stderr, /^usage: npm run start\|test\|test-package\|check/)
+    assert.match(result.stderr, /^usage: .*COMMAND/)
   })
 
   it("a missing system library gives one line with the package to install", () => {
@@ -62,62 +60,5 @@ describe("bootstrap", () => {
       stdout,
       /^RocksDB needs GLIBCXX_3\.4\.30, but the system library \/lib64\/libstdc\+\+\.so\.6 is too old.*GCC 12/
     )
-  })
-
-  it("the times of the projects are listed, the longest first, with what did not simply pass", () => {
-    const task = (project: string, dur: number, status: string) => ({
-      ph: "X",
-      dur,
-      args: { target: { project }, status }
-    })
-    const events = [{ ph: "M" }, task("a", 2e6, "success"), task("b", 61.4e6, "failure"), task("c", 0, "local-cache")]
-    const { stdout } = evaluate(`
-      const { format, timesOf } = await import("./TestTimes.mjs")
-      console.log(JSON.stringify(format(timesOf(${JSON.stringify(events)}))))
-    `)
-    assert.strictEqual(JSON.parse(stdout), "   61 s  b (failure)\n    2 s  a\n    0 s  c (local-cache)")
-  })
-
-  it("failed tests, suites and files are listed again with position and reason, and skipped ones with theirs", () => {
-    const directory = mkdtempSync(join(tmpdir(), "dkv-failed-tests-"))
-    try {
-      const reporter = pathToFileURL(join(tool, "FailedTests.mjs")).href
-      const vitest = import.meta.resolve("vitest")
-      const failures = join(directory, "failures.txt")
-      writeFileSync(
-        join(directory, "vitest.config.mjs"),
-        `
-        import FailedTests from ${JSON.stringify(reporter)}
-        export default { test: { reporters: [new FailedTests({ path: ${JSON.stringify(failures)} })] } }
-        `
-      )
-      writeFileSync(
-        join(directory, "some.test.js"),
-        `
-        import { afterAll, describe, expect, it } from ${JSON.stringify(vitest)}
-        it("holds", () => {})
-        for (const name of ["one", "two"]) it(name, ({ skip }) => skip("needs a program"))
-        describe("a suite", () => {
-          it("does not hold", () => expect(1).toBe(2))
-          afterAll(() => { throw new Error("left open") })
-        })
-        `
-      )
-      writeFileSync(join(directory, "broken.test.js"), "throw new Error('does not load')")
-      const { status } = spawnSync(
-        join(dirname(dirname(tool)), "node_modules", ".bin", "vitest"),
-        ["run", "--config", "vitest.config.mjs"],
-        { cwd: directory, encoding: "utf8" }
-      )
-      const text = readFileSync(failures, "utf8")
-      assert.match(readFileSync(join(directory, "skipped-tests.txt"), "utf8"), /^ .*some\.test\.js: needs a program\n$/)
-      assert.strictEqual(status, 1)
-      assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2.*\n {4}at .*some\.test\.js:6/)
-      assert.match(text, /some\.test\.js: a suite\n {4}left open/)
-      assert.match(text, /broken\.test\.js\n {4}does not load/)
-      assert.notMatch(text, /holds/)
-    } finally {
-      rmSync(directory, { recursive: true, force: true })
-    }
   })
 })

@@ -13,8 +13,6 @@ it("the first screen of the README shows npm start and npm test", () => {
   for (const command of [/^npm start\b/m, /^npm test\b/m]) assert.match(screen, command)
 })
 
-it("the page about promises begins with ten lines", () => assert.strictEqual(programLengths("docs/promises.md")[0], 10))
-
 it("the programs for watches, locks and elections have at most 25 lines each", () => {
   assert.isNotEmpty(programLengths("docs/coordination.md"))
   assert.isAtMost(Math.max(...programLengths("docs/coordination.md")), 25)

@@ -4,6 +4,7 @@ import { BatchReply, BatchRequest, Bytes, Frame, Hello, Limits } from "@dkv/prot
 import { BatchGateway, ClientPort, Gateways } from "@dkv/server"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, type Scope } from "effect"
+import { once } from "node:events"
 import * as Net from "node:net"
 
 const idle: Kv.Kv["Service"] = {
@@ -47,6 +48,17 @@ const talk = (
     socket.on("close", done)
     return Effect.sync(() => socket.destroy())
   })
+
+/** Returns when `chunks` are sent on a new connection, which stays open and silent. */
+const stall = Effect.fnUntraced(function*(port: ClientPort.ClientPort["Service"], chunks: ReadonlyArray<Uint8Array>) {
+  const socket = yield* Effect.acquireRelease(
+    Effect.sync(() => Net.connect(port.addresses[0]!.port, "127.0.0.1").resume()),
+    (opened) => Effect.sync(() => opened.destroy())
+  )
+  yield* Effect.promise(() => once(socket, "connect"))
+  socket.write(Buffer.concat(chunks))
+  return socket
+})
 
 const hello = Hello.encodeClient("batch")
 const put = (id: number): Uint8Array =>
@@ -127,16 +139,17 @@ describe("the client port", () => {
   it.live("half a frame without the rest does not delay other clients", () =>
     Effect.gen(function*() {
       const port = yield* open
-      yield* Effect.forkChild(talk(port, [hello, put(1).subarray(0, 9)]))
-      yield* Effect.forkChild(talk(port, [hello.subarray(0, 3)]))
-      yield* Effect.forkChild(talk(port, []))
+      const halves = [[hello, put(1).subarray(0, 9)], [hello.subarray(0, 3)], []]
+      const stalled = yield* Effect.forEach(halves, (chunks) => stall(port, chunks))
       yield* serves(port)
+      assert.isFalse(stalled.some(({ closed }) => closed))
     }).pipe(Effect.scoped))
 
   it.live("two hundred silent connections do not delay other clients", () =>
     Effect.gen(function*() {
       const port = yield* open
-      for (let count = 0; count < 200; count++) yield* Effect.forkChild(talk(port, []))
+      const stalled = yield* Effect.replicateEffect(stall(port, []), 200, { concurrency: "unbounded" })
       yield* serves(port)
+      assert.isFalse(stalled.some(({ closed }) => closed))
     }).pipe(Effect.scoped))
 })

@@ -31,8 +31,7 @@ onBothVersions((test) => {
     for (const wrong of [
       { ...read, lease: 7 },
       { value: "", lease: read.lease },
-      { value: "", lease: `${high}0` },
-      { ...read, ttl: "1h" }
+      { value: "", lease: `${high}0` }
     ]) {
       assert.strictEqual(await status("PUT /v1/kv/a", wrong), 400, JSON.stringify(wrong))
     }

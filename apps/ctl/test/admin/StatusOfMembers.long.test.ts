@@ -16,7 +16,11 @@ it.live("with one endpoint, status names a frozen member, and then a lost majori
     assert.sameMembers(healthy.members.map(({ role }) => role), ["Leader", "Follower", "Follower"])
 
     yield* Option.getOrThrow(third.running).signal("SIGSTOP")
-    const frozen = yield* statusWith(directory, at, ["MajorityAtRisk dkv-2", "MemberSilent dkv-2"])
+    // If it was the leader, the others first have to elect one.
+    const frozen = yield* Effect.repeat(statusWith(directory, at, ["MajorityAtRisk dkv-2", "MemberSilent dkv-2"]), {
+      until: ({ exitCode }) => exitCode === 0,
+      times: 10
+    })
     assert.strictEqual(frozen.exitCode, 0)
     assert.isNumber(frozen.members.find(({ name }) => name === "dkv-2")!.silentMillis)
     assert.strictEqual((yield* dkvctl(directory, [...at, "status", "--check"])).exitCode, 1)

@@ -205,6 +205,7 @@ test(
       yield* client.put(`jobs/queue/q/waiting/0000000000000000${name}`, "")
     }
     assert.deepStrictEqual(yield* a.next, ["sound", 1])
+    assert.isTrue(yield* isIdle(a.next))
     assert.isEmpty(yield* keys("jobs/queue/q/waiting/"))
   })
 )

@@ -166,7 +166,7 @@ describe("renewals", () => {
       const { client } = yield* connect({ endpoints: ["a"] }, { delayMillis: 600 })
       const keep = (ttl: number) => by(client)(Effect.scoped(Effect.flatMap(Lease.make({ ttl }), ({ lost }) => lost)))
       for (let at = 0; at < 10; at++) {
-        yield* Effect.forkChild(Effect.delay(Effect.forever(Effect.ignore(keep(at % 2 ? 3000 : 3300))), at * 330))
+        yield* Effect.forkScoped(Effect.delay(Effect.forever(Effect.ignore(keep(at % 2 ? 3000 : 3300))), at * 330))
       }
       const kept = Array.from({ length: 30 }, (_, at) => Effect.delay(keep(at % 2 ? 10_000 : 15_000), at * 170))
       assert.isTrue(Option.isNone(yield* Effect.timeoutOption(Effect.raceAllFirst(kept), 30_000)))

@@ -24,6 +24,10 @@ const side = Effect.gen(function*() {
 const until = <E>(holds: Effect.Effect<boolean, E>) =>
   Effect.repeat(holds, { until: (isMet) => isMet, schedule: Schedule.spaced(20) })
 
+/** Does not wait long for a mirror. The timeout limits each call too, so a busy machine can need a further attempt. */
+const compareSoon = <E, R>(mirror: (...flags: ReadonlyArray<string>) => Effect.Effect<string, E, R>) =>
+  Effect.repeat(mirror("--compare", "--timeout=1s"), { while: (output) => output.startsWith("1: dkvctl: "), times: 30 })
+
 const sides = Effect.gen(function*() {
   const [source, target] = yield* Effect.all([side, side], { concurrency: 2 })
   /** The exit code and all output. */
@@ -130,7 +134,7 @@ describe.concurrent("a mirror", () => {
       yield* etcd.delete("gone")
       yield* etcd.compact()
       assert.match(
-        yield* mirror("--compare", "--timeout=1s"),
+        yield* compareSoon(mirror),
         /^1: changed\tanother value\ngone\tonly in dkv\nleased\tanother lease\nnew\tonly in etcd\n.* in 4 keys\. No mirror has caught up/
       )
       yield* etcd.put("leased", "1", { lease: 7 })
@@ -160,7 +164,7 @@ describe.concurrent("a mirror", () => {
       yield* etcd.revokeLease(7)
       yield* etcd.grantLease("2 hours", { id: 7 })
       yield* etcd.put("leased", "1", { lease: 7 })
-      assert.match(yield* mirror("--compare", "--timeout=1s"), /^1: leased\tanother time of its lease\n/)
+      assert.match(yield* compareSoon(mirror), /^1: leased\tanother time of its lease\n/)
       yield* running()
       assert.match(yield* mirror("--compare"), /^0: /)
     })
