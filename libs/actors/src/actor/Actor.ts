@@ -25,7 +25,7 @@
  * ```
  */
 import type { ClientError } from "@dkv/client"
-import { Cause, Deferred, Effect, Option, Stream } from "effect"
+import { Cause, Deferred, Effect, ErrorReporter, Option, Stream } from "effect"
 import type { Duration, Layer, Schema, Scope } from "effect"
 import { Entity, type Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
@@ -213,5 +213,11 @@ const withDefectAsReply = <A, E, R>(
   Effect.catchCauseIf(
     handler,
     (cause) => Cause.hasDies(cause) && !Cause.hasInterrupts(cause),
-    (cause) => Effect.tap(Deferred.make<A, E>(), (reply) => Deferred.failCause(reply, cause))
+    Effect.fnUntraced(function*(cause) {
+      // Effect neither reports nor traces the failure of a deferred reply.
+      yield* ErrorReporter.report(cause)
+      const reply = yield* Deferred.make<A, E>()
+      yield* Deferred.complete(reply, Effect.withSpan(Effect.failCause(cause), "Actor.defect"))
+      return reply
+    })
   )
