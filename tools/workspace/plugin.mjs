@@ -62,7 +62,7 @@ const inferred = (root, workspaceRoot) => {
   const addTests = (name, args) => {
     const report = `${reportsFolder}/${basename(root)}.${name}.json`
     targets[name] = command(`${vitest} ${args}`, {
-      options: { cwd: "{projectRoot}", env: { DKV_TEST_REPORT: `../../${report}` } },
+      options: { cwd: "{projectRoot}", env: { TEST_REPORT: `../../${report}` } },
       inputs: [...inputs, "readByTests", "machine"],
       outputs: [`{workspaceRoot}/${report}`],
       cache: true

@@ -12,7 +12,7 @@ if (process.env.NO_COLOR !== undefined) delete process.env.FORCE_COLOR
 // The cache halves the time in which the processes of the tests start from their sources.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../.nx/compiled", import.meta.url))
 
-const report = process.env.DKV_TEST_REPORT
+const report = process.env.TEST_REPORT
 
 export default {
   test: {

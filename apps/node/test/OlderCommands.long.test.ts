@@ -1,5 +1,6 @@
 /** The command lines of dkv.v0 and dkv.v1. Their examples run as written, except that each port is a free one. */
 import * as FreePorts from "@dkv/testing/FreePorts"
+import { need } from "@dkv/testing/Programs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result, Schedule } from "effect"
 import { execFileSync } from "node:child_process"
@@ -28,8 +29,9 @@ const curl = (line: string): string => execFileSync("curl", ["-sS", ...line.spli
 const variableOf = (prefix: string, flag: string): string => `${prefix}_${flag.toUpperCase().replaceAll("-", "_")}`
 
 describe("dkv.v0", { timeout: 90_000 }, () => {
-  it.live("003.1, 003.4, 003.17: six variables start three members, which log at their level and stop on a signal", () =>
+  it.live("003.1, 003.4, 003.17: six variables start three members, which log at their level and stop on a signal", (test) =>
     Effect.gen(function*() {
+      need(test, "curl")
       const cwd = yield* temporaryDirectory
       const ports = yield* FreePorts.take(6)
       const [rpc, rest] = [ports.slice(0, 3), ports.slice(3)]

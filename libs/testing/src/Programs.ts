@@ -26,7 +26,7 @@ export interface Skippable {
 }
 
 /** Whether a test fails if this machine lacks what it needs. `.ci/run` sets the variable. */
-export const isStrict = (): boolean => process.env.DKV_TEST_STRICT === "1"
+export const isStrict = (): boolean => process.env.TEST_STRICT === "1"
 
 /** Skips the test if a program is missing, and the end of the run lists it. In a strict run, the test fails instead. */
 export const need = (test: Skippable, ...programs: ReadonlyArray<Program>): void => {

@@ -11,7 +11,7 @@ beforeEach(() => {
   writeFileSync(join(folder, "curl"), "", { mode: 0o755 })
   writeFileSync(join(folder, "h2load"), "", { mode: 0o644 })
   vi.stubEnv("PATH", folder)
-  vi.stubEnv("DKV_TEST_STRICT", undefined)
+  vi.stubEnv("TEST_STRICT", undefined)
   return () => {
     vi.unstubAllEnvs()
     rmSync(folder, { recursive: true })
@@ -24,6 +24,6 @@ it("a test without its program is skipped, and the reason names the package", ()
   assert.throws(() => need(test, "curl", "h2load"), /^skipped: needs h2load \(Debian: nghttp2-client\) on the PATH$/))
 
 it("a strict run fails that test", () => {
-  vi.stubEnv("DKV_TEST_STRICT", "1")
+  vi.stubEnv("TEST_STRICT", "1")
   assert.throws(() => need(test, "etcd"), /^this test needs etcd /)
 })

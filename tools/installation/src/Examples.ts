@@ -2,8 +2,10 @@
  * The programs in `docs/examples`, run as their READMEs say. A block of `console` there is a terminal: lines that begin with `$ ` are commands, the others what they print. A
  * command of `serverCommands` runs until the last block is done.
  */
+import { need } from "@dkv/testing/Programs"
 import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
+import * as Check from "./Check.ts"
 import * as Clone from "./Clone.ts"
 import { clusterMillisMax } from "./Limits.ts"
 import * as Ports from "./Ports.ts"
@@ -38,6 +40,8 @@ export const commands = (readme: string): ReadonlyArray<Command> =>
 export const follow = async (name: string, { folder, newest, tarball }: Site): Promise<void> => {
   const { cwd, env: given } = folder(`example-${name}`)
   const source = join(Clone.root, "docs", "examples", name)
+  const steps = commands(readFileSync(join(source, "README.md"), "utf8"))
+  if (steps.some(({ text }) => text.startsWith("curl "))) need(Check.skippable, "curl")
   const [http, client, peer, ...others] = await Ports.free(9)
   const portOf = (ports: ReadonlyArray<number>): string => `[${ports.join(", ")}][number - 1]!`
   for (const file of globSync(["*.ts", "package.json", "tsconfig.json"], { cwd: source })) {
@@ -62,7 +66,7 @@ export const follow = async (name: string, { folder, newest, tarball }: Site): P
   Project.linkPackages(newest, options)
   const servers: Array<Server> = []
   try {
-    for (const { isServer, output, text } of commands(readFileSync(join(source, "README.md"), "utf8"))) {
+    for (const { isServer, output, text } of steps) {
       const args = ["-c", text.replaceAll("localhost:8080", `localhost:${http}`)]
       if (isServer) {
         servers.push(serve(args, options))

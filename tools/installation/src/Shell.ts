@@ -8,12 +8,12 @@ import { outputCharactersMax, stepMillisMax } from "./Limits.ts"
 export type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * The environment of this process without what `npm run` adds, and with `folders` first on the PATH. The clone and all below it leave the PATH.
+ * The environment of this process without what `npm run` and nx add, and with `folders` first on the PATH. The clone and all below it leave the PATH.
  */
 export const environment = (folders: ReadonlyArray<string>): Environment => {
   const isOfNpm = (name: string) =>
     /^npm_(?!config_)/i.test(name) || /^npm_config_(?:.*prefix|user_agent|global|node_gyp)$/i.test(name) ||
-    ["INIT_CWD", "NODE", "NODE_OPTIONS", "NODE_PATH"].includes(name) || name.startsWith("DKV_")
+    ["FORCE_COLOR", "INIT_CWD", "NODE", "NODE_OPTIONS", "NODE_PATH"].includes(name) || name.startsWith("DKV_")
   const path = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(Clone.root))
   return {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfNpm(name))),

@@ -26,7 +26,9 @@ export const make = async (): Promise<Site> => {
     ...Shell.environment([join(outside, "node", "node_modules", ".bin")]),
     // dkvctl keeps compiled code in the cache of the user, one file for each place where it is installed.
     XDG_CACHE_HOME: join(outside, "cache"),
-    JOBS: "max", // for node-gyp
+    // ssh2 compiles optional parts, which takes longer than the rest of an install. Only `newest` has a compiler for that.
+    CC: "false",
+    CXX: "false",
     npm_config_audit: "false",
     npm_config_fund: "false",
     npm_config_update_notifier: "false",
@@ -46,13 +48,12 @@ export const make = async (): Promise<Site> => {
     await Project.install(newest, `effect@${Clone.effectRange}`)
   }
   const [tarball] = await Promise.all([pack(outside), installNodeAndEffect()])
-  await Project.install(newest, tarball)
+  await Project.install(Shell.withVariables(newest, { CC: "cc", CXX: "c++", JOBS: "max" }), tarball)
 
   const installOldest = async (): Promise<Shell.Options> => {
     const project = Project.create(folder("oldest"))
     await Project.install(project, "--save-exact", `effect@${Clone.oldestEffect}`)
     // By itself, npm would choose the newest @effect/platform-node, which refuses an older effect.
-    // The scripts compile optional parts of ssh2, which takes longer than the rest. The other project has run them.
     await Project.install(project, "--ignore-scripts", tarball, `@effect/platform-node@${Clone.oldestEffect}`)
     return project
   }

@@ -4,6 +4,8 @@
  *     npm run test-package           all parts
  *     npm run test-package -- docs   one part
  */
+import { mkdirSync, writeFileSync } from "node:fs"
+import { dirname } from "node:path"
 import * as Check from "./Check.ts"
 import * as Parts from "./Parts.ts"
 import * as Site from "./Site.ts"
@@ -14,4 +16,10 @@ if (!names.every((name) => Object.hasOwn(Parts.all, name))) {
   process.exit(2)
 }
 const checks = new Set(names.flatMap((name) => Parts.all[name]!))
-process.exitCode = await Check.runAll(checks, await Site.make()) ? 0 : 1
+const report = await Check.runAll(checks, await Site.make())
+const path = process.env.TEST_REPORT
+if (path !== undefined) {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, JSON.stringify(report))
+}
+process.exitCode = report.failed.length === 0 ? 0 : 1

@@ -1,12 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
-import { existsSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { onTestFinished } from "vitest"
 import * as Clean from "../src/Clean.ts"
 
 const root = join(import.meta.dirname, "../../..")
+
+const scripts: Record<string, string> = JSON.parse(readFileSync(join(root, "package.json"), "utf8")).scripts
 
 const temporary = (): string => {
   const directory = mkdtempSync(join(tmpdir(), "dkv-scripts-"))
@@ -29,11 +31,32 @@ describe("a change selects the tests", () => {
     for (const name of ["raft", "storage", "transport", "kv"]) assert.notInclude(selected, `@dkv/${name}`)
   })
 
+  it("that only use it as a tool, and the check of their types", () => {
+    for (const target of ["test", "typecheck"]) {
+      assert.include(
+        projectsWith(target, "--affected", "--files=libs/contracts/src/TransportContract.ts"),
+        "@dkv/transport"
+      )
+    }
+  })
+
   it("that read its file", () => assert.include(selectedBy("docs/embedding.md"), "@dkv/member"))
 })
 
 describe("the npm scripts", () => {
+  it("001.20: exist for each job, and name programs that exist", () => {
+    assert.containsAllKeys(scripts, ["build", "unit", "integration", "check", "fix", "protos", "certs", "clean"])
+    for (const file of Object.values(scripts).join(" ").match(/\btools\/\S+/g)!) {
+      assert.isTrue(existsSync(join(root, file)), file)
+    }
+  })
+
   it("001.20: unit and integration divide all tests between them", () => {
+    const parts = [scripts.unit!, scripts.integration!].map((script) => script.match(/--(projects|exclude)=\S+/g)!)
+    assert.sameMembers(parts.flatMap((flags) => projectsWith("test", ...flags)), projectsWith("test"))
+  })
+
+  it("have a target for each quick and each long file", () => {
     const files = globSync("{apps,libs,tools}/*/test/**/*.test.ts", { cwd: root })
     const tiers = Map.groupBy(files, (file) => file.endsWith(".long.test.ts") ? "test-long" : "test")
     assert.strictEqual(tiers.size, 2)
