@@ -11,6 +11,13 @@ const Gate = Context.Reference<Gate>("@dkv/actors/Warnings", { defaultValue: () 
 /** Effect logs it for each entity whose commit has failed, at each attempt. */
 const restartMessage = "Defect in entity, restarting"
 
+/** Replaces that line after a conflict, which is no defect. */
+const conflictLine = {
+  logLevel: "Warn",
+  message: ["a message runs again, because a key has changed since its handler read it"],
+  cause: Cause.empty
+} as const
+
 /** Effect logs it ten times a second while the list of runners is empty. */
 const noRunnersMessage = "No healthy runners available"
 
@@ -41,7 +48,9 @@ export const forSharding: Effect.Effect<typeof limited> = Effect.withFiber((fibe
         : line === noRunnersMessage
         ? line
         : undefined
-      if (cause === undefined || gate(cause, options.date.getTime())) loggers.forEach((logger) => logger.log(options))
+      if (cause !== undefined && !gate(cause, options.date.getTime())) return
+      const shown = cause === "Conflict" ? { ...options, ...conflictLine } : options
+      loggers.forEach((logger) => logger.log(shown))
     })
   return Effect.succeed<typeof limited>((registration) =>
     Effect.flatMap(Effect.service(Logger.CurrentLoggers), (loggers) =>

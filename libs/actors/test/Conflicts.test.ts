@@ -1,6 +1,6 @@
 import type { Client } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Logger, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Actor, Commit } from "../src/index.ts"
@@ -27,15 +27,18 @@ test("a sent message runs again after each conflict, and no later one overtakes 
   Effect.gen(function*() {
     const { client, process } = yield* Runners.make
     const conflicting = conflicts(client, 3)
+    const lines: Array<string> = []
+    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel} ${message}`))
     const { run } = yield* process(List.toLayer((self) => ({
       Add: Effect.fnUntraced(function*({ item }) {
         if (item === "first") yield* conflicting
         yield* self.set([...self.state, item])
         return self.state
       })
-    }), { attempts: 1 }))
+    }), { attempts: 1 })).pipe(Effect.provideService(Logger.CurrentLoggers, new Set([logger])))
     for (const item of ["first", "second"]) yield* run(List.send("one").Add({ item }))
     assert.deepStrictEqual(yield* run(List.call("one").Add({ item: "third" })), ["first", "second", "third"])
+    assert.match(lines.filter((line) => !line.startsWith("Info")).join("\n"), /^Warn a message runs again.*$/)
   }))
 
 const Shop = Entity.make("Shop", [Rpc.make("Sell", { success: Schema.Int })])
