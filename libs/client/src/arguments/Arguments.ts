@@ -159,6 +159,8 @@ export const rangeToDelete: Check = (given) => {
   const fault = range(given)
   const fields = given as Record<string, unknown>
   if (fault !== undefined || hasBound(fields)) return fault
+  // A promise that was not awaited has no fields, and so looks like `{}`.
+  if (Symbol.toStringTag in fields) return ` is ${kindOf(given)}, but must be an object such as ${rangeExample}`
   if (Object.keys(bounds).some((name) => name in fields)) return noBound
   const unknown = Object.keys(fields).find((name) => !/^(timeout|signal$)/.test(name))
   return unknown === undefined

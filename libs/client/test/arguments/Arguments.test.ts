@@ -39,6 +39,7 @@ describe("a wrong argument", () => {
         [client.get("k", { consistency: "serializable" }), /^get: options.consistency must be one of/],
         [client.compareAndSwap("k", "3", "v"), /^compareAndSwap: expected is a string/],
         [client.deleteRange("k"), /^deleteRange: range is a string/],
+        [client.deleteRange(Promise.resolve({ prefix: "a" })), /^deleteRange: range is of the type Promise/],
         [client.deleteRange({ key: "k" }), /unknown field "key" and no bound/],
         [then(loose.removeRange({ prefx: "k" })), /unknown field "prefx" and no bound/],
         [client.deleteRange({ prefix: undefined }), /^deleteRange: range has no bound/],
