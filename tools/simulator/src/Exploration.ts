@@ -14,7 +14,8 @@ const seedsMax = 1_000_000_000
 export const run = Effect.fnUntraced(
   function*(subjects: ReadonlyArray<Subjects.Subject>, millis: number, workers: number) {
     const endsAt = (yield* Clock.currentTimeMillis) + millis
-    const bugs = subjects.flatMap(Subjects.bugsOf)
+    // If the time is too short for all, each run tries others.
+    const bugs = yield* Random.shuffle(subjects.flatMap(Subjects.bugsOf))
     const { missed, open } = yield* Bugs.search(bugs, { from: 1, without: [], workers }, millis * bugsShare)
     const from = yield* Random.nextIntBetween(1_000_000, seedsMax)
     const millisEach = (endsAt - (yield* Clock.currentTimeMillis)) / subjects.length

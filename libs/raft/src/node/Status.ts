@@ -24,7 +24,7 @@ export const statusOf = (member: NodeContext, time: number): Status => {
     level: levelOf(core),
     levelHeldBackBy: ClusterLevel.heldBackBy(core),
     copies: Quorum.copies(core.configuration),
-    peers: Array.from(core.role === "Leader" ? core.progress.values() : [], (progress) => ({
+    peers: core.role !== "Leader" ? [] : [...core.progress.values()].map((progress) => ({
       id: progress.id,
       matchIndex: progress.match,
       active: progress.isActive(time, core.settings.electionTimeoutMillis)
