@@ -27,10 +27,9 @@ const options = {
   // fills over time with blocks of removed tables. Only the index and the filter of each open table stay in memory.
   blockCache: false,
   tableCacheIndexAndFilterBlocks: false,
-  // Large rows are written once, to separate blob files, and not again in each compaction. A blob file is removed when
-  // its last row is deleted. Rows are not moved out of old blob files, because that would write them again.
-  // So old versions keep their disk space while another row of their file stays. Without blob files, compactions take a
-  // sixth of a member's CPU time under load, and more with each gigabyte.
+  // Large rows are written once, to separate blob files, and not again in each compaction. Without blob files,
+  // compactions take a sixth of a member's CPU time under load, and more with each gigabyte. RocksDB's own garbage
+  // collection would move old rows in each compaction, even if that frees nothing. `RocksDbGarbage` decides instead.
   enableBlobFiles: true,
   enableBlobGarbageCollection: false,
   minBlobSize: 4096,

@@ -10,6 +10,7 @@ const series: ReadonlyArray<readonly [name: string, property: string, help: stri
   ["index_bytes", "estimate-table-readers-mem", "The memory of the indexes and filters of the open tables."],
   ["table_bytes", "total-sst-files-size", "The size of the table files."],
   ["blob_bytes", "total-blob-file-size", "The size of the files with large rows."],
+  ["blob_garbage_bytes", "live-blob-file-garbage-size", "The deleted rows in those files."],
   ["pending_compaction_bytes", "estimate-pending-compaction-bytes", "What compactions still have to rewrite."],
   ["level0_files", "num-files-at-level0", "The tables at level 0. RocksDB slows writes down from 20."],
   ["write_stopped", "is-write-stopped", "1 while writes wait for a flush or a compaction."],

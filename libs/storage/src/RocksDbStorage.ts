@@ -18,6 +18,7 @@ import * as NodeDisk from "./NodeDisk.ts"
 import { compact } from "./RocksDbCompaction.ts"
 import { fromDisk } from "./RocksDbError.ts"
 import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
+import * as Garbage from "./RocksDbGarbage.ts"
 import * as Handle from "./RocksDbHandle.ts"
 import * as RocksDbMetrics from "./RocksDbMetrics.ts"
 import { checkSynced, syncLogs } from "./RocksDbSync.ts"
@@ -244,6 +245,11 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   const whileOpen = <A>(effect: () => Effect.Effect<A, StorageError>): Effect.Effect<A, StorageError> =>
     Effect.suspend(() => (isOpen ? effect() : closed))
 
+  const collections = yield* Semaphore.make(1)
+  const collect = (isThorough: boolean) =>
+    collections.withPermit(whileOpen(() => Handle.during(current, Garbage.collect(current, isThorough))))
+  yield* Effect.forkScoped(Garbage.regularly(collect(false)))
+
   return Storage.of({
     ...reader(() => ({ handle: current, db: current.db })),
     write: (batch) => Effect.uninterruptible(writes.withPermit(whileOpen(() => Handle.write(current, batch)))),
@@ -251,7 +257,8 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
     sync: whileOpen(() => Effect.uninterruptible(Handle.during(current, syncLogs(current)))),
     snapshot,
     replace,
-    reclaim: (from, to) => whileOpen(() => compact(current, from, to)),
+    reclaim: (from, to, isThorough = false) =>
+      Effect.andThen(whileOpen(() => compact(current, from, to)), collect(isThorough)),
     sizeBytes: whileOpen(() => {
       const { db } = current
       return Handle.duringPromise(current, () => Handle.approximateBytes(db))

@@ -93,9 +93,9 @@ export class Storage extends Context.Service<Storage, Reader & {
   readonly replace: Effect.Effect<Replacement, StorageError, Scope.Scope>
   /**
    * Optional: gives back the disk space of rows that were removed from `[from, to)`. Without it, the storage does so in
-   * its own time.
+   * its own time. With `isThorough`, it frees all that it can, whatever that costs.
    */
-  readonly reclaim?: (from: Uint8Array, to: Uint8Array) => Effect.Effect<void, StorageError>
+  readonly reclaim?: (from: Uint8Array, to: Uint8Array, isThorough?: boolean) => Effect.Effect<void, StorageError>
   /** Size on disk, or an estimate of the size in memory. */
   readonly sizeBytes: Effect.Effect<number, StorageError>
 }>()("@dkv/storage/Storage") {}

@@ -47,7 +47,11 @@ declare module "rocksdb-native" {
   }
 
   class RocksDB {
-    static readonly constants: { readonly walRecoveryMode: { readonly POINT_IN_TIME: number } }
+    static readonly constants: {
+      readonly walRecoveryMode: { readonly POINT_IN_TIME: number }
+      readonly garbageCollectionPolicy: { readonly FORCE: number }
+      readonly bottommostLevelCompaction: { readonly FORCE: number }
+    }
     constructor(directory: string, options?: Options)
     ready(): Promise<void>
     /** Waits until all batches, iterators and snapshots are closed. */
@@ -60,6 +64,12 @@ declare module "rocksdb-native" {
     flush(): Promise<void>
     /** Rewrites the tables with these rows, without the removed ones. Version 3.18.1 takes byte arrays for options. */
     compactRange(from: string, to: string): Promise<void>
+    /** Rewrites all tables. The cutoff is the share of the blob files, from the oldest on, whose rows it moves. */
+    compact(options: {
+      readonly blobGarbageCollectionPolicy: number
+      readonly blobGarbageCollectionAgeCutoff: number
+      readonly bottommostLevelCompaction: number
+    }): Promise<void>
     getProperty(name: string): Promise<string>
   }
 

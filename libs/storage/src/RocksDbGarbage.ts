@@ -1,0 +1,62 @@
+/**
+ * Frees the space of deleted rows in blob files. RocksDB removes such a file only with its last row, so one lasting row
+ * keeps megabytes. A collection moves the rows of the oldest files into new ones (RocksDB's wiki, "BlobDB").
+ *
+ * It begins when the garbage is a fixed share of the database. So its cost is proportional to what was deleted.
+ */
+/// <reference path="./rocksdb-native.d.ts" />
+import { Effect } from "effect"
+import RocksDB from "rocksdb-native"
+import { duringPromise, type RocksDbHandle } from "./RocksDbHandle.ts"
+import type { StorageError } from "./Storage.ts"
+
+const garbageShareMax = 0.3
+const garbageBytesMin = 8 * 1024 * 1024
+const checkMillis = 10_000
+
+/**
+ * A step moves this share of the files, or more if that is less than `stepBytesMin`. It needs free space for their rows, and
+ * other compactions and the end of the member wait for it.
+ */
+const stepShare = 0.25
+const stepBytesMin = 128 * 1024 * 1024
+const stepsMax = 8
+
+/** Collects if that is worth its cost. With `isThorough`, any garbage is. */
+export const collect = Effect.fnUntraced(
+  function*(handle: RocksDbHandle, isThorough: boolean): Effect.fn.Return<void, StorageError> {
+    for (let step = 0; step < stepsMax && !handle.retired; step++) {
+      const { blobs, files, garbage, tables } = yield* sizesOf(handle)
+      // Once it has begun, it leaves only half as much, so that the next one is not due at once.
+      const share = isThorough ? 0 : step === 0 ? garbageShareMax : garbageShareMax / 2
+      if (garbage <= Math.max(share * (blobs + tables), isThorough && step === 0 ? 0 : garbageBytesMin)) return
+      // RocksDB rounds the number of files down.
+      const cutoff = Math.min(1, Math.max(stepShare, stepBytesMin / (blobs - garbage)) + 1 / files)
+      yield* Effect.uninterruptible(duringPromise(handle, () =>
+        handle.db.compact({
+          blobGarbageCollectionPolicy: RocksDB.constants.garbageCollectionPolicy.FORCE,
+          blobGarbageCollectionAgeCutoff: cutoff,
+          bottommostLevelCompaction: RocksDB.constants.bottommostLevelCompaction.FORCE
+        })))
+    }
+  }
+)
+
+/** Runs a collection regularly, because RocksDB's own compactions find garbage too. */
+export const regularly = (collection: Effect.Effect<void, StorageError>): Effect.Effect<never> =>
+  collection.pipe(
+    Effect.catch((error) => Effect.logWarning("the disk space of deleted values could not be freed", error)),
+    Effect.delay(checkMillis),
+    Effect.forever
+  )
+
+const sizesOf = (handle: RocksDbHandle) => {
+  const read = (name: string) =>
+    Effect.map(duringPromise(handle, () => handle.db.getProperty(`rocksdb.${name}`)), Number)
+  return Effect.all({
+    blobs: read("live-blob-file-size"),
+    files: read("num-blob-files"),
+    garbage: read("live-blob-file-garbage-size"),
+    tables: read("live-sst-files-size")
+  })
+}

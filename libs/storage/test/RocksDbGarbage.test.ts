@@ -1,0 +1,64 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { TestClock } from "effect/testing"
+import * as Fs from "node:fs"
+import * as RocksDbStorage from "../src/RocksDbStorage.ts"
+import { Storage, type Write } from "../src/Storage.ts"
+import { compact } from "../src/RocksDbCompaction.ts"
+import * as Handle from "../src/RocksDbHandle.ts"
+import * as NodeDisk from "../src/NodeDisk.ts"
+import { temporaryDirectory } from "./support.ts"
+
+const size = 200_000
+const keys = Array.from({ length: 100 }, (_, at) => Uint8Array.of(1, at))
+const [from, to] = [Uint8Array.of(1), Uint8Array.of(2)]
+const valueOf = (key: Uint8Array): Buffer => Buffer.alloc(size, key)
+
+const open = (directory: string) => Effect.map(Layer.build(RocksDbStorage.layer({ directory })), Context.get(Storage))
+const blobsIn = (directory: string) => Fs.globSync(`${directory}/*/*.blob`)
+
+/** A closed database with 100 rows in one blob file, of which so many are deleted. */
+const grown = Effect.fnUntraced(function*(deleted: number) {
+  const directory = `${yield* temporaryDirectory}/state`
+  yield* Effect.scoped(Effect.gen(function*() {
+    const storage = yield* open(directory)
+    yield* storage.write(keys.map((key): Write => ({ _tag: "Put", key, value: valueOf(key) })))
+    yield* storage.flush
+    yield* storage.write(keys.slice(0, deleted).map((key): Write => ({ _tag: "Delete", key })))
+  }))
+  return directory
+})
+
+describe("the space of deleted large rows", () => {
+  it.live("is freed although another row of their file stays", () =>
+    Effect.gen(function*() {
+      const storage = yield* open(yield* grown(99))
+      yield* storage.reclaim!(from, to)
+      assert.isBelow(yield* storage.sizeBytes, 2 * size)
+      assert.isTrue(valueOf(keys[99]!).equals((yield* storage.getMany([keys[99]!]))[0]!))
+    }))
+
+  it.live("stays if it is little, unless the caller wants all", () =>
+    Effect.gen(function*() {
+      const directory = yield* grown(20)
+      const storage = yield* open(directory)
+      const before = blobsIn(directory)
+      yield* storage.reclaim!(from, to)
+      assert.deepStrictEqual(blobsIn(directory), before)
+      yield* storage.reclaim!(from, to, true)
+      assert.isBelow(yield* storage.sizeBytes, 81 * size)
+    }))
+
+  it.effect("is freed without a call in a directory that has grown already", () =>
+    Effect.gen(function*() {
+      const directory = yield* grown(99)
+      yield* Effect.acquireUseRelease(
+        Effect.provide(Handle.open(`${directory}/000001`, false, 64), NodeDisk.layer),
+        (handle) => compact(handle, from, to),
+        Handle.close
+      )
+      const storage = yield* open(directory)
+      assert.isAbove(yield* storage.sizeBytes, 99 * size)
+      while ((yield* storage.sizeBytes) > 2 * size) yield* TestClock.adjust(1000)
+    }))
+})
