@@ -109,6 +109,7 @@ const make = Effect.gen(function*() {
     ...history === undefined ? {} : { history },
     ...space === undefined ? {} : { space: Effect.map(space, sizeOf), alarms: AlarmCalls.make(raft, space, setAlarm) },
     revision: reader.revision,
+    ...reader.hold && { hold: reader.hold },
     ...freeSpace === undefined ? {} : {
       freeSpace: ({ rewrites, timeoutMillis }) =>
         Effect.andThen(
@@ -153,7 +154,8 @@ const loading = <Op, A>(
 const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>
   "end" in op && op.end.length > 0 ? [] : [toText(op.key, 0, op.key.length)]
 
-const sizeOf = (space: Space.Space) => ({
+const sizeOf = (space: Space.Space & { readonly diskBytes?: number }) => ({
+  ...space.diskBytes !== undefined && { diskBytes: space.diskBytes },
   bytes: space.isCounted ? Space.used(space) : undefined,
   bytesMax: space.bytesMax,
   ...space.alarms && { alarms: space.alarms }

@@ -4,7 +4,7 @@
  */
 import type { StateMachine } from "@dkv/raft"
 import { Context } from "effect"
-import type { Effect, Stream } from "effect"
+import type { Effect, Scope, Stream } from "effect"
 import type { Access, Caller } from "./users/Access.ts"
 import type { KeptHistory, RangeOp, RangeResult, Transaction, TransactionResult } from "./Types.ts"
 import type { LeaseTable } from "./lease/LeaseTable.ts"
@@ -39,7 +39,9 @@ export class KvReader extends Context.Service<KvReader, {
   readonly history?: Effect.Effect<KeptHistory & { readonly compactedRevision: number }>
 
   /** Optional: the size of the store at its present revision, and its limit. */
-  readonly space?: Effect.Effect<Space & { readonly revision: number }>
+  readonly space?: Effect.Effect<Space & { readonly revision: number; readonly diskBytes?: number }>
+  /** Optional: as in `Kv`. */
+  readonly hold?: Effect.Effect<void, never, Scope.Scope>
 
   /** Optional: reads all keys, and returns their size as it was at the revision `Space.since`. */
   readonly countSpace?: Effect.Effect<

@@ -2,7 +2,7 @@
 import type { RaftError, Session } from "@dkv/raft"
 import type { Timeline } from "@dkv/telemetry"
 import { Context } from "effect"
-import type { Effect, Stream } from "effect"
+import type { Effect, Scope, Stream } from "effect"
 import type { Caller } from "./users/Access.ts"
 import type { Accounts } from "./users/Accounts.ts"
 import type { Leases } from "./lease/Leases.ts"
@@ -92,6 +92,11 @@ export class Kv extends Context.Service<Kv, {
    */
   readonly freeSpace?: (options: Timeout & { readonly rewrites: boolean }) => Effect.Effect<void, RaftError>
 
+  /**
+   * Keeps the revisions that can be read now, until the scope closes, but at most for ten minutes. A range with `isHeld` reads
+   * them after a compaction too.
+   */
+  readonly hold?: Effect.Effect<void, never, Scope.Scope>
   /** The revision of the last change that this member has applied. */
   readonly revision?: Effect.Effect<number>
 
@@ -114,6 +119,8 @@ export class Kv extends Context.Service<Kv, {
   readonly space?: Effect.Effect<{
     readonly bytes: number | undefined
     readonly bytesMax: number
+    /** What the state takes on the disk of this member. */
+    readonly diskBytes?: number
     /** The raised alarms, as this member has them. Absent if there are none. */
     readonly alarms?: ReadonlyArray<Alarm>
   }>

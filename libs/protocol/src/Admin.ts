@@ -109,6 +109,8 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   /** The size of the store in bytes, once it was counted, and its limit; 0 for no limit. */
   spaceBytes: Schema.optionalKey(Schema.Number),
   spaceBytesMax: Schema.optionalKey(Schema.Number),
+  /** What the state takes on the disk of this member. */
+  diskBytes: Schema.optionalKey(Schema.Number),
   /**
    * Each other member, and for how long it has not answered this leader, or has had no connection from this member if that
    * does not lead. Older versions of dkv send neither this field nor those below.

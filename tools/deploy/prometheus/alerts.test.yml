@@ -18,7 +18,7 @@ tests:
       - { series: 'dkv_disk_free_bytes{job="dkv", instance="db1"}', values: 4000000000x70 }
       - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="log"}', values: 1000000000x70 }
       - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="state"}', values: 1000000000x70 }
-      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 750x70 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="dkv", instance="db1"}', values: 750x70 }
       - { series: 'etcd_server_quota_backend_bytes{job="dkv", instance="db1"}', values: 1000x70 }
       - { series: 'dkv_alarms{job="dkv", instance="db1"}', values: 0x70 }
       - { series: 'process_open_fds{job="dkv", instance="db1"}', values: 700x70 }
@@ -172,10 +172,24 @@ tests:
               summary: The disk of db1 has no room for a second copy of its data and 1 GiB.
               runbook_url: docs/alerts.md#dkvdisknearlyfull
 
+  - name: DkvDiskNotFreed fires
+    interval: 1m
+    input_series:
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 1000000000x90 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="dkv", instance="db1"}', values: 100000000x90 }
+    alert_rule_test:
+      - alertname: DkvDiskNotFreed
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: dkv, instance: db1, severity: warning }
+            exp_annotations:
+              summary: The state of db1 takes more than four times the size of the store.
+              runbook_url: docs/alerts.md#dkvdisknotfreed
+
   - name: DkvStoreNearlyFull fires
     interval: 1m
     input_series:
-      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 850x90 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="dkv", instance="db1"}', values: 850x90 }
       - { series: 'etcd_server_quota_backend_bytes{job="dkv", instance="db1"}', values: 1000x90 }
     alert_rule_test:
       - alertname: DkvStoreNearlyFull

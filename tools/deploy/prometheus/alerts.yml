@@ -86,9 +86,19 @@ groups:
           summary: "The disk of {{ $labels.instance }} has no room for a second copy of its data and 1 GiB."
           runbook_url: docs/alerts.md#dkvdisknearlyfull
 
+      - alert: DkvDiskNotFreed
+        expr: >-
+          etcd_mvcc_db_total_size_in_bytes{job=~".*dkv.*"}
+          > 4 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*dkv.*"} + 2^29
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The state of {{ $labels.instance }} takes more than four times the size of the store."
+          runbook_url: docs/alerts.md#dkvdisknotfreed
+
       - alert: DkvStoreNearlyFull
         expr: >-
-          max by (job) (etcd_mvcc_db_total_size_in_bytes{job=~".*dkv.*"}
+          max by (job) (etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*dkv.*"}
           / etcd_server_quota_backend_bytes{job=~".*dkv.*"}) > 0.8
         for: 5m
         labels: { severity: warning }

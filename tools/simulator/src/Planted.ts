@@ -716,9 +716,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "compaction: remove history under a running read",
     breaks: [modelled],
-    file: "libs/kv/src/apply/Store.ts",
-    find: "(begun) => begun < revision",
-    replace: "() => revision < 0"
+    file: "libs/kv/src/mvcc/Pins.ts",
+    find: "if (until > now)",
+    replace: "if (until < now)"
   },
   {
     name: "levels: let a batch span a rise of the level",

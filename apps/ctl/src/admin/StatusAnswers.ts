@@ -35,7 +35,8 @@ const head = [
   "behind",
   "size",
   "version",
-  "active voters"
+  "active voters",
+  "disk"
 ]
 
 export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Findings.Report): StatusAnswer => {
@@ -97,7 +98,7 @@ const levelOf = ({ level, levelHeldBackBy = [] }: Admin.StatusView): string =>
 const spaceOf = ({ spaceBytes, spaceBytesMax = 0 }: Admin.StatusView): string =>
   spaceBytes === undefined || spaceBytesMax === 0 ? "" : `${Math.floor(100 * spaceBytes / spaceBytesMax)}%`
 
-const sizeOf = ({ spaceBytes }: Admin.StatusView): string => spaceBytes === undefined ? "" : Phrases.size(spaceBytes)
+const sizeOf = (bytes: number | undefined): string => bytes === undefined ? "" : Phrases.size(bytes)
 
 const cellsOf = ({ endpoint, state, status }: Row, activeVoters: string): ReadonlyArray<string> => {
   const behind = String(state?.behindEntries ?? "")
@@ -126,9 +127,10 @@ const cellsOf = ({ endpoint, state, status }: Row, activeVoters: string): Readon
     levelOf(status),
     spaceOf(status),
     behind,
-    sizeOf(status),
+    sizeOf(status.spaceBytes),
     status.version,
-    state === undefined ? "" : activeVoters
+    state === undefined ? "" : activeVoters,
+    sizeOf(status.diskBytes)
   ]
 }
 
@@ -174,6 +176,7 @@ const jsonOf = ({ endpoint, state, status }: Row) =>
       waiting: status.waiting ?? null,
       peers: status.peers.map(({ active, id, matchIndex, name }) => ({ id, name, matchIndex, active })),
       slowestSyncMillis: status.slowestSyncMillis ?? null,
+      diskBytes: status.diskBytes ?? null,
       diskFreeBytes: status.diskFreeBytes ?? null,
       certificates: status.certificates ?? [],
       backups: status.backups ?? null,
@@ -196,7 +199,7 @@ const lineOf = ({ endpoint, state, status }: Row): string => {
       ...status.level === undefined ? [] : [`level ${levelOf(status)}`],
       ...spaceOf(status) === "" ? [] : [`space ${spaceOf(status)}`],
       ...state?.behindEntries === undefined ? [] : [`behind ${state.behindEntries}`],
-      ...sizeOf(status) === "" ? [] : [`size ${sizeOf(status)}`],
+      ...sizeOf(status.spaceBytes) === "" ? [] : [`size ${sizeOf(status.spaceBytes)}`],
       `version ${status.version}`
     ]
   return columns.join("\t")

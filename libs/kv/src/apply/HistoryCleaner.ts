@@ -11,6 +11,7 @@ import { KeyBounds, Monotonic } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import type { Storage } from "@dkv/storage"
 import { Effect, Option, Semaphore } from "effect"
+import * as Space from "../format/Space.ts"
 import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
 import { fromText, getUint64, putUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
@@ -25,9 +26,9 @@ import { corrupt, fromStorage } from "../format/StoreFailure.ts"
 
 type Bytes = Effect.Effect<number, StateMachine.StateMachineError>
 
-/** What was removed and may still take disk space. It is forgotten at a restart. */
+/** What was removed and may still take disk space. After a start, it is estimated. */
 interface Garbage {
-  bytes: number
+  bytes: number | undefined
 }
 
 export interface HistoryCleaner {
@@ -41,7 +42,7 @@ export interface HistoryCleaner {
 }
 
 export const make = (store: Store): HistoryCleaner => {
-  const garbage: Garbage = { bytes: 0 }
+  const garbage: Garbage = { bytes: undefined }
   const lock = Semaphore.makeUnsafe(1)
   const clean: HistoryCleaner["clean"] = (rewrites) => lock.withPermit(rest(store, garbage, rewrites))
   const warn = ({ message }: StateMachine.StateMachineError) =>
@@ -53,25 +54,31 @@ export const make = (store: Store): HistoryCleaner => {
 const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrites: boolean) {
   const now = yield* Monotonic.reader
   const first = yield* cleanedRevision(store)
-  while (true) {
-    while (store.isReadBefore(store.meta.compactedRevision)) yield* Effect.sleep(Limits.cleaningWaitMillis)
+  const goal = store.meta.compactedRevision
+  garbage.bytes ??= excessOf(store.meta.space, yield* store.measure)
+  let end = first
+  for (; end < Math.min(goal, store.meta.compactedRevision); end = yield* cleanedRevision(store)) {
     const begun = now()
     const removed = yield* store.exclusive(step(store, first))
-    if (removed === undefined) break
-    garbage.bytes += removed
-    yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, (now() - begun) * Limits.cleaningPauseFactor))
+    garbage.bytes += removed ?? 0
+    const pause = removed === undefined ? Limits.cleaningWaitMillis : (now() - begun) * Limits.cleaningPauseFactor
+    yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, pause))
   }
-  const end = yield* cleanedRevision(store)
-  const { reclaim, sizeBytes } = store.storage
-  if ((end <= first && !rewrites) || reclaim === undefined) return
+  const { reclaim } = store.storage
+  if (reclaim === undefined) return
   // Most of the newly examined rows are gone. The older ones are rewritten only if that frees much.
-  const isWorthAll = rewrites || garbage.bytes > Limits.garbageShare * (yield* fromStorage(sizeBytes))
-  if (isWorthAll) garbage.bytes = 0
-  const ranges = isWorthAll
-    ? [...prefixes, Layout.prefix.current].map((prefix) => [Uint8Array.of(prefix), Layout.endOf(prefix)] as const)
-    : prefixes.map((prefix) => [historyFrom(first, prefix), historyFrom(end, prefix)] as const)
-  for (const [from, to] of ranges) yield* fromStorage(reclaim(from, to))
+  if (rewrites || garbage.bytes > Limits.garbageShare * (yield* store.measure)) {
+    garbage.bytes = 0
+    yield* fromStorage(reclaim(Uint8Array.of(0), Layout.endOfAll, rewrites))
+  } else if (end > first) {
+    for (const prefix of prefixes) yield* fromStorage(reclaim(historyFrom(first, prefix), historyFrom(end, prefix)))
+  }
+  yield* store.measure
 })
+
+/** What the storage has beyond the rows of the store. A short value is stored twice: in its current row, and in the history. */
+const excessOf = (space: Space.Space, diskBytes: number): number =>
+  space.isCounted ? Math.max(0, diskBytes - 2 * Space.used(space)) : 0
 
 /** Everything before this revision was examined. */
 const cleanedRevision = (store: Store) =>
@@ -82,13 +89,12 @@ const cleanedRevision = (store: Store) =>
 
 /**
  * Returns the bytes that it has removed from deleted keys, and from changes before the revision `first`. Undefined if
- * everything was done before.
+ * running calls still need the next rows.
  */
 const step = Effect.fnUntraced(function*(store: Store, first: number) {
-  const { compactedRevision } = store.meta
+  const compactedRevision = store.pins.release(store.meta.compactedRevision, yield* Monotonic.now)
   const begin = yield* cleanedRevision(store)
   if (begin >= compactedRevision) return undefined
-  if (store.isReadBefore(compactedRevision)) return 0
   // The last changes before the compaction may not be stored yet.
   yield* store.settled
   let removed = 0

@@ -19,6 +19,7 @@ import * as Limits from "../Limits.ts"
 import * as AppliedBatches from "../mvcc/AppliedBatches.ts"
 import * as IndexLoader from "../mvcc/IndexLoader.ts"
 import * as MetadataRows from "../mvcc/MetadataRows.ts"
+import { Pins } from "../mvcc/Pins.ts"
 import { RowCache } from "../mvcc/RowCache.ts"
 import { Rows, type Work } from "../mvcc/Rows.ts"
 import { WriteBehind } from "../mvcc/WriteBehind.ts"
@@ -75,8 +76,9 @@ export class Store {
   private removalFailure: Failure | undefined
   /** Raised when the index is empty. */
   private readonly cleared = new Signal()
-  /** The number of running reads, by the compacted revision at their start. */
-  private readonly reads = new Map<number, number>()
+  readonly pins = new Pins()
+  /** The size of the storage when it was last measured. */
+  diskBytes = 0
   /** The highest revision that a read may have shown. */
   private shownRevision = 0
 
@@ -118,26 +120,16 @@ export class Store {
 
   /**
    * Runs a read. Until it ends, it can follow the applied batches from any one that it has seen, and the revisions that are
-   * not compacted now stay in the storage.
+   * not compacted now stay in the storage. So do those from `held` on, if they are still there.
    */
-  reading<A, E>(read: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    const count = (revision: number, change: number): number => {
-      const reads = (this.reads.get(revision) ?? 0) + change
-      if (reads === 0) this.reads.delete(revision)
-      else this.reads.set(revision, reads)
-      return revision
-    }
-    return Effect.acquireUseRelease(
-      Effect.sync(() => count(this.meta.compactedRevision, 1)),
-      () => this.behind.reading(read),
-      (revision) => Effect.sync(() => count(revision, -1))
-    )
+  reading<A, E>(read: Effect.Effect<A, E>, held = Infinity): Effect.Effect<A, E> {
+    return this.pins.during(() => Math.min(held, this.meta.compactedRevision), this.behind.reading(read))
   }
 
-  /** Whether a read may still need revisions before this one. */
-  isReadBefore(revision: number): boolean {
-    return this.reads.keys().some((begun) => begun < revision)
-  }
+  /** Measures `diskBytes`. */
+  readonly measure: Effect.Effect<number, Failure> = Effect.suspend(() =>
+    Effect.map(fromStorage(this.storage.sizeBytes), (bytes) => this.diskBytes = bytes)
+  )
 
   /** Completes when everything applied before the call is stored. */
   get settled(): Effect.Effect<void, Failure> {
@@ -177,6 +169,7 @@ export class Store {
       }
       this.meta = meta
       this.rows.revision = meta.revision
+      this.pins.oldest = meta.compactedRevision
       if (meta.compactedRevision > 0) this.compacted.raise()
       return Effect.all([this.loadLeases, this.loadAccess, this.loadRemoval], { discard: true })
     })

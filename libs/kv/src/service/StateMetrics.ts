@@ -1,12 +1,14 @@
 /** The metrics of the state (`docs/metrics.md`). */
 import type { Entry } from "@dkv/raft"
-import { Metrics } from "@dkv/telemetry"
+import { Metrics, Sampling } from "@dkv/telemetry"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import type { Store } from "../apply/Store.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
 import { tag } from "../command/Command.ts"
 import * as Space from "../format/Space.ts"
+
+const diskSampleMillis = 5000
 
 export interface Counts {
   readonly applied: (commands: ReadonlyArray<Entry.Entry>) => void
@@ -24,8 +26,13 @@ export const publish = Effect.fnUntraced(function*(store: Store): Effect.fn.Retu
   counter("etcd_mvcc_delete_total", "Deletes.", () => byTag[tag.delete]! + byTag[tag.compareAndDelete]!)
   counter("etcd_mvcc_txn_total", "Transactions.", () => byTag[tag.transaction]!)
   counter("etcd_mvcc_range_total", "Reads of a key or a range.", () => ranges)
-  gauge("etcd_mvcc_db_total_size_in_bytes", "The size that counts against the limit of space.", size)
-  gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same as the total size.", size)
+  yield* Sampling.every(diskSampleMillis, "the size of the state", () => Effect.asVoid(store.measure))
+  gauge(
+    "etcd_mvcc_db_total_size_in_bytes",
+    "The size of the state on disk, but at least the size in use.",
+    () => Math.max(store.diskBytes, size())
+  )
+  gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The size that counts against the limit of space.", size)
   gauge("etcd_server_quota_backend_bytes", "The limit of space.", () => store.meta.space.bytesMax || Infinity)
   histogram("etcd_disk_backend_commit_duration_seconds", "Writes of the state.", behind.durations)
   gauge("etcd_debugging_mvcc_current_revision", "The newest revision.", () => store.meta.revision)

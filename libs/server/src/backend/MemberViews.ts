@@ -70,6 +70,7 @@ export const statusOf = (
     ...status.levelHeldBackBy !== undefined && { levelHeldBackBy: status.levelHeldBackBy.map(nameOf) },
     ...differing.length > 0 && { differing },
     ...space?.bytes !== undefined && { spaceBytes: space.bytes, spaceBytesMax: space.bytesMax },
+    ...space?.diskBytes !== undefined && { diskBytes: space.diskBytes },
     ...space?.alarms !== undefined && { alarms: space.alarms },
     ...status.contacts !== undefined && { contacts: status.contacts },
     ...isRemoved && { isRemoved },

@@ -55,7 +55,8 @@ const statusOf = (view: Admin.StatusView): Fields<typeof status.output> => {
   return {
     version: EtcdVersion.server,
     storageVersion: EtcdVersion.cluster,
-    dbSize: BigInt(spaceBytes),
+    // Tools take the difference of the two for free space, so it must not be negative.
+    dbSize: BigInt(Math.max(spaceBytes, view.diskBytes ?? 0)),
     dbSizeInUse: BigInt(spaceBytes),
     dbSizeQuota: BigInt(spaceBytesMax),
     leader: numberOf(Option.getOrElse(view.leader, () => Admin.noMember)),
