@@ -1,6 +1,7 @@
 /**
  * The rows of all keys in a range, packed into one array in key order (`IndexEntry`). The prefix that the bounds of the
- * range have in common is stored once. A page that is not loaded is a gap: it has a range, and no rows. Mutable.
+ * range have in common is stored once. A page that is not loaded is a gap: it has a range, and no rows. A gap that was loaded before may
+ * still have its summary. Mutable.
  */
 import { copy, empty, numberBytesMax, Numbers, putNumber } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
@@ -14,6 +15,8 @@ export interface Summary {
   readonly live: number
   /** No row has a higher revision. */
   readonly newest: number
+  /** No key was created or deleted after this revision. */
+  readonly resized: number
   /** No key and its value are longer together. */
   readonly largest: number
 }
@@ -35,6 +38,7 @@ export class IndexPage implements Range, Summary {
   readonly prefix: string
   /** False for a gap, and for a page that has left the index. */
   isLoaded: boolean
+  hasSummary: boolean
   /** It was used since the last search for pages to drop. */
   isUsed = true
   bytes: Uint8Array = empty
@@ -42,6 +46,7 @@ export class IndexPage implements Range, Summary {
   length = 0
   live = 0
   newest = 0
+  resized = 0
   largest = 0
 
   /** Without `rows`, it is a gap. */
@@ -51,14 +56,27 @@ export class IndexPage implements Range, Summary {
     let shared = 0
     while (shared < from.length && from.charCodeAt(shared) === to.charCodeAt(shared)) shared++
     this.prefix = from.slice(0, shared)
-    this.isLoaded = rows !== undefined
+    this.hasSummary = this.isLoaded = rows !== undefined
     if (rows === undefined || rows.length === 0) return
     this.reserve(rows.reduce((sum, [key, { length }]) => sum + this.sizeOf(key, length), 0))
     for (const [key, bytes] of rows) {
       this.write(this.length, key, bytes, bytes.length)
       this.length = entry.read(this.prefix, this.bytes, this.length).end
-      this.count(entry.exists ? 1 : 0, entry.main, key.length + entry.valueBytes)
+      this.count(
+        entry.exists ? 1 : 0,
+        entry.main,
+        entry.exists ? entry.born : entry.main,
+        key.length + entry.valueBytes
+      )
     }
+  }
+
+  /** One gap for adjacent pages, with their summary if all have one. */
+  static gapOf(...pages: ReadonlyArray<IndexPage>): IndexPage {
+    const gap = new IndexPage({ from: pages[0]!.from, to: pages.at(-1)!.to })
+    gap.hasSummary = pages.every(({ hasSummary }) => hasSummary)
+    for (const { largest, live, newest, resized } of pages) gap.count(live, newest, resized, largest)
+    return gap
   }
 
   /** Its memory. */
@@ -119,13 +137,14 @@ export class IndexPage implements Range, Summary {
 
   /** `before` is the row that the key has now. */
   set(key: string, row: CurrentRow.CurrentRow, before: CurrentRow.CurrentRow): void {
+    const created = (CurrentRow.exists(row) ? 1 : 0) - (CurrentRow.exists(before) ? 1 : 0)
+    this.count(created, row.main, created === 0 ? 0 : row.main, key.length + row.valueBytes)
+    if (!this.isLoaded) return
     const found = this.find(key)
     const offset = found < 0 ? ~found : found
     const restBytes = putRest(rest, row, before)
     this.resize(offset, found < 0 ? offset : this.after(offset), this.sizeOf(key, restBytes))
     this.write(offset, key, rest, restBytes)
-    const created = (CurrentRow.exists(row) ? 1 : 0) - (CurrentRow.exists(before) ? 1 : 0)
-    this.count(created, row.main, key.length + row.valueBytes)
   }
 
   /** Removes the entry of a key if it is the tombstone of this revision. */
@@ -145,7 +164,8 @@ export class IndexPage implements Range, Summary {
     return rows
   }
 
-  private count(created: number, main: number, bytes: number): void {
+  private count(created: number, main: number, resized: number, bytes: number): void {
+    if (resized > this.resized) this.resized = resized
     this.live += created
     if (main > this.newest) this.newest = main
     if (bytes > this.largest) this.largest = bytes

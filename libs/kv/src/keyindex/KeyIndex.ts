@@ -4,7 +4,7 @@
  *
  * Its pages cover all keys without overlaps. A page has every row of its range, tombstones too, or it is a gap. Unlike
  * etcd's, this index has a limit: above it, pages that were not used lately become gaps (the clock algorithm), and
- * `IndexLoader` fills them again when they are needed.
+ * `IndexLoader` fills them again when they are needed. Such a gap keeps the number of its keys, so a count need not load it.
  *
  * Keys are strings with one character per byte. Mutable.
  */
@@ -30,6 +30,12 @@ export interface Stop {
   /** The number of pages and entries that it has looked at. */
   readonly steps: number
 }
+
+/**
+ * Gaps with summaries are joined up to so many keys, which a read of one of them may have to load again. One with less than a
+ * quarter is not worth its memory beside a gap without a summary.
+ */
+const gapKeysMax = 512
 
 const entry = new IndexEntry()
 
@@ -62,10 +68,10 @@ export class KeyIndex {
    */
   set(key: string, row: CurrentRow, before: CurrentRow, former?: IndexPage): boolean {
     const page = former?.isLoaded === true ? former : this.pageOf(key)
-    if (!page.isLoaded) return false
     this.bytes -= page.bytes.length
     page.set(key, row, before)
     this.bytes += page.bytes.length
+    if (!page.isLoaded) return false
     if (page.isOverfull) this.replace(this.positionOf(key), 1, divide(page, page.rows()))
     return true
   }
@@ -112,33 +118,35 @@ export class KeyIndex {
     for (let looks = 2 * this.pages.length; this.bytes > this.bytesMax && looks > 0; looks--) {
       if (++this.hand >= this.pages.length) this.hand = 0
       const page = this.pages[this.hand]!
-      if (!page.isLoaded || page.newest > revision) continue
+      if (page.isLoaded ? page.newest > revision : !this.isSplinter(this.hand)) continue
       if (page.isUsed) page.isUsed = false
       else {
-        this.replace(this.hand, 1, [new IndexPage(page)])
+        this.replace(this.hand, 1, [page.isLoaded ? IndexPage.gapOf(page) : new IndexPage(page)])
         this.mergeAround(this.hand, this.hand)
         this.hand = this.positionOf(page.from)
       }
     }
   }
 
-  /** Passes the entries of a range in order. It stops at a gap, and after the page with step number `stepsMax`. */
+  /** Passes the entries of a range in order. It stops at a gap that it cannot pass, and after the page with step number `stepsMax`. */
   walk(range: Range, reverse: boolean, stepsMax: number, visitor: Visitor): Stop {
     const { pages } = this
     const first = this.firstOf(range, reverse)
     const last = this.firstOf(range, !reverse)
     const restFrom = (bound: string): Range => reverse ? { from: range.from, to: bound } : { from: bound, to: range.to }
     let steps = 0
+    const stopAt = (position: number, isAtGap: boolean): Stop => {
+      const { from, to } = pages[position]!
+      return { rest: position === first ? range : restFrom(reverse ? to : from), isAtGap, steps }
+    }
     for (let position = first;; position += reverse ? -1 : 1) {
       const page = pages[position]!
-      if (!page.isLoaded || steps >= stepsMax) {
-        const rest = position === first ? range : restFrom(reverse ? page.to : page.from)
-        return { rest, isAtGap: !page.isLoaded, steps }
-      }
+      if (steps >= stepsMax) return stopAt(position, false)
       steps++
-      page.isUsed = true
       const isWhole = position !== first && position !== last
-      if (!visitor.passes(page, isWhole)) {
+      if (!page.hasSummary || !visitor.passes(page, isWhole)) {
+        if (!page.isLoaded) return stopAt(position, true)
+        page.isUsed = true
         const offsets: Array<number> = []
         const end = isWhole ? page.length : page.seek(range.to)
         for (let at = isWhole ? 0 : page.seek(range.from); at < end; at = page.after(at)) offsets.push(at)
@@ -151,6 +159,12 @@ export class KeyIndex {
       }
       if (position === last) return { rest: nothing, isAtGap: false, steps }
     }
+  }
+
+  private isSplinter(position: number): boolean {
+    const { pages } = this
+    return pages[position]!.hasSummary && pages[position]!.live < gapKeysMax / 4 &&
+      (pages[position - 1]?.hasSummary === false || pages[position + 1]?.hasSummary === false)
   }
 
   private positionOf(key: string): number {
@@ -179,14 +193,16 @@ export class KeyIndex {
     for (const page of pages) this.bytes += page.size
   }
 
-  /** Joins the pages from `first` to `last` with their neighbours, if both are gaps or both are small. */
+  /** Joins the pages from `first` to `last` with their neighbours, if both are of one kind and small. */
   private mergeAround(first: number, last: number): void {
     for (let position = Math.min(last, this.pages.length - 2); position >= Math.max(0, first - 1); position--) {
       const low = this.pages[position]!
       const high = this.pages[position + 1]!
       if (low.isLoaded !== high.isLoaded || low.length + high.length > Limits.indexPageBytes / 4) continue
-      const range = { from: low.from, to: high.to }
-      const page = new IndexPage(range, low.isLoaded ? [...low.rows(), ...high.rows()] : undefined)
+      if (low.hasSummary !== high.hasSummary || (low.hasSummary && low.live + high.live > gapKeysMax)) continue
+      const page = low.isLoaded
+        ? new IndexPage({ from: low.from, to: high.to }, [...low.rows(), ...high.rows()])
+        : IndexPage.gapOf(low, high)
       // With a shorter prefix, the entries are longer.
       if (page.length <= Limits.indexPageBytes / 2) this.replace(position, 2, [page])
     }

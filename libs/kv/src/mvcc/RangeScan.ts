@@ -62,8 +62,8 @@ export function* count(rows: Rows, range: Range, revision: number): Work<number 
   const walk = new Walk(rows, range, false, revision)
   let keys = 0
   const visitor: Visitor = {
-    passes: ({ live, newest }, isWhole) => {
-      const isCounted = newest <= revision && (isWhole || live === 0)
+    passes: ({ live, resized }, isWhole) => {
+      const isCounted = resized <= revision && (isWhole || live === 0)
       if (isCounted) keys += live
       return isCounted
     },

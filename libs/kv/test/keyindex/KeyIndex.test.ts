@@ -121,7 +121,10 @@ describe("the index", () => {
     }
     const gap = index.gapFrom("")!
     assert.isFalse(index.set(gap.from, CurrentRow.put(CurrentRow.absent, place(30_000), ""), CurrentRow.absent))
-    assert.isTrue(index.walk(allKeys, false, Infinity, { passes: () => true, visit: () => true }).isAtGap)
+    assert.isTrue(index.walk(allKeys, false, Infinity, { passes: () => false, visit: () => true }).isAtGap)
+    let keys = 0
+    index.walk(allKeys, false, Infinity, { passes: ({ live }) => (keys += live) >= 0, visit: () => true })
+    assert.strictEqual(keys, 20_001)
     const row = CurrentRow.put(CurrentRow.absent, place(7), "")
     index.fill({ from: gap.from, to: `${gap.from}\0` }, [pack(gap.from, row, CurrentRow.absent)])
     assert.deepStrictEqual(index.pageOf(gap.from).get(gap.from), row)
