@@ -107,7 +107,12 @@ const make = Effect.gen(function*() {
     write: (ops, options) => loading(reader, ops, singleKey, checking(options, write(ops, options))),
     transact: readOnly === undefined ? transact : aroundLog(transact, readOnly),
     ...history === undefined ? {} : { history },
-    ...space === undefined ? {} : { space: Effect.map(space, sizeOf), alarms: AlarmCalls.make(raft, space, setAlarm) },
+    ...space === undefined
+      ? {}
+      : {
+        space: Effect.map(space, (now) => sizeOf(now, reader.diskBytes?.())),
+        alarms: AlarmCalls.make(raft, space, setAlarm)
+      },
     revision: reader.revision,
     ...reader.hold && { hold: reader.hold },
     ...freeSpace === undefined ? {} : {
@@ -154,8 +159,8 @@ const loading = <Op, A>(
 const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>
   "end" in op && op.end.length > 0 ? [] : [toText(op.key, 0, op.key.length)]
 
-const sizeOf = (space: Space.Space & { readonly diskBytes?: number }) => ({
-  ...space.diskBytes !== undefined && { diskBytes: space.diskBytes },
+const sizeOf = (space: Space.Space, diskBytes: number | undefined) => ({
+  ...diskBytes !== undefined && { diskBytes },
   bytes: space.isCounted ? Space.used(space) : undefined,
   bytesMax: space.bytesMax,
   ...space.alarms && { alarms: space.alarms }

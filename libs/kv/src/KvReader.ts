@@ -39,7 +39,9 @@ export class KvReader extends Context.Service<KvReader, {
   readonly history?: Effect.Effect<KeptHistory & { readonly compactedRevision: number }>
 
   /** Optional: the size of the store at its present revision, and its limit. */
-  readonly space?: Effect.Effect<Space & { readonly revision: number; readonly diskBytes?: number }>
+  readonly space?: Effect.Effect<Space & { readonly revision: number }>
+  /** Optional: what the state takes on the disk. Undefined while there is no state. */
+  readonly diskBytes?: () => number | undefined
   /** Optional: as in `Kv`. */
   readonly hold?: Effect.Effect<void, never, Scope.Scope>
 

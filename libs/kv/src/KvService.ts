@@ -37,6 +37,11 @@ interface TimelineOption {
   readonly timeline?: Timeline | undefined
 }
 
+interface ScanOption {
+  /** The time for reading ranges, if it is longer than the timeout. That is then only for reaching the leader. */
+  readonly scanMillis?: number
+}
+
 interface Timeout {
   readonly timeoutMillis: number
 }
@@ -70,7 +75,8 @@ export class Kv extends Context.Service<Kv, {
     transactions: ReadonlyArray<Transaction>,
     options:
       & { readonly timeoutMillis: number; readonly session?: Session.Stamp; readonly consistency?: Consistency }
-      & CallerOption
+      & CallerOption &
+      ScanOption
       & TimelineOption
   ) => Effect.Effect<ReadonlyArray<TransactionResult>, RaftError>
 
@@ -171,6 +177,7 @@ export class Kv extends Context.Service<Kv, {
         readonly answerBytesMax?: number
       } &
       CallerOption &
+      ScanOption &
       TimelineOption
   ) => Effect.Effect<ReadonlyArray<RangeResult>, RaftError>
 }>()("@dkv/kv/Kv") {}

@@ -156,9 +156,6 @@ export const publishedBytesMax: number = 16 * 1024 * 1024
 /** Watches that are farther behind read the storage in pages of this size. */
 export const watchPageBytes = 256 * 1024
 
-/** Streams that read such a page at the same time. Further ones wait. */
-export const watchReadersMax = 4
-
 /** A larger revision is read from the storage in sections of so many rows, or of `watchPageBytes`. */
 export const wholeRevisionBytesMax: number = 2 * 1024 * 1024
 export const sectionRowsMax = 16
@@ -172,7 +169,8 @@ export const outlineKeyBytesMax = 256
 
 /**
  * Changes that wait for one client. Above this limit its watches continue later, from memory or the storage. If those of
- * all clients together reach the second limit, this holds from the third one on.
+ * all clients together reach the second limit, this holds from the third one on. While as many wait that were read from the
+ * storage, no further ones are read.
  */
 export const streamBytesMax: number = 1024 * 1024
 export const streamsBytesMax: number = 256 * 1024 * 1024
@@ -181,7 +179,7 @@ export const streamFloorBytes = 16 * 1024
 /** Changes that a client gets at once. A larger revision comes in parts. */
 export const deliveryBytes = 256 * 1024
 
-/** Previous keys that are read together, so that a message with the largest of them is not too long. */
+/** Rows with previous keys that are read together if they may be large. */
 export const previousKeysMax = 8
 
 /** What each watch that gets a change adds to its size. */
@@ -462,3 +460,5 @@ export const stretchPassedMax: number = 256 * 1024
 export const tombstoneRunRowsMin = 32
 /** @deprecated It has no effect. */
 export const tombstoneRunsMax = 256
+/** @deprecated It has no effect. */
+export const watchReadersMax = 4

@@ -70,7 +70,14 @@ export interface Failed extends Operation.Failed {
  * Keys in `[key, end)` in order, or just `key` when `end` is empty. An `end` of one zero byte means "no upper bound",
  * as in etcd.
  */
-export type RangeOp = Omit<Operation.Range, "_tag">
+export type RangeOp = Omit<Operation.Range, "_tag"> & {
+  /** The caller holds its revision (`Kv.hold`), so it may be a compacted one. */
+  readonly isHeld?: boolean
+  /** If the result has no room for all keys up to the limit, it has none, and `more`. No value is read in vain. */
+  readonly isWhole?: boolean
+  /** Each key has `valueBytes`, and an empty value. */
+  readonly sizesOnly?: boolean
+}
 
 export type RangeDetails = Operation.RangeDetails
 

@@ -200,7 +200,8 @@ const lineOf = ({ endpoint, state, status }: Row): string => {
       ...spaceOf(status) === "" ? [] : [`space ${spaceOf(status)}`],
       ...state?.behindEntries === undefined ? [] : [`behind ${state.behindEntries}`],
       ...sizeOf(status.spaceBytes) === "" ? [] : [`size ${sizeOf(status.spaceBytes)}`],
-      `version ${status.version}`
+      `version ${status.version}`,
+      ...status.diskBytes === undefined ? [] : [`disk ${sizeOf(status.diskBytes)}`]
     ]
   return columns.join("\t")
 }

@@ -3,6 +3,7 @@ import { Metrics } from "@dkv/telemetry"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
+import { sharedBytesMax } from "../watch/SharedReads.ts"
 import type { Store } from "./Store.ts"
 
 export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =>
@@ -18,6 +19,7 @@ export const publish = (store: Store): Effect.Effect<void, never, Scope.Scope> =
     bytes("recent_changes", () => watches.recent?.bytes ?? 0, Limits.recentChangesBytesMax)
     bytes("published_changes", () => watches.publishedBytes, Limits.publishedBytesMax)
     bytes("watch_queues", () => watches.queuedBytes, Limits.streamsBytesMax)
+    bytes("watch_history", () => watches.pages.bytes + watches.formerRows.bytes, 2 * sharedBytesMax)
     bytes("key_timers", () => leases.timers.bytes, Limits.keyTimersBytesMax)
     items("leases", () => leases.size - leases.timedSize, Limits.leasesMax)
     items("watches", () => watches.watches, Limits.watchesMax)

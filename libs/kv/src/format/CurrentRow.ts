@@ -106,10 +106,6 @@ export const withValue = (row: CurrentRow, value: Value | undefined): CurrentRow
   value
 })
 
-/** The same row with an empty value. */
-export const withoutValue = (row: CurrentRow): CurrentRow =>
-  row.value === "" ? row : { ...row, valueBytes: 0, value: "" }
-
 /** Writes the bytes of a value at `offset`. */
 export const putValue = (target: Uint8Array, offset: number, value: Value): void => {
   if (typeof value === "string") putText(target, offset, value)

@@ -160,3 +160,10 @@ export const change = (row: Uint8Array, place: Layout.Place): Uint8Array | undef
   }
   return undefined
 }
+
+/** Whether two changes are in the same row. */
+export const isShared = (one: Layout.Place, other: Layout.Place): boolean =>
+  one.main === other.main
+    ? one.sub - one.position === other.sub - other.position
+    : one.sub === 0 && other.sub === 0 && Layout.isShort(one) === Layout.isShort(other) &&
+      one.main - one.position === other.main - other.position

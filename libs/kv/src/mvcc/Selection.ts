@@ -12,6 +12,8 @@ import * as RangeScan from "./RangeScan.ts"
 import type { Rows, Work } from "./Rows.ts"
 import * as Values from "./Values.ts"
 
+const noValue = fromText("")
+
 export interface Selected {
   /** Its revision is 0. */
   readonly result: Operation.RangeResult
@@ -29,11 +31,15 @@ export function* read(rows: Rows, op: RangeOp, revision: number, bytesMax: numbe
   const selection = new Selection(op, bytesMax)
   if (!countOnly && !(yield* RangeScan.scan(rows, range, op.reverse, revision, selection))) return undefined
   selection.sort()
-  const { bytes, entries, more } = selection
-  if (!keysOnly) yield* Values.load(rows, entries)
-  const kvs = entries.map(({ key, row }) =>
-    CurrentRow.toKeyValue(fromText(key), keysOnly ? CurrentRow.withoutValue(row) : row)
-  )
+  const { more } = selection
+  const isRefused = op.isWhole === true && more && selection.entries.length !== op.limit
+  const { bytes, entries } = isRefused ? { bytes: 0, entries: [] } : selection
+  if (selection.returnsValues) yield* Values.load(rows, entries)
+  const kvs = entries.map(({ key, row }) => {
+    if (selection.returnsValues) return CurrentRow.toKeyValue(fromText(key), row)
+    const kv = CurrentRow.toKeyValue(fromText(key), CurrentRow.withValue(row, noValue))
+    return keysOnly ? kv : Object.assign(kv, { valueBytes: row.valueBytes })
+  })
   if (!isCounted && !countOnly) return { result: { _tag: "Range", revision: 0, kvs, more }, bytes }
   const count = yield* RangeScan.count(rows, range, revision)
   return count === undefined ? undefined : { result: { _tag: "Range", revision: 0, kvs, more, count }, bytes }
@@ -46,6 +52,7 @@ export const sizeOf = (keyBytes: number, valueBytes: number): number =>
 class Selection implements RangeScan.Sink {
   readonly entries: Array<Values.KeyRow> = []
   readonly needsValues: boolean
+  readonly returnsValues: boolean
   bytes = 0
   /** Further keys match. */
   more = false
@@ -58,7 +65,8 @@ class Selection implements RangeScan.Sink {
   private readonly rowsMax: number
   private readonly bytesMax: number
 
-  constructor({ details = {}, limit, reverse }: RangeOp, bytesMax: number) {
+  constructor({ details = {}, limit, reverse, sizesOnly }: RangeOp, bytesMax: number) {
+    this.returnsValues = details.keysOnly !== true && sizesOnly !== true
     this.details = details
     this.sortBy = details.sortBy ?? "key"
     this.needsValues = this.sortBy === "value"
@@ -84,6 +92,8 @@ class Selection implements RangeScan.Sink {
 
   add(one: Values.KeyRow): boolean {
     if (!this.matchesCreate(one.row.create) || !this.matchesMod(one.row.main)) return true
+    // Texts are compared fast, and keep no other values in memory.
+    if (this.needsValues) one.row = CurrentRow.withValue(one.row, textOf(one.row.value!))
     if (this.cut !== undefined && this.compare(one, this.cut) > 0) return true
     const bytes = this.bytes + this.sizeOf(one)
     if (this.sortBy === "key" && !this.hasRoom(this.entries.length, bytes)) {
@@ -112,7 +122,7 @@ class Selection implements RangeScan.Sink {
   }
 
   private sizeOf({ key, row }: Values.KeyRow): number {
-    return sizeOf(key.length, this.details.keysOnly === true && !this.needsValues ? 0 : row.valueBytes)
+    return sizeOf(key.length, this.returnsValues || this.needsValues ? row.valueBytes : 0)
   }
 
   /** Whether there is room for a row after `rows` others, and for `bytes` with it. */

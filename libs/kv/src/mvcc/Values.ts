@@ -1,7 +1,6 @@
 /** Loads the values of rows. A short one is in the current row, until its key changes. The history has every value. */
 import type { Storage } from "@dkv/storage"
 import { Effect, Exit } from "effect"
-import { toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import * as HistoryRow from "../format/HistoryRow.ts"
@@ -31,22 +30,33 @@ export function* load(rows: Rows, all: ReadonlyArray<KeyRow>): Work<void> {
     if (CurrentRow.isSame(row, one.row)) one.row = row
     else if (row.main <= one.row.main) return yield* corrupt(`the current row of key ${nameOf(one.key)} is missing`)
   }
-  const others = stored.filter(({ row }) => row.value === undefined)
+  const others = stored.filter(({ row }) => row.value === undefined).sort((a, b) =>
+    a.row.main - b.row.main || a.row.sub - b.row.sub
+  )
   for (let start = 0; start < others.length; start += Limits.valueRowsMax) {
     yield* fromHistory(rows.history, others.slice(start, start + Limits.valueRowsMax))
   }
 }
 
+/** Reads each row once. The values are copied into one block, so that they do not keep their rows in memory. */
 function* fromHistory(reader: Storage.Reader, all: ReadonlyArray<KeyRow>): Work<void> {
-  const found = yield* fromStorage(reader.getMany(all.map(({ row }) => Layout.historyKey(row.chain!)))).pipe(
+  const keys: Array<Uint8Array> = []
+  const positions = all.map(({ row }, at) => {
+    if (at === 0 || !HistoryRow.isShared(row.chain!, all[at - 1]!.row.chain!)) keys.push(Layout.historyKey(row.chain!))
+    return keys.length - 1
+  })
+  const found = yield* fromStorage(reader.getMany(keys)).pipe(
     Effect.catchIf(({ reason }) => reason === "Corrupt", (error) => locate(reader, all, error))
   )
+  const block = Buffer.allocUnsafe(all.reduce((sum, { row }) => sum + row.valueBytes, 0))
+  let offset = 0
   for (const [at, one] of all.entries()) {
-    const history = found[at]
+    const history = found[positions[at]!]
     const change = history === undefined ? undefined : HistoryRow.change(history, one.row.chain!)
-    const record = change === undefined ? undefined : HistoryRecord.decode(change)
-    if (record === undefined) return yield* corrupt(`the value of key ${nameOf(one.key)} is missing`)
-    one.row = CurrentRow.withValue(one.row, toText(record.value, 0, record.value.length))
+    const value = change === undefined ? undefined : HistoryRecord.decode(change)?.value
+    if (value?.length !== one.row.valueBytes) return yield* corrupt(`the value of key ${nameOf(one.key)} is missing`)
+    block.set(value, offset)
+    one.row = CurrentRow.withValue(one.row, block.subarray(offset, offset += value.length))
   }
 }
 

@@ -34,7 +34,7 @@ export const read = (
     const bytesMax = Math.min(answerBytesMax, Limits.readBytesMax)
     const results = store.replacing ? undefined : fromMemory(store, ops, bytesMax)
     return results === undefined
-      ? fromStore(store, () => readAll(store, ops, { bytes: bytesMax }))
+      ? fromStore(store, () => readAll(store, ops, { bytes: bytesMax }), heldRevisionOf(ops))
       : Effect.succeed(results)
   })
 
@@ -60,6 +60,12 @@ const answerTooLarge: Invalid = {
 const isKey = (op: RangeOp): boolean => op.end.length === 0 && op.details === undefined
 
 const nameOf = ({ key }: RangeOp): string => toText(key, 0, key.length)
+
+const heldRevisionOf = (ops: ReadonlyArray<RangeOp>): number =>
+  ops.reduce(
+    (oldest, { details, isHeld }) => Math.min(oldest, (isHeld === true && details?.revision) || Infinity),
+    Infinity
+  )
 
 /** The bytes that are left for the results of a call. */
 interface Budget {
@@ -103,14 +109,14 @@ const fromMemory = (
   return results
 }
 
-const fromStore = Effect.fnUntraced(function*<A>(store: Store, read: () => Work<A>) {
+const fromStore = Effect.fnUntraced(function*<A>(store: Store, read: () => Work<A>, held?: number) {
   while (true) {
     yield* store.readable.await
     yield* store.check
     // The store may have closed again before this fiber woke up.
     if (store.replacing) continue
     const before = store.replacements
-    const exit = yield* Effect.result(store.reading(Effect.gen(read)))
+    const exit = yield* Effect.result(store.reading(Effect.gen(read), held))
     // If the whole state was replaced during the read, the result mixes two states.
     if (!store.replacing && store.replacements === before) return yield* Effect.fromResult(exit)
   }
@@ -122,12 +128,13 @@ function* readAll(store: Store, ops: ReadonlyArray<RangeOp>, budget: Budget): Wo
   const keys = yield* rowsOf(rows, ops.filter(isKey).map(nameOf))
   if (store.replacements !== replacements) return []
   const { meta } = store
+  const held = { ...meta, compactedRevision: store.pins.oldest }
   const remember = rows.cacheSince(rows.behind.last)
   const results: Array<RangeResult> = new Array(ops.length)
   const fitting = new Map<number, Values.KeyRow>()
   let next = 0
   for (const [at, op] of ops.entries()) {
-    if (!isKey(op)) results[at] = yield* readRange(rows, op, meta, budget)
+    if (!isKey(op)) results[at] = yield* readRange(rows, op, op.isHeld === true ? held : meta, budget)
     else if (spend(budget, op, keys[next++]!.row)) fitting.set(at, keys[next - 1]!)
     else results[at] = answerTooLarge
   }

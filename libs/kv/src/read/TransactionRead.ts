@@ -26,7 +26,12 @@ export function* read(rows: Rows, transaction: Operation.Transaction, meta: Stor
   // The result of a single key cannot be cut, so these take their room first.
   for (const { at, op, results } of reads.sort((a, b) => Math.sign(a.op.end.length) - Math.sign(b.op.end.length))) {
     const isKey = op.end.length === 0
-    const { bytes, result } = yield* RangeRead.read(rows, op, meta, isKey ? Infinity : left)
+    const { bytes, result } = yield* RangeRead.read(
+      rows,
+      { ...op, isWhole: answerBytesMax < Infinity },
+      meta,
+      isKey ? Infinity : left
+    )
     if (result._tag === "Invalid") return result
     left -= bytes
     const isCut = result.more && (op.limit === 0 || result.kvs.length < op.limit)

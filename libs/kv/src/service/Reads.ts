@@ -24,6 +24,7 @@ export interface Kind<Op, Result> {
 export interface Options {
   readonly consistency: Consistency
   readonly timeoutMillis: number
+  readonly scanMillis?: number
   readonly answerBytesMax?: number
   readonly caller?: Access.Caller
   readonly timeline?: Timeline | undefined
@@ -81,7 +82,7 @@ export const make = <Op extends object, Result>(
       })
     })
 
-  return (ops, { answerBytesMax, caller, consistency, timeline, timeoutMillis }) =>
+  return (ops, { answerBytesMax, caller, consistency, scanMillis, timeline, timeoutMillis }) =>
     Effect.suspend(() => {
       const { accepted, results } = sift<Op, Result>(ops, check)
       if (accepted.length === 0) return Effect.succeed(results)
@@ -96,7 +97,9 @@ export const make = <Op extends object, Result>(
         timeoutMillis,
         maxStalenessMillis: consistency === "linearizable" ? 0 : consistency.maxStalenessMillis
       })
-      return accepted.some(isScan) ? inTime(barrier, local, timeoutMillis) : Effect.andThen(barrier, local)
+      return accepted.some(isScan)
+        ? inTime(barrier, local, scanMillis ?? timeoutMillis)
+        : Effect.andThen(barrier, local)
     })
 }
 

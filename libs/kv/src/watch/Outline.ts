@@ -2,11 +2,11 @@
  * Which keys each section of a large revision changes. It is read once for all streams. A stream then reads only the sections
  * that may have keys of its watches.
  */
-import { Effect, Semaphore } from "effect"
+import { Effect } from "effect"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
-import * as Changes from "./Changes.ts"
+import type * as Changes from "./Changes.ts"
 import * as StoredHistory from "./StoredHistory.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 
@@ -21,7 +21,6 @@ export class Outline {
   readonly revision: number
   private readonly sections: Array<Section> = []
   private isComplete = false
-  private readonly lock = Semaphore.makeUnsafe(1)
 
   constructor(revision: number) {
     this.revision = revision
@@ -32,13 +31,14 @@ export class Outline {
    * get its progress meanwhile. Returns whether the outline is complete.
    */
   advance(store: WatchedStore): Effect.Effect<boolean, Failure> {
-    return Effect.suspend(() => {
-      const known = this.sections.length
-      const read = Effect.suspend(() =>
-        this.isComplete || this.sections.length > known ? Effect.void : this.read(store)
-      )
-      return Effect.map(this.lock.withPermit(read), () => this.isComplete)
-    })
+    const start = this.end
+    return this.isComplete ?
+      Effect.succeed(true) :
+      Effect.map(StoredHistory.section(store, this.revision, start), ({ changes }) => {
+        if (changes.length === 0) this.isComplete = true
+        else if (start === this.end) this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
+        return this.isComplete
+      })
   }
 
   /** The sections that overlap one of the ranges. */
@@ -46,15 +46,8 @@ export class Outline {
     return this.sections.filter(overlapping(ranges))
   }
 
-  private read(store: WatchedStore): Effect.Effect<void, Failure> {
-    const start = this.sections.at(-1)?.end ?? 0
-    return Effect.map(
-      StoredHistory.read(store, Changes.readSection(store.storage, this.revision, start)),
-      (changes) => {
-        if (changes.length === 0) this.isComplete = true
-        else this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
-      }
-    )
+  private get end(): number {
+    return this.sections.at(-1)?.end ?? 0
   }
 }
 

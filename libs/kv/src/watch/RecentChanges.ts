@@ -93,7 +93,7 @@ export class RecentChanges {
 
   private leave(count: number, first: number): void {
     this.first = first
-    this.left += count
+    for (let left = count; left > 0; left--) this.decoded.delete(this.start + this.left++)
     if (this.left < 1000 && this.left < this.rows.length) return
     this.rows = this.rows.slice(this.left)
     this.start += this.left
@@ -109,20 +109,26 @@ export class RecentChanges {
     const row = new Uint8Array(this.block.subarray(start, end))
     const changes = Changes.ofRow(row.subarray(0, Layout.historyKeyBytes), row.subarray(Layout.historyKeyBytes))
     if (changes === undefined) throw new Error("a row that was just written cannot be read")
-    // A larger row has a single change, which takes no time to decode.
-    if (row.length > 2 * Limits.historyRowBytesMax) return changes
     this.decoded.set(number, changes)
     if (this.decoded.size > Limits.decodedRowsMax) this.decoded.delete(this.decoded.keys().next().value!)
     return changes
   }
 
+  /** A copy of the row with a change that was added. Undefined if it has left. */
+  rowWith({ main, sub }: Layout.Place): Uint8Array | undefined {
+    if (main < this.first) return undefined
+    const { end, start } = this.rows[this.find(main, sub) - this.start]!
+    return new Uint8Array(this.block.subarray(start + Layout.historyKeyBytes, end))
+  }
+
   /** The number of the first row that may have changes of this revision, which must not be before `first`. */
-  find(revision: number): number {
+  find(revision: number, sub = 0): number {
     let low = this.left
     let high = this.rows.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (this.rows[middle]!.main < revision) low = middle + 1
+      const row = this.rows[middle]!
+      if (row.main < revision || (row.main === revision && row.sub <= sub)) low = middle + 1
       else high = middle
     }
     return this.start + Math.max(this.left, low - 1)

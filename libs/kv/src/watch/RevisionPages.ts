@@ -3,7 +3,6 @@ import { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
-import * as Changes from "./Changes.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import type { Section } from "./Outline.ts"
 import * as StoredHistory from "./StoredHistory.ts"
@@ -39,7 +38,7 @@ export class RevisionPages {
       const { revision } = target
       const { end, start } = this.sections[this.at]!
       const from = Math.max(start, this.sub)
-      const changes = yield* StoredHistory.read(store, Changes.readSection(store.storage, revision, from))
+      const { changes } = yield* StoredHistory.section(store, revision, from)
       if (store.meta.compactedRevision > revision) return yield* brokenOff(revision, "it was compacted")
       for (const change of changes) {
         const matching: Array<OpenWatch> = []

@@ -6,14 +6,18 @@
 import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
-import * as Changes from "./Changes.ts"
+import * as NextChange from "../mvcc/NextChange.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import type { Outline } from "./Outline.ts"
 import { RevisionPages } from "./RevisionPages.ts"
 import * as StoredHistory from "./StoredHistory.ts"
 import { Found, Revision } from "./WatchBatch.ts"
-import type { WatchedStore } from "./WatchedStore.ts"
 import type { WatchStream } from "./WatchStream.ts"
+
+/** If asking the index has gained little, a stream reads so many pages before it asks again. */
+const pagesBetweenSkips = 32
+/** A stream that got no page, for lack of memory, tries again after this time. */
+const retryMillis = 100
 
 /** Gives the watches that are behind their next changes. A watch that has all of them becomes live. */
 export const step = (stream: WatchStream): Effect.Effect<void, Failure> => {
@@ -25,7 +29,11 @@ export const step = (stream: WatchStream): Effect.Effect<void, Failure> => {
     else (watch.next >= recent!.first ? near : far).push(watch)
   }
   if (near.length > 0) fromMemory(stream, near)
-  return far.length === 0 ? Effect.void : fromStorage(stream, far)
+  return far.length === 0
+    ? Effect.void
+    : stream.pagesUntilSkip-- > 0
+    ? fromStorage(stream, far)
+    : skipQuiet(stream, far)
 }
 
 const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): void => {
@@ -53,37 +61,33 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
 
 const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
-  const first = watches.reduce((first, watch) => Math.min(first, watch.next), store.watches.begun)
-  const read = StoredHistory.read(store, store.watches.readers.withPermit(readFrom(store, first)))
-  const { changes, isNextLarge, next } = yield* read
+  const first = firstOf(watches)
+  const { changes, isNextLarge, next } = yield* StoredHistory.page(store, first)
   if (isNextLarge === true) {
     if (stream.outline?.revision !== next) stream.outline = store.watches.outline(next)
     return yield* throughLarge(stream, watches, stream.outline)
   }
+  if (next === first) return yield* Effect.sleep(retryMillis)
   const left = notCompacted(stream, watches)
   const found = new Found(left)
   for (const change of changes) found.look(change)
+  if (left.length > 0) stream.setLoaded(stream.loadedBytes + found.bytes)
   for (const each of found.revisions) stream.queue.push(each)
   for (const watch of left) watch.next = Math.max(watch.next, next)
 })
 
-const readFrom = Effect.fnUntraced(
-  function*(store: WatchedStore, first: number): Effect.fn.Return<Changes.Stored, Failure> {
-    const { begun } = store.watches
-    const large = store.watches.nextLarge(first)
-    if (large === first) return { changes: [], next: first, isNextLarge: true }
-    const read = Changes.read(store.storage, first, large)
-    const hasAny = ({ isNextLarge, next }: Changes.Stored): boolean => next > first || isNextLarge === true
-    let stored = yield* read
-    if (!hasAny(stored)) {
-      // They may not be stored yet. A new store has a revision without changes, and a damaged one may have several.
-      yield* store.settled
-      stored = yield* read
-    }
-    if (stored.isNextLarge === true) store.watches.outline(stored.next)
-    return hasAny(stored) ? stored : { changes: [], next: begun + 1 }
-  }
-)
+/** Takes the watches past the revisions in which the index shows no change for them. */
+const skipQuiet = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
+  const { store } = stream
+  const { begun } = store.watches
+  const change = yield* StoredHistory.read(store, Effect.gen(() => NextChange.find(store.rows, watches)))
+  const next = Math.min(change, begun + 1)
+  stream.pagesUntilSkip = next - firstOf(watches) > Limits.historyRowChangesMax ? 1 : pagesBetweenSkips
+  for (const watch of notCompacted(stream, watches)) watch.next = Math.max(watch.next, next)
+})
+
+const firstOf = (watches: ReadonlyArray<OpenWatch>): number =>
+  watches.reduce((first, watch) => Math.min(first, watch.next), Infinity)
 
 /** Takes the watches past a large revision. Its changes are read later, as fast as the client takes them. */
 const throughLarge = Effect.fnUntraced(function*(

@@ -8,7 +8,7 @@
  */
 import { Signal } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
-import { Effect, Semaphore } from "effect"
+import { Effect } from "effect"
 import { getUint64 } from "../format/Bytes.ts"
 import { Change, each } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
@@ -18,6 +18,8 @@ import { Outline } from "./Outline.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
 import { makeBlock, RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
+import { SharedReads } from "./SharedReads.ts"
+import type { Page } from "./StoredHistory.ts"
 import type { WatchStream } from "./WatchStream.ts"
 
 export class WatchHub {
@@ -36,8 +38,11 @@ export class WatchHub {
   begun = 0
   /** `WatchedStore.replacements` when everything was last known to be stored (`StoredHistory`). */
   storedReplacements = 0
-  /** For streams that read the history. The first ones find a large revision, and the others then leave it out. */
-  readonly readers = Semaphore.makeUnsafe(Limits.watchReadersMax)
+  /** Pages of changes, and rows with previous keys. Which changes share a row differs after a snapshot. */
+  pages = new SharedReads<Page>()
+  formerRows = new SharedReads<Uint8Array>()
+  /** Changes that streams have read from the history, and that their clients have not received. */
+  loadedBytes = 0
 
   private readonly outlines = new Map<number, Outline>()
   private readonly live = new RangeIndex<OpenWatch>()
@@ -68,6 +73,7 @@ export class WatchHub {
     this.woken.delete(stream)
     if (this.streams.size > 0) return
     this.recent = undefined
+    this.forgetReads()
     this.clear()
   }
 
@@ -120,10 +126,16 @@ export class WatchHub {
 
   private restart(revision: number): void {
     this.recent = new RecentChanges(revision, this.block ??= makeBlock())
-    this.outlines.clear()
+    this.forgetReads()
     this.done = this.begun = this.last = revision
     this.clear()
     this.touched = []
+  }
+
+  private forgetReads(): void {
+    this.outlines.clear()
+    this.pages = new SharedReads()
+    this.formerRows = new SharedReads()
   }
 
   /** Tells all clients how far their watches are, once everything that was published is delivered. */

@@ -1,12 +1,12 @@
 /** What waits for one client, in order: changes, and news about its watches. Mutable; part of a `WatchStream`. */
-import type { Operation, Watch } from "@dkv/protocol"
+import type { Watch } from "@dkv/protocol"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Change } from "./Changes.ts"
 import { type Given, type Revision, sizeOf } from "./WatchBatch.ts"
 import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
-import * as PreviousKeys from "./PreviousKeys.ts"
+import { type Found, PreviousKeys } from "./PreviousKeys.ts"
 import type { RevisionPages } from "./RevisionPages.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 
@@ -22,9 +22,11 @@ export class WatchQueue {
   /** The ids of denied watches, until the client is told. Their waiting changes are dropped, so no progress holds for them. */
   private readonly denied = new Set<number>()
   private readonly store: WatchedStore
+  private readonly previousKeys: PreviousKeys
 
   constructor(store: WatchedStore) {
     this.store = store
+    this.previousKeys = new PreviousKeys(store)
   }
 
   get isEmpty(): boolean {
@@ -64,7 +66,12 @@ export class WatchQueue {
       while (this.items.length > 0 && left > 0) {
         const first = this.items[0]!
         if (first._tag !== "Revision" || first.rest === undefined || first.taken < first.given.length) {
-          left -= yield* this.takeSome(deliveries, left)
+          const wanted = this.wanted(left)
+          left -= this.takeSome(
+            deliveries,
+            left,
+            wanted.length === 0 ? none : yield* this.previousKeys.load(wanted, left)
+          )
         } else if (deliveries.length > 0) break
         else yield* this.turnPage(first, first.rest)
       }
@@ -82,52 +89,56 @@ export class WatchQueue {
     this.count(item.bytes - (item.rest === undefined ? Limits.deliveryBytes : 0))
   })
 
-  /** Takes at most so many bytes and one change more, but few previous keys. Returns the size with these. */
-  private readonly takeSome = Effect.fnUntraced(
-    { self: this },
-    function*(deliveries: Array<Watch.Delivery>, bytesMax: number) {
-      const parts: Array<Part | News> = []
-      const wanted: Array<Change> = []
-      const { items } = this
-      const hasRoom = () => bytes < bytesMax && wanted.length < Limits.previousKeysMax
-      let bytes = 0
-      let at = 0
-      while (at < items.length && hasRoom()) {
-        const item = items[at]!
-        if (item._tag !== "Revision") {
-          parts.push(item)
-          at++
-          continue
-        }
-        const { given, taken } = item
-        while (item.taken < given.length && hasRoom()) {
-          const next = given[item.taken++]!
-          bytes += sizeOf(next)
-          if (next.change.before !== undefined && next.watches.some(wantsPrevious)) wanted.push(next.change)
-        }
-        const more = item.taken < given.length || item.rest !== undefined
-        parts.push({ _tag: "Part", item, given: given.slice(taken, item.taken), more })
-        if (more) break
-        at++
+  /** The first changes within so many bytes whose previous keys are needed. */
+  private wanted(bytesMax: number): ReadonlyArray<Change> {
+    const wanted: Array<Change> = []
+    let bytes = 0
+    for (const item of this.items) {
+      if (item._tag !== "Revision") continue
+      for (let at = item.taken; at < item.given.length; at++) {
+        const given = item.given[at]!
+        if (needsPrevious(given)) wanted.push(given.change)
+        if ((bytes += sizeOf(given)) >= bytesMax || wanted.length === wantedMax) return wanted
       }
-      this.items = items.slice(at)
-      this.count(-bytes)
-      const previous = wanted.length === 0 ? none : yield* PreviousKeys.load(this.store, wanted)
-      for (const part of parts) {
-        if (part._tag !== "Part") {
-          deliveries.push(this.handOut(part))
-          continue
+    }
+    return wanted
+  }
+
+  /** Takes at most so many bytes and one change more, as far as `previous` has their keys. Returns the size with these. */
+  private takeSome(deliveries: Array<Watch.Delivery>, bytesMax: number, previous: Found): number {
+    const { items } = this
+    let bytes = 0
+    let at = 0
+    for (; at < items.length && bytes < bytesMax; at++) {
+      const item = items[at]!
+      if (item._tag !== "Revision") {
+        deliveries.push(this.handOut(item))
+        continue
+      }
+      const changes: Array<Watch.Change> = []
+      for (; item.taken < item.given.length && bytes < bytesMax; item.taken++) {
+        const given = item.given[item.taken]!
+        const { change, watches } = given
+        if (needsPrevious(given) && !previous.has(change)) break
+        const before = previous.get(change)
+        const ids: Array<number> = []
+        for (const { isOpen, request } of watches) if (isOpen) ids.push(request.id)
+        if (ids.length > 0) {
+          changes.push(before === undefined ? { ids, kv: change.kv } : { ids, kv: change.kv, previous: before })
         }
-        const { item, more } = part
-        const changes = changesOf(part, previous)
-        if (changes.length === 0 && (more || item !== this.partial)) continue
+        this.count(-sizeOf(given))
+        bytes += sizeOf(given) + (before?.value.length ?? 0)
+      }
+      const more = item.taken < item.given.length || item.rest !== undefined
+      if (changes.length > 0 || (!more && item === this.partial)) {
         this.partial = more ? item : undefined
         deliveries.push({ _tag: "Changes", revision: item.revision, changes, more })
       }
-      for (const kv of previous.values()) bytes += kv.value.length
-      return bytes
+      if (more) break
     }
-  )
+    this.items = items.slice(at)
+    return bytes
+  }
 
   private handOut(news: News): News {
     if (news._tag === "Denied") this.denied.delete(news.id)
@@ -135,29 +146,12 @@ export class WatchQueue {
   }
 }
 
-interface Part {
-  readonly _tag: "Part"
-  readonly item: Revision
-  readonly given: ReadonlyArray<Given>
-  readonly more: boolean
-}
+/** Changes whose previous keys are looked up together. */
+const wantedMax = 256
 
-const none: ReadonlyMap<Change, Operation.KeyValue> = new Map()
+const none: Found = new Map()
 
 const wantsPrevious = ({ isOpen, request }: OpenWatch): boolean => isOpen && request.previous
 
-/** The changes that belong to watches which are still open. */
-const changesOf = (
-  { given }: Part,
-  previous: ReadonlyMap<Change, Operation.KeyValue>
-): ReadonlyArray<Watch.Change> => {
-  const changes: Array<Watch.Change> = []
-  for (const { change, watches } of given) {
-    const ids: Array<number> = []
-    for (const { isOpen, request } of watches) if (isOpen) ids.push(request.id)
-    if (ids.length === 0) continue
-    const before = previous.get(change)
-    changes.push(before === undefined ? { ids, kv: change.kv } : { ids, kv: change.kv, previous: before })
-  }
-  return changes
-}
+const needsPrevious = ({ change, watches }: Given): boolean =>
+  watches.some(wantsPrevious) && change.before !== undefined

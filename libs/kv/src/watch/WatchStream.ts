@@ -40,6 +40,10 @@ export class WatchStream implements StateWatchStream {
   /** The outline that it waits for. The hub may drop that before it is complete. */
   outline: Outline | undefined
 
+  /** The pages of the history that it reads before it asks the index what it may leave out. */
+  pagesUntilSkip = 0
+  /** Its part of `WatchHub.loadedBytes`. */
+  loadedBytes = 0
   private readonly watches = new Map<number, OpenWatch>()
   /** The watches that were beyond `WatchHub.done` when they became live, such as those from a future revision. */
   private readonly ahead = new Set<OpenWatch>()
@@ -66,6 +70,7 @@ export class WatchStream implements StateWatchStream {
     for (const id of [...this.watches.keys()]) this.end(id)
     this.failure = closed
     this.queue.clear()
+    this.setLoaded(0)
     watches.close(this)
     this.filled.raise()
   }
@@ -85,6 +90,7 @@ export class WatchStream implements StateWatchStream {
     const watch = new OpenWatch(this, request, from)
     this.watches.set(id, watch)
     watches.watches++
+    this.pagesUntilSkip = 0
     this.behind.add(watch)
     this.tell({ _tag: "Begun", id, revision: from - 1, storeRevision: meta.revision })
     if (request.isStrict === true && from < meta.compactedRevision) this.endCompacted(watch, meta.compactedRevision)
@@ -185,6 +191,11 @@ export class WatchStream implements StateWatchStream {
     this.filled.raise()
   }
 
+  setLoaded(bytes: number): void {
+    this.store.watches.loadedBytes += bytes - this.loadedBytes
+    this.loadedBytes = bytes
+  }
+
   private tell(news: News): void {
     this.queue.tell(news)
     this.filled.raise()
@@ -246,13 +257,13 @@ export class WatchStream implements StateWatchStream {
   }
 
   /** Waits until there is something for the client. */
-  readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() =>
-    this.failure !== undefined ?
-      Effect.fail(this.failure) :
-      this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
+  readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
+    if (this.failure !== undefined) return Effect.fail(this.failure)
+    this.setLoaded(Math.min(this.loadedBytes, this.queue.bytes))
+    return this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
       ? Effect.andThen(this.catchUp, this.takeOrWait)
       : this.takeOrWait
-  )
+  })
 
   private readonly catchUp = Effect.suspend(() => WatchCatchUp.step(this))
 

@@ -1,6 +1,7 @@
 /** What watches need of the state of a member. */
 import type { Storage } from "@dkv/storage"
 import type { Effect, Latch } from "effect"
+import type { Rows } from "../mvcc/Rows.ts"
 import type { Access } from "../users/Access.ts"
 import type { Failure } from "../format/StoreFailure.ts"
 import type { StoreMeta } from "../format/StoreMeta.ts"
@@ -8,6 +9,7 @@ import type { WatchHub } from "./WatchHub.ts"
 
 export interface WatchedStore {
   readonly storage: Storage.Storage["Service"]
+  readonly rows: Rows
   readonly meta: StoreMeta
   readonly access: Access
   readonly watches: WatchHub

@@ -1,8 +1,10 @@
 /** Ranges in a store with many pages: their results, and what they need of the storage. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
+import { TestClock } from "effect/testing"
 import * as Command from "../../src/command/Command.ts"
 import { type Kv, Limits } from "../../src/index.ts"
+import { holdMillisMax } from "../../src/mvcc/Pins.ts"
 import { bytes, del, open, put, range, text, turns } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 import { Dice, Model, randomDetails } from "../Model.ts"
@@ -55,6 +57,36 @@ describe("a range", () => {
       60_000
     )
   }
+
+  it.effect("is counted with few reads if the index has only a part of it, also after changes", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      let scanned = 0
+      const scan: typeof storage.service.scan = (options) =>
+        Effect.map(storage.service.scan(options), (rows) => (scanned += rows.length, rows))
+      const kv = yield* open({ ...storage.service, scan }, { indexBytesMax: 200_000 })
+      yield* kv.apply(puts(10_000))
+      yield* kv.apply([del(named(3000)), del(named(7000)), put(`${named(5000)}!`, "")])
+      const revision = yield* kv.reader.revision
+      yield* kv.apply(puts(10_000).filter((_, at) => at % 100 === 1))
+      assert.deepInclude((yield* kv.reader.read([all({ countOnly: true, revision })]))[0], { count: 9999 })
+      assert.isAtMost(scanned, 1024)
+    }))
+
+  it.effect("of a held revision is read after its compaction, which waits until the hold ends or is too old", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply([put("a", "old")])
+      yield* kv.reader.hold!
+      yield* kv.apply([put("a", "new")])
+      yield* kv.applyBytes([Command.encodeCompaction(3)])
+      yield* TestClock.adjust(1000)
+      const old = { ...range("a"), details: { revision: 2 } }
+      assert.strictEqual(yield* kv.show(old), "Compacted")
+      assert.strictEqual(yield* kv.show({ ...old, isHeld: true }), "a=old@2/2/1")
+      yield* TestClock.adjust(holdMillisMax)
+      assert.strictEqual(yield* kv.show({ ...old, isHeld: true }), "Compacted")
+    }))
 
   it.effect("is counted and sorted without the storage, also at an old revision and among deleted keys", () =>
     Effect.gen(function*() {

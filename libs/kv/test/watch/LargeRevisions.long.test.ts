@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import * as Command from "../../src/command/Command.ts"
 import * as Limits from "../../src/Limits.ts"
 import type { StateWatchStream } from "../../src/watch/Watches.ts"
+import type { WatchStream } from "../../src/watch/WatchStream.ts"
 import { bytes, del, open, put, text } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 
@@ -71,7 +72,7 @@ describe("a large revision", () => {
       yield* stream.next
       const before = scanned()
       yield* stream.next
-      assert.isAbove(scanned(), before)
+      assert.isBelow((stream as WatchStream).queue.bytes, 3 * Limits.watchPageBytes)
       assert.isBelow(scanned() - before, 2 * Limits.watchPageBytes)
     }))
 
@@ -85,20 +86,23 @@ describe("a large revision", () => {
       const before = scanned()
       yield* kv.reader.watchProgress!
       assert.deepStrictEqual(yield* stream.next, [{ _tag: "Progress", revision: large + 1, except: [1] }])
-      assert.isBelow(scanned() - before, 2 * Limits.watchPageBytes)
+      assert.isBelow(scanned() - before, Limits.wholeRevisionBytesMax + 2 * Limits.watchPageBytes)
     }))
 
-  it.effect("is read once for a thousand streams that watch other keys, and in one section for one of its keys", () =>
+  it.effect("is not read for a thousand streams that watch other keys, and once for all that watch one of its keys", () =>
     Effect.gen(function*() {
       const { remove, scanned, watching } = yield* filled
       const others = yield* Effect.replicateEffect(Effect.suspend(() => watching(["a", "b"], ["z", ""])), 1000)
       const one = yield* watching([keyOf(5000), ""])
+      const first = yield* watching([keyOf(10), ""])
       yield* remove
       for (const parts of yield* Effect.forEach(others, catchUp, { concurrency: "unbounded" })) {
         assert.deepStrictEqual(parts.map(({ revision }) => revision), [large + 1])
       }
+      assert.isBelow(scanned(), Limits.watchPageBytes)
+      yield* catchUp(first)
       const before = scanned()
-      assert.isBelow(before, 5 * count * keyOf(0).length)
+      assert.isBelow(before, 2 * count * keyOf(0).length)
       const parts = yield* catchUp(one)
       assert.deepStrictEqual(parts.map(({ changes, more }) => [changes.length, more]), [[1, false]])
       assert.isBelow(scanned() - before, 2 * Limits.watchPageBytes)

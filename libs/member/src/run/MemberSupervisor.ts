@@ -178,6 +178,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     ),
     space: Effect.suspend(() => current?.reader.space ?? Effect.succeed({ ...Space.initial, revision: 0 })),
     hold: Effect.suspend(() => current?.reader.hold ?? Effect.void),
+    diskBytes: () => current?.reader.diskBytes?.(),
     countSpace: Effect.suspend(() => current?.reader.countSpace ?? unreadable),
     freeSpace: (rewrites) => Effect.suspend(() => current?.reader.freeSpace?.(rewrites) ?? unreadable),
     leases: () => current?.reader.leases?.(),

@@ -1,0 +1,122 @@
+/** What watches from an old revision get, and what they need of the storage. */
+import type { Watch } from "@dkv/protocol"
+import type { Storage } from "@dkv/storage"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as Command from "../../src/command/Command.ts"
+import * as Limits from "../../src/Limits.ts"
+import type { StateWatchStream } from "../../src/watch/Watches.ts"
+import { bytes, chunksOf, del, install, type Machine, open, put, text, turns } from "../Harness.ts"
+import { MapStorage } from "../MapStorage.ts"
+import { Dice } from "../Model.ts"
+
+const counting = Effect.gen(function*() {
+  const { service } = new MapStorage()
+  const read = { bytes: 0, rows: 0 }
+  const scan: Storage.Reader["scan"] = (options) =>
+    Effect.map(service.scan(options), (rows) => {
+      for (const { value } of rows) read.bytes += value.length
+      return rows
+    })
+  const getMany: Storage.Reader["getMany"] = (keys) => (read.rows += keys.length, service.getMany(keys))
+  return { kv: yield* open({ ...service, scan, getMany }, { level: 3 }), read }
+})
+
+const watch = (kv: Machine, key: string, end: string, from: number, previous = false): StateWatchStream => {
+  const stream = kv.reader.watch!()!
+  stream.begin({ id: 1, key: bytes(key), end: bytes(end), from, previous, puts: true, deletes: true })
+  return stream
+}
+
+const changesOf = Effect.fnUntraced(function*(stream: StateWatchStream) {
+  const all: Array<Watch.Delivery> = []
+  stream.requestProgress!()
+  while (all.at(-1)?._tag !== "RequestedProgress") all.push(...yield* stream.next)
+  return all.flatMap((delivery) => delivery._tag === "Changes" ? delivery.changes : [])
+})
+
+const busy = (count: number, size: number) =>
+  Array.from({ length: count }, (_, at) => put(`busy${at}`, "x".repeat(size)))
+
+describe("watches from an old revision", () => {
+  it.effect("read only the pages in which their quiet key has changed", () =>
+    Effect.gen(function*() {
+      const { kv, read } = yield* counting
+      yield* kv.apply([put("quiet", "0"), ...busy(2000, 2000), del("quiet"), ...busy(2000, 2000), put("quiet", "1")])
+      const changes = yield* changesOf(watch(kv, "quiet", "", 3))
+      assert.deepStrictEqual(changes.map(({ kv }) => kv.modRevision), [2003, 4004])
+      assert.isBelow(read.bytes, 2 * Limits.watchPageBytes)
+    }))
+
+  it.effect.each([Limits.indexBytesMax, 2000])(
+    "miss no change, with %d bytes for the index",
+    (indexBytesMax) =>
+      Effect.gen(function*() {
+        const kv = yield* open(new MapStorage(), { indexBytesMax })
+        const dice = new Dice(1)
+        const changed = new Map<number, string>()
+        for (let round = 0; round < 150; round++) {
+          const key = dice.pick(["a", "b", "c", `d${round}`])
+          const before = yield* kv.reader.revision
+          yield* kv.apply([dice.roll(3) === 0 ? del(key) : put(key, "v")])
+          if ((yield* kv.reader.revision) > before) changed.set(before + 1, key)
+        }
+        for (const from of changed.keys()) {
+          const [key, end] = dice.pick([["a", "b"], ["b", "d"], ["d", "e"]] as const)
+          assert.deepStrictEqual(
+            (yield* changesOf(watch(kv, key, end, from))).map(({ kv }) => kv.modRevision),
+            [...changed].filter(([revision, name]) => revision >= from && name >= key && name < end).map(([revision]) =>
+              revision
+            )
+          )
+        }
+      })
+  )
+
+  it.effect("share one scan, and its changes", () =>
+    Effect.gen(function*() {
+      const { kv, read } = yield* counting
+      yield* kv.apply(busy(500, 4000))
+      const streams = Array.from({ length: 20 }, (_, at) => watch(kv, "b", "c", 2 + at))
+      const all = yield* Effect.forEach(streams, changesOf, { concurrency: "unbounded" })
+      assert.deepStrictEqual(all.map(({ length }) => length), streams.map((_, at) => 500 - at))
+      assert.strictEqual(all[0]!.at(-1)!.kv, all[19]!.at(-1)!.kv)
+      assert.isBelow(read.bytes, 1.5 * 500 * 4000)
+    }))
+})
+
+describe("previous keys", () => {
+  const previousOf = (stream: StateWatchStream) =>
+    Effect.map(changesOf(stream), (changes) => changes.map(({ previous }) => previous && text(previous.value)))
+
+  it.effect("that share a row take one read", () =>
+    Effect.gen(function*() {
+      const { kv, read } = yield* counting
+      yield* kv.apply([...busy(2000, 1), del("b", "c")])
+      read.rows = 0
+      assert.strictEqual((yield* previousOf(watch(kv, "b", "c", 2002, true))).join(""), "x".repeat(2000))
+      assert.isBelow(read.rows, 50)
+    }))
+
+  it.effect("are missing at the compacted revision, even before they are removed", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply([put("a", "1"), put("a", "2"), put("a", "3")])
+      yield* kv.reader.hold!
+      yield* kv.applyBytes([Command.encodeCompaction(3)])
+      assert.deepStrictEqual(yield* previousOf(watch(kv, "a", "", 3, true)), [undefined, "2"])
+    }))
+
+  it.effect("are found after a snapshot whose changes share other rows", () =>
+    Effect.gen(function*() {
+      const [kv, other] = [yield* open(new MapStorage()), yield* open(new MapStorage())]
+      const puts = [put("b", "0"), put("a", "1"), put("a", "2")]
+      const stream = watch(kv, "a", "", 0, true)
+      yield* stream.next
+      yield* kv.apply(puts)
+      for (const one of puts) yield* other.apply([one])
+      yield* turns(10)
+      yield* install(kv, yield* chunksOf(other))
+      assert.deepStrictEqual(yield* previousOf(stream), [undefined, "1"])
+    }))
+})
