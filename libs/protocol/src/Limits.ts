@@ -69,7 +69,7 @@ export const shortRangeKeysMax = 16
 export const pieceKeysMax = 10_000
 
 /**
- * A range in the order of versions or values is read whole for each piece. One such pass keeps this many bytes, in which each key
+ * A range in the order of versions or values is sorted in runs of this many bytes, in which each key
  * counts with the overhead.
  */
 export const sortedBytesMax: number = 8 * 1024 * 1024

@@ -8,6 +8,7 @@ import * as KeyBounds from "./KeyBounds.ts"
 import * as KeyValues from "./KeyValues.ts"
 import * as Limits from "./Limits.ts"
 import type * as Operation from "./Operation.ts"
+import { type Compare, SortedRuns } from "./SortedRuns.ts"
 
 type Range = Operation.Range
 type KeyValue = Operation.KeyValue
@@ -53,15 +54,18 @@ export const stream = <E>(
       readFirst({ ...range, details, limit: Math.min(limit, keysMax) }),
       (result) => pieceOf({ ...result, kvs: [] }, result, limit)
     )
-  const next = ({ head, last, left }: Position) => {
+  const next = ({ head, last, left }: Position, readAfter: Continue) => {
     const fixed = { ...details, count: false, revision: revision || head.revision }
     const rest = { ...range, details: fixed, limit: Math.min(left, keysMax) }
-    return Effect.map(continuations[sortBy](rest, last, readNext), (keys) => pieceOf(head, keys, left))
+    return Effect.map(readAfter(rest, last, readNext), (keys) => pieceOf(head, keys, left))
   }
-  return Stream.paginate<Position | undefined, Operation.RangeResult, E>(
-    undefined,
-    (position) => position === undefined ? first() : next(position)
-  )
+  return Stream.suspend(() => {
+    const readAfter = continuations[sortBy]()
+    return Stream.paginate<Position | undefined, Operation.RangeResult, E>(
+      undefined,
+      (position) => position === undefined ? first() : next(position, readAfter)
+    )
+  })
 }
 
 const withoutValue = (kv: KeyValue): KeyValue => KeyValues.withJson({ ...kv, value: Bytes.empty })
@@ -94,39 +98,48 @@ const byRevision = (
     return { kvs: equal.kvs, more: (yield* read({ ...following, limit: 1 })).kvs.length > 0 }
   })
 
-/** The store cannot start after a version or a value. So this reads the whole range, and keeps the next keys. */
-const bySelection = (compareField: (one: KeyValue, other: KeyValue) => number): Continue =>
-  Effect.fnUntraced(function*<E>(range: Range, last: KeyValue, read: Read<E>) {
-    const compare = (one: KeyValue, other: KeyValue): number =>
+/** The store cannot start after a version or a value. So this sorts the rest of the range itself, and remembers the order. */
+const byMerge = (compareField: Compare): Continue => {
+  let runs: SortedRuns | undefined
+  let ready: Array<KeyValue> = []
+  return Effect.fnUntraced(function*<E>(range: Range, last: KeyValue, read: Read<E>) {
+    const compare: Compare = (one, other) =>
       (range.reverse ? -1 : 1) * compareField(one, other) || KeyBounds.compare(one.key, other.key)
-    const details = { ...range.details, sortBy: "key" } as const
-    const all: Range = { ...range, reverse: false, limit: Limits.pieceKeysMax, details }
-    let kvs: Array<KeyValue> = []
-    /** The first key in the order that had no room. */
-    let leftOut: KeyValue | undefined
-    const isNext = (kv: KeyValue) => compare(kv, last) > 0 && (leftOut === undefined || compare(kv, leftOut) < 0)
-    for (let page: Keys = yield* read(all);; page = yield* byKey(all, page.kvs.at(-1)!, read)) {
-      kvs = kvs.concat(page.kvs.filter(isNext).map(KeyValues.copy)).sort(compare)
-      const count = fitting(kvs, range.limit)
-      leftOut = kvs[count] ?? leftOut
-      kvs.length = count
-      if (!page.more) return { kvs, more: leftOut !== undefined }
+    const all: Range = {
+      ...range,
+      reverse: false,
+      limit: Limits.pieceKeysMax,
+      details: { ...range.details, sortBy: "key" }
     }
+    if (runs === undefined || (ready.length === 0 && runs.needsPass)) {
+      runs = new SortedRuns(compare)
+      for (let page: Keys = yield* read(all);; page = yield* byKey(all, page.kvs.at(-1)!, read)) {
+        for (const kv of page.kvs) if (compare(kv, last) > 0) runs.add(kv)
+        if (!page.more) break
+      }
+    }
+    if (ready.length === 0) {
+      ready = yield* runs.take((key) => Effect.map(read({ ...all, key, end: Bytes.empty }), ({ kvs }) => kvs[0]!))
+    }
+    const kvs = ready.splice(0, fitting(ready, range.limit))
+    return { kvs, more: ready.length > 0 || runs.hasMore }
   })
+}
 
 /** How many of the first keys fit into a piece. */
 const fitting = (kvs: ReadonlyArray<KeyValue>, limit: number): number => {
   let bytes = 0
   const end = kvs.findIndex((kv, at) =>
-    at === limit || (bytes += Limits.sortedOverheadBytes + kv.key.length + kv.value.length) > Limits.sortedBytesMax
+    at === limit || (bytes += kv.key.length + kv.value.length) > Limits.sortedBytesMax / 2
   )
   return end < 0 ? kvs.length : end
 }
 
-const continuations: Record<Operation.SortKey, Continue> = {
-  key: byKey,
-  createRevision: byRevision("createRevision", "minCreateRevision", "maxCreateRevision"),
-  modRevision: byRevision("modRevision", "minModRevision", "maxModRevision"),
-  version: bySelection((one, other) => one.version - other.version),
-  value: bySelection((one, other) => KeyBounds.compare(one.value, other.value))
+/** Each run of a stream makes its own. */
+const continuations: Record<Operation.SortKey, () => Continue> = {
+  key: () => byKey,
+  createRevision: () => byRevision("createRevision", "minCreateRevision", "maxCreateRevision"),
+  modRevision: () => byRevision("modRevision", "minModRevision", "maxModRevision"),
+  version: () => byMerge((one, other) => one.version - other.version),
+  value: () => byMerge((one, other) => KeyBounds.compare(one.value, other.value))
 }
