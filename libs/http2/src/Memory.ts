@@ -4,6 +4,7 @@ import * as Limits from "./Limits.ts"
 /** Mutable; shared by the accounts of one server. */
 export interface Total {
   bytes: number
+  unsentBytes?: number
 }
 
 /** Mutable: the share of one connection. Each holder subtracts what it has added. */
@@ -15,6 +16,11 @@ export class Account {
 
   constructor(total: Total = { bytes: 0 }) {
     this.total = total
+  }
+
+  /** The same for all connections. */
+  get serverUnsentBytes(): number {
+    return this.total.unsentBytes ?? 0
   }
 
   hasRoom(bytes: number): boolean {
@@ -31,6 +37,7 @@ export class Account {
 
   addUnsent(bytes: number): void {
     this.unsentBytes += bytes
+    this.total.unsentBytes = this.serverUnsentBytes + bytes
     this.add(bytes)
   }
 }

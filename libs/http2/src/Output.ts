@@ -2,6 +2,7 @@
  * The frames that a connection sends. All frames of one turn go into one buffer and one system call. One write is in
  * progress at a time, and an idle connection has no buffer.
  */
+import { Socket } from "node:net"
 import { nextTick } from "node:process"
 import type { Duplex } from "node:stream"
 import { empty, Flag, headBytes, Type } from "./Frame.ts"
@@ -16,6 +17,8 @@ export class Output {
   /** The other side has set the size of its header table, so the next block has to choose one (RFC 7541 §4.2). */
   owesTableSize = false
   private buffer = empty
+  /** The buffer of the write in progress. */
+  private writing = empty
   private lastSize = 0
   private readonly socket: Duplex
   private readonly onWritten: () => void
@@ -100,8 +103,13 @@ export class Output {
 
   private readonly flush = (): void => {
     this.isBusy = this.size > 0 && this.socket.writable
-    if (!this.isBusy) return
-    this.socket.write(this.take(), this.flush)
+    const written = this.writing
+    this.writing = this.isBusy ? this.buffer : empty
+    const bytes = this.isBusy ? this.take() : undefined
+    // A large answer takes two buffers in turn. Only a real socket is sure to have finished with its bytes.
+    if (this.size === 0) this.buffer = this.isBusy && this.socket instanceof Socket ? written : empty
+    if (bytes === undefined) return
+    this.socket.write(bytes, this.flush)
     this.onWritten()
   }
 }

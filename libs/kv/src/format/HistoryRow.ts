@@ -18,6 +18,12 @@ import * as Limits from "../Limits.ts"
 
 const kind = { mainRevisions: 0, subRevisions: 1 } as const
 
+/**
+ * A row of this size takes no long value of another command. Such values are read and removed one by one, each time with their whole
+ * row. A smaller row would not go into a blob file.
+ */
+const fullRowBytes = 4096 + Layout.historyKeyBytes
+
 /** Writes rows, one after the other. Mutable; owned by the pass over a batch. */
 export class HistoryRows {
   private readonly arena: Arena
@@ -49,7 +55,9 @@ export class HistoryRows {
       (asKind === kind.subRevisions ? main === this.main && sub === this.sub + count : main === this.main + count)
     const hasRoom = count < Limits.historyRowChangesMax && arena.hasRoom(bytesMax) &&
       arena.offset - this.start + bytesMax <= Limits.historyRowBytesMax
-    if (!follows || !hasRoom) this.finish()
+    const standsAlone = asKind === kind.mainRevisions && bytesMax > 2 * Limits.inlineValueBytesMax &&
+      arena.offset - this.start > fullRowBytes
+    if (!follows || !hasRoom || standsAlone) this.finish()
     if (this.count === 0) this.begin(main, sub, asKind, bytesMax)
     return this.bit | this.count++
   }

@@ -32,7 +32,7 @@ export function* read(rows: Rows, op: RangeOp, revision: number, bytesMax: numbe
   if (!countOnly && !(yield* RangeScan.scan(rows, range, op.reverse, revision, selection))) return undefined
   selection.sort()
   const { more } = selection
-  const isRefused = op.isWhole === true && more && selection.entries.length !== op.limit
+  const isRefused = op.isWhole === true && more && selection.entries.length < (op.limit || Infinity)
   const { bytes, entries } = isRefused ? { bytes: 0, entries: [] } : selection
   if (selection.returnsValues) yield* Values.load(rows, entries)
   const kvs = entries.map(({ key, row }) => {

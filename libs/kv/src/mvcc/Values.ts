@@ -38,7 +38,7 @@ export function* load(rows: Rows, all: ReadonlyArray<KeyRow>): Work<void> {
   }
 }
 
-/** Reads each row once. The values are copied into one block, so that they do not keep their rows in memory. */
+/** Reads each row once. */
 function* fromHistory(reader: Storage.Reader, all: ReadonlyArray<KeyRow>): Work<void> {
   const keys: Array<Uint8Array> = []
   const positions = all.map(({ row }, at) => {
@@ -48,15 +48,13 @@ function* fromHistory(reader: Storage.Reader, all: ReadonlyArray<KeyRow>): Work<
   const found = yield* fromStorage(reader.getMany(keys)).pipe(
     Effect.catchIf(({ reason }) => reason === "Corrupt", (error) => locate(reader, all, error))
   )
-  const block = Buffer.allocUnsafe(all.reduce((sum, { row }) => sum + row.valueBytes, 0))
-  let offset = 0
   for (const [at, one] of all.entries()) {
     const history = found[positions[at]!]
     const change = history === undefined ? undefined : HistoryRow.change(history, one.row.chain!)
     const value = change === undefined ? undefined : HistoryRecord.decode(change)?.value
     if (value?.length !== one.row.valueBytes) return yield* corrupt(`the value of key ${nameOf(one.key)} is missing`)
-    block.set(value, offset)
-    one.row = CurrentRow.withValue(one.row, block.subarray(offset, offset += value.length))
+    // A view keeps its whole row in memory.
+    one.row = CurrentRow.withValue(one.row, 4 * value.length < history!.length ? Buffer.from(value) : value)
   }
 }
 
