@@ -20,6 +20,7 @@
  * - 6 notice: code u8, message length u16, message. The server closes the connection.
  */
 import * as Bytes from "./Bytes.ts"
+import * as DeliveryFrames from "./DeliveryFrames.ts"
 import { lengthBytes } from "./Frame.ts"
 import type { Violation } from "./Frame.ts"
 import * as KeyValueCodec from "./KeyValueCodec.ts"
@@ -94,90 +95,9 @@ export const decodeRequest = (bytes: Uint8Array): Watch | End | ProgressRequest 
     : { id, key, end, from, previous: (flags & 1) > 0, puts: (flags & 2) > 0, deletes: (flags & 4) > 0 }
 }
 
-const deliveryBytes = (delivery: Delivery, message: Uint8Array): number => {
-  switch (delivery._tag) {
-    case "Begun":
-    case "Compacted":
-      return 13
-    case "Refused":
-    case "Denied":
-      return 7 + message.length
-    case "Cluster":
-      return 3 + message.length
-    case "Progress":
-    case "RequestedProgress":
-      return 13 + 4 * delivery.except.length
-    case "Changes": {
-      let bytes = 14
-      for (const { ids, kv, previous } of delivery.changes) {
-        bytes += 5 + 4 * ids.length + KeyValueCodec.bytesOf(kv)
-        if (previous !== undefined) bytes += KeyValueCodec.bytesOf(previous)
-      }
-      return bytes
-    }
-  }
-}
-
 /** Encodes the deliveries as one frame each. */
-export const encode = (deliveries: ReadonlyArray<Delivery>): Uint8Array => {
-  const messages = deliveries.map((each) =>
-    each._tag === "Refused" || each._tag === "Denied"
-      ? Bytes.message(each.message)
-      : each._tag === "Cluster"
-      ? Bytes.message(each.name)
-      : Bytes.empty
-  )
-  const sizes = deliveries.map((each, at) => deliveryBytes(each, messages[at]!))
-  let length = 0
-  for (const size of sizes) length += lengthBytes + size
-  const writer = new Bytes.Writer(length)
-  for (const [at, delivery] of deliveries.entries()) {
-    writer.uint32(sizes[at]!)
-    write(writer, delivery, messages[at]!)
-  }
-  return writer.bytes
-}
-
-const write = (writer: Bytes.Writer, delivery: Delivery, message: Uint8Array): void => {
-  switch (delivery._tag) {
-    case "Begun":
-    case "Compacted":
-      writer.uint8(delivery._tag === "Begun" ? 1 : 3)
-      writer.uint32(delivery.id)
-      return writer.uint64(delivery.revision)
-    case "Refused":
-    case "Denied":
-      writer.uint8(delivery._tag === "Refused" ? 4 : 8)
-      writer.uint32(delivery.id)
-      writer.uint16(message.length)
-      return writer.put(message)
-    case "Cluster":
-      writer.uint8(7)
-      writer.uint16(message.length)
-      return writer.put(message)
-    case "Progress":
-    case "RequestedProgress":
-      writer.uint8(delivery._tag === "Progress" ? 5 : 9)
-      writer.uint64(delivery.revision)
-      return writeIds(writer, delivery.except)
-    case "Changes":
-      writer.uint8(2)
-      writer.uint64(delivery.revision)
-      writer.uint8(delivery.more ? 1 : 0)
-      writer.uint32(delivery.changes.length)
-      for (const { ids, kv, previous } of delivery.changes) {
-        writer.uint8(previous === undefined ? 0 : 1)
-        writeIds(writer, ids)
-        KeyValueCodec.write(writer, kv, kv.value)
-        if (previous !== undefined) KeyValueCodec.write(writer, previous, previous.value)
-      }
-  }
-}
-
-const writeIds = (writer: Bytes.Writer, ids: ReadonlyArray<number>): void => {
-  writer.uint32(ids.length)
-  for (const id of ids) writer.uint32(id)
-}
+export const encode = (deliveries: ReadonlyArray<Delivery>): Uint8Array =>
+  DeliveryFrames.encode(deliveries, Infinity)[0]!
 
 export const encodeNotice = (code: Notice["code"], message: string): Uint8Array => {
   const bytes = Bytes.message(message)

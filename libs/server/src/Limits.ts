@@ -104,47 +104,18 @@ export const inflightBytesTotalMax = 256 * 1024 * 1024
 export const inflightFloorBytes = 64 * 1024
 
 /**
- * A read of keys reserves room for its reply within `inflightBytesTotalMax` before it starts. It gets this share of the
- * free bytes, but at most `answerBytesMax` and at least `answerBytesMin`. Reads that need more wait for a permit, like
- * scans.
+ * A read of single keys gets this share of the free memory for answers, but at most `answerBytesMax` and at least
+ * `answerBytesMin`. One that needs more waits like a short range.
  */
 export const answerShare = 1 / 32
 export const answerBytesMax = 4 * 1024 * 1024
 export const answerBytesMin = 16 * 1024
 
-/**
- * Scans, and reads of keys with a large reply, that run at once over all connections, for each consistency. Further
- * ones wait, and fail with `Busy` at their timeout. The reply of each is at most 16 MiB. As many groups of short ranges run
- * beside them, so that those never wait for a scan. It is also the most ranges in one group of `Backend`.
- */
-export const scanReadsMax = 16
-
-/**
- * A group of transactions starts at once if the result of each can have at most the first size, and if the results of all such
- * groups together can have at most the second.
- */
+/** Transactions whose results may be larger wait like scans (`Demand`). */
 export const smallAnswerBytesMax: number = 256 * 1024
-export const smallAnswersBytesTotalMax: number = 128 * 1024 * 1024
-
-/**
- * Other groups of transactions that return keys and run at once. Further ones wait like scans, but a batch for only half of
- * its timeout. The results of each group have at most 6.5 MiB (`answerBoundsMax` of the protocol).
- */
-export const transactionGroupsMax = 32
-
-/** At first, so many of them run at once. One more may after a fast group, and half as many after a slow one (`GroupWindow`). */
-export const transactionGroupsFirst = 4
-export const transactionFastMillis = 250
-export const transactionSlowMillis = 1000
 
 /** A batch whose results can be larger than those of a group is divided if it has at most this many transactions, or else refused. */
 export const rangeTransactionsMax = 4
-
-/**
- * Bytes of replies that clients have not received, over all batch connections. Above this limit, large reads wait as
- * well, in the same way.
- */
-export const unsentBytesTotalMax = 256 * 1024 * 1024
 
 /**
  * Bytes of replies that are passed to the socket at once. More follow when the client has received these, which counts
@@ -345,15 +316,14 @@ export const etcdRequestOverheadBytes = 16
 /** Conditions and operations of a transaction, with those in it. The decoder stops there: the store takes no more. */
 export const etcdTransactionPartsMax = 4096
 
-/** A response of etcd's API is kept in memory up to the first size, and read twice beyond it. Above the second it is refused. */
-export const etcdKeptBytesMax: number = 32 * 1024 * 1024
+/** A larger response of etcd's API is refused. */
 export const etcdResponseBytesMax: number = 2 ** 31 - 1
 
 /** The first size of the buffer for encoding these responses, and the largest one that is kept. */
 export const etcdWriterBytes: number = 64 * 1024
 export const etcdWriterBytesMax: number = 16 * 1024 * 1024
 
-/** The events of a response are sent in parts of this size. One that waits takes this much memory besides its bytes. */
+/** Revisions share a response up to this size. An event that waits takes this much memory besides its bytes. */
 export const etcdEventPartBytes: number = 256 * 1024
 export const etcdEventOverheadBytes = 100
 
@@ -378,3 +348,20 @@ export const etcdChangeRetryMillis = 50
 
 /** The time of the lease that a call for a lock gets if it has none. */
 export const etcdSessionMillis = 60_000
+
+/** @deprecated The member does not use it. */
+export const scanReadsMax = 16
+/** @deprecated The member does not use it. */
+export const smallAnswersBytesTotalMax: number = 128 * 1024 * 1024
+/** @deprecated The member does not use it. */
+export const transactionGroupsMax = 32
+/** @deprecated The member does not use it. */
+export const transactionGroupsFirst = 4
+/** @deprecated The member does not use it. */
+export const transactionFastMillis = 250
+/** @deprecated The member does not use it. */
+export const transactionSlowMillis = 1000
+/** @deprecated The member does not use it. */
+export const unsentBytesTotalMax = 256 * 1024 * 1024
+/** @deprecated The member does not use it. */
+export const etcdKeptBytesMax: number = 32 * 1024 * 1024

@@ -3,6 +3,8 @@ import { Kv } from "@dkv/kv"
 import { RaftNode } from "@dkv/raft"
 import { Context, Effect, Layer } from "effect"
 import * as Backend from "../src/backend/Backend.ts"
+import type * as Demand from "../src/backend/Demand.ts"
+import type { MemoryBudget } from "../src/backend/MemoryBudget.ts"
 import { Gateways } from "../src/Gateways.ts"
 
 /** Reads and writes that the test does not give get no answer. */
@@ -16,3 +18,10 @@ export const backendOver = Effect.fnUntraced(
     )
   }
 )
+
+/** Lets a class take all its room, until the returned fiber is interrupted. */
+export const occupy = ({ answers }: MemoryBudget, of: Demand.Class) =>
+  Effect.forkChild(
+    answers.admit({ class: of, bytes: of.ownBytesMax ?? of.bytesMax, connection: undefined }, 0, () => Effect.never),
+    { startImmediately: true }
+  )

@@ -9,13 +9,15 @@ import type { Scope, Stream } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import type { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
+import { waitingMax } from "./AnswerQueue.ts"
 import * as Audit from "./Audit.ts"
 import * as BackupStream from "./BackupStream.ts"
 import * as Batches from "./Batches.ts"
 import type { Call, Shared } from "./Call.ts"
+import { lightBytesMax } from "./Demand.ts"
 import * as Health from "./Health.ts"
 import * as KeyGroups from "./KeyGroups.ts"
-import type { Connection } from "./KeyLane.ts"
+import type { Connection } from "./Demand.ts"
 import { CallerKeys, type Keys } from "./Keys.ts"
 import * as Leases from "./Leases.ts"
 import * as Locks from "./Locks.ts"
@@ -122,8 +124,15 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
   })
   Metrics.usage(monitor.publish, "bytes", "unsent_replies", {
     used: () => budget.unsent,
-    limit: () => Limits.unsentBytesTotalMax
+    limit: () => lightBytesMax
   })
+  const { answers } = budget
+  Metrics.usage(monitor.publish, "bytes", "reserved_answers", {
+    used: () => answers.reserved,
+    limit: () => lightBytesMax
+  })
+  Metrics.usage(monitor.publish, "items", "waiting_answers", { used: () => answers.waiting, limit: () => waitingMax })
+  yield* Effect.forkScoped(answers.run)
   const shared: Shared = {
     ...parts,
     monitor,

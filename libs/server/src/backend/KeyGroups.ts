@@ -2,20 +2,25 @@
  * Joins the calls on keys of all connections. Those of one kind and one user that arrive in one turn of the event loop become
  * one group, with one fiber and one proposal or read barrier. The native protocol has groups of its own (`GroupRunner`).
  */
-import { AnswerLimits, BatchReply, BatchRequest, Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
-import { RaftError } from "@dkv/raft"
+import { AnswerLimits, BatchReply, Monotonic, type Operation } from "@dkv/protocol"
 import { Effect, FiberSet } from "effect"
-import type { Scope } from "effect"
+import type { Fiber, Scope } from "effect"
+import { setImmediate } from "node:timers"
+import { errorOf, refuse } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
-import { type Item, type Kind, Lane, type Runtime } from "./KeyLane.ts"
-import { Account, type MemoryBudget, readKindOf } from "./MemoryBudget.ts"
-import type { Monitor } from "./Monitor.ts"
+import { count, fail, type KeyCall, routeOf, waits } from "./KeyCall.ts"
+import { KeyGroup, run, type Runtime } from "./KeyGroup.ts"
+import { Account, type MemoryBudget } from "./MemoryBudget.ts"
+import { cancelled, type Monitor } from "./Monitor.ts"
 import type { Store } from "./Parts.ts"
 import * as Sizes from "./Sizes.ts"
 
 export interface KeyGroups {
-  readonly add: (item: Item) => void
+  readonly add: (call: KeyCall) => void
 }
+
+const busy = refuse("Busy", "too many calls wait on this member: try again later")
+const broken = refuse("Unknown", "this member failed during the call: see its log")
 
 export const make = Effect.fnUntraced(function*(
   store: Store,
@@ -23,129 +28,92 @@ export const make = Effect.fnUntraced(function*(
   monitor: Monitor
 ): Effect.fn.Return<KeyGroups, never, Scope.Scope> {
   const now = yield* Monotonic.reader
-  const runtime: Runtime = { budget, account: new Account(), monitor, now, fork: yield* FiberSet.makeRuntime() }
-  const write: Kind = {
-    busyCount: Limits.apiBusyWrites,
-    weightOf: () => 1,
-    weightMax: Infinity,
-    name: "write",
-    keyOf: ({ user }) => user,
-    permitOf: () => undefined,
-    send: (writes, { user }, timeoutMillis, timeline) =>
-      store.write(writes, { caller: user, timeoutMillis: timeFor(writes, timeoutMillis), timeline })
-  }
-  const transaction: Kind = {
-    ...write,
-    weightOf: (operation) => BatchReply.answerBound(operation as Operation.Transaction),
-    weightMax: WireLimits.answerBoundsMax,
-    name: "transaction",
-    send: (transactions, { user }, timeoutMillis, timeline) =>
-      store.transact(transactions, { caller: user, timeoutMillis: timeFor(transactions, timeoutMillis), timeline })
-  }
-  const get: Kind = {
-    ...write,
-    busyCount: Infinity,
-    name: "read",
-    keyOf: readerOf,
-    send: (keys, { consistency, user }, timeoutMillis, timeline) =>
-      store.read(keys, { caller: user, consistency, timeoutMillis, timeline, answerBytesMax: Limits.answerBytesMax })
-  }
-  const numberOf = numbering()
-  const writes = new Lane(write, runtime)
-  const transactions = new Lane(transaction, runtime)
-  const changing: TransactionLanes = {
-    limited: new Lane(transaction, runtime),
-    small: new Lane(transaction, runtime),
-    large: new Lane({ ...transaction, busyCount: Infinity, permitOf: () => "transaction" }, runtime)
-  }
-  const gets = new Lane(get, runtime)
-  const scan: Kind = {
-    ...get,
-    weightMax: Limits.scanReadsMax,
-    // The ranges of a group are read one after the other. So a slow one delays only its own client.
-    keyOf: (item) => `${numberOf(item.connection ?? item)} ${readerOf(item)}`,
-    permitOf: ({ consistency }) => readKindOf(consistency),
-    send: (ranges, { consistency, user }, timeoutMillis, timeline) =>
-      store.read(ranges, { caller: user, consistency, timeoutMillis, timeline })
-  }
-  const scans = new Lane(scan, runtime)
-  const short: Kind = { ...scan, permitOf: ({ consistency }) => `short ${readKindOf(consistency)}` }
-  const shortRanges = new Lane(short, runtime)
-  const readingLanes = (kind: Pick<Kind, "keyOf" | "permitOf">): TransactionLanes => {
-    const lane = new Lane({
-      ...transaction,
-      ...kind,
-      name: "read",
-      busyCount: Infinity,
-      send: (transactions, { consistency, user }, timeoutMillis, timeline) =>
-        Effect.mapError(store.transact(transactions, { caller: user, consistency, timeoutMillis, timeline }), ofRead)
-    }, runtime)
-    return { limited: lane, small: lane, large: lane }
-  }
-  // A cluster below the level for limits refuses a whole group in which one transaction has a limit.
-  const isLimited = ({ operation }: Item): boolean => "answerBytesMax" in operation
-  const reading = {
-    short: readingLanes({ keyOf: (item) => `${isLimited(item)} ${readerOf(item)}`, permitOf: short.permitOf }),
-    scan: readingLanes({ keyOf: (item) => `${isLimited(item)} ${scan.keyOf(item)}`, permitOf: scan.permitOf })
-  }
-
-  const laneOf = (range: Operation.Range): Lane => {
-    const effort = BatchRequest.effortOf(range)
-    return effort === "scan" ? scans : effort === "key" && range.details === undefined ? gets : shortRanges
-  }
-
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const account = new Account()
   const limits = new AnswerLimits()
-  /** `exceeded` is the limit that was too small for its result, or 0. */
-  const addTransaction = (item: Item, operation: Operation.Transaction, exceeded: number): void => {
-    const bound = BatchReply.answerBound(operation)
-    const lanes = Operation.onlyReads(operation) ? reading[BatchRequest.effortOfTransaction(operation)] : changing
-    if (bound === 0 && lanes === changing) return transactions.add(item)
-    const limit = limits.choose(bound, Sizes.ofOperation(operation), lanes.limited.size + 1, exceeded, now())
-    if (limit === undefined) return (bound <= Limits.smallAnswerBytesMax ? lanes.small : lanes.large).add(item)
-    const again = (isExceeded: boolean): void => {
-      if (!isExceeded) limits.refused(now())
-      addTransaction(item, operation, isExceeded ? limit : exceeded)
-    }
-    return lanes.limited.add({ ...item, operation: { ...operation, answerBytesMax: limit }, again })
+  /** The groups that calls may still join. */
+  let open = new Map<string, KeyGroup>()
+  const underWay = { write: 0, transaction: 0, read: 0 }
+  /** The transactions with little room that are collected or under way. They share that room. */
+  let limited = 0
+  let isTurnEnding = false
+  let timer: Fiber.Fiber<void> | undefined
+
+  const withLimit = ({ operation, room }: KeyCall, requestBytes: number): Operation.Operation => {
+    if (operation._tag !== "Transaction" || room === "full") return operation
+    const answerBytesMax = limits.choose(BatchReply.answerBound(operation), requestBytes, limited + 1, 0, now())
+    return answerBytesMax === undefined ? operation : { ...operation, answerBytesMax }
   }
 
-  return {
-    add: (item) => {
-      const { operation } = item
-      if (operation._tag === "Transaction") return addTransaction(item, operation, 0)
-      return (operation._tag === "Range" ? laneOf(operation) : writes).add(item)
-    }
+  const add = (call: KeyCall): void => {
+    if (!budget.mayRead(account)) return fail(call, busy)
+    const bytes = Sizes.ofOperation(call.operation) + Limits.apiCallOverheadBytes
+    const sent = withLimit(call, bytes)
+    const route = routeOf(call, sent)
+    const present = open.get(route.key)
+    const group = present?.fits(route, bytes) === true ? present : new KeyGroup(route, monitor.stopwatch.start())
+    group.add(call, sent, route, bytes)
+    if (sent !== call.operation) limited++
+    budget.hold(account, account.held + bytes)
+    if (group === present) return
+    open.set(route.key, group)
+    endTurn()
+    if (present !== undefined) start(present)
   }
+
+  const again: Runtime["again"] = (call, refusal) => {
+    if (refusal._tag === "Failed") limits.refused(now())
+    else if (call.room === "only little") {
+      count(call, undefined)
+      return call.waiter.fail(errorOf(refusal, call.user))
+    }
+    const next: KeyCall = { ...call, room: "full" }
+    call.counter = undefined
+    add(next)
+  }
+  const runtime: Runtime = { store, budget, now, again }
+
+  const endTurn = (): void => {
+    if (isTurnEnding) return
+    isTurnEnding = true
+    setImmediate(() => {
+      isTurnEnding = false
+      // While many changes are under way, new ones collect for a moment, because a larger group costs hardly more.
+      startAll(({ route: { kind } }) => kind === "read" || underWay[kind] < Limits.apiBusyWrites)
+    })
+  }
+
+  const startAll = (isDue: (group: KeyGroup) => boolean): void => {
+    const due = [...open.values()].filter(isDue)
+    // After `delete`, V8 would keep the calls until a full garbage collection.
+    open = new Map([...open].filter(([, group]) => !isDue(group)))
+    if (open.size > 0) timer ??= fork(Effect.map(Effect.sleep(Limits.apiCollectMillis), () => startAll(() => true)))
+    else {
+      timer?.interruptUnsafe()
+      timer = undefined
+    }
+    for (const group of due) start(group)
+  }
+
+  const start = (group: KeyGroup): void => {
+    const { calls, route: { kind }, sent } = group
+    underWay[kind] += calls.length
+    const fiber = fork(Effect.catchDefect(run(group, runtime), (defect) => {
+      for (const call of calls) if (waits(call)) fail(call, broken)
+      return Effect.logError("a group of calls failed", defect)
+    }))
+    if (kind === "read") group.reading = fiber
+    fiber.addObserver(() => {
+      monitor.finish(group.timeline, kind, calls.length)
+      for (const [at, call] of calls.entries()) {
+        count(call, cancelled)
+        if (sent[at] !== call.operation) limited--
+      }
+      underWay[kind] -= calls.length
+      budget.hold(account, account.held - group.bytes)
+      if (open.size > 0) endTurn()
+    })
+  }
+
+  return { add }
 })
-
-/** For transactions with a limit for their result, and for others by the size that it can have. */
-type TransactionLanes = Readonly<Record<"limited" | "small" | "large", Lane>>
-
-const timeFor = (changes: ReadonlyArray<Operation.Operation>, usualMillis: number): number =>
-  changes.some(removesMany) ? Limits.apiRemovalMillis : usualMillis
-
-const removesMany = (step: Operation.Operation | Operation.Step): boolean =>
-  step._tag === "Transaction"
-    ? step.success.some(removesMany) || step.failure.some(removesMany)
-    : step._tag === "Revoke" || (step._tag === "Delete" && step.end.length > 0)
-
-/** A witness sends a transaction that only reads through the log. Without an answer it can be repeated. */
-const ofRead = (error: RaftError): RaftError =>
-  error.reason === "Unknown"
-    ? new RaftError({ reason: "NoLeader", message: "the leader has not answered the read: try again" })
-    : error
-
-const readerOf = ({ consistency, user }: Item): string | number => {
-  const kind = typeof consistency === "string" ? consistency : consistency.maxStalenessMillis
-  return user === undefined ? kind : `${kind} ${user}`
-}
-
-/** Returns a function that gives each object a number of its own. */
-const numbering = (): (object: object) => number => {
-  const numbers = new WeakMap<object, number>()
-  let last = 0
-  return (object) => {
-    if (!numbers.has(object)) numbers.set(object, ++last)
-    return numbers.get(object)!
-  }
-}

@@ -1,13 +1,14 @@
 /** Reads and writes of keys. The store checks the rights of the caller on each operation. */
-import { Bytes, Operation, RangePieces } from "@dkv/protocol"
-import { Effect } from "effect"
-import type { Stream } from "effect"
+import { Bytes, type Operation, RangePieces } from "@dkv/protocol"
+import { Effect, Stream } from "effect"
 import { userOf } from "../auth/Caller.ts"
 import type { BackendError } from "../BackendError.ts"
+import * as Answers from "./Answers.ts"
 import type { Call } from "./Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import * as Folders from "./Folders.ts"
-import type { Group, Waiter } from "./KeyLane.ts"
+import type * as HeldKeys from "./HeldKeys.ts"
+import type { KeyCall, Waiter } from "./KeyCall.ts"
 import * as LargeTransaction from "./LargeTransaction.ts"
 import type { KeyCounters } from "./Monitor.ts"
 
@@ -21,8 +22,8 @@ export type ResultOf<Op extends Operation.Operation> = {
 }[Op["_tag"]]
 
 /**
- * Calls that arrive together share a proposal or a read barrier. They are repeated between leaders, and fail after
- * `Limits.apiTimeoutMillis`. After `Unknown`, a change may or may not take effect.
+ * Calls that arrive together share a proposal or a read barrier. They are repeated between leaders, for
+ * `Limits.apiTimeoutMillis`. They wait for memory until they are interrupted, but at most for two minutes. After `Unknown`, a change may or may not take effect.
  */
 export interface Keys {
   /** Carries out an operation. `consistency` is for a range, and for a transaction that only reads; default `linearizable`. */
@@ -39,7 +40,7 @@ export interface Keys {
   /**
    * Reads a range of any size in pieces, all at one revision. A piece is read when the one before it was taken, and has its own
    * timeout. Each has the `revision` and the `count` of the whole. `more` of the last one is true if the limit has left keys out.
-   * Fails with `Compacted` if the revision is compacted meanwhile.
+   * The member keeps the revision until the stream ends, for at most ten minutes.
    */
   stream(
     range: Operation.Range,
@@ -48,11 +49,14 @@ export interface Keys {
   /**
    * Carries out a transaction whose answer may have any size. Each step gives its keys as a stream, exactly as they were at that step.
    * Fails with `AnswerTooLarge`, and changes nothing, if too many of them are changed both before and after their step.
+   * A compaction before the end of the streams may fail them.
    */
   transact(
     transaction: Operation.Transaction,
     consistency?: Operation.Consistency
   ): Effect.Effect<LargeTransaction.Answer, BackendError>
+  /** For dkv's own gateways: carries out a step whose answer may have any size. `Backend.layer` always has it. */
+  answer?(asked: Answers.Asked, reply: Answers.Reply, consistency?: Operation.Consistency): void
   /** A page of the keys and folders that begin with a prefix, at one revision. It counts as one call. */
   folder(query: Folders.Query): Effect.Effect<Folders.Page, BackendError>
   /** Puts or deletes one key, with any options, if it has one of these revisions. Undefined if it has another one. */
@@ -75,7 +79,8 @@ export class CallerKeys implements Keys {
 
   run<Op extends Operation.Operation>(
     operation: Op,
-    consistency?: Operation.Consistency
+    consistency?: Operation.Consistency,
+    room?: KeyCall["room"]
   ): Effect.Effect<ResultOf<Op>, BackendError> {
     return Effect.callback((resume) => {
       const waiter = {
@@ -83,8 +88,8 @@ export class CallerKeys implements Keys {
         succeed: (result: ResultOf<Op>) => resume(Effect.succeed(result)),
         fail: (error: BackendError) => resume(Effect.fail(error))
       }
-      let group: Group | undefined
-      this.submit(operation, waiter, consistency, (latest) => void (group = latest))
+      let group: { left(): void } | undefined
+      this.submit(operation, waiter, consistency, room, (latest) => void (group = latest))
       return Effect.sync(() => {
         waiter.isOver = true
         group?.left()
@@ -96,35 +101,53 @@ export class CallerKeys implements Keys {
     operation: Op,
     waiter: Waiter<ResultOf<Op>>,
     consistency: Operation.Consistency = "linearizable",
-    joined?: (group: Group) => void
+    room: KeyCall["room"] = "little",
+    joined?: KeyCall["joined"]
   ): void {
     const { caller, connection, parent, shared } = this.call
     const counter = this.counters?.[operation._tag]
     const span = counter?.begin(parent)
-    shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span, joined })
+    shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span, room, joined })
   }
 
   stream(
     range: Operation.Range,
     consistency?: Operation.Consistency
   ): Stream.Stream<Operation.RangeResult, BackendError> {
-    // After the first piece, this member has the revision, and needs no leader for it.
-    const others = new CallerKeys(this.call)
-    return RangePieces.stream(range, (first) => this.run(first, consistency), (next) => others.run(next, "stale"))
+    const { held, hold } = this.member(consistency)
+    return Stream.unwrap(Effect.as(hold, RangePieces.stream(range, (first) => this.run(first, consistency), held)))
   }
 
   transact(
     transaction: Operation.Transaction,
     consistency?: Operation.Consistency
   ): Effect.Effect<LargeTransaction.Answer, BackendError> {
+    return LargeTransaction.run(transaction, this.member(consistency), false)
+  }
+
+  answer(asked: Answers.Asked, reply: Answers.Reply, consistency?: Operation.Consistency): void {
+    const first = Answers.firstAttempt(asked, reply, () => this.member(consistency))
+    if (first !== undefined) {
+      this.submit(first.operation, first, consistency, LargeTransaction.firstRoomOf(first.operation))
+    }
+  }
+
+  private member(consistency: Operation.Consistency | undefined): HeldKeys.Member {
+    const { history, hold, revision } = this.call.shared.store
     const others = new CallerKeys(this.call)
-    // A follower may get the result of a change before it has applied it.
-    const later = Operation.onlyReads(transaction) ? "stale" : "linearizable"
-    return Effect.flatMap(this.call.shared.store.history, (history) =>
-      LargeTransaction.run(transaction, {
-        run: (request) => this.run(request, consistency),
-        stream: history && ((range) => others.stream(range, later))
-      }))
+    return {
+      hold,
+      hasData: Effect.map(history, (kept) => kept !== undefined),
+      range: (range) => this.run(range, consistency),
+      transact: (transaction, room) => (room === "full" ? others : this).run(transaction, consistency, room),
+      // A follower may get the result of a change before it has applied it. Otherwise this needs no leader.
+      held: (range) =>
+        Effect.flatMap(
+          revision,
+          (applied) =>
+            others.run({ ...range, isHeld: true }, applied < range.details!.revision! ? "linearizable" : "stale")
+        )
+    }
   }
 
   folder(query: Folders.Query): Effect.Effect<Folders.Page, BackendError> {

@@ -6,19 +6,10 @@
  * is the change after. If a transaction has such a step and its keys do not fit, it is refused before anything is changed.
  */
 import { Bytes, KeyBounds, Limits as WireLimits, Operation } from "@dkv/protocol"
-import { Effect, Option, Stream } from "effect"
+import { Effect, Option } from "effect"
 import { type BackendError, refuse } from "../BackendError.ts"
-
-/** Some keys of a step. `more` of the last piece is true if the limit of a range has left keys out. */
-export type Piece = Pick<Operation.RangeResult, "kvs" | "more">
-
-/**
- * The keys of a range, or the previous keys of a change that asks for them. It has at least one piece, and reads the next one when
- * that was taken. It fails with `Compacted` if its revision is compacted meanwhile. The transaction has then taken effect.
- */
-interface WithPieces {
-  readonly pieces: Stream.Stream<Piece, BackendError>
-}
+import { at as heldAt, inMemory, isCut, type Member, type Piece, type WithPieces } from "./HeldKeys.ts"
+import type { KeyCall } from "./KeyCall.ts"
 
 export type StepAnswer =
   | Operation.GrantResult
@@ -31,29 +22,35 @@ export interface Answer extends Omit<Operation.TransactionResult, "results"> {
   readonly results: ReadonlyArray<StepAnswer>
 }
 
-export interface Member {
-  readonly run: (transaction: Operation.Transaction) => Effect.Effect<Operation.TransactionResult, BackendError>
-  /** Reads a range at its revision. Undefined at a member without data. */
-  readonly stream: ((range: Operation.Range) => Stream.Stream<Piece, BackendError>) | undefined
-}
+/** A read may come again with more room, because it takes no entry of the log. A change takes at most two. */
+export const firstRoomOf = (step: Operation.Step): KeyCall["room"] =>
+  Operation.onlyReads(step) ? "little" : "only little"
 
+/** With `wasTooLarge`, the caller has made the first attempt. */
 export const run = Effect.fnUntraced(function*(
   transaction: Operation.Transaction,
-  member: Member
+  member: Member,
+  wasTooLarge: boolean
 ): Effect.fn.Return<Answer, BackendError> {
-  const plan = planOf(transaction, [], [], member.stream !== undefined)
+  const hasData = yield* member.hasData
+  const plan = planOf(transaction, [], [], hasData)
   const attempt = (isBare: boolean) => {
     const limit = mayLoseKeys(plan) ? { answerBytesMax: WireLimits.transactionAnswerBytesMax } : {}
-    return Effect.map(member.run({ ...requestOf(plan, isBare), ...limit }), (result) => {
-      const revisions = { before: result.revision - (hasChanged(result) ? 1 : 0), after: result.revision }
-      return answerOf(plan, result, { isBare, revisions, stream: member.stream! })
+    const request = { ...requestOf(plan, isBare), ...limit }
+    return Effect.map(member.transact(request, isBare ? "full" : firstRoomOf(request)), (result) => {
+      const isChange = hasChanged(result)
+      const revisions = { before: result.revision - (isChange ? 1 : 0), after: result.revision }
+      const read: Member["held"] = isChange ? (range) => Effect.mapError(member.held(range), afterChange) : member.held
+      return answerOf(plan, result, { isBare, revisions, read })
     })
   }
-  return yield* attempt(false).pipe(
-    Effect.catchIf(isTooLarge, () => attempt(true)),
-    Effect.catchIf(isTooLarge, () => Effect.fail(member.stream === undefined ? withoutData : tooLarge))
-  )
+  const bare = () => Effect.catchIf(attempt(true), isTooLarge, () => Effect.fail(hasData ? tooLarge : withoutData))
+  return yield* wasTooLarge ? bare() : Effect.catchIf(attempt(false), isTooLarge, bare)
 })
+
+/** Any other reason would say that nothing was changed. */
+const afterChange = ({ message }: BackendError): BackendError =>
+  refuse("Unknown", `the transaction has taken effect, but the keys of its answer could not be read (${message})`)
 
 const isTooLarge = ({ reason }: BackendError): boolean => reason === "AnswerTooLarge"
 
@@ -152,7 +149,7 @@ const hasChanged = (result: Operation.StepResult): boolean =>
 interface Reading {
   readonly isBare: boolean
   readonly revisions: { readonly before: number; readonly after: number }
-  readonly stream: NonNullable<Member["stream"]>
+  readonly read: Member["held"]
 }
 
 const answerOf = (plan: Plan, result: Operation.TransactionResult, reading: Reading): Answer => ({
@@ -170,33 +167,37 @@ const stepAnswerOf = (
   result: Exclude<Operation.StepResult, Operation.TransactionResult>,
   reading: Reading
 ): StepAnswer => {
-  const piecesOf = (kvs: Piece["kvs"], more = false, isCut = false) =>
-    isCut || isLeftOut(part, reading.isBare) ? readAgain(part, reading) : Stream.succeed({ kvs, more })
+  const piecesOf = (kvs: Piece["kvs"], more = false, lacksKeys = false) =>
+    lacksKeys || isLeftOut(part, reading.isBare) ? readAgain(part, reading) : inMemory(kvs, more)
   switch (result._tag) {
     case "Grant":
       return result
     case "Put": {
       const { previous = Option.none(), ...rest } = result
-      return { ...rest, pieces: piecesOf(Option.toArray(previous)) }
+      return { ...rest, ...piecesOf(Option.toArray(previous)) }
     }
     case "Delete": {
       const { previous = [], ...rest } = result
-      return { ...rest, pieces: piecesOf(previous) }
+      return { ...rest, ...piecesOf(previous) }
     }
     case "Range": {
-      const { details, limit } = part.step as Operation.Range
+      const range = part.step as Operation.Range
+      const { details } = range
       const { count, kvs, more, ...rest } = result
       const isCounted = details?.count === true || details?.countOnly === true
-      const isCut = more && part.source !== undefined && (limit === 0 || kvs.length < limit)
-      return { ...rest, ...isCounted && { count }, pieces: piecesOf(kvs, more, isCut) }
+      return {
+        ...rest,
+        ...isCounted && { count },
+        ...piecesOf(kvs, more, part.source !== undefined && isCut(range, result))
+      }
     }
   }
 }
 
-const readAgain = ({ source, step }: Planned, { revisions, stream }: Reading): Stream.Stream<Piece, BackendError> => {
+const readAgain = ({ source, step }: Planned, { read, revisions }: Reading): WithPieces => {
   const range: Operation.Range = step._tag === "Range"
     ? step
     : { _tag: "Range", ...boundsOf(step), limit: 0, reverse: false }
   const revision = source === "before" || source === "after" ? revisions[source] : range.details?.revision
-  return stream({ ...range, details: { ...range.details, revision, count: false } })
+  return heldAt(revision!, range, read)
 }

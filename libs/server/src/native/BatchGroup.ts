@@ -7,7 +7,7 @@ import type { BatchRequest, Operation } from "@dkv/protocol"
 import type { Timeline } from "@dkv/telemetry"
 import type { Tracer } from "effect"
 import { groupBytesMax, groupCommandsMax } from "../backend/Batches.ts"
-import type { ReadKind } from "../backend/MemoryBudget.ts"
+import type { ReadKind } from "../backend/Demand.ts"
 import * as Limits from "../Limits.ts"
 
 /** A batch in progress. */
@@ -47,19 +47,17 @@ export class Group {
   readonly batches: Array<Pending> = []
   operations = 0
   timeoutMillis = 0
-  /** The reply may be large, so the group waits until there is room for one. */
-  isHeavy = false
-  /** It has only keys and short ranges, and does not wait for scans. */
-  isShort = false
-  /** The most bytes that the results of its transactions can have. */
+  /** That of its heaviest operation. A transaction whose result may be large counts as a scan. */
+  readonly effort: BatchRequest.Effort
+  /** The most bytes that the results of its transactions can have: of all together, and of the largest. */
   answerBytes = 0
-  /** Bytes reserved for the reply, if the group did not wait. */
-  allowance = 0
+  answerBytesOfOne = 0
   private bytes = 0
   private readonly runs: Array<Operation.Run> = []
   private maxStalenessMillis = Infinity
 
-  constructor(kind: Kind) {
+  constructor(kind: Kind, effort: BatchRequest.Effort) {
+    this.effort = effort
     this.kind = kind
   }
 
@@ -94,6 +92,7 @@ export class Group {
     this.operations += count
     this.bytes += pending.bytes
     if (timeoutMillis > this.timeoutMillis) this.timeoutMillis = timeoutMillis
+    this.answerBytesOfOne = Math.max(this.answerBytesOfOne, pending.answerBytesOfOne)
     this.answerBytes += this.answerBytesOf(pending)
     if (this.isChange) { for (const run of pending.stamp?.runs ?? []) this.runs.push(run) }
     else if (typeof pending.consistency !== "string") {
@@ -159,8 +158,8 @@ export class Group {
    * complete batch.
    *
    * One call to the service has a limit for the size of all its answers. A batch whose results were cut because of the
-   * batches before it, or because too little room was reserved, goes into a new heavy group. That group is returned, to
-   * be read again. This makes progress, because the first batch of a heavy group always gets an answer.
+   * batches before it, or because too little room was reserved, goes into a new group. That group is returned, to
+   * be read again. This makes progress, because the first batch of such a group always gets an answer.
    */
   settle(
     results: ReadonlyArray<Operation.Result>,
@@ -171,10 +170,8 @@ export class Group {
     for (const pending of this.batches) {
       const own = this.isChange ? pending.writes : pending.operations.length - pending.writes
       const areRanges = !this.isChange && !pending.hasReadingTransactions
-      if ((at > 0 || !this.isHeavy) && areRanges && cameShort(results, at, own)) {
-        again ??= new Group(this.kind)
-        again.isHeavy = true
-        again.isShort = this.isShort
+      if ((at > 0 || this.effort === "key") && areRanges && cameShort(results, at, own)) {
+        again ??= new Group(this.kind, this.effort === "key" ? "short" : this.effort)
         again.join(pending, own, this.timeoutMillis)
       } else if (own === pending.operations.length) {
         reply(pending, own === results.length ? results : results.slice(at, at + own))

@@ -1,10 +1,10 @@
 /**
- * The operations and bytes in progress of one batch connection: requests, room reserved for their replies, replies that
+ * The operations and bytes in progress of one batch connection: requests, replies that
  * the client has not received, and a partial frame. Reports them to the `MemoryBudget` of all connections.
  *
  * Mutable; part of a `BatchConnection`.
  */
-import { Effect, Latch } from "effect"
+import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
 import { Account } from "../backend/MemoryBudget.ts"
 import type { MemoryBudget } from "../backend/MemoryBudget.ts"
@@ -17,10 +17,7 @@ export class ConnectionLoad {
   /** Bytes of requests in progress and of replies that the client has not received. */
   private bytes = 0
   /** The part of `bytes` that are replies. */
-  private unsentBytes = 0
-  /** Reserved for the replies of reads in progress. */
-  private allowedBytes = 0
-  private readonly sent = Latch.makeUnsafe(true)
+  unsentBytes = 0
   isOver = false
 
   constructor(budget: MemoryBudget) {
@@ -42,10 +39,9 @@ export class ConnectionLoad {
     return this.account.room.wait
   })
 
-  /** Waits until the client has received enough that another large reply may be made. */
-  readonly untilSent: Effect.Effect<void> = Effect.suspend(() =>
-    this.unsentBytes < Limits.inflightBytesMax ? Effect.void : Effect.andThen(this.sent.await, this.untilSent)
-  )
+  get serverUnsentBytes(): number {
+    return this.budget.unsent
+  }
 
   requested(operations: number, bytes: number): void {
     this.operations += operations
@@ -56,7 +52,6 @@ export class ConnectionLoad {
   replied(requestBytes: number, replyBytes: number): void {
     this.bytes += replyBytes - requestBytes
     this.unsentBytes += replyBytes
-    if (this.unsentBytes >= Limits.inflightBytesMax) this.sent.closeUnsafe()
   }
 
   /** The client has received replies. */
@@ -64,7 +59,6 @@ export class ConnectionLoad {
     this.bytes -= bytes
     this.operations -= operations
     this.unsentBytes -= bytes
-    if (this.unsentBytes < Limits.inflightBytesMax) this.sent.openUnsafe()
   }
 
   /** After a reply, the connection may be read again. */
@@ -73,23 +67,11 @@ export class ConnectionLoad {
     this.account.room.raise()
   }
 
-  /** Reserves room for a reply, and returns the number of bytes. */
-  allow(): number {
-    const bytes = this.budget.allowance
-    this.allowedBytes += bytes
-    return bytes
-  }
-
-  /** Releases the bytes that `allow` returned. */
-  release(bytes: number): void {
-    this.allowedBytes -= bytes
-  }
-
   /** `frameBytes` is the size of the partial frame. */
   report(frameBytes: number): void {
     if (this.isOver) return
     this.budget.owe(this.account, this.unsentBytes)
-    this.budget.hold(this.account, this.bytes + this.allowedBytes + frameBytes)
+    this.budget.hold(this.account, this.bytes + frameBytes)
   }
 
   /** The connection has ended and holds nothing. */

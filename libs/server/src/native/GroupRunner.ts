@@ -1,6 +1,6 @@
 /**
  * Runs the batches of one connection. Batches that were read together form groups: one of writes, and one of reads for
- * each consistency. Batches that have to wait for a permit form other groups than those that do not. A group that reaches its limit starts, and the next one begins.
+ * each consistency. Heavy batches form other groups than light ones. A group that reaches its limit starts, and the next one begins.
  *
  * Mutable; part of a `BatchConnection`.
  */
@@ -9,7 +9,7 @@ import type { Timeline } from "@dkv/telemetry"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import type { Context, Scope } from "effect"
 import type { Batches } from "../backend/Batches.ts"
-import { readKindOf } from "../backend/MemoryBudget.ts"
+import * as Demand from "../backend/Demand.ts"
 import type { BackendError } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import { changeKindOf, Group } from "./BatchGroup.ts"
@@ -57,7 +57,7 @@ export class GroupRunner {
       this.gather(changeKindOf(operations), like, pending, writes, timeoutMillis)
     }
     const reads = operations.length - writes
-    if (reads > 0) this.gather(readKindOf(consistency), effort, pending, reads, timeoutMillis)
+    if (reads > 0) this.gather(Demand.readKindOf(consistency), effort, pending, reads, timeoutMillis)
   }
 
   private gather(
@@ -69,9 +69,7 @@ export class GroupRunner {
   ): void {
     const gathering = this.gathering[effort]
     if (gathering[kind]?.fits(pending, count) === false) this.startGathered(gathering, kind)
-    const group = gathering[kind] ??= new Group(kind)
-    group.isHeavy = effort !== "key"
-    group.isShort = effort === "short"
+    const group = gathering[kind] ??= new Group(kind, effort)
     group.join(pending, count, timeoutMillis)
   }
 
@@ -97,7 +95,7 @@ export class GroupRunner {
     const { monitor } = this.options.batches
     const timeline = monitor.stopwatch.start()
     group.trace(timeline)
-    const fiber = Effect.runForkWith(this.options.context)(this.admitted(group, timeline))
+    const fiber = Effect.runForkWith(this.options.context)(this.send(group, timeline))
     fiber.addObserver((exit) => {
       monitor.finish(timeline, kind === "write" || kind === "transaction" ? kind : "read", group.operations)
       this.complete(group, exit)
@@ -106,52 +104,34 @@ export class GroupRunner {
   }
 
   /** Sends the group when the budget has room for its results. */
-  private admitted(group: Group, timeline: Timeline): Effect.Effect<ReadonlyArray<Operation.Result>, BackendError> {
-    const { answerBytes, isHeavy, isShort, kind, timeoutMillis } = group
-    const { budget, untilSent } = this.options.load
-    if (kind === "write" || (!isHeavy && answerBytes === 0)) return this.send(group, timeoutMillis, timeline)
-    if (kind !== "transaction") {
-      const permit = isShort ? `short ${kind}` as const : kind
-      return budget.withPermit(permit, timeoutMillis, (left) => this.send(group, left, timeline), untilSent)
-    }
-    // With only a short rest of its time, the outcome of a change would often be unknown.
-    const half = Math.floor(timeoutMillis / 2)
-    const inTurn = () =>
-      budget.withPermit(kind, timeoutMillis - half, (left) => this.send(group, half + left, timeline), untilSent)
-    return isHeavy ? inTurn() : budget.withRoom(answerBytes, () => this.send(group, timeoutMillis, timeline), inTurn)
-  }
-
-  private send(
-    group: Group,
-    timeoutMillis: number,
-    timeline: Timeline
-  ): Effect.Effect<ReadonlyArray<Operation.Result>> {
-    const { batches, load } = this.options
-    if (group.kind === "write" || group.kind === "transaction") {
-      const { stamp } = group
+  private send(group: Group, timeline: Timeline): Effect.Effect<ReadonlyArray<Operation.Result>, BackendError> {
+    const { answerBytes, consistency, effort, kind, stamp, timeoutMillis } = group
+    const { batches, load: connection } = this.options
+    const { answers } = connection.budget
+    if (kind === "write" || kind === "transaction") {
       const options = { timeoutMillis, timeline, ...stamp === undefined ? {} : { session: stamp } }
-      return group.kind === "write"
-        ? batches.write(group.writes, options)
-        : batches.transact(group.transactions, options)
+      if (kind === "write") return batches.write(group.writes, options)
+      const demand = { class: Demand.changes(group.answerBytesOfOne), bytes: answerBytes, connection }
+      // With only a short rest of its time, the outcome of a change would often be unknown.
+      return answers.admit(
+        demand,
+        Math.ceil(timeoutMillis / 2),
+        (waited) => batches.transact(group.transactions, { ...options, timeoutMillis: timeoutMillis - waited })
+      )
     }
-    const { consistency, ranges } = group
-    if (group.hasReadingTransactions) {
-      return batches.transact(group.transactions, { consistency, timeoutMillis, timeline })
-    }
-    if (group.isHeavy) return batches.read(ranges, { consistency, timeoutMillis, timeline })
-    // Keys are read at once, with as much room for the reply as is free now.
-    return batches.read(ranges, {
-      consistency,
-      timeoutMillis,
-      timeline,
-      answerBytesMax: group.allowance = load.allow()
+    const { hasReadingTransactions, ranges } = group
+    const bytes = effort === "key" ? answers.allowance(connection) : Demand.ofReads(ranges, answerBytes)
+    return answers.admit({ class: Demand.reads[effort][kind], bytes, connection }, timeoutMillis, (waited) => {
+      const options = { consistency, timeoutMillis: timeoutMillis - waited, timeline }
+      return hasReadingTransactions
+        ? batches.transact(group.transactions, options)
+        : batches.read(ranges, effort === "key" ? { ...options, answerBytesMax: bytes } : options)
     })
   }
 
   private complete(group: Group, exit: Exit.Exit<ReadonlyArray<Operation.Result>, BackendError>): void {
     const { completed, load, reply } = this.options
     const count = group.operations
-    load.release(group.allowance)
     const results = Exit.isSuccess(exit) && exit.value.length === count
       ? exit.value
       : new Array<Operation.Result>(count).fill(failure(exit))

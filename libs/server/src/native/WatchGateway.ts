@@ -4,10 +4,12 @@
  */
 import { Frame, Hello, Limits as WireLimits, Monotonic, WatchCodec } from "@dkv/protocol"
 import type { Watch } from "@dkv/protocol"
+import { DeliveryFrames } from "@dkv/protocol/internal"
 import { Effect, Layer, Option } from "effect"
 import type { Socket } from "effect/socket"
 import * as Caller from "../auth/Caller.ts"
 import * as Backend from "../backend/Backend.ts"
+import { sliceBytes, slices } from "../backend/EventBytes.ts"
 import type * as Parts from "../backend/Parts.ts"
 import type { WatchStream } from "../backend/Watches.ts"
 import { Gateways } from "../Gateways.ts"
@@ -26,7 +28,8 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
 
     const serve = Effect.fnUntraced(function*(connection: Connection) {
       const { pull, version, writer } = yield* Handshake.accept(connection, "watch")
-      const leave = (message: string) => farewell(writer, "Leave", message)
+      const output = new Output(writer)
+      const leave = (message: string) => output.farewell("Leave", message)
       const name = yield* backend.info.cluster
       if (Option.isSome(name)) yield* writer.write(WatchCodec.encode([{ _tag: "Cluster", name: name.value }]))
       const { watches } = backend.as(Caller.on(connection), {
@@ -35,8 +38,8 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
       })
       yield* Effect.flatMap(watches.open(), (stream) =>
         Effect.raceAllFirst([
-          Effect.flatMap(read(stream, pull), (message) => farewell(writer, "Malformed", message)),
-          write(stream, writer, version),
+          Effect.flatMap(read(stream, pull), (message) => output.farewell("Malformed", message)),
+          write(stream, output, version),
           Effect.andThen(connection.closing, leave("this member is shutting down"))
         ])).pipe(
           Effect.catchTag("BackendError", ({ message }) => leave(message))
@@ -44,13 +47,13 @@ export const layer: Layer.Layer<never, never, Parts.ForKeys | MemberInfo> = Laye
     })
 
     /** Sends what the watches deliver. Ends if the client takes nothing for too long. */
-    const write = (stream: WatchStream, writer: Socket.Writer, version: number) => {
+    const write = (stream: WatchStream, output: Output, version: number) => {
       let sentAt: number | undefined
       const sending = stream.next.pipe(
         Effect.flatMap((deliveries) => {
           sentAt = now()
           const known = version >= Hello.since.wideLeases ? deliveries : deliveries.map(WithoutWideLeases.delivery)
-          return writer.write(WatchCodec.encode(known))
+          return output.send(DeliveryFrames.encode(known, sliceBytes))
         }),
         Effect.map(() => {
           sentAt = undefined
@@ -101,10 +104,28 @@ const read = Effect.fnUntraced(function*(stream: WatchStream, pull: Handshake.Ac
   }
 })
 
-/** Sends the reason why the connection ends. The timeout covers a client that does not read. */
-const farewell = (
-  writer: Socket.Writer,
-  code: WatchCodec.Notice["code"],
-  message: string
-): Effect.Effect<void, Socket.SocketError> =>
-  Effect.asVoid(Effect.timeoutOption(writer.write(WatchCodec.encodeNotice(code, message)), Limits.lingerMillis))
+/** Mutable. */
+class Output {
+  private readonly writer: Socket.Writer
+  private isWithinFrame = false
+
+  constructor(writer: Socket.Writer) {
+    this.writer = writer
+  }
+
+  send(parts: ReadonlyArray<Uint8Array>): Effect.Effect<void, Socket.SocketError> {
+    return parts.length === 1 ? this.writer.write(parts[0]!) : Effect.gen({ self: this }, function*() {
+      this.isWithinFrame = true
+      for (const slice of slices(parts)) yield* this.writer.write(slice)
+      this.isWithinFrame = false
+    })
+  }
+
+  /** Sends the reason why the connection ends, unless it would become part of a value. The timeout covers a client that does not read. */
+  farewell(code: WatchCodec.Notice["code"], message: string): Effect.Effect<void, Socket.SocketError> {
+    const notice = Effect.suspend(() =>
+      this.isWithinFrame ? Effect.void : this.writer.write(WatchCodec.encodeNotice(code, message))
+    )
+    return Effect.asVoid(Effect.timeoutOption(notice, Limits.lingerMillis))
+  }
+}

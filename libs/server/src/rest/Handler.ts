@@ -15,8 +15,8 @@ export interface Request {
   readonly key: Uint8Array
   /** The value is the whole body of the request or of the answer. */
   readonly isRaw: boolean
-  /** Run it before a large result becomes JSON. */
-  readonly pace: Effect.Effect<void>
+  /** A stream waits there before it sends more. */
+  readonly answers: Backend.Backend["Service"]["budget"]["answers"]
 }
 
 /** A reply that is sent as it is. Any other result of a handler is encoded by the schema of its endpoint. */

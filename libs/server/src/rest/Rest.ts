@@ -76,7 +76,10 @@ const serve = (
   if (Result.isFailure(key)) return Effect.fail(key.failure)
   const { body, isRaw, query } = input.success
   const calls = backend.as(caller, HttpCalls.optionsOf(call))
-  return route.serve({ call, caller, calls, key: key.success, isRaw, pace: backend.budget.pace }, { path, query, body })
+  return route.serve(
+    { call, caller, calls, key: key.success, isRaw, answers: backend.budget.answers },
+    { path, query, body }
+  )
 }
 
 /** The answer to a request with a header that its route cannot follow. */

@@ -3,12 +3,13 @@
  * sent. So a client that connects again with `Last-Event-ID`, to any member, misses nothing.
  */
 import { Status } from "@dkv/http2"
-import { Bytes, Limits as WireLimits } from "@dkv/protocol"
+import { Bytes } from "@dkv/protocol"
 import type { KeyBounds, Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
+import * as Demand from "../backend/Demand.ts"
+import { Encodings, sliceBytes, slices } from "../backend/EventBytes.ts"
 import type { Keys } from "../backend/Keys.ts"
-import * as Sizes from "../backend/Sizes.ts"
 import type { Watches } from "../backend/Watches.ts"
 import { invalid, statusOf } from "../http/Failures.ts"
 import { orStatus } from "../http/HttpCalls.ts"
@@ -27,7 +28,7 @@ export interface Options {
 
 /** Fails if the watch cannot begin. A later failure is its last event. */
 export const open = Effect.fnUntraced(function*(
-  { call, calls, pace }: Request,
+  { answers, call, calls }: Request,
   bounds: KeyBounds.Bounds,
   { afterRevision, only, withPrevious = false }: Options
 ): Effect.fn.Return<Ready, Status.Status, Scope.Scope> {
@@ -45,7 +46,7 @@ export const open = Effect.fnUntraced(function*(
     deletes: only !== "puts"
   })
   const next = orStatus(yield* orStatus(begun))
-  let first: ReadonlyArray<Watch.Delivery> | undefined = yield* next
+  const first = yield* next
   const refusal = first.map((delivery) => failureOf(delivery, watches)).find((status) => status !== undefined)
   if (refusal !== undefined) return yield* Effect.fail(refusal)
 
@@ -56,7 +57,6 @@ export const open = Effect.fnUntraced(function*(
   }
   const eventsOf = (delivery: Watch.Delivery): ReadonlyArray<Event> => {
     if (delivery._tag === "Begun") return [progress(delivery.revision)]
-    if (delivery._tag === "Changes") return changesOf(delivery)
     if (delivery._tag === "Progress") {
       return ++idleRounds % Limits.restProgressRounds === 0 && delivery.except.length === 0
         ? [progress(delivery.revision)]
@@ -66,26 +66,30 @@ export const open = Effect.fnUntraced(function*(
     return failure === undefined ? [] : [ended(failure)]
   }
   let isOver = false
-  const send = (events: ReadonlyArray<Event>): Pull.Pull<readonly [Uint8Array]> => {
-    first = undefined
-    if (events.length === 0) return later
-    const last = events.findIndex(({ event }) => event === "ended")
-    isOver = last >= 0
-    return Effect.succeed([Buffer.from((isOver ? events.slice(0, last + 1) : events).map(textOf).join(""))])
+  function* partsOf(deliveries: ReadonlyArray<Watch.Delivery>): Generator<Uint8Array> {
+    for (const delivery of deliveries) {
+      if (isOver) return
+      yield* delivery._tag === "Changes" ? changesOf(delivery) : eventsOf(delivery).map(partOf)
+    }
   }
-  const deliver = (deliveries: ReadonlyArray<Watch.Delivery>): Pull.Pull<readonly [Uint8Array]> => {
-    const bytes = Sizes.ofKeys(deliveries.flatMap(keysOf))
-    const ifRoom = () =>
-      bytes === 0 || call.exchange.account.hasRoom(Math.min(jsonGrowthMax * bytes, WireLimits.replyBytesMax))
-        ? send(deliveries.flatMap(eventsOf))
-        : Effect.flatMap(Effect.sleep(Limits.httpCheckMillis), () => deliver(deliveries))
-    return bytes > Limits.restLargeBytes ? Effect.flatMap(pace, ifRoom) : ifRoom()
+  const partOf = ({ data, event, id }: Event): Uint8Array => {
+    isOver = event === "ended"
+    return Buffer.from(`${headOf(event, id)}${JSON.stringify(data)}\n\n`)
   }
-  const later = Effect.matchEffect(next, {
-    onFailure: (status) => send([ended(status)]),
-    onSuccess: deliver
+  let waiting = slices(partsOf(first))
+  const refill = Effect.match(next, {
+    onFailure: (status) => waiting = slices([partOf(ended(status))]),
+    onSuccess: (deliveries) => waiting = slices(partsOf(deliveries))
   })
-  const pull = Effect.suspend(() => isOver ? Cause.done() : first === undefined ? later : deliver(first))
+  const pull: Pull.Pull<readonly [Uint8Array]> = Effect.suspend(() => {
+    const slice = waiting.next().value
+    if (slice === undefined) return isOver ? Cause.done() : Effect.andThen(refill, pull)
+    const room = answers.room(
+      slice.length < sliceBytes ? Demand.smallEvents : Demand.largeEvents,
+      call.exchange.account
+    )
+    return Effect.as(room, [slice] as const)
+  })
   return new Ready({ status: 200, type: "text/event-stream", body: Stream.fromPull(Effect.succeed(pull)) })
 })
 
@@ -99,33 +103,39 @@ const checkReached = Effect.fnUntraced(function*(keys: Keys, key: Uint8Array, re
   )
 })
 
-/** A control character takes six bytes in JSON. */
-const jsonGrowthMax = 6
-
-const keysOf = (delivery: Watch.Delivery): ReadonlyArray<Operation.KeyValue> =>
-  delivery._tag === "Changes" ? delivery.changes.flatMap(({ kv, previous }) => previous ? [kv, previous] : [kv]) : []
-
 /** The encoder of the schema would take several streams for each watch, and most of the time for each change. */
-const textOf = ({ data, event, id }: Event): string =>
-  `event: ${event}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
+const headOf = (event: Event["event"], id: string | undefined): string =>
+  `event: ${event}\n${id === undefined ? "" : `id: ${id}\n`}data: `
 
 const ended = ({ code, message }: Status.Status): Event => ({
   event: "ended",
   data: { code: Status.nameOf(code), message }
 })
 
-const changesOf = (
+const encodings = new Encodings(({ kv, previous }) =>
+  Buffer.from(JSON.stringify({
+    type: kv.version === 0 ? "delete" : "put",
+    ...Json.fromKeyValue(kv),
+    ...previous && { previous: Json.fromKeyValue(previous) }
+  }))
+)
+
+const comma = Buffer.from(",")
+
+function* changesOf(
   { changes, more: hasMore, revision }: Watch.Delivery & { readonly _tag: "Changes" }
-): ReadonlyArray<Event> =>
-  (changes.length === 0 ? [changes] : Arr.chunksOf(changes, Limits.restEventChangesMax)).map((part, at, parts) => {
-    const more = hasMore || at < parts.length - 1
-    const changes = part.map(({ kv, previous }) => ({
-      type: kv.version === 0 ? "delete" as const : "put" as const,
-      ...Json.fromKeyValue(kv),
-      ...previous && { previous: Json.fromKeyValue(previous) }
-    }))
-    return { ...!more && { id: String(revision) }, event: "changes", data: { revision, changes, more } }
-  })
+): Generator<Uint8Array> {
+  const parts = changes.length === 0 ? [changes] : Arr.chunksOf(changes, Limits.restEventChangesMax)
+  for (const part of parts) {
+    const more = hasMore || part !== parts.at(-1)
+    yield Buffer.from(`${headOf("changes", more ? undefined : String(revision))}{"revision":${revision},"changes":[`)
+    for (const [at, change] of part.entries()) {
+      if (at > 0) yield comma
+      yield encodings.of(change, true)
+    }
+    yield Buffer.from(`],"more":${more}}\n\n`)
+  }
+}
 
 const failureOf = (delivery: Watch.Delivery, watches: Watches): Status.Status | undefined => {
   if (delivery._tag === "Compacted") {

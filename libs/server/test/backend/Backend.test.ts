@@ -8,11 +8,12 @@ import { TestClock } from "effect/testing"
 import { setImmediate } from "node:timers/promises"
 import * as Caller from "../../src/auth/Caller.ts"
 import type { Calls } from "../../src/backend/Backend.ts"
+import * as Demand from "../../src/backend/Demand.ts"
 import { single, transactionOf } from "../../src/backend/Keys.ts"
 import { Account } from "../../src/backend/MemoryBudget.ts"
 import type { BackendError } from "../../src/BackendError.ts"
 import * as Limits from "../../src/Limits.ts"
-import { backendOver } from "../Backends.ts"
+import { backendOver, occupy } from "../Backends.ts"
 
 const key = Uint8Array.of(1)
 const put = { _tag: "Put", key, value: key } as const
@@ -92,10 +93,10 @@ describe("groups", () => {
       assert.deepStrictEqual(groups, ["ann 4", "ann 2", "ann 1", "ann 2", "ann 1"])
     }))
 
-  it.live("of transactions with small results are large, and need no permit", () =>
+  it.live("of transactions with small results are large, and pass those with large ones", () =>
     Effect.gen(function*() {
       const { backend: { budget }, groups, start } = yield* open()
-      yield* budget.scans.transaction.take(Limits.transactionGroupsFirst)
+      yield* occupy(budget, Demand.changes(Infinity))
       const bare = transactionOf({ success: [put], failure: [{ ...single(key), details: { keysOnly: true } }] })
       assert.notInclude(yield* Fiber.joinAll(yield* Effect.replicateEffect(start(bare), 500)), "Busy")
       assert.deepStrictEqual(groups, ["ann 500"])
@@ -104,7 +105,7 @@ describe("groups", () => {
   it.live("of single keys and short ranges do not wait for scans", () =>
     Effect.gen(function*() {
       const { backend: { budget }, groups, run, start } = yield* open()
-      yield* budget.scans.linearizable.take(Limits.scanReadsMax)
+      yield* occupy(budget, Demand.reads.scan.linearizable)
       yield* start(whole, "bob")
       yield* start({ ...scan, details: { count: true } }, "bob")
       const light = [single(key), { ...single(key), details: { revision: 1 } }, scan]
@@ -112,17 +113,17 @@ describe("groups", () => {
       assert.deepStrictEqual(groups, ["ann 1", "ann 1", "ann 1"])
     }))
 
-  it.effect("of changes get their full time after they have waited for a permit", () =>
+  it.effect("of changes get their full time after they have waited long for memory", () =>
     Effect.gen(function*() {
       const { as, budget } = yield* backendOver({
         transact: (_, { timeoutMillis }) =>
           Effect.succeed([{ _tag: "Transaction", revision: timeoutMillis, succeeded: true, results: [] }])
       })
-      yield* budget.scans.transaction.take(Limits.transactionGroupsFirst)
+      const others = yield* occupy(budget, Demand.changes(Infinity))
       const call = yield* Effect.forkChild(as(Caller.program).keys.run(reading), { startImmediately: true })
-      yield* Effect.promise(() => setImmediate())
-      yield* TestClock.adjust(Limits.apiTimeoutMillis - 1)
-      yield* budget.scans.transaction.release(1)
+      while (budget.answers.waiting === 0) yield* Effect.promise(() => setImmediate())
+      yield* TestClock.adjust(10 * Limits.apiTimeoutMillis)
+      yield* Fiber.interrupt(others)
       assert.strictEqual((yield* Fiber.join(call)).revision, Limits.apiTimeoutMillis)
     }))
 

@@ -5,8 +5,10 @@ import { bytes, start, world } from "@dkv/fixtures/MemoryMembers"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"
-import { single, transactionOf } from "../../src/backend/Keys.ts"
+import type { Asked, Reply } from "../../src/backend/Answers.ts"
+import { type Keys, single, transactionOf } from "../../src/backend/Keys.ts"
 import type { StepAnswer } from "../../src/backend/LargeTransaction.ts"
+import * as LargeResponses from "../../src/etcd/wire/LargeResponses.ts"
 import { backendOver } from "../Backends.ts"
 import { node, status } from "../Ports.ts"
 
@@ -91,4 +93,46 @@ describe("a transaction with a large answer", () => {
       }
       assert.isEmpty((yield* keys.run(single(bytes("other")))).kvs)
     }).pipe(Effect.provide(world)))
+})
+
+describe("an answer in pieces", () => {
+  const answerOf = (keys: Keys, asked: Asked) =>
+    Effect.flatten(Effect.callback<Parameters<Reply["inPieces"]>[0], unknown>((resume) => {
+      const fail = (why: unknown) => resume(Effect.fail(why))
+      keys.answer!(asked, { isOver: false, succeed: fail, fail, inPieces: (answer) => resume(Effect.succeed(answer)) })
+    }))
+
+  it.live("of a put with five large gets takes two entries", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* filled
+      let entries = 0
+      const { as } = yield* backendOver({ ...kv, transact: (...given) => (entries++, kv.transact!(...given)) }, raft)
+      const success = [put("other"), ...names.slice(0, 5).map((name) => single(bytes(name)))]
+      const answer = yield* answerOf(as(Caller.program).keys, transactionOf({ success }))
+      assert.deepStrictEqual((yield* keysOf(answer)).flat(), old.slice(0, 5))
+      assert.strictEqual(entries, 2)
+    }).pipe(Effect.provide(world)))
+
+  it.live.each([all, { _tag: "Delete", ...prefix, previous: true } as const])(
+    "of a $_tag outlasts a compaction, and reads each value once",
+    (asked) =>
+      Effect.gen(function*() {
+        const { kv } = yield* filled
+        let valueBytes = 0
+        const read: typeof kv.read = (...given) =>
+          Effect.map(kv.read(...given), (results) => {
+            for (const { value } of results.flatMap((one) => one._tag === "Range" ? one.kvs : [])) {
+              valueBytes += value.length
+            }
+            return results
+          })
+        const { keys } = (yield* backendOver({ ...kv, read }, raft)).as(Caller.program)
+        const answer = yield* answerOf(keys, asked)
+        yield* keys.run({ _tag: "Delete", ...prefix })
+        yield* kv.compact!((yield* keys.run(put("k8"))).revision, { timeoutMillis: 5000 })
+        const { parts, size } = yield* LargeResponses.step(Bytes.empty, answer)
+        assert.lengthOf(Buffer.concat(yield* Stream.runCollect(LargeResponses.join(parts))), size)
+        assert.strictEqual(valueBytes, 9_000_000)
+      }).pipe(Effect.provide(world))
+  )
 })

@@ -78,13 +78,14 @@ describe("a range in pieces", () => {
       assert.isTrue(rest.every(({ revision }) => revision === first.revision))
     }).pipe(Effect.provide(world)))
 
-  it.live("fails if its revision is compacted meanwhile", () =>
+  it.live("is complete although its revision is compacted meanwhile", () =>
     Effect.gen(function*() {
       const { keys, kv } = yield* filled
       const pull = yield* Stream.toPull(keys.stream(all))
-      yield* pull
-      const { revision } = yield* keys.run({ _tag: "Put", key: all.key, value: all.key })
+      const [first] = yield* pull
+      const { revision } = yield* keys.run({ _tag: "Delete", key: all.key, end: all.end })
       yield* kv.compact!(revision, { timeoutMillis: 5000 })
-      assert.deepInclude(yield* Effect.flip(pull), { reason: "Compacted" })
+      const rest = yield* Stream.runCollect(Stream.fromPull(Effect.succeed(pull)))
+      assert.lengthOf([first, ...rest].flatMap(({ kvs }) => kvs), count)
     }).pipe(Effect.provide(world)))
 })

@@ -19,7 +19,7 @@ const done = { _tag: "Transaction", revision: 1, succeeded: true, results: [] } 
 const unknown = new RaftError({ reason: "Unknown", message: "no answer in time" })
 
 describe("transactions with large results", () => {
-  it.effect("that cannot be answered in time are refused before they are proposed", () =>
+  it.effect("wait before they are proposed, so that no outcome is unknown", () =>
     Effect.gen(function*() {
       let proposed = 0
       let freeAt = 0
@@ -38,7 +38,7 @@ describe("transactions with large results", () => {
       )
       while (calls.pollUnsafe() === undefined) yield* Effect.andThen(Effect.yieldNow, TestClock.adjust(50))
       const ends = (yield* Fiber.join(calls)).map((end) => Result.isSuccess(end) ? "done" : end.failure.reason)
-      assert.sameMembers([...new Set(ends)], ["done", "Busy"])
+      assert.sameMembers([...new Set(ends)], ["done"])
       assert.lengthOf(ends.filter((end) => end === "done"), proposed)
     }))
 })

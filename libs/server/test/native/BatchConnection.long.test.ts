@@ -8,17 +8,22 @@ import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
 import * as Caller from "../../src/auth/Caller.ts"
+import { connectionShare } from "../../src/backend/AnswerQueue.ts"
+import * as Demand from "../../src/backend/Demand.ts"
 import { transactionOf } from "../../src/backend/Keys.ts"
 import { BatchConnection } from "../../src/native/BatchConnection.ts"
 import { Account, MemoryBudget } from "../../src/backend/MemoryBudget.ts"
 import * as Limits from "../../src/Limits.ts"
-import { backendOver } from "../Backends.ts"
+import { backendOver, occupy } from "../Backends.ts"
 
 const mebi = 1024 * 1024
 
 type Chunks = NonEmptyReadonlyArray<Uint8Array>
 
 /** The bytes that the client reads at once. */
+const scansMax = Demand.heavyBytesMax / Limits.answerBytesMax
+const largeGroupsMax = 4
+
 const gulp = 1024 * 1024
 
 /** A connection whose client is the test. After each read, the client waits for `taken`. */
@@ -323,16 +328,16 @@ describe("a batch connection", () => {
         { read: (...asked) => Effect.andThen(Deferred.await(gate), read(...asked)) },
         { intake }
       )
-      const before = intake.allowance
+      const before = intake.answers.allowance(undefined)
       for (let id = 1; id <= 40; id++) {
         send(batch(id, [get]))
         yield* settled
       }
-      assert.isBelow(intake.allowance, before * 0.9)
+      assert.isBelow(intake.answers.allowance(undefined), before * 0.9)
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => replies.size === 40)
       yield* settled
-      assert.strictEqual(intake.allowance, before)
+      assert.strictEqual(intake.answers.allowance(undefined), before)
     }).pipe(Effect.scoped))
 
   it.effect("delays large answers while other clients do not read theirs, and sends small ones", () =>
@@ -340,7 +345,7 @@ describe("a batch connection", () => {
       const intake = new MemoryBudget()
       const other = new Account()
       intake.hold(other, Limits.inflightBytesTotalMax)
-      intake.owe(other, Limits.unsentBytesTotalMax)
+      intake.owe(other, Demand.lightBytesMax)
       const calls: Array<readonly [number, number | undefined]> = []
       const large = yield* connect(sized(mebi, calls), { intake })
       const small = yield* connect(sized(100, []), { intake })
@@ -403,10 +408,10 @@ describe("a batch connection", () => {
         send(batch(3, [scan], "stale"))
       }
       yield* until(() => peers.every(({ replies }) => replies.has(2) && replies.has(3)))
-      assert.strictEqual(running, Limits.scanReadsMax)
+      assert.strictEqual(running, scansMax)
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => peers.every(({ replies }) => replies.has(1)))
-      assert.strictEqual(most, Limits.scanReadsMax)
+      assert.strictEqual(most, scansMax)
     }).pipe(Effect.scoped))
 
   it.effect("limits the transactions that return keys and run at once, and not the others", () =>
@@ -429,11 +434,11 @@ describe("a batch connection", () => {
       const { replies, send } = yield* connect(kv)
       const transaction = (step: Operation.Operation): Operation.Operation =>
         ({ _tag: "Transaction", conditions: [], success: [step], failure: [put(1)] }) as Operation.Transaction
-      const count = 4 * (Limits.transactionGroupsFirst + 3)
+      const count = 4 * (largeGroupsMax + 3)
       const ids = Array.from({ length: count }, (_, at) => at + 1)
       send(...ids.map((id) => batch(id, [transaction(get)])), batch(count + 1, [transaction(put(1))]))
       yield* settled
-      assert.deepStrictEqual(running, Array.from({ length: Limits.transactionGroupsFirst }, () => 4))
+      assert.deepStrictEqual(running, Array.from({ length: largeGroupsMax }, () => 4))
       assert.deepStrictEqual([...replies.keys()], [count + 1])
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => replies.size === count + 1)
@@ -468,7 +473,7 @@ describe("a batch connection", () => {
   it.effect("starts transactions with small results at once while there is room for all of those", () =>
     Effect.gen(function*() {
       const intake = new MemoryBudget()
-      yield* intake.scans.transaction.take(Limits.transactionGroupsFirst)
+      yield* occupy(intake, Demand.changes(Infinity))
       const gate = yield* Deferred.make<void>()
       let started = 0
       const { replies, send } = yield* connect(
@@ -486,12 +491,12 @@ describe("a batch connection", () => {
         failure: [put(1) as Operation.Step]
       })
       const full = Array.from({ length: 500 }, () => bare)
-      const fitting = Math.floor(Limits.smallAnswersBytesTotalMax / (500 * BatchReply.answerBound(bare)))
+      const fitting = Math.ceil(Demand.lightBytesMax * connectionShare / (500 * BatchReply.answerBound(bare)))
       send(...Array.from({ length: fitting + 1 }, (_, at) => batch(at + 1, full)))
       yield* settled
       assert.strictEqual(started, fitting * 500)
       yield* Deferred.succeed(gate, undefined)
-      yield* until(() => replies.size === fitting)
+      yield* until(() => replies.size === fitting + 1)
       send(batch(100, full))
       yield* until(() => replies.has(100))
     }).pipe(Effect.scoped))
@@ -499,7 +504,7 @@ describe("a batch connection", () => {
   it.effect("reads keys and short ranges while the scans that came with them wait for a turn", () =>
     Effect.gen(function*() {
       const intake = new MemoryBudget()
-      yield* intake.scans.linearizable.take(Limits.scanReadsMax)
+      yield* occupy(intake, Demand.reads.scan.linearizable)
       const { replies, send } = yield* connect(sized(1, []), { intake })
       send(batch(1, [scan]), batch(2, [get]), batch(3, [{ ...scan as Operation.Range, limit: 1 }]))
       yield* settled
@@ -522,16 +527,16 @@ describe("a batch connection", () => {
       }
       const peers = yield* Effect.forEach(Array.from({ length: 40 }), () => connect(kv, { intake }))
       for (const { send } of peers) send(batch(1, [scan]))
-      yield* until(() => calls === Limits.scanReadsMax)
+      yield* until(() => calls === scansMax)
       yield* TestClock.adjust(1000)
       const late = peers.filter(({ replies }) => replies.has(1))
-      assert.strictEqual(late.length, 40 - Limits.scanReadsMax)
+      assert.strictEqual(late.length, 40 - scansMax)
       for (const { replies } of late) assert.deepInclude(replies.get(1)![0]!, { _tag: "Failed", reason: "Busy" })
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => peers.every(({ replies }) => replies.has(1)))
       for (const { send } of peers) send(batch(2, [scan]))
       yield* until(() => peers.every(({ replies }) => replies.get(2)?.[0]?._tag === "Range"))
-      assert.strictEqual(calls, Limits.scanReadsMax + 40)
+      assert.strictEqual(calls, scansMax + 40)
     }).pipe(Effect.scoped))
 
   it.effect("subtracts the time that a scan has waited for its turn from its timeout", () =>
@@ -549,15 +554,15 @@ describe("a batch connection", () => {
         }
       }
       const peers = yield* Effect.forEach(
-        Array.from({ length: Limits.scanReadsMax + 1 }),
+        Array.from({ length: scansMax + 1 }),
         () => connect(kv, { intake })
       )
       for (const { send } of peers) send(batch(1, [scan]))
-      yield* until(() => given.length === Limits.scanReadsMax)
+      yield* until(() => given.length === scansMax)
       yield* TestClock.adjust(400)
       yield* Deferred.succeed(gate, undefined)
       yield* until(() => peers.every(({ replies }) => replies.has(1)))
-      assert.deepStrictEqual(given, [...Array.from({ length: Limits.scanReadsMax }, () => 1000), 600])
+      assert.deepStrictEqual(given, [...Array.from({ length: scansMax }, () => 1000), 600])
     }).pipe(Effect.scoped))
 
   it.effect("counts the memory that it holds, with a partial frame, and releases all of it", () =>

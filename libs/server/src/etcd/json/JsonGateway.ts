@@ -106,8 +106,9 @@ class InnerExchange implements Exchange.Exchange {
   private readonly outer: Exchange.Exchange
   private readonly method: DescMethod
   private message: JsonResponse | undefined
-  /** The text of a message of a stream, until it is complete. */
-  private texts: Array<Buffer> = []
+  /** The parts of a message of a stream, until it is complete. They may end within a field. */
+  private readonly parts: Array<Uint8Array> = []
+  private missingBytes = 0
   private hasBegun = false
 
   constructor(outer: Exchange.Exchange, method: DescMethod) {
@@ -134,15 +135,24 @@ class InnerExchange implements Exchange.Exchange {
   }
 
   write(bytes: Uint8Array): boolean {
+    if (this.method.methodKind !== "unary") return this.collect(bytes)
     const isFirst = this.message === undefined
     this.message ??= new JsonResponse(this.method.output, Envelope.lengthOf(bytes))
     const text = Buffer.from(this.message.convert(isFirst ? bytes.subarray(Envelope.headBytes) : bytes))
     const { isComplete } = this.message
     if (isComplete) this.message = undefined
-    if (this.method.methodKind === "unary") return this.send(text, isFirst && isComplete)
-    this.texts.push(text)
-    // Some clients parse each chunk of HTTP/1.1 as one message.
-    return !isComplete || this.send(Buffer.concat([beforeResult, ...this.texts.splice(0), afterResult]), false)
+    return this.send(text, isFirst && isComplete)
+  }
+
+  /** Some clients parse each chunk of HTTP/1.1 as one message. */
+  private collect(bytes: Uint8Array): boolean {
+    if (this.parts.push(bytes) === 1) this.missingBytes = Envelope.headBytes + Envelope.lengthOf(bytes)
+    if ((this.missingBytes -= bytes.length) > 0) return true
+    const message = Buffer.concat(this.parts.splice(0)).subarray(Envelope.headBytes)
+    return this.send(
+      Buffer.from(`{"result":${new JsonResponse(this.method.output, message.length).convert(message)}}\n`),
+      false
+    )
   }
 
   end(trailers?: HeaderBlock): void {
@@ -171,9 +181,6 @@ class InnerExchange implements Exchange.Exchange {
     return bytes.length === 0 || this.outer.write(bytes)
   }
 }
-
-const beforeResult = Buffer.from("{\"result\":")
-const afterResult = Buffer.from("}\n")
 
 const headOf = (status: number, more: Fields): HeaderBlock =>
   new HeaderBlock({

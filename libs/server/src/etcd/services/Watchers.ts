@@ -7,6 +7,8 @@ import type { Watch } from "@dkv/protocol"
 import { WatchResponseSchema } from "@dkv/protocol/internal/etcd"
 import type { Status } from "@dkv/http2"
 import { Deferred, Effect, Stream } from "effect"
+import * as Demand from "../../backend/Demand.ts"
+import { Encodings, sliceBytes, slices } from "../../backend/EventBytes.ts"
 import * as Limits from "../../Limits.ts"
 import type { Call, Fields, Gateway } from "../Gateway.ts"
 import * as Errors from "../wire/Errors.ts"
@@ -14,6 +16,8 @@ import * as Responses from "../wire/Responses.ts"
 
 /** The id of a response that is for no single watcher. */
 const noWatcher = -1n
+
+const encodings = new Encodings(Responses.event)
 
 export interface Wanted {
   readonly watchId: bigint
@@ -54,7 +58,7 @@ export class Watchers {
   private nextWatchId = 0n
   /** The memory that the parts of a large revision hold. */
   private reservedBytes = 0
-  /** The memory of all events that wait. */
+  /** The size of the largest response that waits. */
   private waitingBytes = 0
   private progressAt: number | undefined
 
@@ -122,27 +126,26 @@ export class Watchers {
       if (isWhole) yield* this.flush()
     })
 
-  /** Returns the memory that the events take. Watchers share their bytes. */
+  /** Returns the memory that the events take. Their bytes count only for the stream that has encoded them. */
   private collect({ changes, revision }: Extract<Watch.Delivery, { readonly _tag: "Changes" }>): number {
+    const { made } = encodings
     let bytes = 0
     for (const change of changes) {
-      let plain: Uint8Array | undefined
-      let full: Uint8Array | undefined
       for (const id of change.ids) {
         const watcher = this.byId.get(id)
         if (watcher === undefined) continue
-        const event = watcher.previous
-          ? full ??= Responses.event(change, true)
-          : plain ??= Responses.event(change, false)
+        const event = encodings.of(change, watcher.previous)
         watcher.events.push(event)
         watcher.bytes += event.length
         watcher.revision = revision
+        this.waitingBytes = Math.max(this.waitingBytes, watcher.bytes)
         this.filled.add(watcher)
       }
-      bytes += (plain?.length ?? 0) + (full?.length ?? 0) + Limits.etcdEventOverheadBytes + 8 * change.ids.length
+      bytes += 8 * change.ids.length
     }
-    this.waitingBytes += bytes
-    return bytes
+    return encodings.made === made
+      ? bytes
+      : bytes + encodings.made - made + Limits.etcdEventOverheadBytes * changes.length
   }
 
   /** Without room for a revision, its watchers end as after a compaction. Every client then reads its keys again. */
@@ -179,12 +182,18 @@ export class Watchers {
     events: ReadonlyArray<Uint8Array>,
     isFragment: boolean
   ): Effect.Effect<void, Status.Status> {
-    const [first = [], ...others] = divide(events, Limits.etcdEventPartBytes)
-    const head = Responses.events(this.gateway.sender, revision, watchId, first, isFragment)
-    if (others.length === 0) return this.call.send(head)
-    const size = others.reduce((sum, some) => sum + sizeOf(some), head.length)
-    const rest = Stream.map(Stream.fromIterable(others, { chunkSize: 1 }), (some) => Buffer.concat(some))
-    return this.call.sendInParts(size, Stream.concat(Stream.succeed(head), rest))
+    const { call, gateway: { backend: { budget: { answers, pace } }, sender } } = this
+    const size = sizeOf(events)
+    const responseOf = (some: typeof events) => Responses.events(sender, revision, watchId, some, isFragment)
+    const room = answers.room(size > sliceBytes ? Demand.largeEvents : Demand.smallEvents, call.exchange.account)
+    if (size <= sliceBytes) return Effect.flatMap(room, () => call.send(responseOf(events)))
+    const head = responseOf([])
+    const parts = Stream.fromIterable(slices([head, ...events]), { chunkSize: 1 })
+    // A large response may have to become JSON.
+    return Effect.andThen(
+      size > 2 * Limits.etcdEventPartBytes ? pace : Effect.void,
+      call.sendInParts(head.length + size, Stream.tap(parts, () => room))
+    )
   }
 
   private announce(delivery: Exclude<Watch.Delivery, { readonly _tag: "Changes" }>): Effect.Effect<void> {

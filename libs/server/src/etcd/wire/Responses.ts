@@ -2,7 +2,7 @@
 import { Bytes } from "@dkv/protocol"
 import type { Operation, Watch } from "@dkv/protocol"
 import { Option } from "effect"
-import { writer } from "./Writer.ts"
+import { sizeOfBytes, sizeOfInteger, writer } from "./Writer.ts"
 
 /** What a `ResponseHeader` says about the member, encoded. */
 export type Sender = Uint8Array
@@ -38,10 +38,15 @@ export const fields = {
   Transaction: { own: 4, content: 3 }
 } as const
 
-export const keys = (field: number, kvs: ReadonlyArray<Operation.KeyValue>): Uint8Array => {
-  writeKeys(field, kvs)
-  return writer.take()
-}
+export const keys = (field: number, kvs: ReadonlyArray<Operation.KeyValue>): Uint8Array =>
+  writer.exactly(kvs.reduce((size, kv) => size + sizeOfKey(kv, kv.value.length), 0), () => writeKeys(field, kvs))
+
+/** What `keys` writes for a key whose value has this length. */
+export const sizeOfKey = (kv: Operation.KeyValue, valueBytes: number): number =>
+  sizeOfBytes(
+    sizeOfBytes(kv.key.length) + sizeOfInteger(kv.createRevision) + sizeOfInteger(kv.modRevision) +
+      sizeOfInteger(kv.version) + sizeOfBytes(valueBytes) + sizeOfInteger(kv.wideLease ?? kv.lease)
+  )
 
 /** What comes before the content of a field with this length. */
 export const head = (field: number, length: number): Uint8Array => {

@@ -59,6 +59,17 @@ export class Writer {
     this.varint(bytesTag(field))
   }
 
+  /** Lets `write` fill a new buffer of exactly this size, which saves the copy of `take`. */
+  exactly(size: number, write: () => void): Uint8Array {
+    const { buffer, start } = this
+    this.buffer = Buffer.allocUnsafe(this.start = size)
+    write()
+    const bytes = this.buffer.subarray(this.start)
+    this.buffer = buffer
+    this.start = start
+    return bytes
+  }
+
   /** Returns what was written, and begins again. */
   take(): Uint8Array {
     const { buffer, size, start } = this
@@ -70,9 +81,7 @@ export class Writer {
   }
 
   private varint(value: number): void {
-    let count = 1
-    for (let bound = 0x80; value >= bound; bound *= 0x80) count++
-    this.reserve(count)
+    this.reserve(sizeOfVarint(value))
     let rest = value
     let at = this.start
     for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.buffer[at++] = 0x80 | (rest & 0x7f)
@@ -90,6 +99,17 @@ export class Writer {
     this.start -= count
   }
 }
+
+const sizeOfVarint = (value: number | bigint): number => {
+  let count = 1
+  for (let bound = 0x80; value >= bound; bound *= 0x80) count++
+  return count
+}
+
+/** What `integer` and `bytes` write for a field with a number below 16. */
+export const sizeOfInteger = (value: number | bigint): number =>
+  value < 0 ? 11 : value > 0 ? 1 + sizeOfVarint(value) : 0
+export const sizeOfBytes = (length: number): number => sizeOfInteger(length) + length
 
 /** One for all messages: each is written and taken without a pause. */
 export const writer: Writer = new Writer()

@@ -1,0 +1,61 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import { AnswerQueue, waitingMax } from "../../src/backend/AnswerQueue.ts"
+import * as Demand from "../../src/backend/Demand.ts"
+
+const { scan, short } = Demand.reads
+const all = Demand.heavyBytesMax
+
+const open = Effect.gen(function*() {
+  const queue = new AnswerQueue()
+  yield* Effect.forkChild(queue.run, { startImmediately: true })
+  const started: Array<string> = []
+  const ask = (name: string, of: Demand.Class, bytes: number, connection?: Demand.Connection) =>
+    Effect.forkChild(
+      queue.admit({ class: of, bytes, connection }, 1000, () => (started.push(name), Effect.never)),
+      { startImmediately: true }
+    )
+  return { ask, queue, started }
+})
+
+describe("work without room for its answer", () => {
+  it.effect("waits in order, while lighter work and the first of another class pass it", () =>
+    Effect.gen(function*() {
+      const { ask, queue, started } = yield* open
+      const scans = yield* Effect.forEach(["a", "b", "c", "d"], (name) => ask(name, scan.linearizable, all))
+      const others = yield* Effect.forEach(
+        [short.stale, short.stale, scan.stale, scan.stale],
+        (of, at) => ask(`${at}`, of, 1)
+      )
+      assert.strictEqual(started.join(""), "a012")
+      for (const at of [1, 0]) yield* Fiber.interrupt(scans[at]!)
+      assert.strictEqual(started.join(""), "a012c")
+      yield* Fiber.interruptAll([...scans, ...others])
+      assert.deepInclude(queue, { reserved: 0, waiting: 0 })
+    }))
+
+  it.effect("waits for its own slow client, and delays no other", () =>
+    Effect.gen(function*() {
+      const { ask, started } = yield* open
+      const slow = { unsentBytes: all / 2 }
+      yield* ask("slow", scan.stale, 1, slow)
+      yield* ask("other", scan.stale, 1, { unsentBytes: 0 })
+      yield* TestClock.adjust(100)
+      assert.deepStrictEqual(started, ["other"])
+      slow.unsentBytes = 0
+      yield* TestClock.adjust(100)
+      assert.deepStrictEqual(started, ["other", "slow"])
+    }))
+
+  it.effect("is refused at its deadline, and at once if the queue is full", () =>
+    Effect.gen(function*() {
+      const { ask, queue } = yield* open
+      const next = ask("", scan.stale, 1, { unsentBytes: 0, serverUnsentBytes: all })
+      const [first] = yield* Effect.replicateEffect(next, waitingMax)
+      assert.strictEqual((yield* Effect.flip(Fiber.join(yield* next))).reason, "Busy")
+      assert.strictEqual(queue.waiting, waitingMax)
+      yield* TestClock.adjust(1000)
+      assert.strictEqual((yield* Effect.flip(Fiber.join(first!))).reason, "Busy")
+    }))
+})
