@@ -69,20 +69,24 @@ export const make = Effect.fnUntraced(function*(
         ask({ renews: true, ids: ids.map(LeaseId.normal) }, timeoutMillis),
         (lives) => lives.map((life) => life?.ttlMillis ?? 0)
       ),
-    look: Effect.fnUntraced(function*(given, { after = new Uint8Array(0), bytesMax = Infinity, timeoutMillis }) {
-      const id = LeaseId.normal(given)
-      const [life] = yield* ask({ renews: false, ids: [id] }, timeoutMillis)
-      if (life === undefined) return undefined
-      yield* raft.readBarrier({ timeoutMillis })
-      const keys: Array<Uint8Array> = []
-      let bytes = 0
-      for (const key of tableOf()?.get(id)?.keys.above(toText(after, 0, after.length)) ?? []) {
-        if (bytes > bytesMax) break
-        keys.push(fromText(key))
-        bytes += key.length + 8
+    look: Effect.fnUntraced(
+      function*(given, { after = new Uint8Array(0), bytesMax = Infinity, rights, timeoutMillis }) {
+        const id = LeaseId.normal(given)
+        const [life] = yield* ask({ renews: false, ids: [id] }, timeoutMillis)
+        if (life === undefined) return undefined
+        yield* raft.readBarrier({ timeoutMillis })
+        const all = tableOf()?.get(id)?.keys
+        if (all !== undefined && rights?.()?.mayReadAll(all) === false) return { ...life, keys: [], isDenied: true }
+        const keys: Array<Uint8Array> = []
+        let bytes = 0
+        for (const key of all?.above(toText(after, 0, after.length)) ?? []) {
+          if (bytes > bytesMax) break
+          keys.push(fromText(key))
+          bytes += key.length + 8
+        }
+        return { ...life, keys }
       }
-      return { ...life, keys }
-    }),
+    ),
     // Without `wide`, all ids are numbers.
     list: list as Leases["list"]
   } satisfies Leases

@@ -21,6 +21,8 @@ export interface LeaseView {
   readonly leftMillis: number
   /** Its keys, in order. */
   readonly keys: ReadonlyArray<Uint8Array>
+  /** The caller may not read all its keys, so `keys` is empty. */
+  readonly isDenied?: boolean
 }
 
 export interface Timeout {
@@ -50,11 +52,11 @@ export interface Leases {
   readonly renew: (ids: ReadonlyArray<LeaseId>, options: Timeout) => Effect.Effect<ReadonlyArray<number>, RaftError>
   /**
    * A lease with its keys; undefined if there is none. With `after`, only the keys above that one. With `bytesMax`, they end
-   * with the first one that takes them beyond it; each key counts 8 bytes more.
+   * with the first one that takes them beyond it; each key counts 8 bytes more. `rights` are checked on all keys, whatever the page.
    */
   readonly look: (
     id: LeaseId,
-    options: Timeout & { readonly after?: Uint8Array; readonly bytesMax?: number }
+    options: Timeout & Pick<ListOptions, "rights"> & { readonly after?: Uint8Array; readonly bytesMax?: number }
   ) => Effect.Effect<LeaseView | undefined, RaftError>
   /** The ids of the leases in order. Those that are no numbers are only listed with `wide`. */
   readonly list: {

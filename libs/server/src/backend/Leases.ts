@@ -20,7 +20,7 @@ export interface Leases {
   readonly revoke: (id: Operation.LeaseId) => Effect.Effect<Operation.DeleteResult, BackendError>
   /** Gives the leases their full time again. Returns that time for each, or 0 if there is no such lease. */
   readonly renew: (ids: ReadonlyArray<Operation.LeaseId>) => Effect.Effect<ReadonlyArray<number>, BackendError>
-  /** A lease with a page of its keys above `after`. The caller must be allowed to read them. */
+  /** A lease with a page of its keys above `after`. The caller must be allowed to read all its keys. */
   readonly look: (
     id: Operation.LeaseId,
     after: Uint8Array,
@@ -49,9 +49,11 @@ export const make = (call: Call): Unguarded<Leases> => {
         : yield* leases.renew(ids, { timeoutMillis })
     }),
     look: Effect.fnUntraced(function*(id, after, bytesMax = WireLimits.leaseKeysBytes) {
-      const lease = yield* leases.look(id, { after, bytesMax, timeoutMillis })
+      const lease = yield* leases.look(id, { after, bytesMax, timeoutMillis, rights: () => rightsOf(call) })
       if (lease === undefined) return Option.none()
+      // The login may have ended meanwhile, and the store of a program may ignore `rights`.
       yield* Rights.allow(call, lease.keys)
+      if (lease.isDenied === true) return yield* denied(call)
       return Option.some(pageOf(lease, after, bytesMax))
     }),
     list: Effect.fnUntraced(function*(after, wide = false) {
@@ -63,6 +65,14 @@ export const make = (call: Call): Unguarded<Leases> => {
     })
   }
 }
+
+const denied = ({ caller }: Call): BackendError =>
+  refuse(
+    "PermissionDenied",
+    `${
+      userOf(caller)
+    } may not read all keys of this lease: an administrator can allow it with dkvctl role grant-permission`
+  )
 
 /** Undefined if the caller may see everything. */
 const rightsOf = ({ caller, shared }: Call): ReturnType<typeof Access.rightsOf> | undefined => {

@@ -63,6 +63,10 @@ test("a user sees its own permissions, and only the folders, leases and locks th
   await grant(web, 2)
   await ok("POST /v1/locks/own/lock", { lease: 1 })
   await ok("POST /v1/locks/other/lock", { lease: 2 })
+  // The key that ann may not read is beyond the first page of this lease.
+  await ok("POST /v1/leases", { id: 3, ttl: "1h" })
+  const keys = [...Array.from({ length: 20 }, (_, at) => `own/lock/${at}`.padEnd(8000, "x")), "private"]
+  await ok("POST /v1/txn", { then: keys.map((key) => ({ put: { key, value: "", lease: 3 } })) })
   await ok("POST /v1/roles", { name: "ann" })
   await ok("POST /v1/roles/ann/grant", { kind: "read", prefix: "own/" })
   for (const name of ["root", "ann"]) {
@@ -84,7 +88,11 @@ test("a user sees its own permissions, and only the folders, leases and locks th
   assert.deepStrictEqual((await get("folder?prefix=own/")).entries, [{ folder: "own/lock/" }])
   assert.deepStrictEqual(queuesOf(await get("locks")), { "own/lock": [1] })
   expect((await get("leases?details=true")).leases).toMatchObject([{ id: 1 }])
-  for (const path of ["folder", "locks?name=other/lock"]) {
+  assert.deepStrictEqual((await get("leases/1?after=z")).keys, [])
+  assert.deepStrictEqual(await get("leases?after=1"), { ids: [], more: false })
+  assert.deepStrictEqual(await get("locks?after=1"), { locks: [] })
+  const pages = ["leases/2", "leases/2?after=z", "leases/3", "leases/3?after=z", "folder?prefix=other/&after=other/z"]
+  for (const path of ["folder", "locks?name=other/lock", ...pages]) {
     assert.strictEqual(await status(`GET /v1/${path}`, undefined, as("ann")), 403, path)
   }
 })
