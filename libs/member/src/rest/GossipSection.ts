@@ -6,6 +6,7 @@ import { RestJson, type RestRequest, RestSection } from "@dkv/server/internal"
 import { Effect, Option } from "effect"
 import * as Limits from "../Limits.ts"
 import { group } from "./GossipApi.ts"
+import { isLocal } from "./LocalCaller.ts"
 
 export interface Admission {
   /** A caller on loopback counts as one from another machine. */
@@ -56,12 +57,12 @@ export const make = (client: GossipClient.GossipClient["Service"], admission: Ad
 }
 
 const admit = Effect.fnUntraced(function*(
-  { caller, calls }: RestRequest,
+  request: RestRequest,
   { isAuthorizationOn, isOpen }: Admission
 ): Effect.fn.Return<void, Status.Status> {
-  if (yield* Effect.mapError(calls.users.checkLogin(), Apis.statusOf)) return
+  if (yield* Effect.mapError(request.calls.users.checkLogin(), Apis.statusOf)) return
   if (yield* isAuthorizationOn) return yield* Effect.fail(noUsers)
-  if (isOpen || !loopback.test(caller.remote)) return yield* Effect.fail(onlyUsers)
+  if (isOpen || !isLocal(request)) return yield* Effect.fail(onlyUsers)
 })
 
 const noUsers = Status.make(
@@ -69,11 +70,9 @@ const noUsers = Status.make(
   "this member does not have the users, so it cannot check a login: use another one"
 )
 
-const loopback = /^\[?(?:(?:::ffff:)?127(?:\.\d+){3}|::1)\]?:\d+$/
-
 const onlyUsers = Status.make(
   "PermissionDenied",
-  "gossip admits only users from other machines, and authorization is off: run dkvctl auth enable"
+  "gossip admits only users from other machines or through a proxy, and authorization is off: run dkvctl auth enable"
 )
 
 const noValue = Status.make("NotFound", "there is no such key, or no valid chain of grants leads to its writer")
