@@ -36,6 +36,13 @@ const read = Effect.fnUntraced(function*(line: string, env: Record<string, strin
 const clientFiles = "--cert-file=/pki/server.crt --key-file=/pki/server.key --trusted-ca-file=/pki/ca.crt"
 const peerFiles = "--peer-cert-file=/pki/peer.crt --peer-key-file=/pki/peer.key --peer-trusted-ca-file=/pki/ca.crt"
 
+it.effect("each of etcd's lists of allowed names means one kind of name", () =>
+  Effect.gen(function*() {
+    const namesOf = (flag: string) => Effect.map(read(`${peerFiles} ${flag}`), ({ peerTls }) => peerTls?.allowedNames)
+    assert.deepStrictEqual(yield* namesOf("--peer-cert-allowed-cn=a,b,"), ["CN=a", "CN=b"])
+    assert.deepStrictEqual(yield* namesOf("--peer-cert-allowed-hostname=a"), ["HOST=a"])
+  }))
+
 it.effect("the manifest of kubeadm starts a member with TLS on both ports", () =>
   Effect.gen(function*() {
     const settings = yield* read(`--advertise-client-urls=https://10.0.0.2:2379 --client-cert-auth=true ${clientFiles}

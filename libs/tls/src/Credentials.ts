@@ -33,7 +33,8 @@ export interface Files {
   readonly host?: string | undefined
   /**
    * The certificate of the other side needs one of these: as its common name, or as a host name, an address or a URI among its
-   * alternative names. `*.` at the start stands for one label. Default: every name is allowed.
+   * alternative names. `*.` at the start stands for one label. `CN=NAME` means only the common name, and `HOST=NAME` only a host
+   * name or an address. Default: every name is allowed.
    */
   readonly allowedNames?: ReadonlyArray<string> | undefined
 }

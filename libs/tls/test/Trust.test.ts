@@ -179,6 +179,10 @@ describe("allowed names", () => {
       for (const name of ["Member", "db2", "example.org", "*.org", "*", "fd00::3", `${uri}/a`]) {
         yield* refuses(own(name), named, reason)
       }
+      for (const name of ["CN=Member 2", "HOST=DB2.example.org", "HOST=fd00::2"]) yield* accepts(own(name), named)
+      for (const name of ["CN=member 2", "CN=db2.example.org", "CN=fd00::2", `CN=${uri}`, "HOST=Member 2"]) {
+        yield* refuses(own(name), named, reason)
+      }
       const wildcard = server("www", members, "DNS:*.example.org", "email:db2.example.org")
       yield* refuses(own("db2.example.org"), wildcard, /none of the allowed names/)
       yield* accepts(own("*.example.org"), wildcard)

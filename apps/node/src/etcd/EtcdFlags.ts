@@ -7,8 +7,8 @@ import type { MemberSettings } from "@dkv/member"
 export type Rule =
   /** `EtcdSettings` turns it into settings of dkv. `key` is the one that has the same purpose. */
   | { readonly _tag: "Translated"; readonly key?: MemberSettings.SettingKey }
-  /** dkv has the same setting under another name. */
-  | { readonly _tag: "Renamed"; readonly key: MemberSettings.SettingKey }
+  /** dkv has the same setting under another name. Each item of its list gets `prefix`. */
+  | { readonly _tag: "Renamed"; readonly key: MemberSettings.SettingKey; readonly prefix?: string }
   /** The member starts, and logs that the flag has no effect. */
   | { readonly _tag: "Unused"; readonly why: string }
   /** The member does not start, unless the value is among `met`, which dkv meets anyway. */
@@ -39,7 +39,8 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...rows("etcd-variables", { _tag: "Translated" }),
   ...rows("client-crl-file", { _tag: "Renamed", key: "crlFile" }),
   ...rows("cors", { _tag: "Renamed", key: "allowOrigin" }),
-  ...rows("peer-cert-allowed-cn peer-cert-allowed-hostname", { _tag: "Renamed", key: "peerCertAllowedNames" }),
+  ...rows("peer-cert-allowed-cn", { _tag: "Renamed", key: "peerCertAllowedNames", prefix: "CN=" }),
+  ...rows("peer-cert-allowed-hostname", { _tag: "Renamed", key: "peerCertAllowedNames", prefix: "HOST=" }),
 
   ...unused("initial-cluster-token", "each cluster gets a random id, which keeps it apart from others"),
   ...unused("quota-backend-bytes", "set the limit for the cluster with dkvctl cluster-settings --space-limit"),

@@ -61,7 +61,7 @@ const byRules = (own: TypedSettings, given: Given): Translated =>
     const notes: Array<string> = []
     for (const [flag, value] of given) {
       const rule = EtcdFlags.ruleOf(flag)
-      if (rule?._tag === "Renamed") typed = yield* add(typed, { [rule.key]: value })
+      if (rule?._tag === "Renamed") typed = yield* add(typed, { [rule.key]: prefixed(value, rule.prefix) })
       if (rule?._tag === "Unused") notes.push(`${value.from} has no effect: ${rule.why}`)
       if (rule?._tag === "Refused" && !rule.met.includes(EtcdFlags.normal(value.text))) {
         return yield* wrong(`${value.from} is not supported: ${rule.advice}`)
@@ -69,6 +69,11 @@ const byRules = (own: TypedSettings, given: Given): Translated =>
     }
     return { typed, notes }
   })
+
+const prefixed = (list: MemberConfig.Typed, prefix = ""): MemberConfig.Typed => ({
+  ...list,
+  text: list.text.replace(/[^,\s][^,]*/g, (item) => prefix + item)
+})
 
 /** As in etcd, a port with a CA asks for certificates, whatever these two switches say. */
 const certificates = (typed: TypedSettings, given: Given): Translated =>
