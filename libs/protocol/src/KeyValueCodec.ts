@@ -5,7 +5,6 @@
  * If the top bit of the key length is set, the lease is a wide id, as i64. Clients before version 3 do not know that bit.
  */
 import type * as Bytes from "./Bytes.ts"
-import * as KeyValues from "./KeyValues.ts"
 import * as LeaseId from "./LeaseId.ts"
 import type { KeyValue } from "./Operation.ts"
 
@@ -44,5 +43,5 @@ export const read = (reader: Bytes.Reader): KeyValue => {
   const key = reader.take(keyLength)
   const lease = LeaseId.numberOf(id)
   const kv = { key, value: reader.take(valueLength), createRevision, modRevision, version, lease }
-  return isWide ? KeyValues.withJson(LeaseId.withWide(kv, id)) : kv
+  return LeaseId.withWide(kv, id)
 }

@@ -5,6 +5,7 @@
  * Higher numbers are the store's own, for example for keys with a time to live. They differ from the bigints of the same
  * value.
  */
+import { withJson } from "./KeyValues.ts"
 import * as Limits from "./Limits.ts"
 
 export type LeaseId = number | bigint
@@ -48,4 +49,4 @@ export const numberOf = (id: LeaseId): number =>
 
 /** Adds `wideLease` to a key whose `lease` is `numberOf(id)`, if the id is wide. */
 export const withWide = <Key extends { readonly lease: number }>(key: Key, id: LeaseId): Key =>
-  typeof id === "number" ? key : { ...key, wideLease: id }
+  typeof id === "number" ? key : withJson({ ...key, wideLease: id })

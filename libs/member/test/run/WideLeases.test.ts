@@ -1,5 +1,6 @@
 /** Ids of 64 bits from the client to the leader, and for clients that do not know them. */
 import { Client, Lock, Transaction } from "@dkv/client"
+import { Kv } from "@dkv/kv"
 import { BatchReply, BatchRequest, Bytes, Frame, Hello, LeaseId, Limits, WatchCodec } from "@dkv/protocol"
 import type { Loopback, Operation } from "@dkv/protocol"
 import { passing, running } from "@dkv/fixtures/Members"
@@ -130,6 +131,22 @@ describe("a lease with a wide id", () => {
         }))
       }).pipe(Effect.scoped)
   )
+
+  it.live("is a string in the JSON of keys, from the client and from the store", () =>
+    Effect.gen(function*() {
+      const [client, kv] = [yield* Client.Client, yield* Kv.Kv]
+      yield* client.grantLease("1 minute", { id: low })
+      yield* client.put("k", "", { lease: low })
+      const key = Bytes.utf8("k")
+      const options = { consistency: "linearizable", timeoutMillis: 5000 } as const
+      const results = [
+        yield* client.get("k"),
+        yield* client.compareAndSwap("k", 0, ""),
+        yield* kv.read([{ key, end: Bytes.empty, limit: 1, reverse: false }], options),
+        yield* kv.write([{ _tag: "CompareAndDelete", key, expected: 1 }], options)
+      ]
+      for (const result of results) assert.include(JSON.stringify(result), `"wideLease":"-5"`)
+    }).pipe(Effect.provide(Dkv.layerMemory())))
 
   it.live("holds a lock", () =>
     Effect.gen(function*() {
