@@ -24,6 +24,8 @@ export interface Waiting {
   readonly waitMillis: number
   /** Called with the key of the caller when the lock is taken, and the call begins to wait. */
   readonly onWait?: (own: Operation.KeyValue) => void
+  /** Called when the search for the queue takes long, because many other keys lie below the name. */
+  readonly onLongSearch?: () => void
 }
 
 export interface Held {
@@ -97,13 +99,21 @@ const prefixOf = (name: Uint8Array): Uint8Array => Bytes.concat([name, Bytes.utf
 const keyOf = (name: Uint8Array, lease: Operation.LeaseId): Uint8Array =>
   Bytes.concat([name, Bytes.utf8(LockKeys.keyOf("", lease))])
 
-const find = (keys: Keys, name: Uint8Array, wanted: LockKeys.Wanted): Effect.Effect<LockKeys.Found, BackendError> => {
+const find = (
+  keys: Keys,
+  name: Uint8Array,
+  wanted: LockKeys.Wanted,
+  onLongSearch?: () => void
+): Effect.Effect<LockKeys.Found, BackendError> => {
   const prefix = prefixOf(name)
   const range = { _tag: "Range", ...KeyBounds.ofPrefix(prefix) } as const
   return LockKeys.find(
     prefix.length,
     wanted,
-    ({ limit, reverse, ...details }) => keys.run({ ...range, limit, reverse, details })
+    ({ limit, reverse, ...details }) => Effect.map(keys.run({ ...range, limit, reverse, details }), (page) => {
+      if (page.more && limit > LockKeys.last.limit) onLongSearch?.()
+      return page
+    })
   )
 }
 
@@ -165,19 +175,16 @@ const untilFirst = Effect.fnUntraced(function*(
   watches: Watches.Watches,
   name: Uint8Array,
   own: Operation.KeyValue,
-  { onWait, waitMillis }: Waiting
+  { onLongSearch, onWait, waitMillis }: Waiting
 ) {
   const look = Effect.filterOrFail(
-    find(keys, name, { before: own.createRevision }),
+    find(keys, name, { before: own.createRevision }, onLongSearch),
     ({ isGone }) => !isGone,
     () => gone
   )
-  // A call that is cancelled during this read still gets `onWait`, so that it can leave the queue.
-  let before = yield* look.pipe(
-    Effect.tap(({ place }) => Effect.sync(() => place && onWait?.(own))),
-    Effect.uninterruptible
-  )
+  let before = yield* look
   if (before.place === undefined) return
+  onWait?.(own)
   const inTime = yield* Effect.gen(function*() {
     for (; before.place !== undefined; before = yield* look) {
       const { place, revision } = before

@@ -26,7 +26,8 @@ export const handlers: Handlers<typeof Api.groups.locks> = {
       return yield* Effect.fail(invalid("give wait or tryOnce, not both"))
     }
     const waitMillis = wait === undefined ? Limits.restLockWaitMillis : millisOf(wait)
-    const waiting = { waitMillis, onWait: () => call.markLasting() }
+    const markLasting = () => call.markLasting()
+    const waiting = { waitMillis, onWait: markLasting, onLongSearch: markLasting }
     return holderOf(yield* orStatus(tryOnce ? calls.locks.tryTake(rival) : calls.locks.take(rival, waiting)))
   }),
   list: Effect.fnUntraced(function*({ call, calls, query: { after } }) {

@@ -1,8 +1,9 @@
 /** What a request for a lock leaves behind, and what it answers without a cluster. */
 import type { Kv } from "@dkv/kv"
 import { RaftError } from "@dkv/raft"
+import { start, world } from "@dkv/fixtures/MemoryMembers"
 import { assert, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Exit, Latch, Scope } from "effect"
 import * as Http from "node:http"
 import { type Web, webOf } from "@dkv/testing/Web"
 import { onBothVersions, portOver } from "../HttpPorts.ts"
@@ -83,3 +84,27 @@ it.live("a wait that passes while the cluster is away does not say that the lock
     expect(yield* Effect.promise(() => ask("POST /v1/locks/a", { lease: 2, wait: "200ms" })))
       .toMatchObject({ status: 504, json: { message: expect.stringMatching(/keeps its place.*no leader/) } })
   }))
+
+it.live.each([
+  { request: "POST /v1/locks/a", body: { lease: 1 }, status: 504 },
+  { request: "POST /v3/lock/lock", body: { lease: 1, name: btoa("a") }, status: 503 }
+])(
+  "a port that closes answers $request while it searches among many other keys",
+  ({ body, request, status }) =>
+    Effect.gen(function*() {
+      const { kv } = yield* (yield* start("a")).ready
+      const searching = Latch.makeUnsafe()
+      let reads = 0
+      const read: typeof kv.read = (ranges, options) =>
+        ++reads > 2
+          ? Effect.andThen(searching.open, Effect.never)
+          : Effect.map(kv.read(ranges, options), (pages) => pages.map((page) => ({ ...page, more: true })))
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const { ask, ok } = yield* webOf((yield* Scope.provide(portOver({ kv: { ...kv, read } }), scope)).address)
+      yield* Effect.promise(() => ok("POST /v1/leases", { id: 1, ttl: "1h" }))
+      const answer = ask(request, body)
+      yield* searching.await
+      yield* Scope.close(scope, Exit.void)
+      assert.strictEqual((yield* Effect.promise(() => answer)).status, status)
+    }).pipe(Effect.provide(world))
+)

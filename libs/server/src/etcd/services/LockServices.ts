@@ -89,7 +89,9 @@ const take = Effect.fnUntraced(function*(
   }
   // Both fibers outlast the call, and do not hold up a member that stops.
   return yield* Effect.acquireUseRelease(
-    Effect.forkDetach(locks.take({ name, lease, value }, { waitMillis: Infinity, onWait })),
+    Effect.forkDetach(
+      locks.take({ name, lease, value }, { waitMillis: Infinity, onWait, onLongSearch: () => call.markLasting() })
+    ),
     Fiber.join,
     (taking, exit) =>
       Exit.hasInterrupts(exit)
