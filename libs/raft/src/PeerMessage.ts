@@ -4,7 +4,7 @@
  */
 import type { Traces } from "@dkv/telemetry"
 import type { MemberId } from "./core/Entry.ts"
-import type { Change } from "./core/Input.ts"
+import type { Change, Transfer } from "./core/Input.ts"
 import type { Message } from "./core/Message.ts"
 import type { ChangeRefusal } from "./core/Output.ts"
 import type { Reason } from "./RaftError.ts"
@@ -41,7 +41,7 @@ export interface ForwardFailed {
 }
 
 /** A change of membership or leadership, for the leader. */
-export type ChangeWish = Change | { readonly _tag: "Transfer"; readonly to: MemberId }
+export type ChangeWish = Change | Omit<Transfer, "id">
 
 export interface ChangeRequest {
   readonly _tag: "ChangeRequest"

@@ -121,6 +121,28 @@ describe("membership", () => {
       assert.strictEqual(yield* passing(cluster.propose(fresh, "b")), "2")
     }))
 
+  it.effect.each([
+    { asks: "leader", silentMillis: 3000, elections: 0 },
+    { asks: "follower", silentMillis: 3000, elections: 0 },
+    { asks: "follower", silentMillis: 0, elections: 2 }
+  ])(
+    "a leader still leads after a refused removal: the $asks asks $silentMillis ms after a voter failed",
+    ({ asks, elections, silentMillis }) =>
+      Effect.gen(function*() {
+        const cluster = yield* Cluster.make([1, 2, 3])
+        const leader = yield* cluster.elected
+        yield* passing(cluster.propose(leader, "a"))
+        const { term } = yield* leader.node.status
+        const [follower, failed] = followersOf(cluster, leader)
+        yield* failed!.stop
+        yield* TestClock.adjust(silentMillis)
+        const { node } = asks === "leader" ? leader : follower!
+        const error = yield* passing(Effect.flip(node.changeMembership({ _tag: "Leave", id: leader.id, force: false })))
+        assert.strictEqual(error.reason, "NoQuorum")
+        assert.include(yield* leader.node.status, { role: "Leader", term: term + elections })
+      })
+  )
+
   it.effect("a follower that is removed learns of it, and stays out", () =>
     Effect.gen(function*() {
       const cluster = yield* Cluster.make([1, 2, 3])

@@ -345,11 +345,12 @@ const Refusal = Schema.Literals([
   "Unknown",
   "Timeout"
 ])
+const Leave = Schema.TaggedStruct("Leave", { id: Schema.String, force: Schema.Boolean })
 const Wish = Schema.Union([
   Schema.TaggedStruct("Join", { member: Member }),
   Schema.TaggedStruct("Claim", { id: Schema.String, name: Schema.String, clientAddress: Schema.String }),
   Schema.TaggedStruct("Promote", { id: Schema.String, force: Schema.Boolean }),
-  Schema.TaggedStruct("Leave", { id: Schema.String, force: Schema.Boolean }),
+  Leave,
   Schema.TaggedStruct("Update", {
     id: Schema.String,
     peerAddress: Schema.String,
@@ -364,7 +365,7 @@ const Wish = Schema.Union([
       usersOnly: Schema.optionalKey(Schema.Boolean)
     })
   }),
-  Schema.TaggedStruct("Transfer", { to: Schema.String })
+  Schema.TaggedStruct("Transfer", { to: Schema.String, before: Schema.optionalKey(Leave) })
 ])
 const isReason = Schema.is(Reason)
 const isRefusal: (value: unknown) => value is NonNullable<ChangeAnswer["refusal"]> = Schema.is(Refusal)

@@ -86,7 +86,7 @@ const leader: Columns = {
   QuorumTimer: Replication.onQuorumTimer,
   CommitTimer: Replication.onCommitTimer,
   ChangeMembership: Membership.onChange,
-  Transfer: Transfer.onTransfer,
+  Transfer: Membership.onTransfer,
   SnapshotSent: Snapshot.onSnapshotSent
 }
 

@@ -118,6 +118,8 @@ export interface Transfer {
   readonly _tag: "Transfer"
   readonly id: number
   readonly to: MemberId
+  /** The removal that follows. The transfer is refused if the removal would be. A leader of an older version ignores this. */
+  readonly before?: Extract<Change, { readonly _tag: "Leave" }>
 }
 
 /** The snapshot for `peer` was delivered whole, or its transfer has failed. */

@@ -12,7 +12,7 @@ import type { Core } from "./Core.ts"
 import * as DeadMembers from "./DeadMembers.ts"
 import { isMemberId } from "./Entry.ts"
 import type { LogIndex, MemberId } from "./Entry.ts"
-import type { Change, ChangeMembership } from "./Input.ts"
+import type { Change, ChangeMembership, Transfer as TransferInput } from "./Input.ts"
 import type { ChangeRefusal } from "./Output.ts"
 import * as OwnEntry from "./OwnEntry.ts"
 import type { Progress } from "./Progress.ts"
@@ -30,12 +30,20 @@ export const onChange = (core: Core, input: ChangeMembership): void => {
   if (core.commitIndex < core.leaderSince) return refuse("NotReady")
   if (ClusterLevel.isRising(core) && core.waitingChange === undefined) return void (core.waitingChange = input)
   if (isChanging(core) || core.transfer !== undefined) return refuse("Pending")
-  const next = plan(core, change)
+  const next = checked(core, change)
   if (typeof next === "string") return refuse(next)
   if (next === core.configuration) return refuse(undefined)
-  const forced = (change._tag === "Promote" || change._tag === "Leave") && change.force
-  if (!forced && changesVoters(core.configuration, next) && !answers(core, next)) return refuse("NoQuorum")
   core.change = { id, index: propose(core, next) }
+}
+
+/** Starts a transfer, unless it prepares a removal that would be refused. */
+export const onTransfer = (core: Core, input: TransferInput): void => {
+  const { before, id } = input
+  if (before === undefined) return Transfer.onTransfer(core, input)
+  const isEarly = core.commitIndex < core.leaderSince || ClusterLevel.isRising(core)
+  const next = isEarly ? "NotReady" : isChanging(core) ? "Pending" : checked(core, before)
+  if (typeof next === "string") core.out.settled.push({ id, refusal: next, leader: core.id })
+  else Transfer.onTransfer(core, input)
 }
 
 /** Only the leader decides, but any member can refuse an invalid change at once. */
@@ -152,6 +160,14 @@ const settled = (joint: Configuration.Configuration): Configuration.Configuratio
   members: joint.members.filter(({ id }) => joint.voters.includes(id) || !joint.outgoing.includes(id)),
   outgoing: []
 })
+
+/** The configuration after a change. Its quorum has to answer, unless the change is forced. */
+const checked = (core: Core, change: Change): Configuration.Configuration | ChangeRefusal => {
+  const next = plan(core, change)
+  const forced = (change._tag === "Promote" || change._tag === "Leave") && change.force
+  if (typeof next === "string" || forced) return next
+  return changesVoters(core.configuration, next) && !answers(core, next) ? "NoQuorum" : next
+}
 
 const plan = (core: Core, change: Change): Configuration.Configuration | ChangeRefusal => {
   const configuration = core.configuration

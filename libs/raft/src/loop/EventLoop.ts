@@ -59,7 +59,7 @@ const turn = (member: NodeContext): void => {
 const stepChange = (member: NodeContext, id: number, wish: ChangeWish): void => {
   const change = member.changes.get(id)
   if (change !== undefined) change.underWay = member.core.role === "Leader"
-  if (wish._tag === "Transfer") member.core.step({ _tag: "Transfer", id, to: wish.to })
+  if (wish._tag === "Transfer") member.core.step({ ...wish, id })
   else member.core.step({ _tag: "ChangeMembership", id, change: wish })
 }
 
