@@ -194,7 +194,10 @@ export const watchStretchMax = 10_000
  */
 export const watchProgressMillis = 1000
 
-/** After this many failed confirmations in a row, about two seconds each, the streams that need a leader end. */
+/**
+ * After this many failed confirmations in a row, about two seconds each, the streams that need a leader end even if the member
+ * has one. The number grows with an election timeout above a second.
+ */
 export const watchMissesMax = 3
 
 /**

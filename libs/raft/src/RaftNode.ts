@@ -12,6 +12,7 @@ import type { Latency } from "./ProposalLatency.ts"
 import type { StateMachine, StateMachineError } from "./StateMachine.ts"
 import type { Transport, TransportError } from "./Transport.ts"
 
+export { untilCutOff } from "./node/CutOff.ts"
 export * from "./RaftService.ts"
 export type { Event, Latency, RoleName, SessionId, Stamp }
 

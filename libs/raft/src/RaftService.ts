@@ -44,6 +44,7 @@ export interface Status {
   readonly contacts?: ReadonlyArray<{ readonly id: MemberId; readonly silentMillis?: number }>
   /** On the leader: whether it has a lease, so that reads need no round of heartbeats. */
   readonly hasLease: boolean
+  readonly electionTimeoutMillis?: number
   /** A committed configuration no longer contains this member. */
   readonly removed: boolean
   /** The damage in the state, while there is any. The member then votes, and leads only if no other member can. */

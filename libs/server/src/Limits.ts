@@ -330,7 +330,7 @@ export const etcdEventOverheadBytes = 100
 /** The store reports progress about once a second. A report that comes this much too early counts as due. */
 export const etcdProgressSlackMillis = 200
 
-/** A stream of renewals that needs a leader ends when the member has had none for this time. */
+/** @deprecated Not used: the time follows the election timeout (`RaftNode.untilCutOff`). */
 export const etcdNoLeaderMillis = 3000
 
 /** A call that follows a lock tries again after this time while the cluster does not answer. */

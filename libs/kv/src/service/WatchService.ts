@@ -1,5 +1,5 @@
 /** Opens streams of watches, and confirms regularly that this member still follows the cluster. */
-import { RaftError, type RaftNode } from "@dkv/raft"
+import { RaftError, RaftNode } from "@dkv/raft"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Caller } from "../users/Access.ts"
@@ -34,12 +34,17 @@ export const make = Effect.fnUntraced(function*(
   let streamCount = 0
   let misses = 0
   const needLeader = new Set<StateWatchStream>()
-  const missed = Effect.sync(() => {
-    if (++misses < Limits.watchMissesMax) return
+  const endStreams = Effect.sync(() => {
     for (const stream of needLeader) {
       needLeader.delete(stream)
       stream.close()
     }
+  })
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(RaftNode.untilCutOff(raft), endStreams)))
+  // A member that only receives, or that cannot apply, still has a leader.
+  const missed = Effect.flatMap(raft.status, ({ electionTimeoutMillis = 0 }) => {
+    const scale = Math.max(1, electionTimeoutMillis / Limits.watchProgressMillis)
+    return ++misses < scale * Limits.watchMissesMax ? Effect.void : endStreams
   })
   const confirm = Effect.suspend(() =>
     streamCount === 0

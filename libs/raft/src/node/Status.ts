@@ -34,6 +34,7 @@ export const statusOf = (member: NodeContext, time: number): Status => {
       return since === undefined ? { id } : { id, silentMillis: Math.floor(time - since) }
     }),
     hasLease: Lease.holds(core, time),
+    electionTimeoutMillis: core.settings.electionTimeoutMillis,
     removed: member.removed,
     ...damage === undefined ? {} : { damage: damage.message }
   }

@@ -64,6 +64,8 @@ export class Backend extends Context.Service<Backend, {
   readonly info: Parts.Parts["info"]
   readonly health: Health.Health
   readonly standing: Stream.Stream<Standing.Standing>
+  /** Returns when this member is cut off from the leader. */
+  readonly untilCutOff?: Effect.Effect<void>
   /** The revision that this member has applied, or 0 without data. Give it only to a caller who has passed a check of rights. */
   readonly revision: Effect.Effect<number>
   readonly budget: MemoryBudget
@@ -152,6 +154,7 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     info: parts.info,
     health: Health.make(parts),
     standing: Standing.changes(parts),
+    untilCutOff: Standing.untilCutOff(parts),
     revision: parts.store.revision,
     budget
   })

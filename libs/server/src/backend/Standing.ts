@@ -1,5 +1,6 @@
 /** Where this member stands in its cluster, for protocols that say so in each response. */
 import { Admin } from "@dkv/protocol"
+import { RaftNode } from "@dkv/raft"
 import { Effect, Option, Stream } from "effect"
 import type { Parts } from "./Parts.ts"
 
@@ -25,3 +26,7 @@ export const changes = ({ info, node }: Parts): Stream.Stream<Standing> =>
           hasLeader: Option.isSome(leader)
         })))
   }))
+
+/** A store without raft is never cut off. */
+export const untilCutOff = ({ node }: Parts): Effect.Effect<void> =>
+  Effect.matchEffect(node, { onFailure: () => Effect.never, onSuccess: RaftNode.untilCutOff })

@@ -82,16 +82,8 @@ const keepAlive = (gateway: Gateway, call: Call, leases: Leases): Effect.Effect<
   )
 
 /** Go's client then renews at another member, and does not lose a part of its time at this one. */
-const failWhenCutOff = ({ backend }: Gateway): Effect.Effect<never, Fault> => {
-  const failure = Stream.fromEffect(Effect.delay(Effect.fail(Errors.noLeader), Limits.etcdNoLeaderMillis))
-  return backend.standing.pipe(
-    Stream.map(({ hasLeader }) => hasLeader),
-    Stream.changes,
-    Stream.switchMap((hasLeader) => hasLeader ? Stream.empty : failure),
-    Stream.runDrain,
-    Effect.andThen(Effect.never)
-  )
-}
+const failWhenCutOff = ({ backend }: Gateway): Effect.Effect<never, Fault> =>
+  Effect.andThen(backend.untilCutOff ?? Effect.never, Effect.fail(Errors.noLeader))
 
 const keysOf = Effect.fnUntraced(function*(leases: Leases, id: LeaseId.LeaseId, first: Admin.LeaseView, call: Call) {
   const keys: Array<Uint8Array> = []
