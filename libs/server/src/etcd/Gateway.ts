@@ -2,6 +2,7 @@
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
 import { type GrpcServer, Message, Status } from "@dkv/http2"
 import { Admin } from "@dkv/protocol"
+import { Metrics } from "@dkv/telemetry"
 import { Effect, Result, Stream } from "effect"
 import type { Scope } from "effect"
 import type { Caller } from "../auth/Caller.ts"
@@ -11,6 +12,7 @@ import type { Failure } from "../BackendError.ts"
 import * as HttpCalls from "../http/HttpCalls.ts"
 import { type HttpPeer, loginTextOf } from "../http/HttpPeer.ts"
 import * as Limits from "../Limits.ts"
+import * as RequestCounts from "./RequestCounts.ts"
 import { Settings } from "./Settings.ts"
 import * as Errors from "./wire/Errors.ts"
 import * as Responses from "./wire/Responses.ts"
@@ -29,6 +31,7 @@ export class Gateway {
   readonly backend: Backend.Backend["Service"]
   readonly settings: Settings
   sender: Responses.Sender = Responses.senderOf(Admin.noMember, Admin.noMember, 0)
+  private readonly count: RequestCounts.Count
   private hasLeader = false
   /**
    * The newest revision that a call has written through this member. A follower gets the result of a change before it has applied
@@ -36,9 +39,10 @@ export class Gateway {
    */
   private acknowledged = 0
 
-  constructor(backend: Backend.Backend["Service"], settings: Settings) {
+  constructor(backend: Backend.Backend["Service"], settings: Settings, count: RequestCounts.Count) {
     this.backend = backend
     this.settings = settings
+    this.count = count
   }
 
   follow({ cluster, hasLeader, member, term }: Standing): void {
@@ -74,9 +78,11 @@ export class Gateway {
 
   /** The same for a method that does not look at the login of the call. */
   openMethod(descriptor: DescMethod, serve: (call: Call, request: Uint8Array) => void): Method {
+    const type = descriptor.methodKind === "unary" ? "unary" : "stream"
     return {
       descriptor,
       start: (call, request) => {
+        this.count(type, call.exchange.headers.get("client-api-version"))
         const bytesMax = this.settings.requestBytesMax + Limits.etcdMessageOverheadBytes
         if (request.length > bytesMax) {
           const message = `grpc: received message larger than max (${request.length} vs. ${bytesMax})`
@@ -130,7 +136,7 @@ export class Gateway {
 
 export const make: Effect.Effect<Gateway, never, Backend.Backend | Scope.Scope> = Effect.gen(function*() {
   const backend = yield* Backend.Backend
-  const gateway = new Gateway(backend, yield* Settings)
+  const gateway = new Gateway(backend, yield* Settings, RequestCounts.make(yield* Metrics.publisher))
   const following = Stream.runForEach(backend.standing, (standing) => Effect.sync(() => gateway.follow(standing)))
   yield* Effect.forkScoped(following, { startImmediately: true })
   return gateway
