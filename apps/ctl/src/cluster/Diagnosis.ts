@@ -137,11 +137,11 @@ const rejectsClients = (endpoint: string): Effect.Effect<boolean> =>
 const clientHello = Buffer.concat([Hello.encodeClient("rpc"), Buffer.alloc(1)])
 
 /**
- * The hello of a member, with a query in a version that every member supports (`Handshake` of `@dkv/transport`). The
- * port for members answers it, and the port for clients closes the connection.
+ * The hello of a member, for a control connection (`Handshake` of `@dkv/transport`). It offers all versions, so no member
+ * reports it as too old. The port for members answers it, and the port for clients closes the connection.
  */
 const peerHello = Buffer.from(
-  "0000002100c2c8e538646b76700001000103000000000000000000000000000000000000000000000000",
+  "0000002100c09fa9dc646b76700001ffff03000000000000000000000000000000000000000000000000",
   "hex"
 )
 /** The type of the answer's frame, after four bytes of length. */

@@ -1,6 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Admin, Hello } from "@dkv/protocol"
-import { Effect, Option } from "effect"
+import { Control, PeerPort } from "@dkv/transport"
+import { PeerPortTcp } from "@dkv/transport/node"
+import { Context, Effect, Layer, Logger, Option } from "effect"
 import * as Net from "node:net"
 import * as Diagnosis from "../../src/cluster/Diagnosis.ts"
 import { statusView } from "../FakeCluster.ts"
@@ -38,6 +40,20 @@ describe("endpoints that lead to no member", () => {
       )
     }))
 })
+
+it.live("a member at a high cluster level does not take the diagnosis for a peer that is too old", () =>
+  Effect.gen(function*() {
+    const lines: Array<unknown> = []
+    const member = yield* Control.Control.layer.pipe(
+      Layer.provideMerge(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 9, max: 9 } })),
+      Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])),
+      Layer.build
+    )
+    yield* Context.get(member, Control.Control).serve(Effect.succeed)
+    const found = yield* Diagnosis.inspect(Context.get(member, PeerPort.PeerPort).addresses[0]!)
+    assert.strictEqual(found._tag, "PeerPort")
+    assert.notInclude(lines.join(), "upgrade")
+  }))
 
 describe("a port for both members and clients", () => {
   it.live("is not reported as the port for members when it asks a client for a certificate", () =>
