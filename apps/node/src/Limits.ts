@@ -26,5 +26,8 @@ export const otlpBatchSpansMax = 256
 /** After this time a request to the collector has failed. */
 export const otlpRequestMillis = 10_000
 
+/** Effect's exporter sends nothing for this time after a failure. A partial refusal is logged at most once in it. */
+export const otlpPauseMillis = 60_000
+
 /** How long a member that stops waits for the collector. `OTEL_EXPORTER_OTLP_TIMEOUT` changes it. */
 export const otlpStopMillis = 1000

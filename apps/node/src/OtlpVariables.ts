@@ -23,18 +23,26 @@ export const of = (
     readonly version: string
   }
 ): OtlpVariables | undefined => {
-  const isEndpoint = (key: string) => /^OTEL_EXPORTER_OTLP_(TRACES_|METRICS_)?ENDPOINT$/.test(key)
-  const given = Object.fromEntries(
+  const { OTEL_SDK_DISABLED: disabled, ...given } = Object.fromEntries(
     [...variables]
       .filter(([key]) => key.startsWith("OTEL_") && !(endpoint !== undefined && isEndpoint(key)))
-      .map((
-        [key, { value }]
-      ) => [key, isEndpoint(key) && !value.includes("://") ? `http://${value.trim()}` : value.trim()])
+      .map(([key, { value }]) => [key, normal(key, value.trim())] as const)
+      .filter(([, value]) => value !== "")
   )
   if (endpoint !== undefined) given["OTEL_EXPORTER_OTLP_ENDPOINT"] = endpoint
-  if (!Object.keys(given).some(isEndpoint) || given["OTEL_SDK_DISABLED"]?.toLowerCase() === "true") return undefined
+  if (!Object.keys(given).some(isEndpoint) || disabled === "true") return undefined
   const resource = `service.name=dkv,service.version=${version},service.instance.id=${encodeURIComponent(name)}`
   // A later attribute replaces an earlier one.
   const attributes = [resource, given["OTEL_RESOURCE_ATTRIBUTES"] ?? []].flat().join(",")
   return { ...defaults, ...given, OTEL_RESOURCE_ATTRIBUTES: attributes }
+}
+
+const isEndpoint = (key: string): boolean => /^OTEL_EXPORTER_OTLP_(TRACES_|METRICS_)?ENDPOINT$/.test(key)
+
+/** The one spelling that Effect's exporters take. A choice may have any letter case, and a list may have blanks (W3C Baggage). */
+const normal = (key: string, value: string): string => {
+  if (isEndpoint(key)) return value === "" || value.includes("://") ? value : `http://${value}`
+  if (/_(?:DISABLED|EXPORTER|PROTOCOL|COMPRESSION|SAMPLER|PREFERENCE)$/.test(key)) return value.toLowerCase()
+  if (!/_(?:HEADERS|ATTRIBUTES)$/.test(key)) return value
+  return value.split(",").map((pair) => pair.trim().replace(/\s*=\s*/, "=")).filter((pair) => pair !== "").join(",")
 }

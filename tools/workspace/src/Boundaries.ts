@@ -37,7 +37,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member", "world"],
   "libs/testkit": ["*"],
   // `dkv gossip control` runs commands of dkvctl.
-  "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry"],
+  "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry", "tls"],
   // It takes only types from the last three.
   "apps/console": ["protocol", "server", "member", "actors"],
   "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip", "actors"]
