@@ -108,8 +108,9 @@ spec:
             - { name: peer, containerPort: 2380 }
             - { name: client, containerPort: 3000 }
             - { name: health, containerPort: 8080 }
+          # An alarm is raised on all members at once. The service must still serve reads, and the call that disarms it.
           readinessProbe:
-            httpGet: { path: /readyz, port: health }
+            httpGet: { path: "/readyz?exclude=CORRUPT", port: health }
             periodSeconds: 5
             timeoutSeconds: 5
           # A member also fails this probe while it repairs damaged data. It gets five minutes for that.

@@ -1,4 +1,5 @@
 /** What probes can ask without a login. Each check returns what is wrong, or none. */
+import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Failure } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
@@ -17,9 +18,11 @@ export interface Health {
   /** It is connected to a leader. A witness passes this one too. */
   readonly following: Check
   readonly nonLearner: Check
+  /** The alarms as this member has them, so it needs no leader. A full store counts as `NoSpace`. */
+  readonly alarms?: Effect.Effect<ReadonlyArray<Admin.Alarm["kind"]>>
 }
 
-export const make = ({ info, node }: Parts): Health => {
+export const make = ({ info, node, store }: Parts): Health => {
   const check = (run: (node: Node) => Effect.Effect<string | undefined, Failure>): Check =>
     Effect.match(Effect.flatMap(node, run), {
       onSuccess: Option.fromUndefinedOr,
@@ -39,6 +42,11 @@ export const make = ({ info, node }: Parts): Health => {
     following: check((node) => Effect.as(node.configuration(options), undefined)),
     nonLearner: check((node) =>
       Effect.map(node.status, ({ role }) => role === "Learner" ? "this member is a learner" : undefined)
-    )
+    ),
+    alarms: Effect.map(store.space, (space) => {
+      const { alarms = [], bytes = 0, bytesMax = 0 } = space ?? {}
+      const raised = alarms.map(({ kind }) => kind)
+      return bytesMax > 0 && bytes >= bytesMax ? [...raised, "NoSpace"] : raised
+    })
   }
 }
