@@ -27,6 +27,6 @@ it.live("/readyz on the health port is not 200 while the client port does not li
       Effect.promise(() => Fs.promises.open(pipe, "w")),
       (file) => Effect.promise(() => file.close())
     )
-    yield* logged(running, /leads in term/)
+    yield* logged(running, /keeps its data in/)
     assert.deepStrictEqual([yield* statusOf(ports[1]), yield* statusOf(ports[2])], [0, 0])
   }))

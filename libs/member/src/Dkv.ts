@@ -15,6 +15,7 @@ import * as ControlHandlers from "./run/ControlHandlers.ts"
 import * as Bootstrap from "./membership/Bootstrap.ts"
 import * as ClientSide from "./run/ClientSide.ts"
 import type { DkvError } from "./DkvError.ts"
+import * as EarlyPort from "./run/EarlyPort.ts"
 import * as MemberSupervisor from "./run/MemberSupervisor.ts"
 import * as Limits from "./Limits.ts"
 import type { Parts } from "./Parts.ts"
@@ -69,13 +70,14 @@ export const layer = <E, R>(
     yield* TakeOver.settle(parts)
     const self = yield* MemberIdentity.make(full)
     yield* MemberMetrics.publish(self, full.version)
+    const { clientPort, during } = yield* EarlyPort.open(full, parts)
     yield* ControlHandlers.serve(self)
-    const bootstrap = Bootstrap.runWithin(self, options.joinTimeout)
-    const hasCluster = Option.isSome(self.record().clusterId)
-    yield* hasCluster || parts.opensWhileWaiting !== true
-      ? bootstrap
-      : Effect.scoped(Effect.raceFirst(bootstrap, WaitingMember.serve(full, self, parts.clientPort)))
-    return composed(full, parts, self)
+    yield* during(Bootstrap.runWithin(self, options.joinTimeout), WaitingMember.withoutCluster(full, self))
+    const store = yield* during(Layer.build(layerStore(full, parts, self)), WaitingMember.opening(full, self))
+    return Layer.effect(Dkv, run(full, self)).pipe(
+      Layer.provideMerge(ClientSide.layer(full, self, { ...parts, clientPort })),
+      Layer.provideMerge(Layer.succeedContext(store))
+    )
   })).pipe(
     Layer.provide(Layer.mergeAll(parts.record, Layer.provideMerge(Control.Control.layer, parts.peerPort))),
     Layer.provide(MemberNames.layer()),
@@ -108,7 +110,7 @@ export const layerMemory = (options: Partial<Options> = {}): Layer.Layer<Service
   )
 }
 
-const composed = <E, R>(
+const layerStore = <E, R>(
   options: MemberOptions.FullOptions,
   parts: Parts<E, R>,
   self: MemberIdentity.MemberIdentity
@@ -116,10 +118,7 @@ const composed = <E, R>(
   const kv = self.record().witness
     ? Kv.layerWitness
     : Layer.provideMerge(LeaseForwarding.served(self), Layer.provide(Kv.layer, LeaseForwarding.layer(self)))
-  return Layer.effect(Dkv, run(options, self)).pipe(
-    Layer.provideMerge(ClientSide.layer(options, self, parts)),
-    Layer.provideMerge(Layer.provideMerge(kv, MemberSupervisor.layer(options, parts, self)))
-  )
+  return Layer.provideMerge(kv, MemberSupervisor.layer(options, parts, self))
 }
 
 const run = Effect.fnUntraced(function*(options: MemberOptions.FullOptions, self: MemberIdentity.MemberIdentity) {

@@ -23,8 +23,8 @@ export const roundDelayMillisMax = 2000
 export const forceAfterMillis = 10_000
 
 /**
- * A member without a cluster opens its client port after this time, for health and status. Most members have their
- * cluster sooner.
+ * Clients wait this long for a member that looks for its cluster or opens its data. Most members are done sooner. After
+ * that, probes are answered and calls are refused.
  */
 export const waitingPortMillis = 300
 

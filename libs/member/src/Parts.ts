@@ -42,8 +42,8 @@ export interface Parts<E, R> {
   /** Opened last, when all gateways are registered. */
   readonly clientPort: Layer.Layer<never, E, R | Gateways.Gateways>
   /**
-   * Whether the client port is also open while the member waits for its cluster, for health and status. Once the member
-   * has its cluster, the port is closed and opened again. Default false.
+   * Whether the client port opens at the start instead. It then answers probes while the member waits for its cluster
+   * and opens its data. Default false.
    */
   readonly opensWhileWaiting?: boolean
   /** What the two ports use, for the URLs of the etcd API. Default: plain connections between members. */

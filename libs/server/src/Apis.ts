@@ -23,7 +23,7 @@ const Extensions = Context.Reference<ReadonlyArray<Extension>>("@dkv/server/Exte
 
 /**
  * Adds gRPC services and HTTP routes to the client port of a member. Provide the result to the layer of that member, once,
- * with all extensions. Each is built before the port opens: once while the member waits for its cluster, and again when it
+ * with all extensions. Each is built before it serves: once while the member waits for its cluster, and again when it
  * has one.
  */
 export const layerExtensions = <R>(

@@ -26,6 +26,8 @@ export interface Connection {
   readonly identity?: Identity
   /** The connection is from the port for probes, which checks no certificate. Serve only health, version and metrics on it. */
   readonly onlyHealth?: boolean
+  /** With `onlyHealth`: other requests are served later, and get 503 with this reason until then. */
+  readonly notYet?: string
 }
 
 /** Runs a connection until it ends. It is interrupted when the time to finish is over. */
@@ -42,6 +44,8 @@ export class Gateways extends Context.Service<Gateways, {
     options?: { readonly isDefault: boolean }
   ) => Effect.Effect<void, never, Scope.Scope>
   readonly find: (protocol: Protocol) => Handler | undefined
+  /** For a protocol without a gateway, if one may follow: the handler waits for it. */
+  readonly hold?: (protocol: Protocol) => Handler | undefined
   /** Uses these logins for all connections until the scope closes. */
   readonly checkLogins?: (logins: Logins) => Effect.Effect<void, never, Scope.Scope>
   readonly logins?: () => Logins | undefined

@@ -1,10 +1,12 @@
-/** For the projects of this workspace that add sections to REST, and for the console. It is no entry point of the package `dkv`. */
+/** For the projects of this workspace that compose a member or add sections to REST, and for the console. It is no entry point of the package `dkv`. */
 export { userOf } from "./auth/Caller.ts"
 export { Activity } from "./backend/Activity.ts"
 export * as Survey from "./backend/Survey.ts"
 export { errorOf } from "./BackendError.ts"
 export * as ConsoleRoute from "./http/ConsoleRoute.ts"
 export * as CallerPort from "./port/CallerPort.ts"
+export * as GatewaySwitch from "./port/GatewaySwitch.ts"
+export * as ProbeGateways from "./port/ProbeGateways.ts"
 export type { Request as RestRequest } from "./rest/Handler.ts"
 export * as RestJson from "./rest/Json.ts"
 export * as RestSchemas from "./rest/Schemas.ts"

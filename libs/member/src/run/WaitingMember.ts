@@ -1,32 +1,37 @@
 /**
- * The client port of a member that belongs to no cluster yet. It answers `/livez` and `/version`. `/readyz` and the
- * status say what the member waits for. Everything else is refused in a way that makes clients try again or use another
- * member.
+ * The gateways of a member that does not run yet. They answer `/livez` and `/version`, and `/readyz` says what the member
+ * waits for. Calls are refused in a way that makes clients try again or use another member.
  */
 import { Kv } from "@dkv/kv"
 import { Configuration, MembershipError, RaftError, RaftNode } from "@dkv/raft"
 import { Apis, Backend, Gateways, HttpGateway, MemberInfo, NotReadyGateway, RpcGateway } from "@dkv/server"
+import { ProbeGateways } from "@dkv/server/internal"
 import type { Control } from "@dkv/transport"
 import { Effect, Layer, Option, Stream } from "effect"
-import type { Scope } from "effect"
 import * as Admission from "../membership/Admission.ts"
 import { layerOrigins } from "./ClientSide.ts"
-import * as Limits from "../Limits.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
-import type { Parts } from "../Parts.ts"
 
-/**
- * Serves until the scope closes. Starts after a short delay, because most members have their cluster by then. Fails if
- * the port cannot be opened.
- */
-export const serve = Effect.fnUntraced(function*<E, R>(
-  options: FullOptions,
-  self: MemberIdentity,
-  clientPort: Parts<E, R>["clientPort"]
-): Effect.fn.Return<never, E, Exclude<R, Gateways.Gateways> | Control.Control | Scope.Scope> {
-  yield* Effect.sleep(Limits.waitingPortMillis)
+type StandIn = Layer.Layer<Gateways.Gateways, never, Control.Control>
+
+/** While the member belongs to no cluster. It also gives its status. */
+export const withoutCluster = (options: FullOptions, self: MemberIdentity): StandIn => {
   const why = () => `${options.name} is in no cluster yet: ${self.waiting() ?? "it has just started"}`
+  const gateways = Layer.mergeAll(Apis.layer, HttpGateway.layer, RpcGateway.layer, NotReadyGateway.layer(why))
+  return Layer.provideMerge(gateways, backendOf(options, self, why))
+}
+
+/** While the member opens its data. That takes long if it has to complete a large delete. */
+export const opening = (options: FullOptions, self: MemberIdentity): StandIn => {
+  const why = `${options.name} is starting, and opens its data: try again, or use another member`
+  return ProbeGateways.layer(why).pipe(
+    Layer.provide(HttpGateway.layer),
+    Layer.provide(backendOf(options, self, () => why))
+  )
+}
+
+const backendOf = (options: FullOptions, self: MemberIdentity, why: () => string) => {
   const refuse = () => Effect.fail(new RaftError({ reason: "Stopped", message: why() }))
   const services = Layer.mergeAll(
     Layer.succeed(RaftNode.RaftNode, nodeOf(self, why)),
@@ -40,17 +45,11 @@ export const serve = Effect.fnUntraced(function*<E, R>(
     }),
     Layer.succeed(Kv.Kv, { read: refuse, write: refuse, transact: refuse }),
     layerOrigins(options),
-    Admission.layer(self)
+    Admission.layer(self),
+    Gateways.Gateways.layer
   )
-  const gateways = Layer.mergeAll(Apis.layer, HttpGateway.layer, RpcGateway.layer, NotReadyGateway.layer(why)).pipe(
-    Layer.provide(Backend.layer),
-    Layer.provide(services),
-    Layer.provideMerge(Gateways.Gateways.layer)
-  )
-  // The member opens the same port again when it has its cluster.
-  yield* Layer.build(Layer.fresh(Layer.provide(clientPort, gateways)))
-  return yield* Effect.never
-})
+  return Layer.provideMerge(Backend.layer, services)
+}
 
 /** The raft node of a member without a cluster: no leader, no members, and every call is refused. */
 const nodeOf = (self: MemberIdentity, why: () => string): RaftNode.RaftNode["Service"] => {

@@ -48,6 +48,8 @@ export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | S
       const [segment = "", ...after] = url.pathname.slice(1).split("/")
       const served = connection.onlyHealth === true ? forProbes : [...routes.segments(), ...rest.keys()]
       const handler = served.includes(segment) ? routes.find(segment) : undefined
+      const { notYet } = connection
+      if (handler === undefined && notYet !== undefined) return Effect.succeed(text(503, `${notYet}\n`))
       return handler === undefined
         ? Effect.succeed(text(404, `not found: try ${served.map((each) => `/${each}`).join(" ")}\n`))
         : handler({ method: incoming.method ?? "", url, rest: after, incoming })

@@ -3,13 +3,14 @@ import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import type { Loopback } from "@dkv/protocol"
 import { Monotonic } from "@dkv/protocol"
 import type { TlsError } from "@dkv/tls"
-import { Clock, Deferred, Effect, Fiber, FiberSet, Option, Scope } from "effect"
+import { Clock, Deferred, Effect, Fiber, Option, type Scope } from "effect"
 import type { Socket } from "effect/socket"
 import type * as Net from "node:net"
 import * as ConnectionSetup from "./ConnectionSetup.ts"
 import { inTime, type Open, refuse } from "./ConnectionSetup.ts"
 import { ConnectionSlots } from "./ConnectionSlots.ts"
 import type { Slot } from "./ConnectionSlots.ts"
+import { drainingRuntime } from "./Draining.ts"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
 import * as Handshake from "../native/Handshake.ts"
@@ -47,7 +48,7 @@ export const make = Effect.fnUntraced(function*(
   yield* Effect.forkScoped(reportTurnedAway(slots, `${connectionsMax} ${kind}`))
 
   const dispatch = (protocol: Protocol, connection: Connection): Effect.Effect<void> => {
-    const handler = gateways.find(protocol)
+    const handler = gateways.find(protocol) ?? gateways.hold?.(protocol)
     return handler === undefined
       ? refuse(connection, protocol, notServed(protocol))
       : Effect.scoped(handler(connection))
@@ -181,22 +182,6 @@ export const make = Effect.fnUntraced(function*(
     serveSocket,
     count: Effect.sync(() => count)
   }
-})
-
-/** Runs connections. When the scope closes, it completes `closing`, and they get some time to finish. */
-const drainingRuntime = Effect.fnUntraced(function*(closing: Deferred.Deferred<void>) {
-  const fibers = yield* Effect.acquireRelease(
-    Effect.flatMap(
-      Scope.make(),
-      (scope) => Effect.map(Scope.provide(FiberSet.make(), scope), (set) => ({ scope, set }))
-    ),
-    ({ scope, set }, exit) =>
-      Deferred.succeed(closing, undefined).pipe(
-        Effect.andThen(Effect.timeoutOption(FiberSet.awaitEmpty(set), Limits.drainMillis)),
-        Effect.andThen(Scope.close(scope, exit))
-      )
-  )
-  return yield* FiberSet.runtime(fibers.set)<never>()
 })
 
 const reportTurnedAway = (slots: ConnectionSlots, what: string): Effect.Effect<never> =>

@@ -39,6 +39,8 @@ export const methods = (gateway: Gateway): ReadonlyArray<Method> => {
       members.list(!linearizable).pipe(
         // Patroni asks for the members before it logs in.
         Effect.catchIf(({ reason }) => reason === "Unauthenticated", () => members.endpoints()),
+        // A member that waits or has just joined has no list yet. A client would replace its endpoints by an empty one.
+        Effect.filterOrFail((list) => list.members.length > 0, () => Errors.noLeader),
         Effect.map((list) => listOf(call, list))
       )),
     gateway.unary(
