@@ -15,9 +15,9 @@ export class RestoreFailure extends Schema.TaggedError<RestoreFailure>()("Restor
 
 const description = `Makes a new cluster from a backup, which dkvctl backup-save has written.
 
-  Run it once, for one member, with the flags with which this member will start. Its data directory must be empty. Then
-  start it as usual, and the other listed members with empty data directories: they get the data from it. Do not run it
-  for the others too: each would be a cluster of its own.
+  Run it for one member, with the flags with which this member will start. Its data directory must be empty. Then start
+  it as usual, and the other listed members with empty data directories: they get the data from it. You can also restore
+  the same file for every member, as with etcd, and start them together: they become one cluster.
 
   The new cluster has its own id. Its revisions begin at the time of day in microseconds, above those of the backup and
   of earlier restores, so check the clock first. Old revisions cannot be read, and client sessions and watches begin anew.`
@@ -37,7 +37,9 @@ export const command = Command.make(
       const others = initialCluster.map((listed) => listed.name).filter((other) => other !== name)
       yield* Console.log(
         `the restore is complete. ${dataDirectory} has revision ${about.revision} of ${about.savedAt} now, as cluster ${clusterId}: start ${name} as usual` +
-          (others.length === 0 ? "" : `, and ${others.join(", ")} with empty data directories`)
+          (others.length === 0
+            ? ""
+            : `, and ${others.join(", ")} with empty data directories, or restored from the same file`)
       )
     },
     Log.provide("error")

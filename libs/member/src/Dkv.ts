@@ -26,6 +26,7 @@ import * as MemberMetrics from "./run/MemberMetrics.ts"
 import * as MemberNames from "./control/MemberNames.ts"
 import * as MemberOptions from "./config/MemberOptions.ts"
 import * as MemoryParts from "./MemoryParts.ts"
+import * as RestoreStart from "./backup/RestoreStart.ts"
 import * as TakeOver from "./repair/TakeOver.ts"
 import * as WaitingMember from "./run/WaitingMember.ts"
 
@@ -72,7 +73,8 @@ export const layer = <E, R>(
     yield* MemberMetrics.publish(self, full.version)
     const { clientPort, during } = yield* EarlyPort.open(full, parts)
     yield* ControlHandlers.serve(self)
-    yield* during(Bootstrap.runWithin(self, options.joinTimeout), WaitingMember.withoutCluster(full, self))
+    const joining = Effect.andThen(RestoreStart.settle(self, parts), Bootstrap.run(self))
+    yield* during(Bootstrap.within(self, joining, options.joinTimeout), WaitingMember.withoutCluster(full, self))
     const store = yield* during(Layer.build(layerStore(full, parts, self)), WaitingMember.opening(full, self))
     return Layer.effect(Dkv, run(full, self)).pipe(
       Layer.provideMerge(ClientSide.layer(full, self, { ...parts, clientPort })),

@@ -1,10 +1,12 @@
 /**
- * Makes the first member of a new cluster from a backup. The other listed members start empty: this member adds them,
- * and they get the data from it.
+ * Makes the first member of a new cluster from a backup. This member adds the other listed members, and they get the
+ * data from it. If several were restored, `RestoreStart` chooses one.
  */
+import { KvReader } from "@dkv/kv"
 import { Offline, StateMachine } from "@dkv/raft"
 import type { Configuration, LogStore, MembershipError } from "@dkv/raft"
 import { Effect, Layer, Option, Schema } from "effect"
+import { createHash } from "node:crypto"
 import * as MemberId from "../identity/MemberId.ts"
 import type { Options } from "../identity/MemberIdentity.ts"
 import { fresh, MemberRecord } from "../identity/MemberRecord.ts"
@@ -70,14 +72,17 @@ export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
   const install = Effect.scoped(Effect.gen(function*() {
     const { install } = yield* StateMachine.StateMachine
     const writer = yield* install
-    yield* read(writer.write)
+    const hash = createHash("sha256")
+    yield* read((part) => Effect.andThen(Effect.sync(() => hash.update(part)), writer.write(part)))
     yield* writer.commit
+    return hash.digest("hex").slice(0, 16)
   }))
-  yield* Effect.gen(function*() {
-    yield* install
+  const backup = yield* Effect.gen(function*() {
+    const digest = yield* install
     yield* Offline.adoptState(member)
     yield* Offline.takeOverState(memberId, [yield* RevisionSkip.command(clusterId)], RevisionSkip.level)
+    return `revision ${yield* (yield* KvReader).revision}, digest ${digest}`
   }).pipe(Effect.provide(Layer.fresh(Layer.merge(parts.log(record), parts.state))), Effect.scoped)
-  yield* records.save({ ...record, hasLog: true })
+  yield* records.save({ ...record, hasLog: true, restored: { backup, stage: "unused" } })
   return clusterId
 })

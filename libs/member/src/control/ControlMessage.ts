@@ -154,6 +154,11 @@ export const Uninitialised = Schema.TaggedStruct("Uninitialised", {
 })
 export type Uninitialised = typeof Uninitialised.Type
 
+const Restored = Schema.Struct({
+  backup: Schema.String,
+  stage: Schema.Literals(["unused", "dropping", "alone", "joined"])
+})
+
 /** The member belongs to a cluster. */
 export const Initialised = Schema.TaggedStruct("Initialised", {
   memberId: Schema.String,
@@ -174,7 +179,9 @@ export const Initialised = Schema.TaggedStruct("Initialised", {
   /** The list that this member was started with, as `NAME=ADDRESS`. */
   initialCluster: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The member can only return under a new id: it was removed, or its data is damaged. */
-  returnsAs: Schema.optionalKey(Schema.Struct({ memberId: Schema.String, clientAddress: Schema.String }))
+  returnsAs: Schema.optionalKey(Schema.Struct({ memberId: Schema.String, clientAddress: Schema.String })),
+  /** The member was restored from a backup. */
+  restored: Schema.optionalKey(Restored)
 })
 export type Initialised = typeof Initialised.Type
 

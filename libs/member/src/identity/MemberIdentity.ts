@@ -131,7 +131,9 @@ export const make = Effect.fnUntraced(
     const addresses = new AddressBook(yield* Wakeup.make, record.contacts)
     const lock = yield* Semaphore.make(1)
     const initialised = yield* Deferred.make<Record, MemberRecordError>()
-    if (Option.isSome(record.clusterId)) yield* Deferred.succeed(initialised, record)
+    // A restored member may still give up its cluster. `RestoreStart` completes this if it does not.
+    const isDecided = record.restored === undefined || record.restored.stage === "joined"
+    if (Option.isSome(record.clusterId) && isDecided) yield* Deferred.succeed(initialised, record)
     let node: RaftNode.RaftNode["Service"] | undefined
     let log: LogStore.LogStore["Service"] | undefined
     let comparedState: ComparedState | undefined

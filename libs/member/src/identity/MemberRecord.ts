@@ -25,6 +25,19 @@ export interface Damage {
   readonly reason: string
 }
 
+/** Where the data of a member came from, if it was restored. See `RestoreDecision`. */
+export interface Restored {
+  /** The revision of the backup, and the start of a digest of its data. */
+  readonly backup: string
+  /**
+   * - `unused`: the member has never run on this data.
+   * - `dropping`: it moves this data away, to join a member with the same.
+   * - `alone`: it has run on this data, without other members.
+   * - `joined`: others have joined it, or it has dropped this data to join another.
+   */
+  readonly stage: "unused" | "dropping" | "alone" | "joined"
+}
+
 export interface Record {
   /**
    * Created with the data directory, and again when damaged data is replaced: the member that starts then must not be
@@ -37,7 +50,7 @@ export interface Record {
   readonly witness: boolean
   /**
    * Set once, when the member founds a cluster or is added to one. Only a take-over after the loss of the quorum
-   * changes it.
+   * changes it, or a restored member that joins another.
    */
   readonly clusterId: Option.Option<string>
   /** The first configuration of the cluster, on the members that were in it. */
@@ -68,6 +81,7 @@ export interface Record {
    * the cluster.
    */
   readonly formerClusters: ReadonlyArray<string>
+  readonly restored?: Restored
 }
 
 /** The record of a new member. */

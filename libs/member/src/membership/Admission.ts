@@ -190,7 +190,9 @@ export const admitPending = Effect.fnUntraced(function*(self: MemberIdentity, no
       if (listed !== undefined && !isIn && !Configuration.wasRemoved(configuration, name)) {
         const answer = yield* Effect.option(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis))
         if (
-          Option.isSome(answer) && answer.value._tag === "Initialised" && answer.value.clusterId !== clusterOf(self)
+          Option.isSome(answer) && answer.value._tag === "Initialised" && answer.value.clusterId !== clusterOf(self) &&
+          // A restored member that has not run is about to join, or logs why not.
+          !["unused", "dropping"].includes(answer.value.restored?.stage ?? "")
         ) {
           yield* (strangers.get(name) ?? report)(
             `${name} at ${listed.peerAddress} belongs to cluster ${answer.value.clusterId}, and this is another one with other data: stop one of the two clusters, and start its members with empty data directories`

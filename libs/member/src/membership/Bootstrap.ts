@@ -59,12 +59,13 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
   )
 })
 
-/** The same with a time limit, if there is one. The error says what the member was waiting for. */
-export const runWithin = (
+/** Limits the time in which a member gets its cluster, if there is a limit. The error says what it was waiting for. */
+export const within = <A, E, R>(
   self: MemberIdentity,
+  joining: Effect.Effect<A, E, R>,
   duration: Duration.Input | undefined
-): Effect.Effect<Record, MemberRecordError | MembershipError, Control.Control> =>
-  duration === undefined ? run(self) : Effect.timeoutOrElse(run(self), {
+): Effect.Effect<A, E | MembershipError, R> =>
+  duration === undefined ? joining : Effect.timeoutOrElse(joining, {
     duration,
     orElse: () =>
       Effect.fail(new MembershipError({

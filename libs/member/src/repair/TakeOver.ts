@@ -176,8 +176,9 @@ export const settle = Effect.fnUntraced(function*<E, R>(parts: Data<E, R>): Effe
   const record = Option.getOrUndefined(yield* records.load)
   if (record === undefined || Option.isNone(record.takeOver)) return record
   yield* begin(parts, record)
+  const { restored: _, ...kept } = record
   const taken: Record = {
-    ...record,
+    ...kept,
     clusterId: record.takeOver,
     founding: Option.none(),
     pending: [],

@@ -84,7 +84,7 @@ export const answer = Effect.fnUntraced(function*(self: MemberIdentity, request:
 })
 
 const describeSelf = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.Return<Answer> {
-  const { clusterId, formerClusters, founding, memberId, rebuild } = self.record()
+  const { clusterId, formerClusters, founding, memberId, rebuild, restored } = self.record()
   const { clientAddress, initialCluster, name } = self.options
   const witness = isWitness(self.options)
   if (Option.isNone(clusterId)) {
@@ -107,6 +107,7 @@ const describeSelf = Effect.fnUntraced(function*(self: MemberIdentity): Effect.f
     formerClusters,
     initialCluster: listText(initialCluster),
     ...status?.configuration.level !== undefined && { removed: status.configuration.removed ?? [] },
+    ...restored !== undefined && { restored },
     ...Option.isSome(rebuild) && { returnsAs: { memberId: rebuild.value.memberId, clientAddress } }
   }
 })

@@ -22,6 +22,7 @@ import * as Admission from "../membership/Admission.ts"
 import * as LeaderLog from "./LeaderLog.ts"
 import * as MembershipLog from "./MembershipLog.ts"
 import * as Rebuild from "../repair/Rebuild.ts"
+import * as RestoreStart from "../backup/RestoreStart.ts"
 import * as StateComparison from "../repair/StateComparison.ts"
 
 export interface Incarnation {
@@ -76,10 +77,12 @@ export const open = Effect.fnUntraced(
     )
     const removal = yield* Effect.forkScoped(RemovalWatch.run(self, node, electionTimeoutMillis))
     const pending = yield* Effect.forkScoped(Effect.andThen(Admission.admitPending(self, node), Effect.never))
+    const restore = yield* Effect.forkScoped(Effect.andThen(RestoreStart.watch(self, node), Effect.never))
     const failures: ReadonlyArray<Effect.Effect<never, unknown>> = [
       node.stopped,
       Fiber.join(removal),
       Fiber.join(pending),
+      Fiber.join(restore),
       Deferred.await(unreadable)
     ]
     yield* Effect.logInfo(`${options.name} (member ${memberId}) runs in cluster ${clusterId}`)

@@ -13,7 +13,7 @@ import * as MemberRecordFile from "../../src/node/MemberRecordFile.ts"
 import * as NodeRestore from "../../src/node/NodeRestore.ts"
 import * as Restore from "../../src/backup/Restore.ts"
 import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { FaultyDisk } from "@dkv/fixtures/Members"
+import type { FaultyDisk, Running } from "@dkv/fixtures/Members"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -28,13 +28,13 @@ const temporaryFile = Effect.map(
 )
 
 /** The backup of a cluster with one short and one long value. */
-const saved = Effect.gen(function*() {
+const savedWith = Effect.fnUntraced(function*(byte: number) {
   const path = yield* temporaryFile
   const { start } = yield* world
   const member = yield* start("old", listOf(["old"]))
   yield* until(isUp(member))
   const { client, kv } = yield* services(member)
-  const value = new Uint8Array(5000).fill(7)
+  const value = new Uint8Array(5000).fill(byte)
   yield* passing(kv.write([
     { _tag: "Put", key: bytes("a"), value: bytes("1") },
     { _tag: "Put", key: bytes("a"), value: bytes("2") },
@@ -44,6 +44,8 @@ const saved = Effect.gen(function*() {
   Fs.writeFileSync(path, Buffer.concat(chunks))
   return path
 })
+
+const saved = savedWith(7)
 
 const read = <E, R>(path: string, onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
   Effect.scoped(BackupFile.read(path, createHash("sha256"), onPart)).pipe(Effect.provide(NodeFileSystem.layer))
@@ -103,26 +105,6 @@ describe("a backup", () => {
       assert.deepStrictEqual(revisions, [...new Set(revisions)].sort((one, other) => one - other))
       // The skips do not add up.
       assert.closeTo(revisions.at(-1)!, 1000 * now, 1e9)
-    }))
-
-  it.effect("that was restored for every member makes several clusters, and each warns once of the others", () =>
-    Effect.gen(function*() {
-      const path = yield* saved
-      const warnings: Array<string> = []
-      const logger = Logger.make(({ logLevel, message }) =>
-        void (logLevel === "Warn" && warnings.push(String(message)))
-      )
-      yield* Effect.gen(function*() {
-        const { start } = yield* world
-        for (const name of names) {
-          const disk = yield* makeFaultyDisk
-          yield* restore(path, disk, name)
-          yield* until(isUp(yield* start(name, listOf(names), { disk })))
-        }
-        yield* passing(Effect.sleep("20 seconds"))
-      }).pipe(Effect.provide(Logger.layer([logger])))
-      const ofOthers = warnings.filter((line) => line.includes("and this is another one with other data"))
-      assert.strictEqual(ofOthers.length, 6, ofOthers.join("\n"))
     }))
 
   it.effect("leaves no member after a crash at any step, or a whole one", () =>
@@ -197,5 +179,100 @@ describe("a backup", () => {
       const restored = NodeRestore.run(path, { name: "dkv-0", dataDirectory: `${path}.data` })
       const { message } = yield* Effect.flip(Effect.provide(restored, NodeFileSystem.layer))
       assert.match(message, /^ENOENT: no such file or directory/)
+    }))
+})
+
+describe("members that were each restored", () => {
+  const restored = (paths: ReadonlyArray<string>) =>
+    Effect.forEach(paths, (path, at) => Effect.tap(makeFaultyDisk, (disk) => restore(path, disk, names[at])))
+
+  const areOneCluster = Effect.fnUntraced(function*(members: ReadonlyArray<Running>, value: string) {
+    for (const member of members) {
+      yield* until(isUp(member))
+      const { client, dkv } = yield* services(member)
+      yield* until(Effect.map(dkv.status, ({ configuration }) => configuration.voters.length === members.length))
+      assert.deepStrictEqual(yield* passing(client.getString("a")), Option.some(value))
+    }
+    yield* Effect.forEach(members, stop)
+  })
+
+  it.effect.each([0, 100, 1900, 2500])("are one cluster if they start %i ms apart", (millis) =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      for (const order of [[0, 1, 2], [2, 1, 0]]) {
+        const disks = yield* restored([path, path, path])
+        const { start } = yield* world
+        const members = yield* Effect.forEach(
+          order,
+          (at) => Effect.tap(start(names[at]!, listOf(names), { disk: disks[at]! }), passing(Effect.sleep(millis)))
+        )
+        yield* areOneCluster(members, "2")
+      }
+    }))
+
+  it.effect("keep the writes of the one that started first, also after a crash while another drops its copy", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const [late, early] = yield* restored([path, path])
+      const { start } = yield* world
+      const first = yield* start(names[1]!, listOf(names), { disk: early! })
+      yield* until(isUp(first))
+      yield* passing((yield* services(first)).client.put("a", "3"))
+      const setAside = (owner: string) => Effect.andThen(late!.parts.setAside!(owner), Effect.die("crash"))
+      const crashed = yield* start(names[0]!, listOf(names), {
+        disk: { ...late!, parts: { ...late!.parts, setAside } }
+      })
+      yield* until(isUp(crashed))
+      yield* stop(crashed)
+      yield* areOneCluster([first, yield* start(names[0]!, listOf(names), { disk: late! })], "3")
+    }))
+
+  it.effect("from different backups say so, and serve only when the wrong one is gone", () => {
+    const errors: Array<string> = []
+    const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Error" && errors.push(String(message))))
+    return Effect.gen(function*() {
+      const disks = yield* restored([yield* saved, yield* savedWith(8)])
+      const { start } = yield* world
+      const [one, other] = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
+      const empty = yield* start(names[2]!, listOf(names))
+      yield* passing(Effect.sleep("10 seconds"))
+      assert.deepStrictEqual(yield* Effect.forEach([one!, other!, empty], isUp), [false, false, false])
+      assert.lengthOf(errors.filter((line) => line.includes("restored from different backups (revision 4")), 2)
+      yield* stop(one!)
+      yield* passing(Effect.sleep("10 seconds"))
+      assert.isFalse(yield* isUp(other!))
+      yield* areOneCluster([other!, empty, yield* start(names[0]!, listOf(names))], "2")
+    }).pipe(Effect.provide(Logger.layer([logger])))
+  })
+
+  it.effect("and have run apart leave one that serves when they meet", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const disks = yield* restored([path, path])
+      const { network, start } = yield* world
+      yield* network.partition(["dkv-0:2380"], ["dkv-1:2380"])
+      const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
+      const [one, other] = yield* passing(Effect.forEach(members, services))
+      yield* network.heal
+      assert.include((yield* passing(Effect.flip(other!.dkv.stopped))).message, "have run as separate clusters")
+      yield* stop(members[1]!)
+      const again = yield* start(names[1]!, listOf(names), { disk: disks[1]! })
+      yield* passing(Effect.sleep("10 seconds"))
+      assert.isFalse(yield* isUp(again))
+      yield* passing(one!.client.put("a", "3"))
+    }))
+
+  it.effect("do not join the cluster that they replace, although it came from the same backup", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const { start } = yield* world
+      const disks = yield* restored([path, path, path])
+      const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
+      const [, , last] = yield* passing(Effect.forEach(members, services))
+      yield* passing(last!.client.put("a", "3"))
+      yield* stop(members[2]!)
+      const disk = yield* makeFaultyDisk
+      yield* restore(path, disk, names[2])
+      yield* areOneCluster([yield* start(names[2]!, listOf(names), { disk })], "2")
     }))
 })
