@@ -8,6 +8,7 @@ import type * as Crypto from "node:crypto"
 import * as Tls from "node:tls"
 import type { Use } from "./Certificate.ts"
 import * as Chain from "./Chain.ts"
+import * as CipherSuites from "./CipherSuites.ts"
 import * as Expiry from "./Expiry.ts"
 import * as Fault from "./Fault.ts"
 import * as Limits from "./Limits.ts"
@@ -29,6 +30,8 @@ export interface Files {
   readonly trustedCaFile?: string | undefined
   /** Certificates that these authorities have revoked. */
   readonly crlFile?: string | undefined
+  /** The allowed cipher suites of TLS 1.2, by IANA's names. Default: those of Node. */
+  readonly cipherSuites?: ReadonlyArray<string> | undefined
   /** The host at which others reach this side. A new certificate has to fit it, if the one before does. */
   readonly host?: string | undefined
   /**
@@ -45,6 +48,8 @@ export interface Material {
   readonly cert?: string
   readonly key?: string
   readonly ca?: string
+  /** By OpenSSL's names. */
+  readonly ciphers?: string
   readonly own: ReadonlyArray<Crypto.X509Certificate>
   readonly trusted: ReadonlyArray<Crypto.X509Certificate>
   readonly revoked: ReadonlyArray<RevocationList.RevocationList>
@@ -232,8 +237,10 @@ const load = Effect.fnUntraced(function*(fileSystem: FileSystem.FileSystem, file
   }
   const isTrustKnown = files.trustedCaFile === undefined || trusted.length > 0
   const revoked = isTrustKnown ? valueOf(readLists(files, lists, trusted)) ?? [] : []
+  const ciphers = files.cipherSuites && valueOf(CipherSuites.toCiphers(files.cipherSuites))
   if (faults.length > 0) return { material: undefined, faults, lists }
   const material: Material = {
+    ...ciphers !== undefined && { ciphers },
     ...own.length === 0 ? {} : { cert: own.join("") },
     ...key === undefined ? {} : { key: key.export({ type: "pkcs8", format: "pem" }) as string },
     ...trusted.length === 0 ? {} : { ca: trusted.join("") },
@@ -267,11 +274,12 @@ const isSameLists = (one: Material["revoked"], other: Material["revoked"]): bool
   )
 
 /** What both sides of a connection give to `createSecureContext`. */
-export const secretsOf = ({ ca, cert, key, trusted }: Material): Tls.SecureContextOptions => ({
+export const secretsOf = ({ ca, cert, ciphers, key, trusted }: Material): Tls.SecureContextOptions => ({
   // Only where it is needed: OpenSSL then stops at the first trusted authority, and skips the limits of a root above it.
   ...Chain.intermediateAnchors(trusted).length > 0 && { allowPartialTrustChain: true },
   ...ca !== undefined && { ca },
   ...cert !== undefined && { cert },
+  ...ciphers !== undefined && { ciphers },
   ...key !== undefined && { key }
 })
 
