@@ -8,12 +8,12 @@ import * as Alone from "./Alone.ts"
 import * as Doubts from "./Doubts.ts"
 import * as EtcdArguments from "./etcd/EtcdArguments.ts"
 import { flags } from "./Flags.ts"
-import { settingsOf, translationOf, usesV0 } from "./GivenSettings.ts"
+import { fromTranslation, settingsOf, translationOf, usesV0 } from "./GivenSettings.ts"
 import * as Launch from "./Launch.ts"
 import * as Log from "./Log.ts"
 import * as Recover from "./Recover.ts"
 import * as Restore from "./Restore.ts"
-import { fromTyped, UsageError } from "./Settings.ts"
+import { UsageError } from "./Settings.ts"
 import * as Tls from "./Tls.ts"
 import { version } from "./Version.ts"
 
@@ -36,7 +36,8 @@ const description = `One member of dkv, a distributed key-value store.
 
   So do the flags of etcd, such as --listen-client-urls, --advertise-client-urls, --listen-peer-urls,
   --initial-advertise-peer-urls and --initial-cluster=NAME=URL,... Each of them works, or is logged as having no
-  effect, or is refused. The variables ETCD_* count beside such a flag, or with --etcd-variables.
+  effect, or is refused. --config-file reads them from etcd's file. The variables ETCD_* count beside such a flag, with
+  --etcd-variables, or in a systemd unit of etcd.
 
   SIGTERM or Ctrl-C hands leadership over and stops the member; a second one stops it at once. SIGHUP does the same when
   the terminal closes. Without a terminal, as a service, SIGHUP reads DKV_LOG_LEVEL from .env.local and .env again.
@@ -97,14 +98,15 @@ export const command = Command.make(
   "dkv",
   flags,
   Effect.fnUntraced(function*(given) {
-    const { notes, typed } = yield* translationOf(given)
-    const settings = yield* Effect.fromResult(fromTyped(typed))
+    const translation = yield* translationOf(given)
+    const { notes, typed } = translation
+    const settings = yield* fromTranslation(translation)
     yield* Tls.check(settings.tls)
     if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     const isV0 = yield* usesV0(given)
     if (typed.initialCluster === undefined && settings.join === undefined) yield* Alone.check(settings)
     return yield* warnOfUnknownVariables(isV0).pipe(
-      Effect.andThen(Effect.forEach([...notes, ...Doubts.of(typed)], (line) => Effect.logWarning(line))),
+      Effect.andThen(Effect.forEach([...notes, ...Doubts.of(typed, settings)], (line) => Effect.logWarning(line))),
       Effect.andThen(Launch.run(settings)),
       Log.provide(settings.logLevel)
     )

@@ -3,8 +3,8 @@ import { Environment } from "@dkv/cli"
 import { V0Variables } from "@dkv/member"
 import { Effect } from "effect"
 import type { FileSystem } from "effect"
-import * as EtcdArguments from "./etcd/EtcdArguments.ts"
 import * as EtcdSettings from "./etcd/EtcdSettings.ts"
+import * as EtcdSources from "./etcd/EtcdSources.ts"
 import type { Translation } from "./etcd/EtcdUrls.ts"
 import { expanded, typedOf } from "./Flags.ts"
 import { fromTyped, UsageError } from "./Settings.ts"
@@ -33,12 +33,17 @@ export const translationOf = (
     ),
     Effect.mapError(({ message }) => new UsageError({ message })),
     Effect.flatMap(Effect.fnUntraced(function*(typed) {
-      const variables = EtcdArguments.variablesOf(yield* Environment.Variables)
-      return yield* Effect.fromResult(EtcdSettings.apply(typed, yield* EtcdArguments.Flags, variables))
+      return yield* Effect.fromResult(EtcdSettings.apply(typed, yield* EtcdSources.read(typed)))
     }))
   )
 
+export const fromTranslation = ({ cipherSuites, typed }: Translation): Effect.Effect<Settings, UsageError> =>
+  Effect.map(Effect.fromResult(fromTyped(typed)), (settings) => ({
+    ...settings,
+    ...cipherSuites && settings.peerTls && { peerTls: { ...settings.peerTls, cipherSuites } },
+    ...cipherSuites && settings.clientTls && { clientTls: { ...settings.clientTls, cipherSuites } }
+  }))
+
 export const settingsOf = (
   given: Parameters<typeof typedOf>[0]
-): Effect.Effect<Settings, UsageError, FileSystem.FileSystem> =>
-  Effect.flatMap(translationOf(given), ({ typed }) => Effect.fromResult(fromTyped(typed)))
+): Effect.Effect<Settings, UsageError, FileSystem.FileSystem> => Effect.flatMap(translationOf(given), fromTranslation)

@@ -5,7 +5,8 @@ import { Console, Effect, Schema } from "effect"
 import { Argument, Command } from "effect/cli"
 import { flags } from "./Flags.ts"
 import * as Log from "./Log.ts"
-import { settingsOf } from "./GivenSettings.ts"
+import { translationOf } from "./GivenSettings.ts"
+import { fromTyped } from "./Settings.ts"
 
 /** Nothing can be started from the directory yet. The message says why and what to do. Exit code 1. */
 export class RestoreFailure extends Schema.TaggedError<RestoreFailure>()("RestoreFailure", {
@@ -27,7 +28,9 @@ export const command = Command.make(
   { file: Argument.String("file").pipe(Argument.withDescription("The backup")), ...flags },
   Effect.fnUntraced(
     function*({ file, ...given }) {
-      const settings = yield* settingsOf(given)
+      const { notes, typed } = yield* translationOf(given)
+      const settings = yield* Effect.fromResult(fromTyped(typed))
+      for (const note of notes) yield* Effect.logWarning(note)
       const path = HomePath.expand(file)
       const { dataDirectory, initialCluster, name } = settings
       const { about, clusterId } = yield* Effect.mapError(
@@ -42,7 +45,7 @@ export const command = Command.make(
             : `, and ${others.join(", ")} with empty data directories, or restored from the same file`)
       )
     },
-    Log.provide("error")
+    Log.provide("warn")
   )
 ).pipe(
   Command.withDescription(description),

@@ -4,10 +4,13 @@ import { Environment } from "@dkv/cli"
 import { assert, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, PlatformError } from "effect"
 import { Command } from "effect/cli"
+import * as Fs from "node:fs"
+import * as Doubts from "../src/Doubts.ts"
 import * as EtcdArguments from "../src/etcd/EtcdArguments.ts"
 import { flags } from "../src/Flags.ts"
-import { translationOf } from "../src/GivenSettings.ts"
-import { fromTyped, type Settings } from "../src/Settings.ts"
+import { fromTranslation, translationOf } from "../src/GivenSettings.ts"
+import type { Settings } from "../src/Settings.ts"
+import { temporaryDirectory } from "./Process.ts"
 
 const read = Effect.fnUntraced(function*(line: string, env: Record<string, string> = {}, dotEnv = "") {
   let found: Settings & { readonly notes: ReadonlyArray<string> } | undefined
@@ -15,8 +18,10 @@ const read = Effect.fnUntraced(function*(line: string, env: Record<string, strin
     "dkv",
     flags,
     Effect.fnUntraced(function*(given) {
-      const { notes, typed } = yield* translationOf(given)
-      found = { ...yield* Effect.fromResult(fromTyped(typed)), notes }
+      const translation = yield* translationOf(given)
+      const { notes, typed } = translation
+      const settings = yield* fromTranslation(translation)
+      found = { ...settings, notes: [...notes, ...Doubts.of(typed, settings)] }
     })
   )
   const files = FileSystem.layerNoop({
@@ -68,6 +73,12 @@ it.effect("the manifest of kubeadm starts a member with TLS on both ports", () =
       "--feature-gates has no effect",
       "--snapshot-count has no effect"
     ])
+  }))
+
+it.effect("--cipher-suites counts for both ports", () =>
+  Effect.gen(function*() {
+    const { clientTls, peerTls } = yield* read(`${clientFiles} ${peerFiles} --cipher-suites A,B`)
+    for (const tls of [clientTls, peerTls]) assert.deepNestedInclude(tls, { cipherSuites: ["A", "B"] })
   }))
 
 it.effect("an http URL beside https ones opens only that address without TLS", () =>
@@ -145,7 +156,7 @@ it.effect("a setting of dkv wins over the variable of etcd for the same thing", 
     const line = `--name c --listen-client-address c:1 --advertise-nodes c=c:2 --listen-peer-address c:3
       --listen-health-address c:4 --allow-origin https://app.example`
     const alone = yield* read(line)
-    assert.deepStrictEqual(yield* read(line, variables), alone)
+    assert.deepStrictEqual({ ...yield* read(line, variables), notes: alone.notes }, alone)
     const { clientAddress, listenClientAddress, listenPeerAddress } = alone
     assert.include(yield* read(`${line} --etcd-variables`, { ...variables, ...printed }), {
       clientAddress,
@@ -154,6 +165,102 @@ it.effect("a setting of dkv wins over the variable of etcd for the same thing", 
       initialClusterState: "existing"
     })
   }))
+
+const debian = { ETCD_NAME: "host", ETCD_DATA_DIR: "/var/lib/etcd/default" }
+
+it.effect("the unit of Debian starts a member on the ports of etcd", () =>
+  Effect.gen(function*() {
+    const unit = { ...debian, NOTIFY_SOCKET: "/notify" }
+    for (const settings of [yield* read("", unit), yield* read("--etcd-variables", debian)]) {
+      assert.deepInclude(settings, {
+        name: "host",
+        dataDirectory: "/var/lib/etcd/default",
+        listenClientAddress: "localhost:2379",
+        listenPeerAddress: "localhost:2380",
+        notes: []
+      })
+    }
+    assert.include(yield* read("--name own", unit), { dataDirectory: "data", listenClientAddress: "localhost:3000" })
+    assert.include(yield* read("--etcd-variables", { ETCD_LOG_LEVEL: "fatal" }), {
+      name: "dkv-0",
+      dataDirectory: "data"
+    })
+  }))
+
+it.effect("0.0.0.0 in a URL means IPv4 and IPv6, and is not advertised", () =>
+  Effect.gen(function*() {
+    const line = "--listen-client-urls=http://0.0.0.0:1 --listen-peer-urls=http://0.0.0.0:2"
+    assert.include(yield* read(`${line} --listen-metrics-urls=http://0.0.0.0:3`), {
+      listenClientAddress: "*:1",
+      listenPeerAddress: "*:2",
+      listenHealthAddress: "*:3",
+      clientAddress: "localhost:1",
+      peerAddress: "localhost:2"
+    })
+  }))
+
+it.effect("each variable without its full effect is named in a note", () =>
+  Effect.gen(function*() {
+    const unused = { ETCD_NAME: "b", ETCD_NAEM: "c", ETCD_CORS: "*", ETCD_MAX_REQUEST_BYTES: "10485760" }
+    for (const line of ["", "--name a --cors https://app.example"]) {
+      const { notes } = yield* read(line, { ...unused, ETCD_SERVICE_HOST: "10.0.0.1" }, "ETCD_DATA_DIR=/etcd")
+      assert.sameMembers([...notes.join().match(/ETCD_\w+/g)!], [...Object.keys(unused), "ETCD_DATA_DIR"])
+    }
+    assert.isEmpty((yield* read("--max-request-bytes 1572864")).notes)
+  }))
+
+const readFile = Effect.fnUntraced(function*(text: string, line = "", env: Record<string, string> = {}) {
+  const path = `${yield* temporaryDirectory}/etcd.yml`
+  Fs.writeFileSync(path, text)
+  return yield* read(`--config-file ${path} ${line}`, env)
+})
+
+it.effect("--config-file replaces the variables, and a flag wins over it", () =>
+  Effect.gen(function*() {
+    const text = `# A member
+name: 'a'
+data-dir:
+discovery:
+election-timeout: 2000
+log-level: debug
+listen-client-urls: https://a:2379
+force-new-cluster: false
+experimental-watch-progress-notify-interval: 7000000000
+colour: red
+cipher-suites: [
+  A,
+  B
+]
+client-transport-security: { cert-file: /c.pem, key-file: /c.key, auto-tls: false }
+peer-transport-security:
+  cert-file: /p.pem
+  key-file: /p.key
+  trusted-ca-file: /ca.pem
+  client-cert-auth: true
+`
+    const { clientTls, notes, peerTls, ...settings } = yield* readFile(text, "--log-level warn", debian)
+    assert.deepInclude(settings, {
+      name: "a",
+      dataDirectory: "a.etcd",
+      electionTimeoutMillis: 2000,
+      logLevel: "warn",
+      listenClientAddress: "a:2379",
+      etcd: { progressMillis: 7000 }
+    })
+    assert.deepNestedInclude(clientTls, { certFile: "/c.pem", cipherSuites: ["A", "B"] })
+    assert.include(peerTls, { certFile: "/p.pem", trustedCaFile: "/ca.pem" })
+    assert.match(notes.join("\n"), /^.*ETCD_NAME, ETCD_DATA_DIR.*\nlog-level in .*\ncolour in .*$/)
+  }))
+
+it.effect.each<[string, RegExp]>([
+  ["name: [", /is not valid YAML/],
+  ["ETCD_NAME=a", /has no settings/],
+  ["peer-transport-security: { allowed-cn: [a] }", /allowed-cn in .* needs TLS between members/],
+  ["client-transport-security: { allowed-cn: [a] }", /is not supported/]
+])(
+  "a file with %s is refused",
+  ([text, message]) => Effect.map(Effect.flip(readFile(text)), (error) => assert.match(error.message, message))
+)
 
 it.effect.each<[string, RegExp]>([
   ["--listen-client-urls=https://a:1", /needs --cert-file/],
@@ -168,10 +275,9 @@ it.effect.each<[string, RegExp]>([
   ["--peer-cert-allowed-cn=etcd", /needs TLS between members/],
   ["--client-crl-file=/crl", /needs --cert-file/],
   ["--auto-tls", /dkvctl cert create/],
-  ["--cipher-suites=TLS_AES_128_GCM_SHA256", /--tls-cipher-list/],
   ["--tls-min-version=TLS1.3", /--tls-min-v1.3/],
   ["--auth-token=jwt,ttl=1m", /not supported/],
-  ["--config-file /etc/etcd.yml", /as flags or variables/],
+  ["--config-file /missing/etcd.yml", /cannot be read: ENOENT/],
   ["--listen-peer-urls=a:1", /is no URL/],
   ["--listen-peer-urls=http://a:1 --listen-peer-address=:2", /conflicts with --listen-peer-address/],
   ["--max-txn-ops=1025", /at most 1024/]

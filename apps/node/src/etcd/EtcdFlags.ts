@@ -2,7 +2,7 @@
  * The flags of etcd 3.4 to 3.6 that `dkv` does not have itself, and what becomes of each. A flag that makes a member more
  * secure is never without effect: it works, or it is refused.
  */
-import type { MemberSettings } from "@dkv/member"
+import { MemberSettings } from "@dkv/member"
 
 export type Rule =
   /** `EtcdSettings` turns it into settings of dkv. `key` is the one that has the same purpose. */
@@ -34,6 +34,7 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...rows("advertise-client-urls", { _tag: "Translated", key: "advertiseNodes" }),
   ...rows("listen-peer-urls", { _tag: "Translated", key: "listenPeerAddress" }),
   ...rows("listen-metrics-urls", { _tag: "Translated", key: "listenHealthAddress" }),
+  ...rows("config-file cipher-suites", { _tag: "Translated" }),
   ...rows("initial-advertise-peer-urls client-cert-auth peer-client-cert-auth", { _tag: "Translated" }),
   // etcd does not have this one. It only makes the variables count, as each of the others does.
   ...rows("etcd-variables", { _tag: "Translated" }),
@@ -81,7 +82,6 @@ const rules: ReadonlyMap<string, Rule> = new Map([
     "dkv has no such setting"
   ),
 
-  ...refused("config-file", "give the settings as flags or variables"),
   ...refused(
     "discovery discovery-proxy discovery-srv discovery-srv-name discovery-token discovery-endpoints",
     "list the members in --initial-cluster"
@@ -89,12 +89,14 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...refused("enable-v2 enable-v2v3", "dkv has only the v3 API", "false"),
   ...refused("proxy", "every member passes calls on to the leader", "off"),
   ...refused("auto-tls peer-auto-tls", "make certificates with dkvctl cert create, and give --certs-dir", "false"),
-  ...refused("cipher-suites", "dkv has Node's ciphers; choose others with NODE_OPTIONS=--tls-cipher-list=LIST"),
   ...refused("tls-min-version", "dkv takes TLS 1.2 and 1.3; for 1.3 only, set NODE_OPTIONS=--tls-min-v1.3", "tls1.2"),
   ...refused("tls-max-version", "dkv takes TLS 1.2 and 1.3; for 1.2 only, set NODE_OPTIONS=--tls-max-v1.2", "tls1.3"),
   ...refused("client-cert-file client-key-file", "dkv needs only --cert-file and --key-file"),
   ...refused("peer-client-cert-file peer-client-key-file", "--peer-cert-file is used for both directions"),
-  ...refused("client-cert-allowed-hostname", "give these clients a CA of their own, or use users and roles"),
+  ...refused(
+    "client-cert-allowed-hostname client-cert-allowed-cn",
+    "give these clients a CA of their own, or use users and roles"
+  ),
   ...refused("host-whitelist", "use TLS, and name the web sites that may call dkv in --allow-origin", "*"),
   ...refused("enable-grpc-gateway", "the JSON gateway is always on, with the same TLS and users as gRPC", "true"),
   ...refused("auth-token", "leave it out: a token of dkv works at every member", "simple"),
@@ -133,6 +135,19 @@ export const shared: ReadonlyArray<MemberSettings.SettingKey> = [
   "maxRequestBytes",
   "watchProgressNotifyInterval"
 ]
+
+export const sharedKeyOf = (flag: string): MemberSettings.SettingKey | undefined =>
+  shared.find((key) => MemberSettings.settings[key].flag === plainName(flag))
+
+/** The name under which `EtcdSettings` takes a flag. Undefined if etcd has no such flag. */
+export const knownName = (flag: string): string | undefined =>
+  sharedKeyOf(flag) !== undefined ? plainName(flag) : ruleOf(flag) === undefined ? undefined : flag
+
+/** The setting of dkv that has the same purpose, if there is one. */
+export const keyOf = (flag: string): MemberSettings.SettingKey | undefined => {
+  const rule = ruleOf(flag)
+  return sharedKeyOf(flag) ?? (rule !== undefined && "key" in rule ? rule.key : undefined)
+}
 
 /** A switch as Go reads it, in one spelling. Any other text stays as it is, in lower case. */
 export const normal = (text: string): string =>

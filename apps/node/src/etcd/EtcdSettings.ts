@@ -4,43 +4,33 @@ import { Result } from "effect"
 import type { UsageError } from "../Settings.ts"
 import type { Given } from "./EtcdArguments.ts"
 import * as EtcdFlags from "./EtcdFlags.ts"
+import type { Sources } from "./EtcdSources.ts"
 import * as EtcdUrls from "./EtcdUrls.ts"
 import { add, type Translation, wrong } from "./EtcdUrls.ts"
 
 type TypedSettings = MemberConfig.TypedSettings
 type Translated = Result.Result<Translation, UsageError>
 
-/**
- * A machine may have the variables for a real etcd. So they count only beside a flag of etcd, or with `--etcd-variables`.
- * Every flag, and every variable of dkv, wins over them.
- */
-export const apply = (own: TypedSettings, flags: Given, all: Given): Translated =>
+export const apply = (own: TypedSettings, sources: Sources): Translated =>
   Result.gen(function*() {
-    const variables = new Map([...all].filter(([flag]) => !isOverridden(flag, own)))
-    const placing = [...EtcdFlags.urlFlags, "initial-cluster"].flatMap((flag) => variables.get(flag) ?? [])[0]
-    const usesVariables = flags.size > 0
-    const given: Given = usesVariables ? new Map([...variables, ...flags]) : flags
-    const notes = usesVariables || placing === undefined
-      ? []
-      : [`${placing.from} and the other variables of etcd have no effect: give --etcd-variables to use them`]
+    const { defaults, given } = sources
+    const notes = [...sources.notes]
     if (given.size === 0 && !/=\s*(?:https|ssh):/.test(own.initialCluster?.text ?? "")) return { typed: own, notes }
     let typed = withShared(own, given)
-    const hasUrls = EtcdFlags.urlFlags.some((flag) => given.has(flag))
-    if (hasUrls) typed = { ...typed, name: typed.name ?? byDefault("name", "default") }
+    if (defaults === "all") typed = { ...typed, name: typed.name ?? byDefault("name", "default") }
     for (const step of [byRules, EtcdUrls.clients, EtcdUrls.peers, EtcdUrls.metrics, certificates]) {
       const translation = yield* step(typed, given)
       typed = translation.typed
       notes.push(...translation.notes)
     }
-    return { typed: hasUrls ? withDefaults(typed) : typed, notes }
+    if (defaults === "port") typed = { ...typed, listenClientAddress: typed.listenClientAddress ?? defaultPort }
+    const cipherSuites = given.get("cipher-suites")?.text.match(/[^\s,]+/g) ?? undefined
+    return { typed: defaults === "all" ? withDefaults(typed) : typed, notes, cipherSuites }
   })
 
-const isOverridden = (flag: string, own: TypedSettings): boolean => {
-  const rule = EtcdFlags.ruleOf(flag)
-  return rule !== undefined && "key" in rule && own[rule.key] !== undefined
-}
-
 const byDefault = (flag: string, text: string): MemberConfig.Typed => ({ text, from: `the default of --${flag}` })
+
+const defaultPort = byDefault("listen-client-urls", ":2379")
 
 const withDefaults = (typed: TypedSettings): TypedSettings => ({
   ...typed,
@@ -52,7 +42,12 @@ const withDefaults = (typed: TypedSettings): TypedSettings => ({
 const withShared = (own: TypedSettings, given: Given): TypedSettings => {
   const shared = EtcdFlags.shared.map((key) => [key, own[key] ?? given.get(MemberSettings.settings[key].flag)])
   const typed: TypedSettings = { ...own, ...Object.fromEntries(shared) }
-  return typed.logFormat?.text === "console" ? { ...typed, logFormat: { ...typed.logFormat, text: "text" } } : typed
+  const { logFormat, logLevel } = typed
+  return {
+    ...typed,
+    ...logFormat?.text === "console" && { logFormat: { ...logFormat, text: "text" } },
+    ...(logLevel?.text === "panic" || logLevel?.text === "fatal") && { logLevel: { ...logLevel, text: "error" } }
+  }
 }
 
 const byRules = (own: TypedSettings, given: Given): Translated =>

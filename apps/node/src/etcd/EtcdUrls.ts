@@ -12,6 +12,8 @@ type TypedSettings = MemberConfig.TypedSettings
 export interface Translation {
   readonly typed: TypedSettings
   readonly notes: ReadonlyArray<string>
+  /** For both ports. Only etcd has a flag for them. */
+  readonly cipherSuites?: ReadonlyArray<string> | undefined
 }
 
 type Translated = Result.Result<Translation, UsageError>
@@ -45,6 +47,10 @@ const typedOf = (urls: ReadonlyArray<Url>, prefix = ""): Typed | undefined =>
   urls.length === 0
     ? undefined
     : { text: prefix + [...new Set(urls.map(({ address }) => address))].join(","), from: urls[0]!.from }
+
+/** In Go, these two hosts both mean every interface, with IPv4 and IPv6. */
+const listenersOf = (urls: ReadonlyArray<Url>): Typed | undefined =>
+  typedOf(urls.map((url) => ({ ...url, address: url.address.replace(/^(?:0\.0\.0\.0|\[::\]):/, "*:") })))
 
 /** The first URL that other machines can use, or else the first one. */
 const bestOf = (urls: ReadonlyArray<Url>): ReadonlyArray<Url> =>
@@ -84,8 +90,8 @@ export const clients = (typed: TypedSettings, given: Given): Translated =>
     const chosen = bestOf(advertised.some(isHttps) ? advertised.filter(isHttps) : advertised)
     return {
       typed: yield* add(typed, {
-        listenClientAddress: typedOf(secure.length > 0 ? secure : plain),
-        listenPlainAddress: secure.length > 0 ? typedOf(plain) : undefined,
+        listenClientAddress: listenersOf(secure.length > 0 ? secure : plain),
+        listenPlainAddress: secure.length > 0 ? listenersOf(plain) : undefined,
         advertiseNodes: typedOf(chosen, `${typed.name?.text.trim()}=`)
       }),
       notes: onlyOne(advertised, chosen)
@@ -125,7 +131,7 @@ export const peers = (typed: TypedSettings, given: Given): Translated =>
     const plain = hasTls && typed.peerTls === undefined && listened.find(({ scheme }) => scheme === "http")
     return {
       typed: {
-        ...yield* add(typed, { listenPeerAddress: typedOf(listens) }),
+        ...yield* add(typed, { listenPeerAddress: listenersOf(listens) }),
         ...text !== "" && { initialCluster: { text, from: (typed.initialCluster ?? own!).from } }
       },
       notes: [
@@ -168,5 +174,5 @@ export const metrics = (typed: TypedSettings, given: Given): Translated =>
       return yield* wrong(`${other.from} takes only http: with TLS, read /metrics and /health on the client port`)
     }
     const first = urls.slice(0, 1)
-    return { typed: yield* add(typed, { listenHealthAddress: typedOf(first) }), notes: onlyOne(urls, first) }
+    return { typed: yield* add(typed, { listenHealthAddress: listenersOf(first) }), notes: onlyOne(urls, first) }
   })

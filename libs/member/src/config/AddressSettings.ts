@@ -133,6 +133,6 @@ export const hostOf = (peerAddress: string): string =>
 export const reachable = (listen: string, host: string): string => {
   const address = Address.parse(listen)
   if (address === undefined) return listen
-  const isEverywhere = ["", "0.0.0.0", "::"].includes(address.host)
+  const isEverywhere = ["", "*", "0.0.0.0", "::"].includes(address.host)
   return Address.format(isEverywhere ? { host, port: address.port } : address)
 }

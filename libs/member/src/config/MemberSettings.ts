@@ -349,7 +349,7 @@ export const settings = {
     default: "false",
     description:
       "On the first listed member: found the cluster without those that do not answer within 10 s; they are added when they start. " +
-      "Only safe if they hold no data"
+      "Only safe if they hold no data. For what etcd does with this flag, use dkv recover"
   },
   keepLevel: {
     flag: "keep-level",

@@ -35,7 +35,8 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
   if (Option.isSome(record.clusterId)) {
     if (self.options.forceNewCluster) {
       yield* Effect.logWarning(
-        `--force-new-cluster has no effect: this member belongs to cluster ${record.clusterId.value} already`
+        `--force-new-cluster has no effect: this member belongs to cluster ${record.clusterId.value} already. ` +
+          "To continue without the other members, as etcd does with this flag, stop this one and run dkv recover"
       )
     }
     return record

@@ -25,7 +25,7 @@ import type { Parts } from "../Parts.ts"
 export interface Options {
   /** Created if missing, with mode 0700, and locked: one process at a time. */
   readonly dataDirectory: string
-  /** Both are `host:port`. `localhost` means both loopback addresses, no host means every interface. */
+  /** Both are `host:port`. `localhost` means both loopback addresses, `*` or no host means every interface. */
   readonly listenPeerAddress: string
   readonly listenClientAddress: string
   readonly moreClientAddresses?: ReadonlyArray<string> | undefined
@@ -108,7 +108,7 @@ export const peerPortOf = (
   { listenPeerAddress, peerSsh, peerTls }: Pick<Options, "listenPeerAddress" | "peerSsh" | "peerTls">,
   shared?: SharedPort.SharedPort<Net.Socket>
 ): Layer.Layer<PeerPort.PeerPort, Transport.TransportError> => {
-  const address = Address.parse(listenPeerAddress)
+  const address = Address.parse(listenPeerAddress.replace(/^\*:/, ":"))
   return address === undefined
     ? Layer.effect(
       PeerPort.PeerPort,
