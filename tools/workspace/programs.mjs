@@ -24,7 +24,7 @@ const consoleFolder = join(root, "dist", "console")
 const sources = { dkv: "apps/node/src/main.ts", dkvctl: "apps/ctl/src/main.ts" }
 
 /** Packages with native parts. They are installed next to the programs and not bundled. */
-const native = ["@node-rs/crc32", "fs-native-extensions", "rocksdb-native", "ssh2"]
+const native = ["@node-rs/crc32", "ffi-rs", "fs-native-extensions", "rocksdb-native", "ssh2"]
 
 /** All files besides the sources that affect a bundle. npm writes the first one at each install. */
 const common = ["node_modules/.package-lock.json", "tools/workspace/programs.mjs"]

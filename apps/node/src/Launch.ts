@@ -8,6 +8,7 @@ import { Context, Effect, Layer, Schema } from "effect"
 import * as OpenPorts from "./OpenPorts.ts"
 import * as OtlpVariables from "./OtlpVariables.ts"
 import type { Settings } from "./Settings.ts"
+import * as Systemd from "./Systemd.ts"
 import { version } from "./Version.ts"
 
 /**
@@ -40,6 +41,7 @@ export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Ef
     const dkv = Context.get(context, Dkv.Dkv)
     yield* Effect.logInfo(`serving clients on ${clients}`)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} stops`))
+    yield* Effect.forkScoped(Systemd.reportReady(dkv))
     return yield* dkv.stopped
   },
   Effect.scoped,

@@ -7,6 +7,9 @@ import type { MemberSettings } from "@dkv/member"
  */
 export const stopMillisMax = 20_000
 
+/** Under systemd, a member that starts checks this often whether it has a leader. */
+export const readyCheckMillis = 50
+
 /** Fibers that wake each other run for this long before the event loop goes on. */
 export const turnMillisMax = 1
 

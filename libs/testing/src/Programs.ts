@@ -11,6 +11,7 @@ export const packages = {
   etcdctl: "etcd-client",
   h2load: "nghttp2-client",
   openssl: "openssl",
+  perl: "perl-base",
   prometheus: "prometheus",
   promtool: "prometheus",
   ps: "procps",
