@@ -4,7 +4,7 @@
  * address. It has no operator.
  */
 import type { KvReader } from "@dkv/kv"
-import { Dkv, MemberRecord } from "@dkv/member"
+import { Dkv, Limits as MemberLimits, MemberRecord } from "@dkv/member"
 import type { Parts } from "@dkv/member"
 import { Loopback } from "@dkv/protocol"
 import { LogStore, Offline, StateMachine } from "@dkv/raft"
@@ -286,10 +286,10 @@ export class DkvMember {
           medium.marks = []
           this.isCutOff = false
         }),
-      clientPort: Layer.effectDiscard(Effect.map(ClientPort.ClientPort, () => {
+      clientPort: Layer.effectDiscard(Effect.forkScoped(Effect.map(Effect.sleep(MemberLimits.waitingPortMillis), () => {
         const hasCluster = Option.exists(medium.record, ({ clusterId }) => Option.isSome(clusterId))
         if (!hasCluster) this.around.watch.events.add("members that waited without data")
-      })).pipe(Layer.provide(ClientPort.layerLoopback({ address: this.address }))),
+      }))).pipe(Layer.provide(ClientPort.layerLoopback({ address: this.address }))),
       opensWhileWaiting: true
     }
   }
