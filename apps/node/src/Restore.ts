@@ -33,8 +33,10 @@ export const command = Command.make(
       for (const note of notes) yield* Effect.logWarning(note)
       const path = HomePath.expand(file)
       const { dataDirectory, initialCluster, name } = settings
+      // A list of URLs comes from a script for etcd, and those restore every member.
+      const onEveryMember = /=\s*https?:/i.test(typed.initialCluster?.text ?? "")
       const { about, clusterId } = yield* Effect.mapError(
-        NodeRestore.run(path, DkvNode.fromConfig(settings)),
+        NodeRestore.run(path, { ...DkvNode.fromConfig(settings), onEveryMember }),
         (error) => new RestoreFailure({ message: `${path} was not restored: ${error.message}`, cause: error })
       )
       const others = initialCluster.map((listed) => listed.name).filter((other) => other !== name)

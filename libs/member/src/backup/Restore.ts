@@ -29,7 +29,8 @@ export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
   options: Options,
   read: (
     onPart: (part: Uint8Array) => Effect.Effect<void, StateMachine.StateMachineError>
-  ) => Effect.Effect<unknown, E2, R2>
+  ) => Effect.Effect<unknown, E2, R2>,
+  onEveryMember = false
 ): Effect.fn.Return<
   string,
   | E
@@ -83,6 +84,6 @@ export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
     yield* Offline.takeOverState(memberId, [yield* RevisionSkip.command(clusterId)], RevisionSkip.level)
     return `revision ${yield* (yield* KvReader).revision}, digest ${digest}`
   }).pipe(Effect.provide(Layer.fresh(Layer.merge(parts.log(record), parts.state))), Effect.scoped)
-  yield* records.save({ ...record, hasLog: true, restored: { backup, stage: "unused" } })
+  yield* records.save({ ...record, hasLog: true, restored: { backup, stage: "unused", onEveryMember } })
   return clusterId
 })

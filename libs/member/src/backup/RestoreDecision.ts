@@ -21,10 +21,19 @@ export type Decision =
 
 type Rival = Initialised & Restored
 
-export const decide = (record: Record, round: ReadonlyArray<Reply>): Decision => {
+/** `earlier` are the names that are listed before this member. */
+export const decide = (record: Record, round: ReadonlyArray<Reply>, earlier: ReadonlyArray<string> = []): Decision => {
   const { name, restored } = record
   const rivals = rivalsOf(record, round)
-  return restored?.stage === "unused" ? beforeUse(name, restored.backup, rivals) : afterUse(name, rivals)
+  if (restored?.stage !== "unused") return afterUse(name, rivals)
+  const decision = beforeUse(name, restored.backup, rivals)
+  // Of two members that cannot reach each other, only the earlier one may run.
+  const silent = round.find(({ answer, listed }) => Option.isNone(answer) && earlier.includes(listed.name))?.listed.name
+  return decision._tag !== "Run" || restored.onEveryMember !== true || silent === undefined ? decision : {
+    _tag: "Wait",
+    reason:
+      `${silent} does not answer, and may have been restored too: start it. If it is lost, list ${name} first in --initial-cluster`
+  }
 }
 
 /**

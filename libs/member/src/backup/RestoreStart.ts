@@ -50,10 +50,12 @@ const inStage = (stage: Restored["stage"]) => (record: Record): Record =>
 const choose = Effect.fnUntraced(function*(self: MemberIdentity) {
   const reporters = { Wait: yield* Bootstrap.makeReporter, Conflict: Bootstrap.reporter(Effect.logError) }
   const patientUntil = (yield* Monotonic.now) + (stageOf(self) === "unused" ? Limits.restoreWaitMillis : 0)
+  const names = self.options.initialCluster.map(({ name }) => name)
+  const earlier = names.slice(0, Math.max(0, names.indexOf(self.options.name)))
   const conflicting = new Set<string>()
   yield* Retry.until(Effect.gen(function*() {
     const replies = yield* Bootstrap.probeListed(self)
-    const decision = decide(self.record(), replies)
+    const decision = decide(self.record(), replies, earlier)
     switch (decision._tag) {
       case "Wait":
       case "Conflict":

@@ -156,7 +156,8 @@ export type Uninitialised = typeof Uninitialised.Type
 
 const Restored = Schema.Struct({
   backup: Schema.String,
-  stage: Schema.Literals(["unused", "dropping", "alone", "joined"])
+  stage: Schema.Literals(["unused", "dropping", "alone", "joined"]),
+  onEveryMember: Schema.optionalKey(Schema.Boolean)
 })
 
 /** The member belongs to a cluster. */

@@ -20,52 +20,55 @@ export interface Restored {
 
 /**
  * Checks the whole file first, and then makes the member of these options, whose data directory must have no data. After
- * a crash, run it again: the data of an interrupted restore is replaced.
+ * a crash, run it again: the data of an interrupted restore is replaced. With `onEveryMember`, the member will not
+ * serve before those listed before it have answered.
  */
-export const run = Effect.fnUntraced(function*(file: string, options: DkvNode.Options) {
-  const { dataDirectory } = options
-  const full = yield* Effect.fromResult(MemberOptions.fill(DkvNode.withAddresses(options)))
-  const read = <E, R>(onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
-    Effect.scoped(BackupFile.read(file, createHash("sha256"), onPart)).pipe(
-      // Effect's own message has only the kind of error.
-      Effect.catchIf(
-        (error) => error instanceof PlatformError.PlatformError,
-        ({ cause, message }) =>
-          Effect.fail(new Restore.RestoreError({ message: cause instanceof Error ? cause.message : message, cause }))
+export const run = Effect.fnUntraced(
+  function*(file: string, options: DkvNode.Options & { readonly onEveryMember?: boolean }) {
+    const { dataDirectory } = options
+    const full = yield* Effect.fromResult(MemberOptions.fill(DkvNode.withAddresses(options)))
+    const read = <E, R>(onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
+      Effect.scoped(BackupFile.read(file, createHash("sha256"), onPart)).pipe(
+        // Effect's own message has only the kind of error.
+        Effect.catchIf(
+          (error) => error instanceof PlatformError.PlatformError,
+          ({ cause, message }) =>
+            Effect.fail(new Restore.RestoreError({ message: cause instanceof Error ? cause.message : message, cause }))
+        )
       )
-    )
-  const isPipe = yield* Effect.match(Effect.tryPromise(() => Fs.stat(file)), {
-    onFailure: () => false,
-    onSuccess: (found) => !found.isFile() && !found.isDirectory()
-  })
-  if (isPipe) {
-    return yield* new Restore.RestoreError({
-      message: `${file} is no regular file, and a backup is read twice: write it to a file first`
+    const isPipe = yield* Effect.match(Effect.tryPromise(() => Fs.stat(file)), {
+      onFailure: () => false,
+      onSuccess: (found) => !found.isFile() && !found.isDirectory()
     })
-  }
-  const about = yield* read(() => Effect.void)
-  const parts = NodeParts.dataOf({ dataDirectory })
-  const restore = Effect.gen(function*() {
-    const disk = yield* Disk.Disk
-    const marker = `${dataDirectory}/${restoringName}`
-    const names = yield* disk.list(dataDirectory)
-    if (names.includes(restoringName) && !names.includes(fileName)) {
-      for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
+    if (isPipe) {
+      return yield* new Restore.RestoreError({
+        message: `${file} is no regular file, and a backup is read twice: write it to a file first`
+      })
     }
-    // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
-    if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* Restore.run(parts, full, read)
-    yield* Effect.scoped(Effect.acquireRelease(
-      disk.open(marker, { access: "write", create: "missing" }),
-      (file) => Effect.orDie(file.close)
-    ))
-    yield* disk.syncDirectory(dataDirectory)
-    const clusterId = yield* Restore.run(parts, full, read)
-    yield* disk.remove(marker)
-    return clusterId
-  })
-  const clusterId = yield* restore.pipe(
-    Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
-    Effect.scoped
-  )
-  return { about, clusterId } satisfies Restored
-})
+    const about = yield* read(() => Effect.void)
+    const parts = NodeParts.dataOf({ dataDirectory })
+    const restore = Effect.gen(function*() {
+      const disk = yield* Disk.Disk
+      const marker = `${dataDirectory}/${restoringName}`
+      const names = yield* disk.list(dataDirectory)
+      if (names.includes(restoringName) && !names.includes(fileName)) {
+        for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
+      }
+      // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
+      if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* Restore.run(parts, full, read)
+      yield* Effect.scoped(Effect.acquireRelease(
+        disk.open(marker, { access: "write", create: "missing" }),
+        (file) => Effect.orDie(file.close)
+      ))
+      yield* disk.syncDirectory(dataDirectory)
+      const clusterId = yield* Restore.run(parts, full, read, options.onEveryMember)
+      yield* disk.remove(marker)
+      return clusterId
+    })
+    const clusterId = yield* restore.pipe(
+      Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
+      Effect.scoped
+    )
+    return { about, clusterId } satisfies Restored
+  }
+)

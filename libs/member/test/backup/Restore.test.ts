@@ -50,9 +50,14 @@ const saved = savedWith(7)
 const read = <E, R>(path: string, onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
   Effect.scoped(BackupFile.read(path, createHash("sha256"), onPart)).pipe(Effect.provide(NodeFileSystem.layer))
 
-const restore = Effect.fnUntraced(function*(path: string, disk: FaultyDisk, name = names[0]!) {
+const restore = Effect.fnUntraced(function*(path: string, disk: FaultyDisk, name = names[0]!, onEveryMember = false) {
   const options = yield* Effect.fromResult(MemberOptions.fill({ name, initialCluster: listOf(names) }))
-  return yield* Restore.run({ log: disk.parts.log!, state: disk.parts.state! }, options, (onPart) => read(path, onPart))
+  return yield* Restore.run(
+    { log: disk.parts.log!, state: disk.parts.state! },
+    options,
+    (onPart) => read(path, onPart),
+    onEveryMember
+  )
     .pipe(Effect.provide(disk.parts.record!))
 })
 
@@ -183,8 +188,11 @@ describe("a backup", () => {
 })
 
 describe("members that were each restored", () => {
-  const restored = (paths: ReadonlyArray<string>) =>
-    Effect.forEach(paths, (path, at) => Effect.tap(makeFaultyDisk, (disk) => restore(path, disk, names[at])))
+  const restored = (paths: ReadonlyArray<string>, onEveryMember = false) =>
+    Effect.forEach(
+      paths,
+      (path, at) => Effect.tap(makeFaultyDisk, (disk) => restore(path, disk, names[at], onEveryMember))
+    )
 
   const areOneCluster = Effect.fnUntraced(function*(members: ReadonlyArray<Running>, value: string) {
     for (const member of members) {
@@ -244,6 +252,19 @@ describe("members that were each restored", () => {
       yield* areOneCluster([other!, empty, yield* start(names[0]!, listOf(names))], "2")
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
+
+  it.effect("as with etcd never both serve while they cannot reach each other", () =>
+    Effect.gen(function*() {
+      const path = yield* saved
+      const disks = yield* restored([path, path], true)
+      const { network, start } = yield* world
+      yield* network.partition(["dkv-0:2380"], ["dkv-1:2380"])
+      const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
+      yield* passing(Effect.sleep("10 seconds"))
+      assert.deepStrictEqual(yield* Effect.forEach(members, isUp), [true, false])
+      yield* network.heal
+      yield* areOneCluster(members, "2")
+    }))
 
   it.effect("and have run apart leave one that serves when they meet", () =>
     Effect.gen(function*() {
