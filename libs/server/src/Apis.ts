@@ -2,7 +2,7 @@
 import { GrpcHealth, GrpcReflection } from "@dkv/http2"
 import { Context, Effect, Layer, Option } from "effect"
 import * as Backend from "./backend/Backend.ts"
-import type * as Parts from "./backend/Parts.ts"
+import type * as Parts from "./backend/parts/Parts.ts"
 import * as DkvV0 from "./compat/DkvV0.ts"
 import * as DkvV1 from "./compat/DkvV1.ts"
 import * as KeyRoutes from "./compat/KeyRoutes.ts"

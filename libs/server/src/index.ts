@@ -1,9 +1,9 @@
 /** The client port of a member: one listener, and the gateways that serve what arrives on it. */
 export * as Apis from "./Apis.ts"
 export * as Backend from "./Backend.ts"
-export * as Admission from "./backend/Admission.ts"
-export * as Leadership from "./backend/Leadership.ts"
-export * as MemberInfo from "./backend/MemberInfo.ts"
+export * as Admission from "./backend/parts/Admission.ts"
+export * as MemberInfo from "./backend/parts/MemberInfo.ts"
+export * as Leadership from "./backend/status/Leadership.ts"
 export * as Gateways from "./Gateways.ts"
 export * as HttpGateway from "./http/HttpGateway.ts"
 export * as HttpRoutes from "./http/HttpRoutes.ts"

@@ -1,7 +1,7 @@
 /** For the projects of this workspace that compose a member or add sections to REST, and for the console. It is no entry point of the package `dkv`. */
 export { userOf } from "./auth/Caller.ts"
-export { Activity } from "./backend/Activity.ts"
-export * as Survey from "./backend/Survey.ts"
+export { Activity } from "./backend/status/Activity.ts"
+export * as Survey from "./backend/status/Survey.ts"
 export { errorOf } from "./BackendError.ts"
 export * as ConsoleRoute from "./http/ConsoleRoute.ts"
 export * as CallerPort from "./port/CallerPort.ts"

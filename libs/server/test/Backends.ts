@@ -3,8 +3,8 @@ import { Kv } from "@dkv/kv"
 import { RaftNode } from "@dkv/raft"
 import { Context, Effect, Layer } from "effect"
 import * as Backend from "../src/backend/Backend.ts"
-import type * as Demand from "../src/backend/Demand.ts"
-import type { MemoryBudget } from "../src/backend/MemoryBudget.ts"
+import type * as Demand from "../src/backend/memory/Demand.ts"
+import type { MemoryBudget } from "../src/backend/memory/MemoryBudget.ts"
 import { Gateways } from "../src/Gateways.ts"
 
 /** Reads and writes that the test does not give get no answer. */

@@ -426,7 +426,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "client port: report an unknown outcome as a refusal",
     breaks: [answers, "a call fails only with documented errors"],
-    file: "libs/server/src/backend/Batches.ts",
+    file: "libs/server/src/backend/keys/Batches.ts",
     find: "reason: error.reason,",
     replace: "reason: error.reason === \"Unknown\" ? \"Lost\" : error.reason,"
   },

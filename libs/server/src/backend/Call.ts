@@ -6,12 +6,12 @@ import type { Stream } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import type { BackendError, Failure } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
-import type { SendBackup } from "./BackupStream.ts"
-import type { KeyGroups } from "./KeyGroups.ts"
-import type { Connection } from "./Demand.ts"
-import type { Monitor, Origin } from "./Monitor.ts"
-import type { Parts } from "./Parts.ts"
-import type { Survey } from "./Survey.ts"
+import type { SendBackup } from "./memory/BackupStream.ts"
+import type { KeyGroups } from "./groups/KeyGroups.ts"
+import type { Connection } from "./memory/Demand.ts"
+import type { Monitor, Origin } from "./status/Monitor.ts"
+import type { Node, Parts } from "./parts/Parts.ts"
+import type { Survey } from "./status/Survey.ts"
 
 /** One for all callers. */
 export interface Shared extends Parts {
@@ -38,8 +38,6 @@ export type Unguarded<Calls> = {
       ? (...given: Given) => Stream.Stream<A, Failure>
     : never
 }
-
-export type Node = RaftNode.RaftNode["Service"]
 
 /** Calls raft or the store with the time that is left. */
 export type Within = <A, E>(

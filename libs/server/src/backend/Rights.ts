@@ -4,14 +4,15 @@
  */
 import { Effect, Stream } from "effect"
 import { userOf } from "../auth/Caller.ts"
-import { type BackendError, errorOf, type Failure, refuse } from "../BackendError.ts"
+import { type BackendError, errorOf, type Failure } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import type { Call, Unguarded } from "./Call.ts"
-import type { Leases } from "./Leases.ts"
-import type { Maintenance } from "./Maintenance.ts"
-import type { Members } from "./Members.ts"
-import type { Sessions } from "./Sessions.ts"
-import type { Users } from "./Users.ts"
+import type { Leases } from "./locks/Leases.ts"
+import type { Maintenance } from "./admin/Maintenance.ts"
+import type { Members } from "./admin/Members.ts"
+import { allow, logInAgain } from "./users/Permission.ts"
+import type { Sessions } from "./users/Sessions.ts"
+import type { Users } from "./users/Users.ts"
 
 /**
  * What a caller needs. With `own`, the call itself checks the password, or the store checks the keys. `staleRoot` is the role
@@ -85,22 +86,6 @@ export const guard = <Calls extends object>(call: Call, table: Table<Calls>, cal
   }])
   return Object.fromEntries(guarded) as Calls
 }
-
-/** Fails if the caller lacks a login, the role, or the right to read the keys. It also fails if this member cannot tell. */
-export const allow = (
-  { caller, shared }: Call,
-  need: "login" | "root" | ReadonlyArray<Uint8Array>
-): Effect.Effect<void, Failure> =>
-  Effect.flatMap(
-    Effect.suspend(() => shared.store.accounts.confirmedDenialOf(userOf(caller), need)),
-    (denial) => denial === undefined ? Effect.void : refuse("PermissionDenied", denial)
-  )
-
-/** After `Stopped`, a client makes a new connection. */
-export const logInAgain: BackendError = refuse(
-  "Stopped",
-  "the users have changed since this client logged in: try again"
-)
 
 const check = Effect.fnUntraced(function*(call: Call, need: Need): Effect.fn.Return<void, Failure> {
   const { accounts } = call.shared.store

@@ -12,7 +12,7 @@ import * as Backend from "../backend/Backend.ts"
 import * as EtcdVersion from "./EtcdVersion.ts"
 import { HttpRoutes, json, notFound, onlyGet, text, whole } from "./HttpRoutes.ts"
 import type { Answer, Request } from "./HttpRoutes.ts"
-import type { MemberInfo } from "../backend/MemberInfo.ts"
+import type { MemberInfo } from "../backend/parts/MemberInfo.ts"
 
 /** `run` returns what is wrong, or none. */
 interface Check {

@@ -5,7 +5,7 @@
  */
 import { type Exchange, Status } from "@dkv/http2"
 import { Effect, Result } from "effect"
-import type { Revisions } from "../backend/ConditionalChange.ts"
+import type { Revisions } from "../backend/keys/ConditionalChange.ts"
 import type { Answer } from "./HttpRoutes.ts"
 import { invalid } from "./Failures.ts"
 import { failure, type Handler, type Reply } from "./RestCall.ts"

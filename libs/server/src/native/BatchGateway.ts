@@ -8,13 +8,13 @@
 import { Effect, Layer, Stream } from "effect"
 import * as Caller from "../auth/Caller.ts"
 import * as Backend from "../backend/Backend.ts"
-import type * as Parts from "../backend/Parts.ts"
+import type * as Parts from "../backend/parts/Parts.ts"
 import { BatchConnection } from "./BatchConnection.ts"
 import { Gateways } from "../Gateways.ts"
 import type { Connection } from "../Gateways.ts"
 import { answering } from "./HalfClose.ts"
 import * as Handshake from "./Handshake.ts"
-import { Leadership } from "../backend/Leadership.ts"
+import { Leadership } from "../backend/status/Leadership.ts"
 import * as Limits from "../Limits.ts"
 
 /** Serves reads and writes of keys from `Backend`, and notifies clients whether this member leads. */

@@ -6,8 +6,8 @@ import { Limits as WireLimits } from "@dkv/protocol"
 import type { BatchRequest, Operation } from "@dkv/protocol"
 import type { Timeline } from "@dkv/telemetry"
 import type { Tracer } from "effect"
-import { groupBytesMax, groupCommandsMax } from "../backend/Batches.ts"
-import type { ReadKind } from "../backend/Demand.ts"
+import { groupBytesMax, groupCommandsMax } from "../backend/keys/Batches.ts"
+import type { ReadKind } from "../backend/memory/Demand.ts"
 import * as Limits from "../Limits.ts"
 
 /** A batch in progress. */

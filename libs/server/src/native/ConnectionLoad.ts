@@ -6,8 +6,8 @@
  */
 import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
-import { Account } from "../backend/MemoryBudget.ts"
-import type { MemoryBudget } from "../backend/MemoryBudget.ts"
+import { Account } from "../backend/memory/MemoryBudget.ts"
+import type { MemoryBudget } from "../backend/memory/MemoryBudget.ts"
 
 export class ConnectionLoad {
   readonly budget: MemoryBudget

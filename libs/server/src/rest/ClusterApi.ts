@@ -2,7 +2,7 @@
 import { Admin } from "@dkv/protocol"
 import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
-import { Activity } from "../backend/Activity.ts"
+import { Activity } from "../backend/status/Activity.ts"
 import { about, Count, error, optional, Text } from "./Schemas.ts"
 
 const { Boolean, Int, optionalKey, String } = Schema

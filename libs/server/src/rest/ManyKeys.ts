@@ -1,7 +1,7 @@
 /** Reads as many keys of a list as fit into one answer, at one revision. */
 import { type Operation, Limits as WireLimits } from "@dkv/protocol"
 import { Effect } from "effect"
-import { type Keys, single, transactionOf } from "../backend/Keys.ts"
+import { type Keys, single, transactionOf } from "../backend/keys/Keys.ts"
 import type { BackendError } from "../BackendError.ts"
 
 export interface FirstKeys {

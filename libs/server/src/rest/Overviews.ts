@@ -3,7 +3,7 @@ import { Bytes, LockKeys, Limits as WireLimits } from "@dkv/protocol"
 import type { Admin, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Calls } from "../backend/Backend.ts"
-import type { Queue } from "../backend/LockQueues.ts"
+import type { Queue } from "../backend/locks/LockQueues.ts"
 import type { BackendError } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 

@@ -2,7 +2,7 @@ import type { Operation } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"
-import { single, transactionOf } from "../../src/backend/Keys.ts"
+import { single, transactionOf } from "../../src/backend/keys/Keys.ts"
 import { backendOver } from "../Backends.ts"
 import { node, status } from "../Ports.ts"
 

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { AnswerQueue, waitingMax } from "../../src/backend/AnswerQueue.ts"
-import * as Demand from "../../src/backend/Demand.ts"
+import { AnswerQueue, waitingMax } from "../../src/backend/memory/AnswerQueue.ts"
+import * as Demand from "../../src/backend/memory/Demand.ts"
 
 const { scan, short } = Demand.reads
 const all = Demand.heavyBytesMax

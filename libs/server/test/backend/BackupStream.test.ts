@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as BackupStream from "../../src/backend/BackupStream.ts"
+import * as BackupStream from "../../src/backend/memory/BackupStream.ts"
 import * as Limits from "../../src/Limits.ts"
 
 const idle = Limits.backupIdleMillis

@@ -1,7 +1,7 @@
 import { type Watch, WatchCodec } from "@dkv/protocol"
 import { DeliveryFrames } from "@dkv/protocol/internal"
 import { assert, it } from "@effect/vitest"
-import { Encodings, sliceBytes, slices } from "../../src/backend/EventBytes.ts"
+import { Encodings, sliceBytes, slices } from "../../src/backend/memory/EventBytes.ts"
 import * as Responses from "../../src/etcd/wire/Responses.ts"
 
 const keyOf = (bytes: number, lease = 0) => ({

@@ -1,7 +1,7 @@
 import { RaftNode } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option, Stream } from "effect"
-import { Leadership, layer } from "../../src/backend/Leadership.ts"
+import { Leadership, layer } from "../../src/backend/status/Leadership.ts"
 
 const me = "0000000000000001"
 const other = "0000000000000002"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { Account, MemoryBudget } from "../../src/backend/MemoryBudget.ts"
+import { Account, MemoryBudget } from "../../src/backend/memory/MemoryBudget.ts"
 import * as Limits from "../../src/Limits.ts"
 
 const some = Limits.inflightFloorBytes

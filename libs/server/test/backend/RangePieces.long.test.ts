@@ -5,7 +5,7 @@ import { bytes, start, world } from "@dkv/fixtures/MemoryMembers"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"
-import { transactionOf } from "../../src/backend/Keys.ts"
+import { transactionOf } from "../../src/backend/keys/Keys.ts"
 import { backendOver } from "../Backends.ts"
 
 const count = 24

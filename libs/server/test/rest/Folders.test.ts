@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { served } from "@dkv/fixtures/TcpMember"
 import { webOf } from "@dkv/testing/Web"
-import * as Folders from "../../src/backend/Folders.ts"
+import * as Folders from "../../src/backend/keys/Folders.ts"
 
 /** A string has one character for each byte. */
 const nameOf = ({ folder, folderBase64, kv }: any): string => folder ?? kv?.key ?? atob(folderBase64 ?? kv.keyBase64)

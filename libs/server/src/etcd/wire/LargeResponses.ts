@@ -3,8 +3,8 @@
  * index. Their values are read once, while they are sent.
  */
 import { Effect, Stream } from "effect"
-import type { WithPieces } from "../../backend/HeldKeys.ts"
-import type { Answer, StepAnswer } from "../../backend/LargeTransaction.ts"
+import type { WithPieces } from "../../backend/keys/HeldKeys.ts"
+import type { Answer, StepAnswer } from "../../backend/keys/LargeTransaction.ts"
 import type { BackendError } from "../../BackendError.ts"
 import * as Responses from "./Responses.ts"
 

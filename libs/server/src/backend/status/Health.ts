@@ -1,0 +1,51 @@
+/** What probes can ask without a login. Each check returns what is wrong, or none. */
+import type { Admin } from "@dkv/protocol"
+import { Effect, Option } from "effect"
+import type { Failure } from "../../BackendError.ts"
+import * as Limits from "../../Limits.ts"
+import type { Node, Parts } from "../parts/Parts.ts"
+
+export type Check = Effect.Effect<Option.Option<string>>
+
+export interface Health {
+  /** Its data is not damaged, and is the same as that of the others. */
+  readonly sound: Check
+  /** It is not fenced. */
+  readonly serving: Check
+  /** It can serve a linearizable read. */
+  readonly linearizable: Check
+  /** It is connected to a leader. A witness passes this one too. */
+  readonly following: Check
+  readonly nonLearner: Check
+  /** The alarms as this member has them, so it needs no leader. A full store counts as `NoSpace`. */
+  readonly alarms?: Effect.Effect<ReadonlyArray<Admin.Alarm["kind"]>>
+}
+
+export const make = ({ info, node, store }: Parts): Health => {
+  const check = (run: (node: Node) => Effect.Effect<string | undefined, Failure>): Check =>
+    Effect.match(Effect.flatMap(node, run), {
+      onSuccess: Option.fromUndefinedOr,
+      onFailure: ({ message }) => Option.some(message)
+    })
+  const options = { timeoutMillis: Limits.healthMillis }
+  // A leader with a damaged state leads because no other member can, so clients need it for what it can read.
+  const damaged = check((node) => Effect.map(node.status, ({ damage, role }) => role === "Leader" ? undefined : damage))
+  const differing = Effect.map(
+    info.differing,
+    (names) => names.length === 0 ? Option.none() : Option.some(`the data of ${names.join(", ")} differs`)
+  )
+  return {
+    sound: Effect.map(Effect.all([info.fenced, damaged, differing]), (found) => Option.firstSomeOf(found)),
+    serving: info.fenced,
+    linearizable: check((node) => Effect.as(node.readBarrier(options), undefined)),
+    following: check((node) => Effect.as(node.configuration(options), undefined)),
+    nonLearner: check((node) =>
+      Effect.map(node.status, ({ role }) => role === "Learner" ? "this member is a learner" : undefined)
+    ),
+    alarms: Effect.map(store.space, (space) => {
+      const { alarms = [], bytes = 0, bytesMax = 0 } = space ?? {}
+      const raised = alarms.map(({ kind }) => kind)
+      return bytesMax > 0 && bytes >= bytesMax ? [...raised, "NoSpace"] : raised
+    })
+  }
+}
