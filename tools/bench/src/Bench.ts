@@ -23,6 +23,7 @@ import * as GrpcRow from "./rows/GrpcRow.ts"
 import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
 import * as KeysRow from "./rows/KeysRow.ts"
 import * as KubernetesRow from "./rows/KubernetesRow.ts"
+import * as LargeCallsRows from "./rows/LargeCallsRows.ts"
 import * as LeasedPutsRow from "./rows/LeasedPutsRow.ts"
 import * as LeasesRow from "./rows/LeasesRow.ts"
 import * as LockQueueRow from "./rows/LockQueueRow.ts"
@@ -32,6 +33,7 @@ import * as MemoryRow from "./rows/MemoryRow.ts"
 import * as PagesRow from "./rows/PagesRow.ts"
 import * as SecurityRow from "./rows/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
+import * as SmallIndexRow from "./rows/SmallIndexRow.ts"
 import * as TransactionsRow from "./rows/TransactionsRow.ts"
 import * as WatchesRow from "./rows/WatchesRow.ts"
 
@@ -89,6 +91,16 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return IdleWatchesRow.run(options)
     case "disk":
       return DiskRow.run(options)
+    case "churn":
+      return DiskRow.churn(options)
+    case "large-list":
+      return LargeCallsRows.list(options)
+    case "lease-end":
+      return LargeCallsRows.leaseEnd(options)
+    case "watchers-return":
+      return LargeCallsRows.returningWatchers(options)
+    case "small-index":
+      return SmallIndexRow.run(options)
     case "gossip":
       return GossipRow.run(options)
   }

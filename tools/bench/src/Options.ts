@@ -22,7 +22,7 @@ export interface Options {
   readonly etcdConnections: number
   /** Directory for the data of the clusters. It must be on the disk that you want to measure. */
   readonly dataDirectory: string
-  /** Another checkout of dkv, which the rows `cluster` and `keys` compare with. */
+  /** Another checkout of dkv, which the rows `cluster`, `etcd-api` and `keys` compare with. */
   readonly baseline: string | undefined
   /** Factor for sizes and warm-ups. Below 1 it gives a quick trial of a row. */
   readonly scale: number
@@ -56,6 +56,11 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
  * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
  * - `disk`: disk space after a million overwrites and a compaction.
+ * - `churn`: disk space while a store gets ten times its size in changes.
+ * - `large-list`: CPU time for a list of 200 000 values of 4 kB, over etcd's.
+ * - `lease-end`: CPU time for the end of a lease of 70 000 watched keys, over etcd's.
+ * - `watchers-return`: CPU time for 100 watchers from an old revision, over one.
+ * - `small-index`: CPU time for a page when the index holds 80 % of the keys, over 100 %.
  * - `gossip`: simulated gossip clusters, and the writes, memory and pauses of one real member.
  */
 export const rowNames = [
@@ -84,6 +89,11 @@ export const rowNames = [
   "grpc",
   "idle-watches",
   "disk",
+  "churn",
+  "large-list",
+  "lease-end",
+  "watchers-return",
+  "small-index",
   "gossip"
 ] as const
 export type RowName = (typeof rowNames)[number]

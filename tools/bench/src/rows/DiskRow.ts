@@ -1,17 +1,20 @@
 /** Measures the disk space of a member's state after many overwrites and a compaction. */
 import { Client } from "@dkv/client"
-import { Effect } from "effect"
+import { KV, Maintenance } from "@dkv/protocol/internal/etcd"
+import { Array as Arr, Effect, Random } from "effect"
 import * as Fs from "node:fs"
 import { toBenchError } from "../BenchError.ts"
 import { temporaryDirectory } from "../clusters/Cluster.ts"
 import * as DkvCluster from "../clusters/DkvCluster.ts"
 import { diskKeys, diskOverwrites, diskValueBytes, reclaimCheckMillis, reclaimMillis } from "../Limits.ts"
-import type { Options } from "../Options.ts"
+import * as EtcdStore from "../load/EtcdStore.ts"
+import { type Options, scaled } from "../Options.ts"
 import { Progress } from "../Progress.ts"
 import type { Row } from "../Report.ts"
 import * as Statistics from "../Statistics.ts"
 import * as Table from "../Table.ts"
 import * as Filling from "./Filling.ts"
+import * as Rounds from "./Rounds.ts"
 
 /** Random bytes, which do not compress. */
 const value = (): Uint8Array => crypto.getRandomValues(new Uint8Array(diskValueBytes))
@@ -48,6 +51,38 @@ export const run = Effect.fnUntraced(
       series: [
         { name: "largest state/ of a member", unit: "MiB", figure: Statistics.spread([last / 1024 / 1024]) },
         { name: "the same over keys and values", unit: "times", figure: Statistics.spread([last / live]) }
+      ]
+    } satisfies Row
+  },
+  Effect.scoped,
+  Effect.mapError(toBenchError)
+)
+
+/** A store of 200 MB gets ten times its size in changes, with Kubernetes' compactions and without a pause. Some keys change rarely. */
+export const churn = Effect.fnUntraced(
+  function*(options: Options) {
+    const directory = yield* temporaryDirectory(options.dataDirectory, "churn")
+    const cluster = yield* DkvCluster.start(directory)
+    const { fill, revision, unary } = yield* EtcdStore.connect(cluster.endpoints[0]!)
+    const [keys, valueBytes] = [scaled(options, 25_000), 8192]
+    const anyKey = Effect.map(Random.next, (chance) => Filling.keyOf(Math.floor(keys * chance ** 3)))
+    yield* fill(Arr.makeBy(keys, Filling.keyOf), valueBytes)
+    const ratios: Array<number> = []
+    for (let round = 0; round < 50; round++) {
+      const before = yield* revision
+      yield* fill(yield* Effect.replicateEffect(anyKey, Math.ceil(keys / 5)), valueBytes, { each: 1 })
+      yield* unary(KV.method.compact, { revision: before })
+      const { dbSizeInUse } = yield* unary(Maintenance.method.status, {})
+      ratios.push(
+        Math.max(...cluster.members.map(({ name }) => sizeOf(`${directory}/${name}/state`))) / Number(dbSizeInUse)
+      )
+    }
+    return {
+      _tag: "Series",
+      row: `${10 * keys} puts of 8 kB on ${keys} keys, with 50 compactions`,
+      series: [
+        Rounds.series("largest state/ over the size of the store, at each compaction", "times", ratios),
+        Rounds.series("the same at the end", "times", ratios.slice(-1))
       ]
     } satisfies Row
   },

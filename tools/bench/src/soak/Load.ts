@@ -118,6 +118,7 @@ export const make = Effect.fnUntraced(
       if (revision > firstRevision && revision < kept) yield* cluster.root.compact(revision)
     })
 
+    let largePuts = 0
     const ofClient = (client: Client.Client["Service"], at: number) =>
       Effect.all([
         atRate(Effect.flatMap(anyKey, (key) => put(client, key))),
@@ -129,6 +130,7 @@ export const make = Effect.fnUntraced(
           1000,
           Effect.suspend(() => client.put(`ttl/${newValue().slice(0, 16)}`, "", { ttl: 2000 }))
         ),
+        repeated("large values", 500, Effect.suspend(() => putLarge(client, largePuts++))),
         repeated("locks", 1000, useLock(client)),
         repeated("REST connections", 2000, useRest(cluster, at)),
         repeated("native connections", 5000, visit(cluster, at))
@@ -170,6 +172,15 @@ const compare = Effect.fnUntraced(function*(client: Client.Client["Service"], wr
   )
   for (const [key, each] of found) yield* must(watched.check(key, each))
 })
+
+const largeBytes = [2000, 5000, 30_000, 200_000]
+
+/** Most large values are replaced soon. Now and then one stays, in the same file of the state. */
+const putLarge = (client: Client.Client["Service"], number: number): Work =>
+  client.put(
+    number % 101 === 0 ? `lasting/${number}` : `changing/${number % 40}`,
+    randomBytes(largeBytes[number % largeBytes.length]!)
+  )
 
 /** Keeps a key for long enough to renew its lease. */
 const useLease = (client: Client.Client["Service"], key: string): Work =>
