@@ -27,9 +27,20 @@ export const decide = (record: Record, round: ReadonlyArray<Reply>, earlier: Rea
   const rivals = rivalsOf(record, round)
   if (restored?.stage !== "unused") return afterUse(name, rivals)
   const decision = beforeUse(name, restored.backup, rivals)
+  if (decision._tag !== "Run" || restored.onEveryMember !== true) return decision
+  const serving = round.find(({ answer }) =>
+    Option.exists(answer, (one) => one._tag === "Initialised" && !Option.contains(record.clusterId, one.clusterId))
+  )?.listed.name
+  if (serving !== undefined) {
+    return {
+      _tag: "Wait",
+      reason:
+        `${serving} belongs to another cluster: restore it too, or start ${name} with an empty data directory to join it`
+    }
+  }
   // Of two members that cannot reach each other, only the earlier one may run.
   const silent = round.find(({ answer, listed }) => Option.isNone(answer) && earlier.includes(listed.name))?.listed.name
-  return decision._tag !== "Run" || restored.onEveryMember !== true || silent === undefined ? decision : {
+  return silent === undefined ? decision : {
     _tag: "Wait",
     reason:
       `${silent} does not answer, and may have been restored too: start it. If it is lost, list ${name} first in --initial-cluster`

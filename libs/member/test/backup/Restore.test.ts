@@ -292,6 +292,11 @@ describe("members that were each restored", () => {
       const [, , last] = yield* passing(Effect.forEach(members, services))
       yield* passing(last!.client.put("a", "3"))
       yield* stop(members[2]!)
+      const repeated = yield* Effect.tap(makeFaultyDisk, (disk) => restore(path, disk, names[2], true))
+      const waiting = yield* start(names[2]!, listOf(names), { disk: repeated })
+      yield* passing(Effect.sleep("10 seconds"))
+      assert.isFalse(yield* isUp(waiting), "a script for etcd that runs twice makes no second cluster")
+      yield* stop(waiting)
       const disk = yield* makeFaultyDisk
       yield* restore(path, disk, names[2])
       yield* areOneCluster([yield* start(names[2]!, listOf(names), { disk })], "2")
