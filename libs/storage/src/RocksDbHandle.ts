@@ -15,6 +15,8 @@ import { fromDisk, fromNative } from "./RocksDbError.ts"
 import { reservedKey } from "./Storage.ts"
 import type { Row, ScanOptions, StorageError, Write } from "./Storage.ts"
 
+export const blobFileBytes: number = 64 << 20
+
 const options = {
   maxBackgroundJobs: 2,
   bytesPerSync: 1 << 20,
@@ -33,7 +35,7 @@ const options = {
   enableBlobFiles: true,
   enableBlobGarbageCollection: false,
   minBlobSize: 4096,
-  blobFileSize: 64 << 20
+  blobFileSize: blobFileBytes
 }
 
 /** Mutable, owned by the storage that opened it. */

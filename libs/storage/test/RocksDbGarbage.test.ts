@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import * as Fs from "node:fs"
+import { cutoffOf } from "../src/RocksDbGarbage.ts"
 import * as RocksDbStorage from "../src/RocksDbStorage.ts"
 import { Storage, type Write } from "../src/Storage.ts"
 import { compact } from "../src/RocksDbCompaction.ts"
@@ -61,4 +62,9 @@ describe("the space of deleted large rows", () => {
       assert.isAbove(yield* storage.sizeBytes, 99 * size)
       while ((yield* storage.sizeBytes) > 2 * size) yield* TestClock.adjust(1000)
     }))
+})
+
+it("a collection moves only as many files as the disk has room for", () => {
+  const filesWith = (roomBytes: number) => Math.floor(100 * cutoffOf(100, 2 ** 31, roomBytes))
+  assert.deepStrictEqual([2 ** 32, 3 * Handle.blobFileBytes, 1000, -1].map(filesWith), [25, 3, 0, 0])
 })
