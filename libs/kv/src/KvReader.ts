@@ -43,7 +43,7 @@ export class KvReader extends Context.Service<KvReader, {
   /** Optional: what the state takes on the disk. Undefined while there is no state. */
   readonly diskBytes?: () => number | undefined
   /** Optional: as in `Kv`. */
-  readonly hold?: Effect.Effect<void, never, Scope.Scope>
+  readonly hold?: (oldest: number) => Effect.Effect<void, never, Scope.Scope>
 
   /** Optional: reads all keys, and returns their size as it was at the revision `Space.since`. */
   readonly countSpace?: Effect.Effect<

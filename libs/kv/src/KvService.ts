@@ -99,10 +99,10 @@ export class Kv extends Context.Service<Kv, {
   readonly freeSpace?: (options: Timeout & { readonly rewrites: boolean }) => Effect.Effect<void, RaftError>
 
   /**
-   * Keeps the revisions that can be read now, until the scope closes, but at most for ten minutes. A range with `isHeld` reads
+   * Keeps the revisions from the present one on, or from `oldest` on if that is lower, until the scope closes, but at most for ten minutes. A range with `isHeld` reads
    * them after a compaction too.
    */
-  readonly hold?: Effect.Effect<void, never, Scope.Scope>
+  readonly hold?: (oldest: number) => Effect.Effect<void, never, Scope.Scope>
   /** The revision of the last change that this member has applied. */
   readonly revision?: Effect.Effect<number>
 

@@ -78,7 +78,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     history: Effect.sync(() => ({ ...store.meta.history, compactedRevision: store.meta.compactedRevision })),
     space: Effect.sync(() => ({ ...store.meta.space, revision: store.meta.revision })),
     diskBytes: () => store.diskBytes,
-    hold: store.pins.hold(() => store.meta.compactedRevision),
+    hold: (oldest) => store.pins.hold(() => Math.min(oldest, store.meta.revision)),
     freeSpace: cleaner.clean,
     countSpace: SpaceCount.measure(store),
     leases: () => store.leases,

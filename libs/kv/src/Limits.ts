@@ -170,7 +170,7 @@ export const outlineKeyBytesMax = 256
 /**
  * Changes that wait for one client. Above this limit its watches continue later, from memory or the storage. If those of
  * all clients together reach the second limit, this holds from the third one on. While as many wait that were read from the
- * storage, no further ones are read.
+ * storage, a client gets only pages with less than the third for it.
  */
 export const streamBytesMax: number = 1024 * 1024
 export const streamsBytesMax: number = 256 * 1024 * 1024

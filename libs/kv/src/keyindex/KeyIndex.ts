@@ -33,7 +33,7 @@ export interface Stop {
 
 /**
  * Gaps with summaries are joined up to so many keys, which a read of one of them may have to load again. One with less than a
- * quarter is not worth its memory beside a gap without a summary.
+ * quarter is not worth its memory beside a gap without a summary. All together get at most half of the index.
  */
 const gapKeysMax = 512
 
@@ -118,7 +118,7 @@ export class KeyIndex {
     for (let looks = 2 * this.pages.length; this.bytes > this.bytesMax && looks > 0; looks--) {
       if (++this.hand >= this.pages.length) this.hand = 0
       const page = this.pages[this.hand]!
-      if (page.isLoaded ? page.newest > revision : !this.isSplinter(this.hand)) continue
+      if (page.isLoaded ? page.newest > revision : !this.losesSummary(this.hand)) continue
       if (page.isUsed) page.isUsed = false
       else {
         this.replace(this.hand, 1, [page.isLoaded ? IndexPage.gapOf(page) : new IndexPage(page)])
@@ -161,10 +161,11 @@ export class KeyIndex {
     }
   }
 
-  private isSplinter(position: number): boolean {
+  private losesSummary(position: number): boolean {
     const { pages } = this
-    return pages[position]!.hasSummary && pages[position]!.live < gapKeysMax / 4 &&
-      (pages[position - 1]?.hasSummary === false || pages[position + 1]?.hasSummary === false)
+    const isCrowded = pages.length * Limits.indexPageOverheadBytes > this.bytesMax / 2
+    return pages[position]!.hasSummary && (isCrowded || (pages[position]!.live < gapKeysMax / 4 &&
+      (pages[position - 1]?.hasSummary === false || pages[position + 1]?.hasSummary === false)))
   }
 
   private positionOf(key: string): number {

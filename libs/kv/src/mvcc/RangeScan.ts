@@ -26,6 +26,8 @@ export type Revisions = Pick<IndexEntry, "born" | "main" | "version">
 export interface Sink {
   /** How many keys are collected before they are added. */
   readonly wanted: number
+  /** The same for the sizes of their values. */
+  readonly wantedBytes?: number
   /** Whether `add` needs the values. */
   readonly needsValues?: boolean
   /** False if a key is not needed, whatever else is known about it. */
@@ -37,15 +39,17 @@ export interface Sink {
 /** False if a change is missing, which was lost to damage. */
 export function* scan(rows: Rows, range: Range, reverse: boolean, revision: number, sink: Sink): Work<boolean> {
   const walk = new Walk(rows, range, reverse, revision)
+  let bytes = 0
   const visitor: Visitor = {
     passes: ({ live, newest }) => live === 0 && newest <= revision,
     visit: (entry) => {
       const existed = entry.existedAt(revision)
       if (existed === false || (existed === true && sink.admits?.(entry, entry.main <= revision) === false)) return true
-      return walk.collect(entry) < sink.wanted
+      return walk.collect(entry) < sink.wanted && (bytes += entry.valueBytes) <= (sink.wantedBytes ?? Infinity)
     }
   }
   while (!walk.isDone) {
+    bytes = 0
     const found = yield* walk.next(visitor, sink.wanted)
     if (found === undefined) return false
     while (found.length > 0) {

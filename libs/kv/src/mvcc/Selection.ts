@@ -83,6 +83,10 @@ class Selection implements RangeScan.Sink {
     return Math.min(Limits.scanRowsMax, rows - this.entries.length)
   }
 
+  get wantedBytes(): number {
+    return this.sortBy === "key" && this.returnsValues ? this.bytesMax : Infinity
+  }
+
   admits({ born, main, version }: RangeScan.Revisions, isExact: boolean): boolean {
     if (!this.matchesCreate(born) || (isExact && !this.matchesMod(main))) return false
     const { cut, sortBy } = this

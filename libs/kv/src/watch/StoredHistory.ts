@@ -26,18 +26,16 @@ export interface Page extends Changes.Stored {
   readonly first: number
 }
 
-/** Changes from the revision `first` on, and maybe some before. It has none while too many wait for their clients. */
+/** Changes from the revision `first` on, and maybe some before. */
 export const page = (store: WatchedStore, first: number): Effect.Effect<Page, Failure> => {
   const { watches } = store
   return watches.pages.orRead(
     () => watches.pages.find((page) => page.first <= first && first < page.next),
     () =>
-      watches.loadedBytes >= Limits.streamsBytesMax
-        ? Effect.succeed({ changes: [], first, next: first })
-        : Effect.map(read(store, readFrom(store, first)), (stored) => {
-          const page = { ...stored, first }
-          return stored.isNextLarge === true ? page : share(store, `${first}`, page)
-        })
+      Effect.map(read(store, readFrom(store, first)), (stored) => {
+        const page = { ...stored, first }
+        return stored.isNextLarge === true ? page : share(store, `${first}`, page)
+      })
   )
 }
 

@@ -61,17 +61,21 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
 
 const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
-  const first = firstOf(watches)
-  const { changes, isNextLarge, next } = yield* StoredHistory.page(store, first)
+  const { loans } = store.watches
+  if (stream.lacksRoom && loans.isFull) return yield* Effect.sleep(retryMillis)
+  const page = yield* StoredHistory.page(store, firstOf(watches))
+  const { changes, isNextLarge, next } = page
   if (isNextLarge === true) {
     if (stream.outline?.revision !== next) stream.outline = store.watches.outline(next)
     return yield* throughLarge(stream, watches, stream.outline)
   }
-  if (next === first) return yield* Effect.sleep(retryMillis)
   const left = notCompacted(stream, watches)
   const found = new Found(left)
   for (const change of changes) found.look(change)
-  if (left.length > 0) stream.setLoaded(stream.loadedBytes + found.bytes)
+  const isMuch = found.bytes > Limits.streamFloorBytes
+  stream.lacksRoom = isMuch && !loans.take(page)
+  if (stream.lacksRoom) return
+  if (isMuch) stream.loan = page
   for (const each of found.revisions) stream.queue.push(each)
   for (const watch of left) watch.next = Math.max(watch.next, next)
 })

@@ -16,6 +16,7 @@ import * as Limits from "../Limits.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import { Outline } from "./Outline.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
+import { PageLoans } from "./PageLoans.ts"
 import { makeBlock, RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
 import { SharedReads } from "./SharedReads.ts"
@@ -41,8 +42,7 @@ export class WatchHub {
   /** Pages of changes, and rows with previous keys. Which changes share a row differs after a snapshot. */
   pages = new SharedReads<Page>()
   formerRows = new SharedReads<Uint8Array>()
-  /** Changes that streams have read from the history, and that their clients have not received. */
-  loadedBytes = 0
+  readonly loans = new PageLoans()
 
   private readonly outlines = new Map<number, Outline>()
   private readonly live = new RangeIndex<OpenWatch>()

@@ -42,8 +42,9 @@ export class WatchStream implements StateWatchStream {
 
   /** The pages of the history that it reads before it asks the index what it may leave out. */
   pagesUntilSkip = 0
-  /** Its part of `WatchHub.loadedBytes`. */
-  loadedBytes = 0
+  /** The page whose changes wait in its queue, and whether there was no room for the last one (`PageLoans`). */
+  loan: Changes.Stored | undefined
+  lacksRoom = false
   private readonly watches = new Map<number, OpenWatch>()
   /** The watches that were beyond `WatchHub.done` when they became live, such as those from a future revision. */
   private readonly ahead = new Set<OpenWatch>()
@@ -70,7 +71,7 @@ export class WatchStream implements StateWatchStream {
     for (const id of [...this.watches.keys()]) this.end(id)
     this.failure = closed
     this.queue.clear()
-    this.setLoaded(0)
+    this.endLoan()
     watches.close(this)
     this.filled.raise()
   }
@@ -191,9 +192,9 @@ export class WatchStream implements StateWatchStream {
     this.filled.raise()
   }
 
-  setLoaded(bytes: number): void {
-    this.store.watches.loadedBytes += bytes - this.loadedBytes
-    this.loadedBytes = bytes
+  private endLoan(): void {
+    if (this.loan !== undefined) this.store.watches.loans.giveBack(this.loan)
+    this.loan = undefined
   }
 
   private tell(news: News): void {
@@ -259,9 +260,10 @@ export class WatchStream implements StateWatchStream {
   /** Waits until there is something for the client. */
   readonly next: Effect.Effect<ReadonlyArray<Watch.Delivery>, Failure> = Effect.suspend(() => {
     if (this.failure !== undefined) return Effect.fail(this.failure)
-    this.setLoaded(Math.min(this.loadedBytes, this.queue.bytes))
-    return this.behind.size > 0 && this.queue.bytes < Limits.deliveryBytes
-      ? Effect.andThen(this.catchUp, this.takeOrWait)
+    if (this.queue.bytes >= Limits.deliveryBytes) return this.takeOrWait
+    this.endLoan()
+    return this.behind.size > 0 ?
+      Effect.andThen(this.catchUp, this.takeOrWait)
       : this.takeOrWait
   })
 

@@ -110,21 +110,18 @@ describe("the index", () => {
   })
 
   it("drops pages at its limit, but not those in use, and not those with unpublished changes", () => {
-    const index = loaded(40_000)
+    const index = loaded(16_000)
     for (let at = 0; at < 20_000; at++) {
       const key = `key ${String(at).padStart(5, "0")}`
       put(index, key, 2 + at)
       index.pageOf("key 00000")
       index.trim(1 + at)
-      assert.isAtMost(index.bytes, 40_000)
+      assert.isAtMost(index.bytes, 16_000)
       assert.isTrue(index.pageOf(key).isLoaded)
     }
     const gap = index.gapFrom("")!
     assert.isFalse(index.set(gap.from, CurrentRow.put(CurrentRow.absent, place(30_000), ""), CurrentRow.absent))
     assert.isTrue(index.walk(allKeys, false, Infinity, { passes: () => false, visit: () => true }).isAtGap)
-    let keys = 0
-    index.walk(allKeys, false, Infinity, { passes: ({ live }) => (keys += live) >= 0, visit: () => true })
-    assert.strictEqual(keys, 20_001)
     const row = CurrentRow.put(CurrentRow.absent, place(7), "")
     index.fill({ from: gap.from, to: `${gap.from}\0` }, [pack(gap.from, row, CurrentRow.absent)])
     assert.deepStrictEqual(index.pageOf(gap.from).get(gap.from), row)

@@ -77,7 +77,7 @@ describe("a range", () => {
     Effect.gen(function*() {
       const kv = yield* open(new MapStorage())
       yield* kv.apply([put("a", "old")])
-      yield* kv.reader.hold!
+      yield* kv.reader.hold!(Infinity)
       yield* kv.apply([put("a", "new")])
       yield* kv.applyBytes([Command.encodeCompaction(3)])
       yield* TestClock.adjust(1000)

@@ -2,10 +2,13 @@
 import type { Watch } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
 import * as Command from "../../src/command/Command.ts"
 import * as Limits from "../../src/Limits.ts"
+import { Change } from "../../src/watch/Changes.ts"
 import type { StateWatchStream } from "../../src/watch/Watches.ts"
+import type { WatchStream } from "../../src/watch/WatchStream.ts"
 import { bytes, chunksOf, del, install, type Machine, open, put, text, turns } from "../Harness.ts"
 import { MapStorage } from "../MapStorage.ts"
 import { Dice } from "../Model.ts"
@@ -73,6 +76,30 @@ describe("watches from an old revision", () => {
       })
   )
 
+  it.effect("are not held up by hundreds of clients that do not take the same large value", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply(busy(4, 1_000_000))
+      for (let count = 0; count < 300; count++) yield* Effect.replicateEffect(watch(kv, "busy0", "", 2).next, 2)
+      assert.lengthOf(yield* changesOf(watch(kv, "b", "c", 2)), 4)
+    }))
+
+  it.effect("wait with large changes while the memory for pages is full, and get small ones", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply([...busy(1, 100_000), put("small", "")])
+      const stream = watch(kv, "b", "c", 2) as WatchStream
+      const others = { changes: [new Change(1, 0, "", bytes(""), 0, Limits.streamsBytesMax)], next: 2 }
+      stream.store.watches.loans.take(others)
+      const large = yield* Effect.forkChild(changesOf(stream))
+      assert.lengthOf(yield* changesOf(watch(kv, "small", "", 2)), 1)
+      yield* turns(50)
+      assert.isUndefined(large.pollUnsafe())
+      stream.store.watches.loans.giveBack(others)
+      yield* TestClock.adjust(1000)
+      assert.lengthOf(yield* Fiber.join(large), 1)
+    }))
+
   it.effect("share one scan, and its changes", () =>
     Effect.gen(function*() {
       const { kv, read } = yield* counting
@@ -102,7 +129,7 @@ describe("previous keys", () => {
     Effect.gen(function*() {
       const kv = yield* open(new MapStorage())
       yield* kv.apply([put("a", "1"), put("a", "2"), put("a", "3")])
-      yield* kv.reader.hold!
+      yield* kv.reader.hold!(1)
       yield* kv.applyBytes([Command.encodeCompaction(3)])
       assert.deepStrictEqual(yield* previousOf(watch(kv, "a", "", 3, true)), [undefined, "2"])
     }))

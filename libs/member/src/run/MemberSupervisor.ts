@@ -177,7 +177,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
       current?.reader.history ?? Effect.succeed({ millis: 0, revisions: 0, compactedRevision: 0 })
     ),
     space: Effect.suspend(() => current?.reader.space ?? Effect.succeed({ ...Space.initial, revision: 0 })),
-    hold: Effect.suspend(() => current?.reader.hold ?? Effect.void),
+    hold: (oldest) => Effect.suspend(() => current?.reader.hold?.(oldest) ?? Effect.void),
     diskBytes: () => current?.reader.diskBytes?.(),
     countSpace: Effect.suspend(() => current?.reader.countSpace ?? unreadable),
     freeSpace: (rewrites) => Effect.suspend(() => current?.reader.freeSpace?.(rewrites) ?? unreadable),

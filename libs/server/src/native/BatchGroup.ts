@@ -8,6 +8,7 @@ import type { Timeline } from "@dkv/telemetry"
 import type { Tracer } from "effect"
 import { groupBytesMax, groupCommandsMax } from "../backend/keys/Batches.ts"
 import type { ReadKind } from "../backend/memory/Demand.ts"
+import { cameShort, type Plan } from "../backend/memory/ReadPlan.ts"
 import * as Limits from "../Limits.ts"
 
 /** A batch in progress. */
@@ -52,6 +53,9 @@ export class Group {
   /** The most bytes that the results of its transactions can have: of all together, and of the largest. */
   answerBytes = 0
   answerBytesOfOne = 0
+  /** Of reads: whether they have had too little room before, and the room that they have now. */
+  isRepeat = false
+  plan: Plan | undefined
   private bytes = 0
   private readonly runs: Array<Operation.Run> = []
   private maxStalenessMillis = Infinity
@@ -169,9 +173,9 @@ export class Group {
     let at = 0
     for (const pending of this.batches) {
       const own = this.isChange ? pending.writes : pending.operations.length - pending.writes
-      const areRanges = !this.isChange && !pending.hasReadingTransactions
-      if ((at > 0 || this.effort === "key") && areRanges && cameShort(results, at, own)) {
+      if (this.plan !== undefined && anyCameShort(this.plan, pending, results, at)) {
         again ??= new Group(this.kind, this.effort === "key" ? "short" : this.effort)
+        again.isRepeat = true
         again.join(pending, own, this.timeoutMillis)
       } else if (own === pending.operations.length) {
         reply(pending, own === results.length ? results : results.slice(at, at + own))
@@ -198,10 +202,12 @@ export class Group {
 const isOfOne = (one: Operation.Stamp | undefined, other: Operation.Stamp | undefined): boolean =>
   one?.session.index === other?.session.index && one?.session.term === other?.session.term
 
-const cameShort = (results: ReadonlyArray<Operation.Result>, from: number, count: number): boolean => {
-  for (let i = from; i < from + count; i++) {
-    const result = results[i]!
-    if (result._tag === "Invalid" && result.reason === "AnswerTooLarge") return true
-  }
-  return false
+const anyCameShort = (
+  plan: Plan,
+  { operations }: Pending,
+  results: ReadonlyArray<Operation.Result>,
+  from: number
+): boolean => {
+  let at = from
+  return operations.some((one) => one._tag === "Range" && cameShort(plan, one, results[at++]!, from === 0))
 }

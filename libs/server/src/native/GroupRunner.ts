@@ -10,6 +10,7 @@ import { Cause, Effect, Exit, Fiber } from "effect"
 import type { Context, Scope } from "effect"
 import type { Batches } from "../backend/keys/Batches.ts"
 import * as Demand from "../backend/memory/Demand.ts"
+import { planOf } from "../backend/memory/ReadPlan.ts"
 import type { BackendError } from "../BackendError.ts"
 import * as Limits from "../Limits.ts"
 import { changeKindOf, Group } from "./BatchGroup.ts"
@@ -119,13 +120,20 @@ export class GroupRunner {
         (waited) => batches.transact(group.transactions, { ...options, timeoutMillis: timeoutMillis - waited })
       )
     }
-    const { hasReadingTransactions, ranges } = group
-    const bytes = effort === "key" ? answers.allowance(connection) : Demand.ofReads(ranges, answerBytes)
-    return answers.admit({ class: Demand.reads[effort][kind], bytes, connection }, timeoutMillis, (waited) => {
+    const { hasReadingTransactions, isRepeat, ranges } = group
+    const { demand, littleBytes } = group.plan = planOf(answers, {
+      ranges,
+      answerBytes,
+      effort,
+      kind,
+      connection,
+      isRepeat
+    })
+    return answers.admit(demand, timeoutMillis, (waited) => {
       const options = { consistency, timeoutMillis: timeoutMillis - waited, timeline }
       return hasReadingTransactions
         ? batches.transact(group.transactions, options)
-        : batches.read(ranges, effort === "key" ? { ...options, answerBytesMax: bytes } : options)
+        : batches.read(ranges, littleBytes === undefined ? options : { ...options, answerBytesMax: littleBytes })
     })
   }
 

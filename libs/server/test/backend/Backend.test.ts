@@ -106,11 +106,27 @@ describe("groups", () => {
     Effect.gen(function*() {
       const { backend: { budget }, groups, run, start } = yield* open()
       yield* occupy(budget, Demand.reads.scan.linearizable)
+      yield* occupy(budget, Demand.trials.linearizable)
       yield* start(whole, "bob")
       yield* start({ ...scan, details: { count: true } }, "bob")
       const light = [single(key), { ...single(key), details: { revision: 1 } }, scan]
       assert.deepStrictEqual(yield* Effect.forEach(light, run), ["done", "done", "done"])
       assert.deepStrictEqual(groups, ["ann 1", "ann 1", "ann 1"])
+    }))
+
+  it.live("of scans pass those that wait if they return little, and else come again with full room", () =>
+    Effect.gen(function*() {
+      const { as, budget } = yield* backendOver({
+        read: (all, { answerBytesMax }) =>
+          Effect.succeed(all.map(({ reverse }) => ({ ...empty, more: reverse && answerBytesMax !== undefined })))
+      })
+      const others = yield* occupy(budget, Demand.reads.scan.linearizable)
+      const { keys } = as(Caller.program)
+      const large = yield* Effect.forkChild(keys.run({ ...whole, reverse: true }))
+      yield* Effect.repeat(Effect.sleep(1), { until: () => budget.answers.waiting === 1 })
+      assert.deepStrictEqual(yield* keys.run(whole), empty)
+      yield* Fiber.interrupt(others)
+      assert.isFalse((yield* Fiber.join(large)).more)
     }))
 
   it.effect("of changes get their full time after they have waited long for memory", () =>

@@ -102,6 +102,24 @@ describe("an answer in pieces", () => {
       keys.answer!(asked, { isOver: false, succeed: fail, fail, inPieces: (answer) => resume(Effect.succeed(answer)) })
     }))
 
+  it.live("that cannot be read after a change does not say that nothing was changed", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* filled
+      const read = () => Effect.succeed([{ _tag: "Invalid", reason: "Compacted", message: "" } as const])
+      const { keys } = (yield* backendOver({ ...kv, read }, raft)).as(Caller.program)
+      const answer = yield* answerOf(keys, { _tag: "Delete", ...prefix, previous: true })
+      assert.deepInclude(yield* Effect.flip(keysOf(answer)), { reason: "Unknown" })
+    }).pipe(Effect.provide(world)))
+
+  it.live("does not delay the removal of older revisions", () =>
+    Effect.gen(function*() {
+      const { keys, kv } = yield* filled
+      const answer = yield* answerOf(keys, all)
+      yield* kv.compact!(answer.revision, { timeoutMillis: 5000 })
+      yield* kv.freeSpace!({ rewrites: true, timeoutMillis: 5000 })
+      assert.deepStrictEqual(yield* keysOf(answer), old)
+    }).pipe(Effect.provide(world)))
+
   it.live("of a put with five large gets takes two entries", () =>
     Effect.gen(function*() {
       const { kv } = yield* filled

@@ -23,6 +23,8 @@ type Chunks = NonEmptyReadonlyArray<Uint8Array>
 /** The bytes that the client reads at once. */
 const scansMax = Demand.heavyBytesMax / Limits.answerBytesMax
 const largeGroupsMax = 4
+/** The result of a large scan with little room. */
+const cut = Effect.succeed<ReadonlyArray<Kv.RangeResult>>([{ _tag: "Range", revision: 1, kvs: [], more: true }])
 
 const gulp = 1024 * 1024
 
@@ -390,10 +392,11 @@ describe("a batch connection", () => {
       let running = 0
       let most = 0
       const kv: Partial<Kv.Kv["Service"]> = {
-        read: (ops, { consistency }) =>
+        read: (ops, { answerBytesMax, consistency }) =>
           Effect.suspend(() => {
             const results = ops.map((): Kv.RangeResult => ({ _tag: "Range", revision: 1, kvs: [], more: false }))
             if (ops[0]!.end.length === 0 || consistency === "stale") return Effect.succeed(results)
+            if (answerBytesMax !== undefined) return cut
             most = Math.max(most, ++running)
             return Effect.map(Deferred.await(gate), () => {
               running--
@@ -504,6 +507,7 @@ describe("a batch connection", () => {
   it.effect("reads keys and short ranges while the scans that came with them wait for a turn", () =>
     Effect.gen(function*() {
       const intake = new MemoryBudget()
+      yield* occupy(intake, Demand.trials.linearizable)
       yield* occupy(intake, Demand.reads.scan.linearizable)
       const { replies, send } = yield* connect(sized(1, []), { intake })
       send(batch(1, [scan]), batch(2, [get]), batch(3, [{ ...scan as Operation.Range, limit: 1 }]))
@@ -517,7 +521,8 @@ describe("a batch connection", () => {
       const gate = yield* Deferred.make<void>()
       let calls = 0
       const kv: Partial<Kv.Kv["Service"]> = {
-        read: (ops) => {
+        read: (ops, { answerBytesMax }) => {
+          if (answerBytesMax !== undefined) return cut
           calls++
           return Effect.as(
             Deferred.await(gate),
@@ -545,7 +550,8 @@ describe("a batch connection", () => {
       const gate = yield* Deferred.make<void>()
       const given: Array<number> = []
       const kv: Partial<Kv.Kv["Service"]> = {
-        read: (ops, { timeoutMillis }) => {
+        read: (ops, { answerBytesMax, timeoutMillis }) => {
+          if (answerBytesMax !== undefined) return cut
           given.push(timeoutMillis)
           return Effect.as(
             Deferred.await(gate),

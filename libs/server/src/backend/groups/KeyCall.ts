@@ -61,9 +61,13 @@ export const routeOf = (call: KeyCall, sent: Operation.Operation): Route => {
   // A cluster below the level for limits refuses a whole group in which one transaction has a limit.
   if (sent._tag === "Transaction") key += sent.answerBytesMax === undefined ? "t" : "l"
   if (typeof consistency !== "string") key += `s${consistency.maxStalenessMillis}`
-  if (isApart) key += `c${numberOf(connection ?? call)}`
+  if (isApart) key += `c${numberOf(isPiece(sent) ? call : connection ?? call)}${room === "full" ? "f" : ""}`
   return { kind, key: user === undefined ? key : `${key} ${user}`, class: of, effort, answerBytes, isApart }
 }
+
+/** A piece of a list in the order of the keys may have any size. */
+export const isPiece = (sent: Operation.Operation): boolean =>
+  sent._tag === "Range" && "isHeld" in sent && sent.end.length > 0 && (sent.details?.sortBy ?? "key") === "key"
 
 const effortOf = (sent: Operation.Operation, room: KeyCall["room"]): BatchRequest.Effort | undefined => {
   if (sent._tag === "Transaction") return Operation.onlyReads(sent) ? BatchRequest.effortOfTransaction(sent) : undefined

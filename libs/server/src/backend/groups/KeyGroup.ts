@@ -7,7 +7,8 @@ import type { Fiber } from "effect"
 import { errorOf, type Failure } from "../../BackendError.ts"
 import * as Limits from "../../Limits.ts"
 import * as Demand from "../memory/Demand.ts"
-import { count, fail, type KeyCall, type Route, waits } from "./KeyCall.ts"
+import { cameShort, type Plan, planOf } from "../memory/ReadPlan.ts"
+import { count, fail, isPiece, type KeyCall, type Route, waits } from "./KeyCall.ts"
 import type { MemoryBudget } from "../memory/MemoryBudget.ts"
 import type { Store } from "../parts/Parts.ts"
 import * as Sizes from "../memory/Sizes.ts"
@@ -23,7 +24,7 @@ export interface Runtime {
   readonly budget: MemoryBudget
   readonly now: () => number
   /** Takes a call whose answer had too little room. With `Failed`, the cluster has refused the limit itself. */
-  readonly again: (call: KeyCall, refusal: Operation.Invalid | Operation.Failed) => void
+  readonly again: (call: KeyCall, refusal?: Operation.Invalid | Operation.Failed) => void
 }
 
 /** Mutable until it starts. */
@@ -69,16 +70,17 @@ export const run = (group: KeyGroup, runtime: Runtime): Effect.Effect<void> => {
   const { answers } = runtime.budget
   const first = calls[0]!
   const connection = route.isApart ? first.connection : new AnyConnection(first.connection)
-  const bytes = route.effort === undefined
-    ? answerBytes
-    : route.effort === "key"
-    ? answers.allowance(connection)
-    : Demand.ofReads(sent.filter((one) => one._tag === "Range"), answerBytes)
-  const admitted = answers.admit(
-    { class: route.class, bytes, connection },
-    patienceMillis,
-    () => untilLed(group, runtime, bytes)
-  )
+  const plan = route.effort === undefined ?
+    { demand: { class: route.class, bytes: answerBytes, connection } } :
+    planOf(answers, {
+      ranges: sent.filter((one) => one._tag === "Range"),
+      answerBytes,
+      effort: route.effort,
+      kind: Demand.readKindOf(first.consistency),
+      connection,
+      isRepeat: first.room === "full"
+    })
+  const admitted = answers.admit(plan.demand, patienceMillis, () => untilLed(group, runtime, plan))
   return Effect.catch(admitted, (failure) =>
     Effect.sync(() => {
       const error = errorOf(failure, first.user)
@@ -105,15 +107,16 @@ class AnyConnection implements Demand.Connection {
 const isBetweenLeaders = ({ reason }: Failure): boolean =>
   reason === "Refused" || reason === "Lost" || reason === "NoLeader"
 
-const untilLed = Effect.fnUntraced(function*(group: KeyGroup, runtime: Runtime, bytes: number) {
-  const { now, store } = runtime
+const untilLed = Effect.fnUntraced(function*(group: KeyGroup, runtime: Runtime, plan: Plan) {
+  const { budget, now, store } = runtime
+  const bytes = isPiece(group.sent[0]!) ? budget.answers.pieceBytes(plan.demand.connection) : plan.littleBytes
   const deadline = now() + Limits.apiTimeoutMillis
   while (true) {
     const calls = group.calls.filter(waits)
     if (calls.length === 0) return
     const sent = group.sent.filter((_, at) => waits(group.calls[at]!))
     const results = yield* Effect.result(send(store, group, sent, bytes, Math.max(1, Math.ceil(deadline - now()))))
-    if (Result.isSuccess(results)) return yield* handOut(group, runtime, calls, sent, results.success)
+    if (Result.isSuccess(results)) return yield* handOut(group, runtime, plan, calls, sent, results.success)
     if (!isBetweenLeaders(results.failure)) return yield* results.failure
     group.timeline.enter("election")
     yield* Effect.sleep(Limits.apiRetryMillis)
@@ -125,7 +128,7 @@ const send = (
   store: Store,
   { calls, route, timeline }: KeyGroup,
   sent: ReadonlyArray<Operation.Operation>,
-  answerBytesMax: number,
+  answerBytesMax: number | undefined,
   timeoutMillis: number
 ): Effect.Effect<ReadonlyArray<Operation.Result>, RaftError> => {
   const { consistency, user: caller } = calls[0]!
@@ -138,12 +141,13 @@ const send = (
   const options = { caller, consistency, timeoutMillis, scanMillis: patienceMillis, timeline }
   return sent[0]!._tag === "Transaction"
     ? Effect.mapError(store.transact(all, options), ofRead)
-    : store.read(all, route.effort === "key" ? { ...options, answerBytesMax } : options)
+    : store.read(all, answerBytesMax === undefined ? options : { ...options, answerBytesMax })
 }
 
 function* handOut(
   { route, timeline }: KeyGroup,
   { again, budget }: Runtime,
+  plan: Plan,
   calls: ReadonlyArray<KeyCall>,
   sent: ReadonlyArray<Operation.Operation>,
   results: ReadonlyArray<Operation.Result>
@@ -153,16 +157,13 @@ function* handOut(
     const call = calls[at]!
     const result = results[at]!
     if (!waits(call)) continue
-    if (result._tag !== "Invalid" && result._tag !== "Failed") {
+    const { operation } = call
+    if (operation._tag === "Range" && cameShort(plan, operation, result, at === 0)) again(call)
+    else if (result._tag !== "Invalid" && result._tag !== "Failed") {
       if (route.effort !== "key" && Sizes.ofResult(result) > Limits.restLargeBytes) yield* budget.pace
       count(call, undefined)
       call.waiter.succeed(result)
-      continue
-    }
-    const hadLittleRoom = call.operation._tag === "Range"
-      ? at > 0 || route.effort === "key"
-      : sent[at] !== call.operation
-    if (result.reason === "AnswerTooLarge" && hadLittleRoom) again(call, result)
+    } else if (result.reason === "AnswerTooLarge" && sent[at] !== operation) again(call, result)
     else fail(call, errorOf(result, call.user))
   }
 }

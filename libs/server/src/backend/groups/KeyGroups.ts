@@ -62,8 +62,8 @@ export const make = Effect.fnUntraced(function*(
   }
 
   const again: Runtime["again"] = (call, refusal) => {
-    if (refusal._tag === "Failed") limits.refused(now())
-    else if (call.room === "only little") {
+    if (refusal?._tag === "Failed") limits.refused(now())
+    else if (refusal !== undefined && call.room === "only little") {
       count(call, undefined)
       return call.waiter.fail(errorOf(refusal, call.user))
     }

@@ -2,10 +2,11 @@
  * The rule for an answer of any size. The first attempt asks for all of it. If that is too large, no value was read and nothing was
  * changed. The operation is then carried out without its keys, and these are read in pieces (`HeldKeys`).
  */
-import { Operation } from "@dkv/protocol"
+import { BatchRequest, Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import type { BackendError } from "../../BackendError.ts"
+import { isCut } from "../memory/Demand.ts"
 import * as HeldKeys from "./HeldKeys.ts"
 import type { Waiter } from "../groups/KeyCall.ts"
 import * as LargeTransaction from "./LargeTransaction.ts"
@@ -18,9 +19,11 @@ export interface Reply extends Waiter<Operation.StepResult> {
   inPieces(answer: Effect.Effect<LargeTransaction.StepAnswer, BackendError, Scope.Scope>): void
 }
 
-/** The attempt to submit. Undefined if the revision has to be held from the start: then `reply` has got the effect. */
+/** The attempt to submit. Undefined if the call needs a fiber from the start: then `reply` has got the effect. */
 export const firstAttempt = (asked: Asked, reply: Reply, member: () => HeldKeys.Member): Attempt | undefined =>
-  mayBeCut(asked) ? void reply.inPieces(inPieces(asked, member(), false)) : new Attempt(asked, reply, member)
+  mayBeCut(asked) || isLongRead(asked)
+    ? void reply.inPieces(inPieces(asked, member(), false))
+    : new Attempt(asked, reply, member)
 
 class Attempt implements Waiter<Operation.StepResult> {
   readonly operation: Asked
@@ -56,11 +59,11 @@ const inPieces = Effect.fnUntraced(
     member: HeldKeys.Member,
     wasTooLarge: boolean
   ): Effect.fn.Return<LargeTransaction.StepAnswer, BackendError, Scope.Scope> {
-    yield* member.hold
+    yield* member.hold(asked)
     if (asked._tag === "Transaction") return yield* LargeTransaction.run(asked, member, wasTooLarge)
     if (asked._tag !== "Range") return (yield* LargeTransaction.run(around(asked), member, wasTooLarge)).results[0]!
     const { kvs, more, ...head } = yield* member.range({ ...asked, isWhole: true })
-    return HeldKeys.isCut(asked, { kvs, more })
+    return isCut(asked, { kvs, more })
       ? { ...head, ...HeldKeys.at(asked.details?.revision || head.revision, asked, member.held) }
       : { ...head, ...HeldKeys.inMemory(kvs, more) }
   }
@@ -79,3 +82,9 @@ const mayBeCut = (step: Operation.Step): boolean =>
     ? step.success.some(mayBeCut) || step.failure.some(mayBeCut)
     : step._tag === "Range" && Operation.returnsKeys(step) &&
       ((step.end.length > 0 && step.limit !== 1) || (step.details?.revision ?? 0) > 0)
+
+/** It has to stop when its caller leaves. */
+const isLongRead = (asked: Asked): boolean =>
+  asked._tag === "Range"
+    ? asked.end.length > 0
+    : asked._tag === "Transaction" && Operation.onlyReads(asked) && BatchRequest.effortOfTransaction(asked) === "scan"

@@ -11,7 +11,7 @@ type Read = (range: Operation.Range & Kv.RangeOp) => Effect.Effect<Operation.Ran
 /** What one call does at its member. */
 export interface Member {
   /** Run it before the operation, whose revision is not known until it is too late. */
-  readonly hold: Effect.Effect<void, never, Scope.Scope>
+  readonly hold: (step: Operation.Step) => Effect.Effect<void, never, Scope.Scope>
   readonly hasData: Effect.Effect<boolean>
   readonly range: Read
   readonly transact: (
@@ -51,6 +51,8 @@ export const at = (revision: number, asked: Operation.Range, read: Read): WithPi
   }
 }
 
-/** Whether the store has left out keys for lack of room. */
-export const isCut = ({ limit }: Operation.Range, { kvs, more }: Piece): boolean =>
-  more && (limit === 0 || kvs.length < limit)
+/** The oldest revision that a step names, or Infinity. */
+export const oldestOf = (step: Operation.Step): number =>
+  step._tag === "Transaction"
+    ? Math.min(...step.success.map(oldestOf), ...step.failure.map(oldestOf))
+    : (step._tag === "Range" && step.details?.revision) || Infinity

@@ -7,7 +7,7 @@ import * as Answers from "./Answers.ts"
 import type { Call } from "../Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import * as Folders from "./Folders.ts"
-import type * as HeldKeys from "./HeldKeys.ts"
+import * as HeldKeys from "./HeldKeys.ts"
 import type { KeyCall, Waiter } from "../groups/KeyCall.ts"
 import * as LargeTransaction from "./LargeTransaction.ts"
 import type { KeyCounters } from "../status/Monitor.ts"
@@ -115,7 +115,9 @@ export class CallerKeys implements Keys {
     consistency?: Operation.Consistency
   ): Stream.Stream<Operation.RangeResult, BackendError> {
     const { held, hold } = this.member(consistency)
-    return Stream.unwrap(Effect.as(hold, RangePieces.stream(range, (first) => this.run(first, consistency), held)))
+    return Stream.unwrap(
+      Effect.as(hold(range), RangePieces.stream(range, (first) => this.run(first, consistency), held))
+    )
   }
 
   transact(
@@ -136,7 +138,7 @@ export class CallerKeys implements Keys {
     const { history, hold, revision } = this.call.shared.store
     const others = new CallerKeys(this.call)
     return {
-      hold,
+      hold: (step) => hold(HeldKeys.oldestOf(step)),
       hasData: Effect.map(history, (kept) => kept !== undefined),
       range: (range) => this.run(range, consistency),
       transact: (transaction, room) => (room === "full" ? others : this).run(transaction, consistency, room),
@@ -145,7 +147,11 @@ export class CallerKeys implements Keys {
         Effect.flatMap(
           revision,
           (applied) =>
-            others.run({ ...range, isHeld: true }, applied < range.details!.revision! ? "linearizable" : "stale")
+            others.run(
+              { ...range, isHeld: true },
+              applied < range.details!.revision! ? "linearizable" : "stale",
+              "full"
+            )
         )
     }
   }

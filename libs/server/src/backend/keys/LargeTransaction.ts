@@ -8,7 +8,8 @@
 import { Bytes, KeyBounds, Limits as WireLimits, Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { type BackendError, refuse } from "../../BackendError.ts"
-import { at as heldAt, inMemory, isCut, type Member, type Piece, type WithPieces } from "./HeldKeys.ts"
+import { isCut } from "../memory/Demand.ts"
+import { at as heldAt, inMemory, type Member, type Piece, type WithPieces } from "./HeldKeys.ts"
 import type { KeyCall } from "../groups/KeyCall.ts"
 
 export type StepAnswer =

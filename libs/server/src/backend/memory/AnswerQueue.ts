@@ -9,13 +9,14 @@ import { Monotonic, Signal } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import { type BackendError, refuse } from "../../BackendError.ts"
 import * as Limits from "../../Limits.ts"
-import { type Class, type Connection, type Demand, mediumBytesMax } from "./Demand.ts"
+import { type Class, type Connection, type Demand, heavyBytesMax, mediumBytesMax } from "./Demand.ts"
 
 export const connectionShare: number = 1 / 4
 /** Groups of calls that wait in one class. A further one is refused as `Busy`. */
 export const waitingMax = 10_000
 /** Connections of HTTP do not report what they have sent. So the queue looks this often while something waits. */
 const checkMillis = 5
+const pieceBytesMin = 64 * 1024
 
 const noRoom = refuse(
   "Busy",
@@ -45,6 +46,13 @@ export class AnswerQueue {
       Limits.answerBytesMin,
       Math.floor(Math.min(free * Limits.answerShare, own / 2, Limits.answerBytesMax))
     )
+  }
+
+  /** The size of the next piece of a list. The more is unsent, the smaller it is, so that slow lists leave room for others. */
+  pieceBytes(connection: Connection | undefined): number {
+    const free = heavyBytesMax - (connection?.serverUnsentBytes ?? 0)
+    const own = heavyBytesMax * connectionShare - (connection?.unsentBytes ?? 0)
+    return Math.max(pieceBytesMin, Math.floor(Math.min(free * Limits.answerShare, own / 8)))
   }
 
   /** Runs `work` when there is room, with the time that it has waited. Fails with `Busy` if there is none within `waitMillis`. */
@@ -107,7 +115,7 @@ export class AnswerQueue {
   }
 
   /** Whether new work has room, and passes none of its class that has room too. */
-  private mayStart(demand: Demand): boolean {
+  mayStart(demand: Demand): boolean {
     const queue = this.queueOf(demand)
     return this.hasRoom(demand) && (queue.size === 0 || !queue.values().some((other) => this.hasRoom(other.demand)))
   }

@@ -31,18 +31,34 @@ export const mediumBytesMax: number = 128 * mebibyte
 export const heavyBytesMax: number = 96 * mebibyte
 
 /** Without a majority, linearizable reads wait, and stale ones must still run. So each kind is a class of its own. */
-const byKind = (bytesMax: number): Readonly<Record<ReadKind, Class>> => ({
-  linearizable: { bytesMax },
-  bounded: { bytesMax },
-  stale: { bytesMax }
+const byKind = (of: Class): Readonly<Record<ReadKind, Class>> => ({
+  linearizable: { ...of },
+  bounded: { ...of },
+  stale: { ...of }
 })
 
 /** Single keys never wait: they take the room that is free (`AnswerQueue.allowance`), and come again if that is too little. */
 export const reads: Readonly<Record<BatchRequest.Effort, Readonly<Record<ReadKind, Class>>>> = {
-  key: byKind(Infinity),
-  short: byKind(mediumBytesMax),
-  scan: byKind(heavyBytesMax)
+  key: byKind({ bytesMax: Infinity }),
+  short: byKind({ bytesMax: mediumBytesMax }),
+  scan: byKind({ bytesMax: heavyBytesMax })
 }
+
+/**
+ * Most ranges return little. So scans that would have to wait are first tried with little room, and only those that need more wait.
+ * The first key of a range may exceed that room.
+ */
+export const trials: Readonly<Record<ReadKind, Class>> = byKind({
+  bytesMax: mediumBytesMax,
+  ownBytesMax: 16 * mebibyte
+})
+export const trialBytes: number = 128 * 1024
+
+/** Whether the store has left out keys for lack of room. */
+export const isCut = (
+  { limit }: Operation.Range,
+  { kvs, more }: Pick<Operation.RangeResult, "kvs" | "more">
+): boolean => more && (limit === 0 || kvs.length < limit)
 
 const bareChanges: Class = { bytesMax: Infinity }
 const smallChanges: Class = { bytesMax: lightBytesMax }

@@ -70,7 +70,7 @@ const storeOf = (kv: Partial<Kv.Kv["Service"]>): Store => {
     skip: kv.skip ?? (() => lacks("old revisions")),
     freeSpace: kv.freeSpace ?? (() => lacks("data")),
     revision: kv.revision ?? Effect.succeed(0),
-    hold: kv.hold ?? Effect.void,
+    hold: kv.hold ?? (() => Effect.void),
     history: history ?? Effect.undefined,
     // A witness could pass these changes on, but not return the settings.
     keepHistory: (history && kv.keepHistory) ?? (() => lacks("history")),
