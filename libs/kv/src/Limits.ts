@@ -179,7 +179,7 @@ export const streamFloorBytes = 16 * 1024
 /** Changes that a client gets at once. A larger revision comes in parts. */
 export const deliveryBytes = 256 * 1024
 
-/** Rows with previous keys that are read together if they may be large. */
+/** Rows with previous keys that a stream reads together at first. */
 export const previousKeysMax = 8
 
 /** What each watch that gets a change adds to its size. */
@@ -286,7 +286,7 @@ export const skippedRevisionMax: number = 1.5 * WireLimits.skipTargetMax
 export const compactionCheckMillis = 60_000
 
 /**
- * After a compaction, one step reads the history in pages of this many bytes, until it has found this many rows to
+ * After a compaction, one step writes this many bytes at a time. It reads the history until it has found this many rows to
  * change or has read this many bytes. Then there is a pause: this much longer than the step took, up to a limit.
  */
 export const cleaningBytesMax = 1024 * 1024

@@ -31,6 +31,13 @@ interface Garbage {
   bytes: number | undefined
 }
 
+/**
+ * The cleaner has to pass revisions this much faster than new ones come, or the disk would fill under constant writes. If it does
+ * not, it makes no pauses, and takes longer steps.
+ */
+const leadMin = 2
+const hastyStepFactor = 8
+
 export interface HistoryCleaner {
   /**
    * Cleans up after each compaction, until it is interrupted. After a failure it tries again at the next compaction, or when
@@ -54,13 +61,15 @@ export const make = (store: Store): HistoryCleaner => {
 const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrites: boolean) {
   const now = yield* Monotonic.reader
   const first = yield* cleanedRevision(store)
-  const goal = store.meta.compactedRevision
+  const { compactedRevision: goal, revision } = store.meta
   garbage.bytes ??= excessOf(store.meta.space, yield* store.measure)
   let end = first
   for (; end < Math.min(goal, store.meta.compactedRevision); end = yield* cleanedRevision(store)) {
     const begun = now()
-    const removed = yield* store.exclusive(step(store, first))
+    const isBehind = store.meta.compactedRevision > goal || end - first < leadMin * (store.meta.revision - revision)
+    const removed = yield* store.exclusive(step(store, first, isBehind ? hastyStepFactor : 1))
     garbage.bytes += removed ?? 0
+    if (isBehind && removed !== undefined) continue
     const pause = removed === undefined ? Limits.cleaningWaitMillis : (now() - begun) * Limits.cleaningPauseFactor
     yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, pause))
   }
@@ -91,7 +100,7 @@ const cleanedRevision = (store: Store) =>
  * Returns the bytes that it has removed from deleted keys, and from changes before the revision `first`. Undefined if
  * running calls still need the next rows.
  */
-const step = Effect.fnUntraced(function*(store: Store, first: number) {
+const step = Effect.fnUntraced(function*(store: Store, first: number, factor: number) {
   const compactedRevision = store.pins.release(store.meta.compactedRevision, yield* Monotonic.now)
   const begin = yield* cleanedRevision(store)
   if (begin >= compactedRevision) return undefined
@@ -100,13 +109,11 @@ const step = Effect.fnUntraced(function*(store: Store, first: number) {
   let removed = 0
   let end = begin
   for (let from: Uint8Array | undefined = yield* rowWith(store.storage, begin); from !== undefined;) {
-    const found: Found = yield* examine(store.storage, from, begin, compactedRevision)
+    const found: Found = yield* examine(store.storage, from, begin, compactedRevision, factor)
     removed += yield* removeKeys(store, found.dead)
     // What a change points to is removed before it or together with it, so that it is found again after a crash.
     const rows = Array.from(found.replaced).sort(([a], [b]) => a.slice(1) < b.slice(1) ? -1 : 1)
-    for (let start = 0; start < rows.length; start += Limits.cleaningRowsMax) {
-      removed += yield* removeChanges(store, rows.slice(start, start + Limits.cleaningRowsMax), first)
-    }
+    removed += yield* removeChanges(store, rows, first)
     ;({ end, rest: from } = found)
   }
   const cursor = new Uint8Array(8)
@@ -131,7 +138,8 @@ const examine = Effect.fnUntraced(function*(
   reader: Storage.Reader,
   start: Uint8Array,
   begin: number,
-  compactedRevision: number
+  compactedRevision: number,
+  factor: number
 ): Effect.fn.Return<Found, StateMachine.StateMachineError> {
   const replaced = new Map<string, Set<number>>()
   const dead = new Map<string, number>()
@@ -144,10 +152,12 @@ const examine = Effect.fnUntraced(function*(
   let from = start
   let end = compactedRevision
   let bytes = 0
+  let atOnce: number = Limits.largeRowsMax
   while (true) {
     const prefix = from[0]!
     const to = keyFrom(compactedRevision + 1, 0, prefix)
-    const page = yield* Pages.read(reader, from, to, false, Limits.scanRowsMax, Limits.cleaningBytesMax)
+    const page = yield* Pages.read(reader, from, to, false, 2 * atOnce, Limits.cleaningStepBytesMax, atOnce)
+    atOnce = Pages.atOnceAfter(page.rows.map(({ value }) => value))
     bytes += page.bytes
     for (const { key, value } of page.rows) {
       const changes = HistoryRow.changes(key, value)
@@ -171,7 +181,8 @@ const examine = Effect.fnUntraced(function*(
     }
     // A step gets beyond the revision where it began, and examines the last one whole, or it would not be continued.
     const reached = getUint64(last.key, 1)
-    const isLong = replaced.size >= Limits.cleaningRowsMax || bytes >= Limits.cleaningStepBytesMax
+    const isLong = replaced.size >= factor * Limits.cleaningRowsMax || dead.size >= Limits.bulkKeysMax ||
+      bytes >= factor * Limits.cleaningStepBytesMax
     if (isLong && reached > begin && reached < compactedRevision) {
       end = reached
       break
@@ -194,10 +205,11 @@ const removeChanges = Effect.fnUntraced(function*(
   let writes: Array<Storage.Write> = []
   let bytes = 0
   let removed = 0
-  for (let start = 0; start < rows.length; start += Limits.largeRowsMax) {
-    const part = rows.slice(start, start + Limits.largeRowsMax)
+  for (let start = 0, atOnce: number = Limits.largeRowsMax; start < rows.length;) {
+    const part = rows.slice(start, start += atOnce)
     const keys = part.map(([key]) => fromText(key))
     const present = yield* fromStorage(store.storage.getMany(keys))
+    atOnce = Pages.atOnceAfter(present)
     for (const [at, row] of present.entries()) {
       if (row === undefined) continue
       const left = HistoryRow.without(row, part[at]![1])

@@ -20,7 +20,14 @@ export interface Page {
 export const startOfSmall = Uint8Array.of(Layout.prefix.current)
 export const endOfSmall = Layout.endOf(Layout.prefix.current)
 const small = { rowBytesMax: Limits.currentRowBytesMax }
-const ofAnySize = {}
+
+/**
+ * How many rows of the history to read at once after these. Their sizes are not known before, and each may have a large value. But
+ * each read waits for a turn of the event loop, so small rows need larger reads.
+ */
+export const atOnceAfter = (rows: ReadonlyArray<Uint8Array | undefined>): number =>
+  Limits.largeRowsMax *
+  (rows.reduce((sum, row) => sum + (row?.length ?? 0), 0) < 2 * Limits.historyRowBytesMax * rows.length ? 4 : 1)
 
 /** The next page of the rows in `[from, to)`, at most `rowsMax` and about `bytesMax` of them. */
 export const read = (
@@ -29,9 +36,12 @@ export const read = (
   to: Uint8Array,
   reverse: boolean,
   rowsMax: number = Limits.scanRowsMax,
-  bytesMax: number = Limits.scanBytesMax
+  bytesMax: number = Limits.scanBytesMax,
+  atOnce: number = Limits.largeRowsMax
 ): Effect.Effect<Page, StateMachine.StateMachineError> => {
-  const size = compare(from, startOfSmall) >= 0 && compare(to, endOfSmall) <= 0 ? small : ofAnySize
+  const size = compare(from, startOfSmall) >= 0 && compare(to, endOfSmall) <= 0
+    ? small
+    : { rowBytesMax: Limits.valueBytesMax * Limits.largeRowsMax / atOnce }
   return Effect.map(fromStorage(reader.scan({ from, to, reverse, limit: rowsMax, bytesMax, ...size })), (rows) => {
     let bytes = 0
     for (const row of rows) bytes += row.key.length + row.value.length

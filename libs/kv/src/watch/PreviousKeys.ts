@@ -6,6 +6,7 @@ import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import * as HistoryRow from "../format/HistoryRow.ts"
 import * as Layout from "../format/Layout.ts"
+import * as Pages from "../format/Pages.ts"
 import { type Failure, fromStorage } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
 import * as History from "../mvcc/History.ts"
@@ -16,9 +17,6 @@ import type { WatchedStore } from "./WatchedStore.ts"
 
 /** A change has none if its key did not exist, or if the revision before it is compacted. */
 export type Found = ReadonlyMap<Changes.Change, Operation.KeyValue | undefined>
-
-/** Rows that are read together while they are small. Their sizes are not known before. */
-const smallRowsMax = 64
 
 /** Mutable; part of a `WatchQueue`. */
 export class PreviousKeys {
@@ -78,8 +76,7 @@ export class PreviousKeys {
         for (const [at, name] of [...places.keys()].entries()) {
           if (rows[at] !== undefined) formerRows.set(name, rows[at], sizeOf(rows[at]))
         }
-        const areSmall = rows.every((row) => (row?.length ?? 0) <= Limits.historyRowBytesMax)
-        this.rowsMax = areSmall ? Math.min(2 * this.rowsMax, smallRowsMax) : Limits.previousKeysMax
+        this.rowsMax = Pages.atOnceAfter(rows)
         return rows[0]
       }))
   }
