@@ -5,7 +5,7 @@
  * It begins when the garbage is a fixed share of the database. So its cost is proportional to what was deleted.
  */
 /// <reference path="./rocksdb-native.d.ts" />
-import { Effect } from "effect"
+import { Effect, type Latch } from "effect"
 import * as Fs from "node:fs/promises"
 import RocksDB from "rocksdb-native"
 import { blobFileBytes, duringPromise, type RocksDbHandle } from "./RocksDbHandle.ts"
@@ -54,9 +54,14 @@ export const cutoffOf = (files: number, liveBytes: number, roomBytes: number): n
   return count <= 0 ? 0 : Math.min(1, (count + 0.5) / files)
 }
 
-/** Runs a collection regularly, because RocksDB's own compactions find garbage too. */
-export const regularly = (collection: Effect.Effect<boolean, StorageError>): Effect.Effect<never> =>
-  collection.pipe(
+/** Runs a collection when `compacted` opens, and regularly, because RocksDB's own compactions find garbage too. */
+export const regularly = (
+  collection: Effect.Effect<boolean, StorageError>,
+  compacted: Latch.Latch
+): Effect.Effect<never> =>
+  Effect.timeoutOption(compacted.await, checkMillis).pipe(
+    Effect.andThen(compacted.close),
+    Effect.andThen(collection),
     Effect.filterOrFail(
       (hadRoom) => hadRoom,
       () => ({ message: "the disk has no room to move the others; make room on it" })
@@ -67,7 +72,6 @@ export const regularly = (collection: Effect.Effect<boolean, StorageError>): Eff
         Effect.sleep(retryMillis)
       )
     ),
-    Effect.delay(checkMillis),
     Effect.forever
   )
 

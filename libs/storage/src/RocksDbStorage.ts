@@ -10,7 +10,7 @@
  * be the only intact copy. If `current` is missing, nothing is removed. This is accepted only after an interrupted
  * first start; otherwise it is damage.
  */
-import { Effect, Layer, Option, type Scope, Semaphore } from "effect"
+import { Effect, Latch, Layer, Option, type Scope, Semaphore } from "effect"
 import * as AtomicFile from "./AtomicFile.ts"
 import { Disk } from "./Disk.ts"
 import * as Limits from "./Limits.ts"
@@ -248,7 +248,8 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   const collections = yield* Semaphore.make(1)
   const collect = (isThorough: boolean) =>
     collections.withPermit(whileOpen(() => Handle.during(current, Garbage.collect(current, isThorough))))
-  yield* Effect.forkScoped(Garbage.regularly(collect(false)))
+  const compacted = Latch.makeUnsafe()
+  yield* Effect.forkScoped(Garbage.regularly(collect(false), compacted))
 
   return Storage.of({
     ...reader(() => ({ handle: current, db: current.db })),
@@ -258,7 +259,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
     snapshot,
     replace,
     reclaim: (from, to, isThorough = false) =>
-      Effect.andThen(whileOpen(() => compact(current, from, to)), collect(isThorough)),
+      Effect.andThen(whileOpen(() => compact(current, from, to)), isThorough ? collect(true) : compacted.open),
     sizeBytes: whileOpen(() => {
       const { db } = current
       return Handle.duringPromise(current, () => Handle.approximateBytes(db))

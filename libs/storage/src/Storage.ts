@@ -93,7 +93,7 @@ export class Storage extends Context.Service<Storage, Reader & {
   readonly replace: Effect.Effect<Replacement, StorageError, Scope.Scope>
   /**
    * Optional: gives back the disk space of rows that were removed from `[from, to)`. Without it, the storage does so in
-   * its own time. With `isThorough`, it frees all that it can, whatever that costs.
+   * its own time. Some of the space may follow after the call. With `isThorough`, it frees all that it can at once, whatever that costs.
    */
   readonly reclaim?: (from: Uint8Array, to: Uint8Array, isThorough?: boolean) => Effect.Effect<void, StorageError>
   /** Size on disk, or an estimate of the size in memory. */

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import * as Fs from "node:fs"
-import { cutoffOf } from "../src/RocksDbGarbage.ts"
+import { collect, cutoffOf } from "../src/RocksDbGarbage.ts"
 import * as RocksDbStorage from "../src/RocksDbStorage.ts"
 import { Storage, type Write } from "../src/Storage.ts"
 import { compact } from "../src/RocksDbCompaction.ts"
@@ -16,6 +16,12 @@ const [from, to] = [Uint8Array.of(1), Uint8Array.of(2)]
 const valueOf = (key: Uint8Array): Buffer => Buffer.alloc(size, key)
 
 const open = (directory: string) => Effect.map(Layer.build(RocksDbStorage.layer({ directory })), Context.get(Storage))
+const withHandle = <A, E>(directory: string, use: (handle: Handle.RocksDbHandle) => Effect.Effect<A, E>) =>
+  Effect.acquireUseRelease(
+    Effect.provide(Handle.open(`${directory}/000001`, false, 64), NodeDisk.layer),
+    use,
+    Handle.close
+  )
 const blobsIn = (directory: string) => Fs.globSync(`${directory}/*/*.blob`)
 
 /** A closed database with 100 rows in one blob file, of which so many are deleted. */
@@ -31,21 +37,21 @@ const grown = Effect.fnUntraced(function*(deleted: number) {
 })
 
 describe("the space of deleted large rows", () => {
-  it.live("is freed although another row of their file stays", () =>
+  it.effect("is freed although another row of their file stays", () =>
     Effect.gen(function*() {
       const storage = yield* open(yield* grown(99))
       yield* storage.reclaim!(from, to)
-      assert.isBelow(yield* storage.sizeBytes, 2 * size)
+      while ((yield* storage.sizeBytes) > 2 * size) yield* Effect.yieldNow
       assert.isTrue(valueOf(keys[99]!).equals((yield* storage.getMany([keys[99]!]))[0]!))
     }))
 
   it.live("stays if it is little, unless the caller wants all", () =>
     Effect.gen(function*() {
       const directory = yield* grown(20)
-      const storage = yield* open(directory)
       const before = blobsIn(directory)
-      yield* storage.reclaim!(from, to)
+      yield* withHandle(directory, (handle) => Effect.andThen(compact(handle, from, to), collect(handle, false)))
       assert.deepStrictEqual(blobsIn(directory), before)
+      const storage = yield* open(directory)
       yield* storage.reclaim!(from, to, true)
       assert.isBelow(yield* storage.sizeBytes, 81 * size)
     }))
@@ -53,11 +59,7 @@ describe("the space of deleted large rows", () => {
   it.effect("is freed without a call in a directory that has grown already", () =>
     Effect.gen(function*() {
       const directory = yield* grown(99)
-      yield* Effect.acquireUseRelease(
-        Effect.provide(Handle.open(`${directory}/000001`, false, 64), NodeDisk.layer),
-        (handle) => compact(handle, from, to),
-        Handle.close
-      )
+      yield* withHandle(directory, (handle) => compact(handle, from, to))
       const storage = yield* open(directory)
       assert.isAbove(yield* storage.sizeBytes, 99 * size)
       while ((yield* storage.sizeBytes) > 2 * size) yield* TestClock.adjust(1000)
