@@ -156,6 +156,9 @@ export const publishedBytesMax: number = 16 * 1024 * 1024
 /** Watches that are farther behind read the storage in pages of this size. */
 export const watchPageBytes = 256 * 1024
 
+/** Streams that read single changes at the same time. Further ones wait. */
+export const watchReadersMax = 4
+
 /** A larger revision is read from the storage in sections of so many rows, or of `watchPageBytes`. */
 export const wholeRevisionBytesMax: number = 2 * 1024 * 1024
 export const sectionRowsMax = 16
@@ -463,5 +466,3 @@ export const stretchPassedMax: number = 256 * 1024
 export const tombstoneRunRowsMin = 32
 /** @deprecated It has no effect. */
 export const tombstoneRunsMax = 256
-/** @deprecated It has no effect. */
-export const watchReadersMax = 4

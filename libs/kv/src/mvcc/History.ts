@@ -81,25 +81,7 @@ export const rowsAt: (
     return rows
   })
 
-/**
- * The revision of the first change of a key from `revision` on. Its newest change must be one of these. Undefined if a change is
- * missing. Of a compacted revision, the result means nothing.
- */
-export const firstChange = Effect.fnUntraced(
-  function*(reader: Storage.Reader, newest: CurrentRow.CurrentRow, revision: number) {
-    if (beganAfter(newest, revision - 1)) return newest.create
-    let place: Layout.Place = Chain.treeAbove(newest.chain!, revision - 1)!
-    while (true) {
-      const [record] = yield* read(reader, [place])
-      if (record === undefined) return undefined
-      const older = record.jump !== undefined && record.jump.main >= revision ? record.jump : record.previous
-      if (older === undefined || older.main < revision) return place.main
-      place = older
-    }
-  }
-)
-
-/** The same as `rowsAt` for rows as they are stored. */
+/** The same for rows as they are stored. */
 export const storedRowsAt = Effect.fnUntraced(
   function*(reader: Storage.Reader, stored: ReadonlyArray<Storage.Row>, revision: number) {
     const newest: Array<CurrentRow.CurrentRow> = []

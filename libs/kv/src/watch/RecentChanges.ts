@@ -100,6 +100,22 @@ export class RecentChanges {
     this.left = 0
   }
 
+  /** The revision of the first change of a row. */
+  startOf(number: number): Pick<Kept, "main" | "sub"> {
+    return this.rows[number - this.start]!
+  }
+
+  /** Tests each key of a row, without the copy that `changes` makes. */
+  hasKey(number: number, matches: (name: string) => boolean): boolean {
+    const { end, start } = this.rows[number - this.start]!
+    const value = start + Layout.historyKeyBytes
+    let isFound = false
+    Changes.each(this.block.subarray(start, value), this.block.subarray(value, end), (_main, _sub, name) => {
+      if (matches(name)) isFound = true
+    })
+    return isFound
+  }
+
   /** The changes of a row. */
   changes(number: number): ReadonlyArray<Changes.Change> {
     const before = this.decoded.get(number)

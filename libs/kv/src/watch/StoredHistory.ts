@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
+import { covers } from "./ScanTurns.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 
 /** Runs `read`, and again if a snapshot or a delete in slices has begun meanwhile. */
@@ -29,14 +30,16 @@ export interface Page extends Changes.Stored {
 /** Changes from the revision `first` on, and maybe some before. */
 export const page = (store: WatchedStore, first: number): Effect.Effect<Page, Failure> => {
   const { watches } = store
-  return watches.pages.orRead(
-    () => watches.pages.find((page) => page.first <= first && first < page.next),
-    () =>
+  const known = watches.pages.find((page) => covers(page, first))
+  return known !== undefined ?
+    Effect.succeed(known) :
+    watches.scans.page(
+      first,
       Effect.map(read(store, readFrom(store, first)), (stored) => {
         const page = { ...stored, first }
         return stored.isNextLarge === true ? page : share(store, `${first}`, page)
       })
-  )
+    )
 }
 
 /** Some changes of one revision, from the sub revision `sub` on. None if there are no further ones. */

@@ -49,9 +49,8 @@ export class Revision {
 /** Collects older changes for the watches that are behind. */
 export class Found {
   readonly revisions: Array<Revision> = []
-  /** The first revision that one of the watches needs, and the last one that was looked at. */
+  /** The first revision that one of the watches needs. */
   first: number
-  last = 0
   bytes = 0
   private readonly index = new RangeIndex<OpenWatch>()
   private readonly matching: Array<OpenWatch> = []
@@ -64,10 +63,15 @@ export class Found {
     }
   }
 
-  look(change: Change): void {
-    this.last = change.revision
+  /** Whether one of the watches has this key. */
+  covers(name: string): boolean {
     this.matching.length = 0
-    this.index.find(change.name, this.matching)
+    this.index.find(name, this.matching)
+    return this.matching.length > 0
+  }
+
+  look(change: Change): void {
+    if (!this.covers(change.name)) return
     for (const watch of this.matching) {
       if (!watch.isOpen || !watch.wants(change)) continue
       let revision = this.revisions.at(-1)

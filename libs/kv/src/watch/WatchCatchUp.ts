@@ -6,7 +6,8 @@
 import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
-import * as NextChange from "../mvcc/NextChange.ts"
+import type { Stored } from "./Changes.ts"
+import * as FewChanges from "./FewChanges.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import type { Outline } from "./Outline.ts"
 import { RevisionPages } from "./RevisionPages.ts"
@@ -14,43 +15,41 @@ import * as StoredHistory from "./StoredHistory.ts"
 import { Found, Revision } from "./WatchBatch.ts"
 import type { WatchStream } from "./WatchStream.ts"
 
-/** If asking the index has gained little, a stream reads so many pages before it asks again. */
-const pagesBetweenSkips = 32
+/** If the index shows many changes, a stream reads so many pages before it asks again. */
+const pagesBetweenLooks = 256
 /** A stream that got no page, for lack of memory, tries again after this time. */
 const retryMillis = 100
 
 /** Gives the watches that are behind their next changes. A watch that has all of them becomes live. */
-export const step = (stream: WatchStream): Effect.Effect<void, Failure> => {
-  const { begun, recent } = stream.store.watches
+export const step: (stream: WatchStream) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(stream) {
+  const { watches: hub } = stream.store
+  if (stream.behind.values().some(({ next }) => next <= hub.begun && next >= hub.recent!.first)) yield* hub.turn
   const far: Array<OpenWatch> = []
   const near: Array<OpenWatch> = []
   for (const watch of stream.behind) {
-    if (watch.next > begun) stream.rejoin(watch)
-    else (watch.next >= recent!.first ? near : far).push(watch)
+    if (watch.next > hub.begun) stream.rejoin(watch)
+    else (watch.next >= hub.recent!.first ? near : far).push(watch)
   }
   if (near.length > 0) fromMemory(stream, near)
-  return far.length === 0
-    ? Effect.void
-    : stream.pagesUntilSkip-- > 0
-    ? fromStorage(stream, far)
-    : skipQuiet(stream, far)
-}
+  if (far.length === 0) return
+  if (stream.lacksRoom && hub.loans.isFull) return yield* Effect.sleep(retryMillis)
+  yield* stream.pagesUntilIndex-- > 0 ? fromStorage(stream, far) : fromIndex(stream, far)
+})
 
 const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): void => {
   const { begun, recent } = stream.store.watches
   const found = new Found(watches)
   let next = begun + 1
   let passed = 0
-  search: for (let row = recent!.find(found.first); row < recent!.end; row++) {
-    for (const change of recent!.changes(row)) {
-      if (change.revision > begun) break search
-      const isEnough = found.bytes > Limits.streamBytesMax || passed++ > Limits.watchStretchMax
-      if (isEnough && change.revision !== found.last) {
-        next = change.revision
-        break search
-      }
-      found.look(change)
+  for (let row = recent!.find(found.first); row < recent!.end; row++) {
+    const { main, sub } = recent!.startOf(row)
+    const isEnough = found.bytes > Limits.streamBytesMax || passed > Limits.watchStretchMax
+    if (main > begun || (isEnough && sub === 0)) {
+      next = Math.min(next, main)
+      break
     }
+    if (!recent!.hasKey(row, (name) => (passed++, found.covers(name)))) continue
+    for (const change of recent!.changes(row)) if (change.revision <= begun) found.look(change)
   }
   for (const revision of found.revisions) stream.queue.push(revision)
   for (const watch of watches) {
@@ -61,14 +60,33 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
 
 const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
-  const { loans } = store.watches
-  if (stream.lacksRoom && loans.isFull) return yield* Effect.sleep(retryMillis)
   const page = yield* StoredHistory.page(store, firstOf(watches))
-  const { changes, isNextLarge, next } = page
+  const { isNextLarge, next } = page
   if (isNextLarge === true) {
     if (stream.outline?.revision !== next) stream.outline = store.watches.outline(next)
     return yield* throughLarge(stream, watches, stream.outline)
   }
+  give(stream, watches, page)
+})
+
+const fromIndex = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
+  const { store } = stream
+  const read = StoredHistory.read(
+    store,
+    Effect.gen(function*() {
+      const next = store.watches.begun + 1
+      const changes = yield* FewChanges.read(store.rows, watches)
+      return changes && { changes: changes.filter(({ revision }) => revision < next), next }
+    })
+  )
+  const all = yield* store.watches.readers.withPermit(read)
+  if (all === undefined) stream.pagesUntilIndex = pagesBetweenLooks
+  else give(stream, watches, all)
+})
+
+const give = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>, page: Stored): void => {
+  const { changes, next } = page
+  const { loans } = stream.store.watches
   const left = notCompacted(stream, watches)
   const found = new Found(left)
   for (const change of changes) found.look(change)
@@ -78,17 +96,7 @@ const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: Re
   if (isMuch) stream.loan = page
   for (const each of found.revisions) stream.queue.push(each)
   for (const watch of left) watch.next = Math.max(watch.next, next)
-})
-
-/** Takes the watches past the revisions in which the index shows no change for them. */
-const skipQuiet = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
-  const { store } = stream
-  const { begun } = store.watches
-  const change = yield* StoredHistory.read(store, Effect.gen(() => NextChange.find(store.rows, watches)))
-  const next = Math.min(change, begun + 1)
-  stream.pagesUntilSkip = next - firstOf(watches) > Limits.historyRowChangesMax ? 1 : pagesBetweenSkips
-  for (const watch of notCompacted(stream, watches)) watch.next = Math.max(watch.next, next)
-})
+}
 
 const firstOf = (watches: ReadonlyArray<OpenWatch>): number =>
   watches.reduce((first, watch) => Math.min(first, watch.next), Infinity)

@@ -8,7 +8,7 @@
  */
 import { Signal } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { getUint64 } from "../format/Bytes.ts"
 import { Change, each } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
@@ -19,6 +19,7 @@ import { RangeIndex } from "../mvcc/RangeIndex.ts"
 import { PageLoans } from "./PageLoans.ts"
 import { makeBlock, RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
+import { ScanTurns } from "./ScanTurns.ts"
 import { SharedReads } from "./SharedReads.ts"
 import type { Page } from "./StoredHistory.ts"
 import type { WatchStream } from "./WatchStream.ts"
@@ -42,6 +43,11 @@ export class WatchHub {
   /** Pages of changes, and rows with previous keys. Which changes share a row differs after a snapshot. */
   pages = new SharedReads<Page>()
   formerRows = new SharedReads<Uint8Array>()
+  readonly scans = new ScanTurns()
+  /** For streams that read single changes (`FewChanges`). */
+  readonly readers = Semaphore.makeUnsafe(Limits.watchReadersMax)
+  /** Few streams look through the recent changes in one turn. A thousand would delay the heartbeats of raft. */
+  readonly turn: Effect.Effect<void> = Semaphore.makeUnsafe(2 * Limits.watchReadersMax).withPermit(Effect.yieldNow)
   readonly loans = new PageLoans()
 
   private readonly outlines = new Map<number, Outline>()

@@ -40,8 +40,8 @@ export class WatchStream implements StateWatchStream {
   /** The outline that it waits for. The hub may drop that before it is complete. */
   outline: Outline | undefined
 
-  /** The pages of the history that it reads before it asks the index what it may leave out. */
-  pagesUntilSkip = 0
+  /** The pages of the history that it reads before it asks the index whether few changes are left. */
+  pagesUntilIndex = 0
   /** The page whose changes wait in its queue, and whether there was no room for the last one (`PageLoans`). */
   loan: Changes.Stored | undefined
   lacksRoom = false
@@ -91,7 +91,7 @@ export class WatchStream implements StateWatchStream {
     const watch = new OpenWatch(this, request, from)
     this.watches.set(id, watch)
     watches.watches++
-    this.pagesUntilSkip = 0
+    this.pagesUntilIndex = 0
     this.behind.add(watch)
     this.tell({ _tag: "Begun", id, revision: from - 1, storeRevision: meta.revision })
     if (request.isStrict === true && from < meta.compactedRevision) this.endCompacted(watch, meta.compactedRevision)

@@ -7,6 +7,7 @@ import { TestClock } from "effect/testing"
 import * as Command from "../../src/command/Command.ts"
 import * as Limits from "../../src/Limits.ts"
 import { Change } from "../../src/watch/Changes.ts"
+import { ScanTurns } from "../../src/watch/ScanTurns.ts"
 import type { StateWatchStream } from "../../src/watch/Watches.ts"
 import type { WatchStream } from "../../src/watch/WatchStream.ts"
 import { bytes, chunksOf, del, install, type Machine, open, put, text, turns } from "../Harness.ts"
@@ -42,13 +43,13 @@ const busy = (count: number, size: number) =>
   Array.from({ length: count }, (_, at) => put(`busy${at}`, "x".repeat(size)))
 
 describe("watches from an old revision", () => {
-  it.effect("read only the pages in which their quiet key has changed", () =>
+  it.effect("read only the changes of their quiet key", () =>
     Effect.gen(function*() {
       const { kv, read } = yield* counting
       yield* kv.apply([put("quiet", "0"), ...busy(2000, 2000), del("quiet"), ...busy(2000, 2000), put("quiet", "1")])
       const changes = yield* changesOf(watch(kv, "quiet", "", 3))
       assert.deepStrictEqual(changes.map(({ kv }) => kv.modRevision), [2003, 4004])
-      assert.isBelow(read.bytes, 2 * Limits.watchPageBytes)
+      assert.deepStrictEqual(read, { bytes: 0, rows: 2 })
     }))
 
   it.effect.each([Limits.indexBytesMax, 2000])(
@@ -98,6 +99,19 @@ describe("watches from an old revision", () => {
       stream.store.watches.loans.giveBack(others)
       yield* TestClock.adjust(1000)
       assert.lengthOf(yield* Fiber.join(large), 1)
+    }))
+
+  it.effect("that are far apart come together in one scan", () =>
+    Effect.gen(function*() {
+      const scans = new ScanTurns()
+      let reads = 0
+      const pass = Effect.fnUntraced(function*(from: number) {
+        for (let first = from; first < 200; first++) {
+          yield* scans.page(first, Effect.map(turns(3), () => (reads++, { changes: [], first, next: first + 1 })))
+        }
+      })
+      yield* Effect.forEach(Array.from({ length: 20 }, (_, at) => 190 - 10 * at), pass, { concurrency: "unbounded" })
+      assert.isBelow(reads, 600)
     }))
 
   it.effect("share one scan, and its changes", () =>

@@ -96,7 +96,7 @@ export const returningWatchers = Effect.fnUntraced(
     const startRevision = (yield* revision) + 1n
     const changes = scaled(options, 20_000)
     yield* fill(Arr.makeBy(changes, (at) => keyOf(at % 1000)), 2000, { each: 10 })
-    yield* fill(["quiet", ...Arr.makeBy(20, (at) => `some/${at}`)], 10)
+    yield* fill(["quiet", ...Arr.makeBy(150, (at) => `some/${at}`)], 10)
     const repeats = scaled(options, 20)
     const kindOf = (watchers: number, prefix: string, name: string) => {
       const once = Effect.forEach(
