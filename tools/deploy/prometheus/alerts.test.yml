@@ -19,6 +19,7 @@ tests:
       - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="log"}', values: 1000000000x70 }
       - { series: 'dkv_disk_used_bytes{job="dkv", instance="db1", part="state"}', values: 1000000000x70 }
       - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="dkv", instance="db1"}', values: 750x70 }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="dkv", instance="db1"}', values: 750x70 }
       - { series: 'etcd_server_quota_backend_bytes{job="dkv", instance="db1"}', values: 1000x70 }
       - { series: 'dkv_alarms{job="dkv", instance="db1"}', values: 0x70 }
       - { series: 'process_open_fds{job="dkv", instance="db1"}', values: 700x70 }
