@@ -28,13 +28,12 @@ export const command = Command.make(
   { file: Argument.String("file").pipe(Argument.withDescription("The backup")), ...flags },
   Effect.fnUntraced(
     function*({ file, ...given }) {
-      const { notes, typed } = yield* translationOf(given)
+      // Scripts for etcd restore every member.
+      const { listsUrls: onEveryMember = false, notes, typed } = yield* translationOf(given)
       const settings = yield* Effect.fromResult(fromTyped(typed))
       for (const note of notes) yield* Effect.logWarning(note)
       const path = HomePath.expand(file)
       const { dataDirectory, initialCluster, name } = settings
-      // A list of URLs comes from a script for etcd, and those restore every member.
-      const onEveryMember = /=\s*https?:/i.test(typed.initialCluster?.text ?? "")
       const { about, clusterId } = yield* Effect.mapError(
         NodeRestore.run(path, { ...DkvNode.fromConfig(settings), onEveryMember }),
         (error) => new RestoreFailure({ message: `${path} was not restored: ${error.message}`, cause: error })

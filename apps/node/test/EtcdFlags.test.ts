@@ -7,6 +7,7 @@ import { Command } from "effect/cli"
 import * as Fs from "node:fs"
 import * as Doubts from "../src/Doubts.ts"
 import * as EtcdArguments from "../src/etcd/EtcdArguments.ts"
+import * as EtcdSettings from "../src/etcd/EtcdSettings.ts"
 import { flags } from "../src/Flags.ts"
 import { fromTranslation, translationOf } from "../src/GivenSettings.ts"
 import type { Settings } from "../src/Settings.ts"
@@ -285,3 +286,14 @@ it.effect.each<[string, RegExp]>([
   "%s is refused",
   ([line, message]) => Effect.map(Effect.flip(read(line)), (error) => assert.match(error.message, message))
 )
+
+it.effect("a restore can tell a list of URLs, although the settings have only addresses", () =>
+  Effect.gen(function*() {
+    const given = new Map([["initial-cluster-token", { text: "t", from: "" }]])
+    for (const [text, listsUrls] of [["a=http://a:1", true], ["a=a:1", false]] as const) {
+      const typed = { initialCluster: { text, from: "" } }
+      assert.deepInclude(yield* Effect.fromResult(EtcdSettings.apply(typed, { defaults: "port", given, notes: [] })), {
+        listsUrls
+      })
+    }
+  }))

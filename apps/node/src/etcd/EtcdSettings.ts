@@ -15,8 +15,11 @@ export const apply = (own: TypedSettings, sources: Sources): Translated =>
   Result.gen(function*() {
     const { defaults, given } = sources
     const notes = [...sources.notes]
-    if (given.size === 0 && !/=\s*(?:https|ssh):/.test(own.initialCluster?.text ?? "")) return { typed: own, notes }
     let typed = withShared(own, given)
+    const listsUrls = /=\s*https?:/i.test(typed.initialCluster?.text ?? "")
+    if (given.size === 0 && !/=\s*(?:https|ssh):/.test(own.initialCluster?.text ?? "")) {
+      return { typed: own, notes, listsUrls }
+    }
     if (defaults === "all") typed = { ...typed, name: typed.name ?? byDefault("name", "default") }
     for (const step of [byRules, EtcdUrls.clients, EtcdUrls.peers, EtcdUrls.metrics, certificates]) {
       const translation = yield* step(typed, given)
@@ -25,7 +28,7 @@ export const apply = (own: TypedSettings, sources: Sources): Translated =>
     }
     if (defaults === "port") typed = { ...typed, listenClientAddress: typed.listenClientAddress ?? defaultPort }
     const cipherSuites = given.get("cipher-suites")?.text.match(/[^\s,]+/g) ?? undefined
-    return { typed: defaults === "all" ? withDefaults(typed) : typed, notes, cipherSuites }
+    return { typed: defaults === "all" ? withDefaults(typed) : typed, notes, cipherSuites, listsUrls }
   })
 
 const byDefault = (flag: string, text: string): MemberConfig.Typed => ({ text, from: `the default of --${flag}` })

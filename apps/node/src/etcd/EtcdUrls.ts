@@ -14,6 +14,8 @@ export interface Translation {
   readonly notes: ReadonlyArray<string>
   /** For both ports. Only etcd has a flag for them. */
   readonly cipherSuites?: ReadonlyArray<string> | undefined
+  /** The members were listed by URLs, as for etcd. `typed` has only their addresses. */
+  readonly listsUrls?: boolean
 }
 
 type Translated = Result.Result<Translation, UsageError>
