@@ -11,6 +11,8 @@ interface Exchange {
   readonly response: ServerResponse
   readonly since: number
   endedAt: number | undefined
+  /** Since when a stream waits for its client to read. */
+  blockedAt?: number | undefined
 }
 
 interface Entry {
@@ -48,6 +50,7 @@ export class HttpTimeouts {
     entry.exchanges.push(exchange)
     entry.headSince = undefined
     response.shouldKeepAlive = response.shouldKeepAlive && !this.isClosing
+    response.on("drain", () => void (exchange.blockedAt = undefined))
     response.once("close", () => {
       entry.exchanges.splice(entry.exchanges.indexOf(exchange), 1)
       entry.idleSince = this.now
@@ -87,8 +90,8 @@ export class HttpTimeouts {
     }
     const { request, response, since } = oldest
     if (!request.complete && this.now - since >= Limits.httpRequestMillis) return response.headersSent ? "over" : "late"
-    if (!response.writableEnded) return "fine"
-    oldest.endedAt ??= this.now
-    return this.now - oldest.endedAt >= Limits.httpRequestMillis ? "over" : "fine"
+    if (!response.writableEnded && !response.writableNeedDrain) return "fine"
+    const waitsSince = response.writableEnded ? oldest.endedAt ??= this.now : oldest.blockedAt ??= this.now
+    return this.now - waitsSince >= Limits.httpRequestMillis ? "over" : "fine"
   }
 }

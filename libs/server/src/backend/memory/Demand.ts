@@ -73,7 +73,7 @@ export const changes = (answerBytes: number): Class =>
   answerBytes === 0 ? bareChanges : answerBytes > Limits.smallAnswerBytesMax ? largeChanges : smallChanges
 
 export const smallEvents: Class = { bytesMax: lightBytesMax }
-export const largeEvents: Class = { bytesMax: mediumBytesMax }
+export const largeEvents: Class = { bytesMax: (mediumBytesMax + heavyBytesMax) / 2 }
 
 export interface Demand {
   readonly class: Class
