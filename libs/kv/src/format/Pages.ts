@@ -25,7 +25,7 @@ const small = { rowBytesMax: Limits.currentRowBytesMax }
  * How many rows of the history to read at once after these. Their sizes are not known before, and each may have a large value. But
  * each read waits for a turn of the event loop, so small rows need larger reads.
  */
-export const atOnceAfter = (rows: ReadonlyArray<Uint8Array | undefined>): number =>
+export const atOnceAfter = (rows: ReadonlyArray<{ readonly length: number } | undefined>): number =>
   Limits.largeRowsMax *
   (rows.reduce((sum, row) => sum + (row?.length ?? 0), 0) < 2 * Limits.historyRowBytesMax * rows.length ? 4 : 1)
 

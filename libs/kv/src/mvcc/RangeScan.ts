@@ -9,6 +9,7 @@
 import { Effect } from "effect"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import { isEmpty, type Range } from "../format/KeyRange.ts"
+import * as Pages from "../format/Pages.ts"
 import type { IndexEntry } from "../keyindex/IndexEntry.ts"
 import type { Stop, Visitor } from "../keyindex/KeyIndex.ts"
 import * as Limits from "../Limits.ts"
@@ -139,8 +140,9 @@ class Walk {
     this.steps += this.stop.steps
     const newer = found.filter(({ row }) => row.main > revision)
     if (newer.length > 0) yield* rows.behind.settled
-    for (let start = 0; start < newer.length; start += Limits.largeRowsMax) {
-      const part = newer.slice(start, start + Limits.largeRowsMax)
+    const atOnce = Pages.atOnceAfter(newer.map(({ row }) => ({ length: row.valueBytes })))
+    for (let start = 0; start < newer.length; start += atOnce) {
+      const part = newer.slice(start, start + atOnce)
       for (const [at, row] of (yield* History.rowsAt(rows.history, part.map(({ row }) => row), revision)).entries()) {
         if (row === undefined) return undefined
         // A thousand long values would take too much memory.

@@ -64,7 +64,7 @@ export class PreviousKeys {
   ): Effect.Effect<Uint8Array | undefined, Failure> {
     const { store } = this
     const { formerRows } = store.watches
-    return formerRows.orRead(() => formerRows.get(nameOf(place)), () =>
+    return formerRows.orRead(nameOf(place), () =>
       Effect.gen({ self: this }, function*() {
         const places = new Map([[nameOf(place), place]])
         for (let at = 0; at < following.length && places.size < this.rowsMax; at++) {

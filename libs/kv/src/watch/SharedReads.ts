@@ -4,9 +4,12 @@
  *
  * As in `RowCache`, there are two maps, and the older one is dropped when the newer one is full.
  */
-import { Effect, Semaphore } from "effect"
+import { Effect, Latch, Semaphore } from "effect"
 
 export const sharedBytesMax: number = 24 * 1024 * 1024
+
+/** Each read waits for a turn of the event loop. With few at once, the watches of a busy member would fall behind. */
+const readersMax = 64
 
 /** Mutable; part of a `WatchHub`. */
 export class SharedReads<A> {
@@ -14,7 +17,9 @@ export class SharedReads<A> {
   private older = new Map<string, A>()
   private recentBytes = 0
   private olderBytes = 0
-  private readonly lock = Semaphore.makeUnsafe(1)
+  private readonly readers = Semaphore.makeUnsafe(readersMax)
+  /** By name: opens when its read has ended. */
+  private readonly reading = new Map<string, Latch.Latch>()
 
   get bytes(): number {
     return this.recentBytes + this.olderBytes
@@ -34,14 +39,18 @@ export class SharedReads<A> {
     this.recentBytes += bytes
   }
 
-  /** Runs `read` unless `look` finds the result. One read runs at a time, so those that wait for it find its result. */
-  orRead<B, E>(look: () => B | undefined, read: () => Effect.Effect<B, E>): Effect.Effect<B, E> {
-    const unlessFound = (otherwise: () => Effect.Effect<B, E>) =>
-      Effect.suspend(() => {
-        const found = look()
-        return found === undefined ? otherwise() : Effect.succeed(found)
-      })
-    return unlessFound(() => this.lock.withPermit(unlessFound(read)))
+  /** Runs `read`, which sets the name, unless that is here or another stream reads it. */
+  orRead<B, E>(name: string, read: () => Effect.Effect<B, E>): Effect.Effect<A | B, E> {
+    return Effect.uninterruptibleMask((restore): Effect.Effect<A | B, E> => {
+      const found = this.get(name)
+      if (found !== undefined) return Effect.succeed(found)
+      const other = this.reading.get(name)
+      if (other !== undefined) return restore(Effect.andThen(other.await, this.orRead(name, read)))
+      const ended = Latch.makeUnsafe()
+      this.reading.set(name, ended)
+      const end = Effect.andThen(Effect.sync(() => this.reading.delete(name)), ended.open)
+      return Effect.ensuring(restore(this.readers.withPermit(Effect.suspend(read))), end)
+    })
   }
 
   private age(): void {

@@ -46,7 +46,7 @@ export const page = (store: WatchedStore, first: number): Effect.Effect<Page, Fa
 export const section = (store: WatchedStore, revision: number, sub: number): Effect.Effect<Page, Failure> => {
   const name = `${revision}.${sub}`
   return store.watches.pages.orRead(
-    () => store.watches.pages.get(name),
+    name,
     () =>
       Effect.map(
         read(store, Changes.readSection(store.storage, revision, sub)),

@@ -8,6 +8,7 @@ import * as Command from "../../src/command/Command.ts"
 import * as Limits from "../../src/Limits.ts"
 import { Change } from "../../src/watch/Changes.ts"
 import { ScanTurns } from "../../src/watch/ScanTurns.ts"
+import { SharedReads } from "../../src/watch/SharedReads.ts"
 import type { StateWatchStream } from "../../src/watch/Watches.ts"
 import type { WatchStream } from "../../src/watch/WatchStream.ts"
 import { bytes, chunksOf, del, install, type Machine, open, put, text, turns } from "../Harness.ts"
@@ -129,6 +130,19 @@ describe("watches from an old revision", () => {
 describe("previous keys", () => {
   const previousOf = (stream: StateWatchStream) =>
     Effect.map(changesOf(stream), (changes) => changes.map(({ previous }) => previous && text(previous.value)))
+
+  it.effect("of one row are read by one stream at a time, and those of other rows beside it", () =>
+    Effect.gen(function*() {
+      const shared = new SharedReads<number>()
+      let begun = ""
+      const read = (name: string) => Effect.forkChild(shared.orRead(name, () => (begun += name, Effect.never)))
+      const [first] = yield* Effect.forEach(["a", "a", "b", "a"], read)
+      yield* turns(5)
+      assert.strictEqual(begun, "ab")
+      yield* Fiber.interrupt(first!)
+      yield* turns(5)
+      assert.strictEqual(begun, "aba")
+    }))
 
   it.effect("that share a row take one read", () =>
     Effect.gen(function*() {
