@@ -80,8 +80,8 @@ const fromIndex = Effect.fnUntraced(function*(stream: WatchStream, watches: Read
     })
   )
   const all = yield* store.watches.readers.withPermit(read)
-  if (all === undefined) stream.pagesUntilIndex = pagesBetweenLooks
-  else give(stream, watches, all)
+  if (all !== undefined) give(stream, watches, all)
+  else if (notCompacted(stream, watches).length > 0) stream.pagesUntilIndex = pagesBetweenLooks
 })
 
 const give = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>, page: Stored): void => {
