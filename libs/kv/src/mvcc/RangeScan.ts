@@ -102,6 +102,8 @@ class Walk {
   private steps = 0
   /** Rows of the last load from the storage. */
   private loaded = 0
+  /** Keys of the next read of the history. The size of a key's newest value says nothing about its older ones. */
+  private atOnce: number = Limits.largeRowsMax
 
   constructor(rows: Rows, range: Range, reverse: boolean, revision: number) {
     this.rows = rows
@@ -140,14 +142,14 @@ class Walk {
     this.steps += this.stop.steps
     const newer = found.filter(({ row }) => row.main > revision)
     if (newer.length > 0) yield* rows.behind.settled
-    const atOnce = Pages.atOnceAfter(newer.map(({ row }) => ({ length: row.valueBytes })))
-    for (let start = 0; start < newer.length; start += atOnce) {
-      const part = newer.slice(start, start + atOnce)
+    while (newer.length > 0) {
+      const part = newer.splice(0, this.atOnce)
       for (const [at, row] of (yield* History.rowsAt(rows.history, part.map(({ row }) => row), revision)).entries()) {
         if (row === undefined) return undefined
         // A thousand long values would take too much memory.
         part[at]!.row = row.valueBytes > Limits.inlineValueBytesMax ? CurrentRow.withValue(row, undefined) : row
       }
+      this.atOnce = Pages.atOnceAfter(part.map(({ row }) => ({ length: row.valueBytes })))
     }
     return found.filter(({ row }) => CurrentRow.exists(row))
   }
