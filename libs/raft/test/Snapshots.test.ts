@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { TestClock } from "effect/testing"
+import * as Codec from "../src/codec/PeerMessageCodec.ts"
 import * as Limits from "../src/Limits.ts"
 import { StateMachineError } from "../src/StateMachine.ts"
 import * as Cluster from "./support/Cluster.ts"
@@ -117,6 +118,34 @@ describe("snapshots", () => {
       yield* TestClock.adjust(20_000)
       assert.deepStrictEqual(late.register.commands, leader.register.commands)
       assert.isAbove(Math.min(...received.slice(before)), 5, "not from the beginning")
+    }))
+
+  it.effect("a transfer continues when its sender is elected again, and claims no term that it has not won", () =>
+    Effect.gen(function*() {
+      const { cluster, late, leader } = yield* behind(400)
+      const { term } = yield* leader.node.status
+      const received: Array<number> = []
+      const offered = new Set<number>()
+      let isDisturbed = true
+      cluster.network.filter = (from, to, frame) => {
+        const message = Codec.decode(frame)
+        if (message._tag === "VoteRequest" && from !== leader.id) return false
+        if (message._tag === "SnapshotOffer") offered.add(message.term)
+        // The leader steps down, and begins elections that it cannot win.
+        if (isDisturbed && received.length >= 15) {
+          return to === leader.id ? message._tag === "VoteReply" && message.preVote : message._tag === "VoteRequest"
+        }
+        if (message._tag === "SnapshotChunk") received.push(message.sequence)
+        return true
+      }
+      cluster.network.heal()
+      yield* TestClock.adjust(7000)
+      assert.isAbove((yield* leader.node.status).term, term)
+      assert.deepStrictEqual([...offered], [term])
+      isDisturbed = false
+      yield* TestClock.adjust(20_000)
+      assert.deepStrictEqual(late.register.commands, leader.register.commands)
+      assert.strictEqual(received.lastIndexOf(0), 0)
     }))
 
   it.effect("a snapshot that the state machine refuses changes nothing, and is offered again", () =>

@@ -36,8 +36,8 @@ export const make = Effect.fnUntraced(function*(options: {
   readonly snapshot: number
   readonly index: LogIndex
   readonly indexTerm: Term
-  /** The leader's term. The transfer ends with it. */
-  readonly term: Term
+  /** A term in which the sender has led. The receiver takes the sender of an offer for the leader of its term. */
+  readonly term: () => Term
   readonly isCurrent: () => boolean
   readonly reader: SnapshotReader
   readonly startedAtBytes: number
@@ -82,7 +82,7 @@ export const make = Effect.fnUntraced(function*(options: {
 
   const offer = Effect.sync(() => {
     transport.sendUnsafe(peer, "raft", [
-      Codec.encode({ _tag: "SnapshotOffer", term, snapshot, index, indexTerm })
+      Codec.encode({ _tag: "SnapshotOffer", term: term(), snapshot, index, indexTerm })
     ])
   })
 

@@ -30,7 +30,9 @@ export const run = (member: NodeContext) =>
 
 const send = Effect.fnUntraced(function*(member: NodeContext, peer: MemberId, snapshot: number) {
   const { applier, core, transfers } = member
-  const term = core.term
+  const isLeading = () => core.role === "Leader"
+  if (!isLeading()) return { index: 0, delivered: false }
+  let term = core.term
   // A state that was lost has nothing to send.
   if (applier.head().index < core.log.previousIndex) {
     yield* Effect.sleep(Limits.snapshotPauseMillis)
@@ -39,7 +41,6 @@ const send = Effect.fnUntraced(function*(member: NodeContext, peer: MemberId, sn
   const { head, reader } = core.progress.get(peer)?.witness === true
     ? headOnly(applier.head())
     : yield* applier.pause(Effect.map(pictureOf(member), (reader) => ({ reader, head: applier.head() })))
-  const isLeading = () => core.role === "Leader" && core.term === term
   /** An acknowledgement also proves that the peer has it, in case its last report about the snapshot was lost. */
   const hasIt = () => {
     const progress = core.progress.get(peer)
@@ -51,8 +52,9 @@ const send = Effect.fnUntraced(function*(member: NodeContext, peer: MemberId, sn
     snapshot,
     index: head.index,
     indexTerm: head.term,
-    term,
-    isCurrent: () => isLeading() && core.progress.has(peer) && !hasIt(),
+    term: () => term = isLeading() ? core.term : term,
+    // A snapshot has only committed entries, so it stays valid through an election, which this member may win again.
+    isCurrent: () => isLeading() ? core.progress.has(peer) && !hasIt() : core.leader === "",
     reader,
     startedAtBytes: member.appendedBytes,
     transport: member.transport

@@ -12,7 +12,7 @@ const transferred = {
   snapshot: 7,
   index: 100,
   indexTerm: 1,
-  term: 2,
+  term: () => 2,
   isCurrent: () => true,
   startedAtBytes: 0
 }
