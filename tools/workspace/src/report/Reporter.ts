@@ -23,7 +23,7 @@ interface Failure {
 }
 
 const root = join(import.meta.dirname, "../../../..")
-const messageCharactersMax = 400
+const messageCharactersMax = 1200
 
 export const make = (path: string): VitestReporter => ({
   onTestRunEnd(modules, unhandledErrors) {
@@ -63,7 +63,13 @@ const failuresOf = (module: TestModule): ReadonlyArray<string> => {
 }
 
 const describe = (where: string, error: Failure | undefined): string => {
-  const message = String(error?.message ?? error).replaceAll(/\s+/g, " ").slice(0, messageCharactersMax)
+  const message = shorten(String(error?.message ?? error).replaceAll(/\s+/g, " "))
   const frame = error?.stacks?.[0]
   return `${where}\n    ${message}${frame === undefined ? "" : `\n    at ${relative(root, frame.file)}:${frame.line}`}`
 }
+
+/** A message often has the output of a program, whose cause stands at the end. */
+const shorten = (message: string): string =>
+  message.length <= messageCharactersMax
+    ? message
+    : `${message.slice(0, messageCharactersMax / 4)} … ${message.slice(-messageCharactersMax * 3 / 4)}`
