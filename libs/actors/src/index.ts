@@ -1,7 +1,3 @@
 /** Actors and workflows on dkv. */
-export * as Actor from "./actor/Actor.ts"
-export { ActorError } from "./actor/ActorError.ts"
+export { Actor, ActorError, ActorsError, Commit, Limits } from "@dkv/runtime"
 export * as Actors from "./Actors.ts"
-export { ActorsError } from "./ActorsError.ts"
-export * as Commit from "./Commit.ts"
-export * as Limits from "./Limits.ts"

@@ -45,6 +45,11 @@ export const tryIt = async ({ folder, newest }: Site): Promise<void> => {
   const output = await Shell.run("node", ["out/required.cjs"], options)
   if (output !== "function function\n") throw new Error(`the program with require printed ${JSON.stringify(output)}`)
 
+  const caller =
+    "console.log(typeof require('dkv/actors').Actors.layerCaller, typeof require('dkv/actors/persistence'))"
+  const loaded = await Shell.run("node", ["-e", caller], options)
+  if (loaded !== "function object\n") throw new Error(`the program with actors printed ${JSON.stringify(loaded)}`)
+
   const installed = Project.packageOf(options)
   Docs.check(installed)
   await Shell.run(join(cwd, "node_modules", ".bin", "dkvctl"), ["gossip", "--help"], options)

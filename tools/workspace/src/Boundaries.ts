@@ -31,7 +31,8 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "http2", "telemetry"],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
-  "libs/actors": ["client", "protocol", "tls", "http2", "server", "member", "telemetry", "world"],
+  "libs/runtime": ["client", "protocol", "tls", "telemetry"],
+  "libs/actors": ["runtime", "client", "protocol", "http2", "server", "member", "world"],
   "libs/testing": [],
   "libs/contracts": ["raft", "storage"],
   "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member", "world"],
@@ -40,7 +41,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "apps/node": ["cli", "member", "gossip", "actors", "ctl", "telemetry", "tls"],
   // It takes only types from the last three.
   "apps/console": ["protocol", "server", "member", "actors"],
-  "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip", "actors"]
+  "apps/ctl": ["cli", "client", "protocol", "tls", "http2", "gossip", "runtime"]
 }
 
 /** Libraries whose only outside package is `effect`. They may not even import Node's modules. */

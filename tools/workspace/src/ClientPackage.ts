@@ -1,5 +1,5 @@
 /**
- * The package `dkv` with only the client, `dkvctl` and the docs. It depends on no native code. It has the name of the
+ * The package `dkv` with only the client, actors, `dkvctl` and the docs. It depends on no native code. It has the name of the
  * whole package, so a program has the same imports with both.
  */
 import { copyFileSync, cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -11,14 +11,21 @@ import type { Project } from "./Project.ts"
 
 const dkvctl: ReadonlyArray<string> = ["dist/bin/{dkvctl,start}.cjs", "dist/bin/programs/dkvctl*.cjs"]
 
+/** The runtime is `dkv/actors` without what needs a member. */
+const ofRuntime = (module: string): object => ({
+  types: `./dist/runtime/${module}.d.ts`,
+  default: `./dist/runtime/${module}.js`
+})
+
 export const libraries = (projects: ReadonlyArray<Project>): ReadonlyArray<Project> =>
-  Distribution.libraries(projects, "@dkv/client")
+  Distribution.libraries(projects, "@dkv/runtime")
 
 /** Packs the compiled libraries and the bundled `dkvctl` into a tarball in `destination`, and returns its path. */
 export const pack = (workspace: string, members: ReadonlyArray<Project>, destination: string): string => {
   const { bin, engines, files, license, name, sideEffects, type, version } = JSON.parse(
     readFileSync(join(workspace, "package.json"), "utf8")
   )
+  const wanted = Distribution.wantedManifest(members)
   const manifest = {
     name,
     version,
@@ -28,7 +35,8 @@ export const pack = (workspace: string, members: ReadonlyArray<Project>, destina
     sideEffects,
     type,
     bin: { dkvctl: bin.dkvctl },
-    ...Distribution.wantedManifest(members),
+    ...wanted,
+    exports: { "./actors": ofRuntime("index"), "./actors/persistence": ofRuntime("persistence"), ...wanted.exports },
     engines
   }
   const docs = (files as ReadonlyArray<string>).filter((pattern) => !/^!?dist\b/.test(pattern))

@@ -12,7 +12,7 @@ import { packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
 
 /** Libraries that the package holds only for the others. They are no entry points, and neither is `./internal` of any library. */
-const internal: ReadonlyArray<string> = ["telemetry", "world"]
+const internal: ReadonlyArray<string> = ["runtime", "telemetry", "world"]
 
 /** Returns the libraries of a package: `top` and all its dependencies. */
 export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/actors"): ReadonlyArray<Project> => {
@@ -31,7 +31,7 @@ export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/
 /** Returns the fields that package.json needs for these libraries. `npm run fix` writes them. */
 export const wantedManifest = (
   members: ReadonlyArray<Project>
-): Required<Pick<Manifest, "dependencies" | "peerDependencies">> & { readonly exports: unknown } => {
+): Required<Pick<Manifest, "dependencies" | "peerDependencies">> & { readonly exports: object } => {
   const external = Object.fromEntries(
     members
       .flatMap((project) => Object.entries(project.manifest.dependencies ?? {}))

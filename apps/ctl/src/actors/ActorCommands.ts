@@ -1,5 +1,5 @@
 /** The commands below `dkvctl actors`. */
-import { type Entity, Messages, Purging, Repairs, Shards, States } from "@dkv/actors/internal/admin"
+import { type Entity, Messages, Purging, Repairs, Shards, States } from "@dkv/runtime/internal/admin"
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"

@@ -1,5 +1,5 @@
 /** What the commands about actors and workflows print. */
-import type { Executions, Page, Purging, Views } from "@dkv/actors/internal/admin"
+import type { Executions, Page, Purging, Views } from "@dkv/runtime/internal/admin"
 import type { Answer } from "../Answer.ts"
 import * as Cells from "./Cells.ts"
 

@@ -1,6 +1,6 @@
 /** What `dkvctl actors` and `dkvctl workflows` share: their flags, and how a command reaches an application. */
-import { AdminError, Application, listDefault, listMax } from "@dkv/actors/internal/admin"
-import type { Page, Store } from "@dkv/actors/internal/admin"
+import { AdminError, Application, listDefault, listMax } from "@dkv/runtime/internal/admin"
+import type { Page, Store } from "@dkv/runtime/internal/admin"
 import { Config, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"

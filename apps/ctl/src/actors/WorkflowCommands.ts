@@ -1,5 +1,5 @@
 /** The commands below `dkvctl workflows`. */
-import { Executions, listMax } from "@dkv/actors/internal/admin"
+import { Executions, listMax } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"

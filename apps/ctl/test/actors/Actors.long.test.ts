@@ -1,5 +1,5 @@
 import { Actor, Limits } from "@dkv/actors"
-import type { Views } from "@dkv/actors/internal/admin"
+import type { Views } from "@dkv/runtime/internal/admin"
 import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Latch, Schema } from "effect"

@@ -1,6 +1,6 @@
 /** Runners and `dkvctl` in this process, on one member in memory. */
 import type { Actors } from "@dkv/actors"
-import { Options, Runtime, Transport } from "@dkv/actors/internal"
+import { Options, Runtime, Transport } from "@dkv/runtime/internal"
 import { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
 import { start } from "@dkv/fixtures/MemoryMembers"

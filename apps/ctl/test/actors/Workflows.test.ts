@@ -1,5 +1,5 @@
 /** They run in real time, because the ids of workflows come from an asynchronous digest. */
-import type { Executions, Views } from "@dkv/actors/internal/admin"
+import type { Executions, Views } from "@dkv/runtime/internal/admin"
 import { world } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"

@@ -1,8 +1,8 @@
 /** The endpoints for actors and workflows. `admin/Views.ts` explains the fields. Names and ids are in the query, because they may be any text. */
+import { Limits } from "@dkv/runtime"
 import { RestSchemas } from "@dkv/server/internal"
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
-import * as Limits from "../Limits.ts"
 
 const { about, error, optional, pageLimit, Text } = RestSchemas
 const { Array: List, Boolean, Finite, Int, NullOr, optionalKey, String, Struct, Unknown } = Schema

@@ -2,18 +2,20 @@
 import { Client } from "@dkv/client"
 import { Status } from "@dkv/http2"
 import { Loopback } from "@dkv/protocol"
+import {
+  type AdminError,
+  Application,
+  Executions,
+  Messages,
+  Repairs,
+  Shards,
+  States,
+  type Store
+} from "@dkv/runtime/internal/admin"
 import { Apis, type Backend, type Gateways } from "@dkv/server"
 import { CallerPort, errorOf, type RestRequest, RestSection, userOf } from "@dkv/server/internal"
 import { Context, Effect, Layer } from "effect"
 import type { Scope } from "effect"
-import type { AdminError } from "../admin/AdminError.ts"
-import * as Application from "../admin/Application.ts"
-import * as Executions from "../admin/Executions.ts"
-import * as Messages from "../admin/Messages.ts"
-import * as Repairs from "../admin/Repairs.ts"
-import * as Shards from "../admin/Shards.ts"
-import * as States from "../admin/States.ts"
-import type { Store } from "../store/Store.ts"
 import { group } from "./ActorsApi.ts"
 import * as Discovery from "./Discovery.ts"
 

@@ -1,12 +1,11 @@
 /** Finds applications. There is no list of them, so it looks for their settings in the folders nearest to the top. */
 import type { ClientError } from "@dkv/client"
+import { Limits } from "@dkv/runtime"
+import { defaultPrefix } from "@dkv/runtime/internal"
+import { Application, type Store } from "@dkv/runtime/internal/admin"
 import type { Backend } from "@dkv/server"
 import { Effect } from "effect"
 import { isUtf8 } from "node:buffer"
-import * as Application from "../admin/Application.ts"
-import * as Limits from "../Limits.ts"
-import { defaultPrefix } from "../Options.ts"
-import type { Store } from "../store/Store.ts"
 
 /** The default prefix, and the first folders that the caller may read, level by level. */
 export const candidates = Effect.fnUntraced(function*(

@@ -1,7 +1,7 @@
 /** Follows all commits with a watch, and checks an invariant on a copy of the store after each. */
 import { Client } from "@dkv/client"
+import { Actors } from "@dkv/runtime/internal"
 import { Cause, Effect, Exit, Option, Stream } from "effect"
-import { Actors } from "../Runtime.ts"
 import type { Invariant } from "./Scenario.ts"
 import type { Stage } from "./Stage.ts"
 

@@ -1,12 +1,10 @@
 /** A runner or a caller on a simulated machine: the real client and runtime, on simulated sockets. */
 import { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
+import { type Checked, Runtime, Transport } from "@dkv/runtime/internal"
 import type { Machine } from "@dkv/world/World"
 import { Cause, Context, Effect, Exit, type Fiber, Layer, Logger, type Scope } from "effect"
 import { WebCrypto } from "effect/crypto"
-import * as Transport from "../network/Transport.ts"
-import type { Checked } from "../Options.ts"
-import * as Runtime from "../Runtime.ts"
 import type { Scenario, Services } from "./Scenario.ts"
 import type { Stage } from "./Stage.ts"
 

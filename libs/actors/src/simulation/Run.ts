@@ -1,10 +1,9 @@
 /** One seed: members and processes start, the load runs under faults, and then all must settle. */
 import { Client } from "@dkv/client"
+import { Limits } from "@dkv/runtime"
+import { type Checked, patiently } from "@dkv/runtime/internal"
 import { MemoryMember } from "@dkv/world"
 import { Cause, type Context, Effect, Exit, type Fiber, Predicate, Random, type Scope } from "effect"
-import * as Limits from "../Limits.ts"
-import type { Checked } from "../Options.ts"
-import { patiently } from "../store/Store.ts"
 import { Faults } from "./Faults.ts"
 import { breach, Observer } from "./Observer.ts"
 import { Process } from "./Process.ts"

@@ -5,10 +5,9 @@
  * The simulated code must take time from `Clock` and chance from `Random`, and must not wait for promises.
  * `docs/actor-simulation.md` has an example.
  */
+import { ActorsError } from "@dkv/runtime"
+import { Budget, check, millisOf } from "@dkv/runtime/internal"
 import { Context, Effect } from "effect"
-import { ActorsError } from "../ActorsError.ts"
-import { Budget } from "../inbox/Mailboxes.ts"
-import { check, millisOf } from "../Options.ts"
 import { type Outcome, type Plan, Run } from "./Run.ts"
 import { faults, type Options, type Report, type Scenario } from "./Scenario.ts"
 import { SimulationError } from "./SimulationError.ts"

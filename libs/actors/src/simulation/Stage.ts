@@ -1,10 +1,10 @@
 /** The time, the network and the history of one seed. */
+import { Limits } from "@dkv/runtime"
 import { SimSockets } from "@dkv/world/SimSockets"
 import { type Machine, World } from "@dkv/world/World"
 import { Effect } from "effect"
 import { createHash } from "node:crypto"
 import { setImmediate } from "node:timers/promises"
-import * as Limits from "../Limits.ts"
 
 /** Mutable. */
 export class Stage {

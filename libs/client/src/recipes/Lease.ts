@@ -24,6 +24,7 @@ import { millisOf } from "../arguments/CallOptions.ts"
 import { Client } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
+import * as Renewal from "./Renewal.ts"
 
 /**
  * The lease has ended, or could not be renewed in time. Its keys are deleted, or will be soon, and others may take its
@@ -72,37 +73,21 @@ const keep = Effect.fnUntraced(
     const scope = yield* Effect.scope
     const now = yield* Monotonic.reader
     const state: State = { now: "asked" }
-    const { begun: grantedAt, id, ttlMillis } = yield* grant(client, ttl, now, state)
-    let begun = grantedAt
-
-    const graceMillis = Math.min(ttlMillis / 2, millisOf(grace))
-    const left = () => begun + ttlMillis - graceMillis - now()
-    let trouble = "no member answers"
-    const tooLate = () =>
-      new LeaseLost({ message: `lease ${id} could not be renewed for ${ttlMillis - graceMillis} ms: ${trouble}` })
-    const renewing = Effect.gen(function*() {
-      while (true) {
-        yield* Effect.sleep(Math.max(0, left() + graceMillis - ttlMillis * 2 / 3))
-        while (true) {
-          const at = now()
-          if (left() <= 0) return yield* tooLate()
-          // A member that does not answer must not take all of the time.
-          const timeout = Math.ceil(Math.max(Limits.renewalMillisMin, ttlMillis / 6))
-          const renewal = Effect.timeoutOption(client.renewLease(id, { timeout }), Math.ceil(Math.min(left(), timeout)))
-          const renewed = yield* Effect.result(renewal)
-          if (renewed._tag === "Success" && renewed.success._tag === "Some") {
-            if (renewed.success.value === 0) return yield* new LeaseLost({ message: `lease ${id} has ended` })
-            begun = at
-            break
-          }
-          if (renewed._tag === "Failure") trouble = renewed.failure.message
-          yield* Effect.sleep(Math.max(0, Math.min(Limits.renewalRetryMillis, left())))
-        }
-      }
-    })
+    const kept: Renewal.Kept = yield* grant(client, ttl, now, state)
+    const { id, ttlMillis } = kept
+    const limitMillis = ttlMillis - Math.min(ttlMillis / 2, millisOf(grace))
+    const renewing = Effect.flatMap(
+      Renewal.run(client, kept, { limitMillis }),
+      (end) =>
+        new LeaseLost({
+          message: end === "ended"
+            ? `lease ${id} has ended`
+            : `lease ${id} could not be renewed for ${limitMillis} ms: ${kept.trouble ?? Renewal.silence}`
+        })
+    )
     const keeping = renewUntil === undefined ? renewing : Effect.gen(function*() {
       yield* Effect.raceFirst(renewing, Effect.catchCause(renewUntil, Effect.logWarning))
-      yield* Effect.sleep(Math.max(0, left()))
+      yield* Effect.sleep(Math.max(0, kept.since + limitMillis - now()))
       return yield* new LeaseLost({ message: `lease ${id} has ended, because its renewal was stopped` })
     })
     // It is not completed when the scope closes, which must not interrupt the work.
@@ -151,12 +136,11 @@ const grant = Effect.fnUntraced(function*(
       const revoked = Effect.ignore(client.revokeLease(id))
       return state.now === "granted" ? revoked : Effect.forkDetach(revoked)
     })
-    // The cluster counts from a later time, so the lease never ends there first.
-    const begun = now()
+    const since = now()
     const granted = yield* Effect.result(client.grantLease(ttl, { id }))
     if (granted._tag === "Success") {
       state.now = "granted"
-      return { id, ttlMillis: granted.success.ttlMillis, begun }
+      return { id, ttlMillis: granted.success.ttlMillis, since }
     }
     if (granted.failure.detail !== "LeaseExists") return yield* granted.failure
     isForeign = true

@@ -1,5 +1,5 @@
 /** Measures the same program of entities and workflows on dkv, and on Effect's SQL storage with PostgreSQL. */
-import { Layout, Records } from "@dkv/actors/internal"
+import { Layout, Records } from "@dkv/runtime/internal"
 import { Effect } from "effect"
 import { performance } from "node:perf_hooks"
 import * as Program from "../actors/Program.ts"

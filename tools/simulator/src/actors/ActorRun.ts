@@ -1,5 +1,5 @@
 /** One seed of dkv's own actors in the simulation that users have. The seed also chooses the load and the limits. */
-import { Budget } from "@dkv/actors/internal"
+import { Budget } from "@dkv/runtime/internal"
 import { Simulation } from "@dkv/actors/simulation"
 import { Client } from "@dkv/client"
 import { Prng } from "@dkv/world/Prng"

@@ -1,0 +1,78 @@
+/**
+ * The keys of a handler, in one commit with its reply and its messages. That holds in an `Actor`, and in a handler or an activity
+ * with `ClusterSchema.WithTransaction`. In any other handler, each write is a commit of its own. All are fenced: they have no effect
+ * if the entity has moved to another runner.
+ *
+ * **Example** (Count in a key that other programs can watch)
+ *
+ * ```ts
+ * import { Commit } from "dkv/actors"
+ * import { Effect, Option } from "effect"
+ *
+ * const count = Effect.gen(function*() {
+ *   const before = yield* Commit.getString("visits")
+ *   yield* Commit.put("visits", String(Number(Option.getOrElse(before, () => "0")) + 1))
+ * })
+ * ```
+ */
+import { Client } from "@dkv/client"
+import { Limits as WireLimits } from "@dkv/protocol"
+import { Effect, Option } from "effect"
+import { patiently } from "./Retries.ts"
+import { Actors } from "./Runtime.ts"
+import * as Changes from "./store/Changes.ts"
+
+/**
+ * The value of a key, with the writes of this handler. If another writer changes the key before the commit, the handler runs again.
+ * It waits while the cluster does not answer.
+ */
+export const get: (key: string) => Effect.Effect<Option.Option<Uint8Array>, never, Actors> = Effect.fnUntraced(
+  function*(key) {
+    const changes = yield* Changes.current
+    const writer = changes?.chain.find(({ writes }) => writes.has(key))
+    if (writer !== undefined) return Option.fromUndefinedOr(writer.writes.get(key))
+    const stored = yield* patiently((yield* Actors).store.client.get(key))
+    if (changes?.expected.has(key) === false) changes.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
+    return Option.map(stored, ({ value }) => value)
+  }
+)
+
+export const getString = (key: string): Effect.Effect<Option.Option<string>, never, Actors> =>
+  Effect.map(get(key), Option.map(Client.text))
+
+/**
+ * A key or a value above the limits of the store is a defect. Outside of a transaction, a handler waits while the cluster does not
+ * answer, and a write that the store refuses is a defect.
+ */
+export const put = (key: string, value: Client.Bytes): Effect.Effect<void, never, Actors> =>
+  Effect.suspend(() => write(key, Buffer.from(value)))
+
+export const remove = (key: string): Effect.Effect<void, never, Actors> => write(key, undefined)
+
+const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {
+  if (key === "" || !key.isWellFormed() || Buffer.byteLength(key) > WireLimits.keyBytesMax) {
+    return yield* Effect.die(new Error(`a key must be a text of 1 to ${WireLimits.keyBytesMax} bytes`))
+  }
+  if (value !== undefined && value.length > WireLimits.valueBytesMax) {
+    return yield* Effect.die(
+      new Error(`the value of ${key} has ${value.length} bytes, and the limit is ${WireLimits.valueBytesMax}`)
+    )
+  }
+  const changes = yield* Changes.current
+  if (changes !== undefined) changes.writes.set(key, value)
+  else yield* writeAlone(key, value)
+})
+
+/**
+ * An attempt without an answer may arrive late. The session of the client refuses it after a later write (docs/consistency.md). The
+ * condition also keeps it from overwriting a newer value of another writer.
+ */
+const writeAlone = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {
+  const { commits, store } = yield* Actors
+  const attempt = Effect.flatMap(store.client.get(key), (stored) =>
+    commits.attempt(({ expected, writes }) => {
+      expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
+      writes.set(key, value)
+    }))
+  yield* Effect.repeat(commits.whileOwner(attempt), { until: (isWritten) => isWritten })
+}, Effect.orDie)

@@ -1,0 +1,199 @@
+/** All limits of actors, with what happens at each. */
+
+/** The JSON of a persisted message, of a reply, and of an actor's state. A larger one is a defect of its sender. */
+export const recordBytesMax: number = 1024 * 1024
+
+/** The writes of one commit, and their bytes. A message takes two writes, and twice its size. More are a defect of the handler. */
+export const commitWritesMax = 1000
+export const commitBytesMax: number = 3.5 * 1024 * 1024
+
+/** A longer type, id, tag or primary key is replaced by its hash in keys. */
+export const namePartLengthMax = 512
+
+/** Processes that use one prefix. An id of a message has 10 bits for its process. A further process does not start. */
+export const machinesMax = 1024
+
+/** The shards of all groups. Each has a lock, and a watch at its owner. More are refused. */
+export const shardsMax = 4096
+
+/** The default time of a process's lease. The shards of a silent runner move after it. */
+export const leaseMillis = 3000
+
+/** @deprecated The client renews the lease, with its own limits. */
+export const renewalMillis = 500
+export const renewalRetryMillis = 100
+
+/** A runner that cannot renew its lease keeps its entities this much longer, because the cluster may only lack a leader. */
+export const doubtMillis = 10_000
+
+/** A runner watches the ports of so many others. If these watchers end together with a runner, its shards move after its lease. */
+export const watchedRunners = 2
+
+/** An eviction that has taken this long is repeated, if the port of the runner still refuses connections. */
+export const evictionMillis = 2000
+
+/** A process waits this long for the cluster when it starts. Then its layer fails. */
+export const startMillis = 60_000
+
+/** The pause before a background task tries again after a failure of the store. */
+export const retryMillis = 250
+
+/** A reply that a full store has refused is tried again after this pause. */
+export const fullRetryMillis = 1000
+
+/** While a full store refuses the writes of a runner, that runner removes finished messages with this pause between two rounds. */
+export const fullSweepMillis = 10_000
+
+/** `Sharding` looks at the runners and at its locks so often. Both are in memory. */
+export const assignmentsMillis = 100
+export const lockCheckMillis = 400
+
+/** A runner that has some of its new shards waits this long for the others, and then begins without them. */
+export const lockPatienceMillis = 200
+
+/** Locks that `Sharding` has asked for, and has not come back for in this time, are released. */
+export const lockWishMillis = 3000
+
+/** Locks, timers or finished messages that one commit handles. */
+export const batchMax = 128
+
+/**
+ * The memory for the messages of a runner, of which each counts with the overhead. Above the first limit, an entity gets only
+ * `mailboxFloor` unfinished messages at a time. The second is for messages that `Sharding` has not taken yet: above it, those for
+ * further entities stay in the store.
+ */
+export const heldBytesMax: number = 64 * 1024 * 1024
+export const waitingBytesMax: number = 16 * 1024 * 1024
+export const messageOverheadBytes = 2048
+
+/** The unfinished messages of one entity in memory. Further ones are read when `refillMin` have room. */
+export const mailboxMax = 4096
+export const mailboxFloor = 32
+export const refillMin = 16
+
+/** Messages in one read of the store, and reads at the same time. */
+export const pageMax = 256
+export const readsMax = 16
+
+/** A message that `Sharding` has handed back is offered again after this time. */
+export const redeliveryMillis = 10
+
+/** In an outage, the interrupt of a caller is repeated for this time. Then its handler goes on. */
+export const interruptMillis: number = 10 * 60_000
+
+/** If the request of a stream may have been stored after its caller has failed, it is interrupted again so often, at this interval. */
+export const withdrawalsMax = 6
+export const withdrawalMillis = 5000
+
+/** The caller of a persisted stream sends a heartbeat so often while it is not ready for a chunk. The owner checks as often. */
+export const streamHeartbeatMillis = 10_000
+
+/** A persisted stream ends with a defect if a chunk has had no acknowledgement and no heartbeat for this time. */
+export const streamSilenceMillis = 60_000
+
+/** A long sleep looks at the wall clock again after this time, because the clock may be set. */
+export const sleepMillisMax = 60_000
+
+/** The watch for replies stays open this long without a waiting call. */
+export const replyWatchIdleMillis = 30_000
+
+/** After a repeated call was interrupted, its id is mapped to the first one for this time. */
+export const rewriteMillis = 60_000
+
+/** How long finished messages are kept by default, by kind. */
+export const retentionMillis = {
+  replies: 10 * 60_000,
+  idempotencyKeys: 24 * 3_600_000,
+  workflows: 7 * 24 * 3_600_000,
+  failed: 30 * 24 * 3_600_000
+} as const
+
+/** The least time between two rounds of removal, so that each has a batch, and the most. */
+export const sweepMillisMin = 1000
+export const sweepMillisMax = 3_600_000
+
+/** The default time of the lease of a queue's worker. It outlasts an election. The elements of a killed worker return after it. */
+export const queueLeaseMillis = 5000
+
+/** A process keeps the lease and the watches of a queue this long after its last `take` has ended. */
+export const queueIdleMillis = 30_000
+
+/** `take` waits this long until the outcome of its handler is stored. Then it returns, and the write goes on in the background. */
+export const queueOutcomeMillis = 10_000
+
+/** Processes that compete for a queue choose among at most so many of its first elements. */
+export const queueWindowMax = 1024
+
+/** The greatest estimate of these processes. For each rival, an idle process waits up to this time before it takes a new element. */
+export const queueRivalsMax = 128
+export const queueRivalMillis = 2
+
+/** The text of the failure that a failed element keeps. The rest is cut off. */
+export const queueFailureLengthMax = 4096
+
+/** The comparisons for one batch of a rate limit. If other processes change the key before each, its callers fail. */
+export const rateLimitAttemptsMax = 256
+
+/** The entries that `setMany` of a cache writes at the same time. */
+export const cacheWritesMax = 256
+
+/** An entry of a cache or a rate limit that ends later than this stays in the store until it is removed. */
+export const expiryMillisMax: number = 10 * 365 * 24 * 3_600_000
+
+/** The keys below one path of a configuration. With more, reading it fails. */
+export const configKeysMax = 10_000
+
+/** A connection between runners is closed if it has not shown the secret in this time. */
+export const handshakeMillis = 5000
+
+/** Connections to a runner that have not shown the secret yet. One more closes the oldest. */
+export const handshakesMax = 256
+
+/** The line with the secret, and the line with the answer. A longer one ends the connection. */
+export const handshakeBytesMax = 1024
+
+/** A cause of failures is logged once in this time. So many causes are remembered: of the store, and of each direction of connections. */
+export const warningMillis = 60_000
+export const warningsMax = 32
+
+/** A connection between runners is closed if a ping has no answer in this time. Its calls are sent again. */
+export const pingMillis = 5000
+
+/** The delay of a message for an actor. A longer one is a defect of its sender. */
+export const delayMillisMax: number = 1000 * 365 * 24 * 3_600_000
+
+/** The default deadline of a call of an actor. */
+export const callMillis = 30_000
+
+/** By default, a message for an actor is set aside when its handler has died so often. The pause doubles after each attempt. */
+export const attemptsMax = 5
+export const attemptPauseMillis = 100
+export const attemptPauseMillisMax = 10_000
+
+/** The pause before a call of an actor, a commit after a conflict, or a connection is repeated. It doubles up to the second time. */
+export const repeatMillis = 10
+export const repeatMillisMax = 1000
+
+/** A process remembers so many actors that it has sent to, so that its next call does not overtake. It forgets the oldest. */
+export const sentActorsMax = 100_000
+
+/** The rows in one page of an operator's list, by default and at most. A page also ends when its rows have so many characters. */
+export const listDefault = 100
+export const listMax = 10_000
+export const listLengthMax: number = 16 * 1024 * 1024
+
+/** A page of a list ends when so many keys were read for it, however few of them were wanted. */
+export const listKeysMax = 20_000
+
+/** The search for applications looks at so many folders, and lists so many keys and folders to find them. Others need their prefix. */
+export const searchedFoldersMax = 200
+export const searchedEntriesMax = 1000
+
+/** The purge of an actor gives up if new messages have arrived during so many rounds. */
+export const purgeRoundsMax = 5
+
+/** In a simulation, the processes have this much virtual time to start, and a run to settle after its faults. Then the seed fails. */
+export const simulatedSettleMillis = 120_000
+
+/** The error of a simulation shows so many of the last events. */
+export const simulatedEventsShown = 20

@@ -1,0 +1,70 @@
+/** Which failures are repeated, and after which pauses. */
+import { ClientError } from "@dkv/client"
+import { Effect, Exit, Schedule, Scope } from "effect"
+import { ActorsError } from "./ActorsError.ts"
+import * as Limits from "./Limits.ts"
+import * as Warnings from "./Warnings.ts"
+
+export const isTemporary = ({ reason }: ClientError): boolean =>
+  reason === "Unavailable" || reason === "Unknown" || reason === "Busy"
+
+/** Whether an error, or its cause, is that the cluster has not answered. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof ClientError ? isTemporary(error) : error instanceof Error && isOutage(error.cause)
+
+/** Repeats a step until the cluster answers. */
+export const untilAnswered = <A, E, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchIf(step, isOutage, () => Effect.delay(untilAnswered(step), Limits.retryMillis))
+
+/** The same for a read. Any other failure is a defect. */
+export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect<A> => Effect.orDie(untilAnswered(read))
+
+/** Repeats a step of a background task until it succeeds. It logs the first failure. */
+export const persistently =
+  (task: string) =>
+  <A, E extends { readonly message: string }, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> =>
+    Effect.catch(step, (error) =>
+      Effect.andThen(
+        Warnings.warn(error, `could not ${task}, and tries again: ${error.message}`),
+        Effect.eventually(Effect.delay(step, Limits.retryMillis))
+      ))
+
+/** Whether the store refuses puts. It still takes deletes. */
+export const isFull = (error: unknown): boolean =>
+  error instanceof ClientError && (error.detail === "NoSpace" || error.detail === "Corrupt")
+
+/**
+ * Repeats the commit of a reply while the store refuses puts. Effect gives a reply up after a second, and its request would then wait
+ * until its shard moves. The pause can be interrupted, so that a runner can stop.
+ */
+export const untilRoom = <E extends Error>(commit: Effect.Effect<void, E>): Effect.Effect<void, E> =>
+  Effect.catchIf(
+    commit,
+    isFull,
+    (error) =>
+      Warnings.warn(error, `could not store a reply, and tries again: ${error.message}`).pipe(
+        Effect.andThen(Effect.interruptible(Effect.sleep(Limits.fullRetryMillis))),
+        Effect.andThen(untilRoom(commit))
+      )
+  )
+
+/**
+ * Repeats a step while the cluster does not answer, or if its lease has ended, as after a pause of the process. Each attempt that fails
+ * releases what it has taken.
+ */
+export const starting = <A>(
+  step: Effect.Effect<A, ActorsError | ClientError, Scope.Scope>
+): Effect.Effect<A, ActorsError, Scope.Scope> =>
+  Effect.flatMap(
+    Effect.flatMap(Effect.scope, Scope.fork),
+    (scope) => Effect.onError(Scope.provide(step, scope), () => Scope.close(scope, Exit.void))
+  ).pipe(
+    Effect.retry({
+      while: (error) => error._tag === "ClientError" && (isTemporary(error) || error.detail === "LeaseNotFound"),
+      schedule: Schedule.upTo(Schedule.spaced(Limits.retryMillis), { duration: Limits.startMillis })
+    }),
+    Effect.catchTag(
+      "ClientError",
+      (cause) => new ActorsError({ message: `actors cannot start on this cluster: ${cause.message}`, cause })
+    )
+  )

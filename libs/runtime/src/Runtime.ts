@@ -1,0 +1,130 @@
+/** Puts a runner, or a process that only calls, together from its parts. */
+import { Client } from "@dkv/client"
+import { Address } from "@dkv/protocol"
+import { Context, Effect, Layer, type Scope } from "effect"
+import {
+  MessageStorage,
+  RunnerHealth,
+  Runners,
+  RunnerStorage,
+  Sharding,
+  ShardingConfig,
+  Snowflake
+} from "effect/cluster"
+import type { WorkflowEngine } from "effect/workflow"
+import type { ActorsError } from "./ActorsError.ts"
+import * as Inbox from "./inbox/Inbox.ts"
+import * as FullStore from "./messages/FullStore.ts"
+import * as Retention from "./messages/Retention.ts"
+import * as Storage from "./messages/Storage.ts"
+import * as Streams from "./messages/Streams.ts"
+import * as Waiting from "./messages/Waiting.ts"
+import * as Metrics from "./Metrics.ts"
+import * as Routing from "./network/Routing.ts"
+import * as Rpc from "./network/Rpc.ts"
+import type { Transport } from "./network/Transport.ts"
+import type { Checked } from "./Options.ts"
+import * as Evictions from "./failover/Evictions.ts"
+import { starting } from "./Retries.ts"
+import * as Registry from "./runners/Registry.ts"
+import * as Session from "./runners/Session.ts"
+import * as ShardLocks from "./runners/ShardLocks.ts"
+import * as Singletons from "./failover/Singletons.ts"
+import * as Commits from "./store/Commits.ts"
+import { Layout } from "./store/Layout.ts"
+import * as Settings from "./store/Settings.ts"
+import type { Store } from "./store/Store.ts"
+import * as Warnings from "./Warnings.ts"
+import * as Engine from "./workflows/Engine.ts"
+
+/** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
+export class Actors extends Context.Service<Actors, {
+  readonly store: Store
+  readonly commits: Commits.Commits
+  readonly inbox: Inbox.Inbox
+  readonly session: Session.Session
+  readonly sharding: Sharding.Sharding["Service"]
+  /** The actors that this process has sent to since its last call, each with a token of the last send. */
+  readonly sentTo: Map<string, object>
+}>()("@dkv/actors/Actors") {}
+
+export type Services =
+  | Actors
+  | Sharding.Sharding
+  | WorkflowEngine.WorkflowEngine
+  | MessageStorage.MessageStorage
+  | Runners.Runners
+
+/** Effect's two stores, without `Sharding`. */
+export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, runner, sharding }: Checked) {
+  const plain: Store = { client: yield* Client.Client, layout: new Layout(prefix) }
+  const { idle, store } = yield* FullStore.relieve(plain, runner?.retention)
+  const generator = yield* Snowflake.Generator
+  const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
+  const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
+  const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
+  const fences = locks ?? ShardLocks.none
+  const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
+  const inbox = yield* Inbox.make(store, commits, fences)
+  yield* Metrics.ofSession(session)
+  yield* Metrics.ofMailboxes(inbox.mailboxes)
+  const runners = yield* Registry.make(store, session, locks, inbox.open)
+  return {
+    store,
+    secret,
+    session,
+    fences,
+    commits,
+    inbox,
+    runners,
+    messages: yield* Storage.make(store, commits, fences, inbox)
+  }
+})
+
+export const make = Effect.fnUntraced(function*(
+  options: Checked,
+  transport: Transport
+): Effect.fn.Return<Context.Context<Services>, ActorsError, Client.Client | Scope.Scope> {
+  // `Sharding` gets its generator of ids from a layer. With a map of its own, it shares that with this runner and no other.
+  const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
+  const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
+  const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
+  const { commits, fences, inbox, messages, runners, secret, session, store } = yield* Effect.provideContext(
+    makeStores(options),
+    base
+  )
+  const subscribe = yield* Waiting.make(store)
+  // The port must close after `Sharding` has stopped. Otherwise a runner that stops in order would be evicted.
+  const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret))
+  const routing = yield* Effect.provideContext(
+    Routing.make(messages, subscribe),
+    Context.add(base, Runners.RpcClientProtocol, Rpc.clientProtocol(transport, secret))
+  )
+  const shared = Context.add(Context.make(MessageStorage.MessageStorage, messages), Runners.Runners, routing)
+  const below = Context.add(Context.merge(base, shared), RunnerStorage.RunnerStorage, runners)
+  const withWarnings = yield* Warnings.forSharding
+  // A runner without a lease is not listed, so each listed one is alive.
+  const built = yield* withWarnings(
+    build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
+  )
+  const own = Context.get(built, Sharding.Sharding)
+  const sharding = Sharding.Sharding.of({
+    ...own,
+    registerEntity: (entity, handlers, more) => withWarnings(own.registerEntity(entity, handlers, more)),
+    registerSingleton: Singletons.register(own, store, session, fences)
+  })
+  if (options.runner !== undefined) {
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
+    yield* Effect.forkScoped(Streams.endAbandoned(inbox, session, messages, sharding))
+    yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
+    yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
+    const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
+    yield* sharding.registerSingleton("dkv/retention", Retention.run(store, commits, options.runner.retention), {
+      shardGroup
+    })
+  }
+  return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
+    Context.add(Sharding.Sharding, sharding),
+    Context.add(Actors, { store, commits, inbox, session, sharding, sentTo: new Map() })
+  )
+}, Warnings.limited)

@@ -1,0 +1,121 @@
+/** Saves the replies of an owner, alone or in the transaction of their handler. */
+import { Effect, Option } from "effect"
+import { type MessageStorage, type Reply, Snowflake } from "effect/cluster"
+import * as SqlError from "effect/sql/SqlError"
+import type { Inbox } from "../inbox/Inbox.ts"
+import type { Entry } from "../inbox/Mailboxes.ts"
+import * as Limits from "../Limits.ts"
+import { untilAnswered, untilRoom } from "../Retries.ts"
+import * as Changes from "../store/Changes.ts"
+import { type Commits, type Failure, orPersistenceError, replyTooLarge } from "../store/Commits.ts"
+import type { Kind } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import * as Workflows from "./Workflows.ts"
+
+export const make = (
+  { client, layout }: Store,
+  commits: Commits,
+  { arrived, mailboxes }: Inbox
+): Pick<MessageStorage.Encoded, "saveReply" | "withTransaction"> => {
+  /** Returns the size of the replies. */
+  const addReply = (changes: Changes.Changes, entry: Entry, reply: Reply.Encoded): number => {
+    const name = Records.nameOf(entry.record)
+    const key = layout.replies(reply.requestId)
+    const earlier = Records.unacknowledged(entry.chunks, entry.record).filter(({ id }) => id !== reply.id)
+    const value = Records.encode({ ...name, replies: [...earlier, reply] } satisfies Records.Replies)
+    changes.created.set(entry.key, entry.created)
+    changes.writes.set(key, value)
+    if (reply._tag === "Chunk") {
+      changes.onCommit.push(() => entry.chunks = [...earlier, reply])
+      return value.length
+    }
+    changes.writes.set(entry.key, undefined)
+    changes.onCommit.push(() => mailboxes.finish(entry))
+    const kind = kindOf(entry.record, reply)
+    if (kind !== undefined) {
+      const keys = [key.slice(layout.prefix.length), layout.request(name).slice(layout.prefix.length)] as const
+      const at = Snowflake.timestamp(Snowflake.Snowflake(reply.id))
+      changes.writes.set(
+        layout.finished(kind, at, reply.requestId),
+        Records.encode({ keys } satisfies Records.Finished)
+      )
+    }
+    return value.length
+  }
+
+  /**
+   * Commits replies with the changes of their handler. If a request is gone, nothing is written, and that is no failure.
+   *
+   * In an outage, the same commit is repeated until the lock is lost. Its condition on the request makes that safe. Effect would
+   * repeat a reply with a new id, which the acknowledgement of a chunk does not match, and would run later messages first.
+   */
+  const commit = (changes: Changes.Changes, replies: ReadonlyArray<Reply.Encoded>): Effect.Effect<void, Failure> =>
+    Effect.suspend(() => {
+      const entries = replies.flatMap(({ requestId }) => mailboxes.get(requestId) ?? [])
+      if (entries.length < replies.length) return Effect.void
+      const bytes = Math.max(0, ...replies.map((reply, at) => addReply(changes, entries[at]!, reply)))
+      if (entries.length === 0) return commits.commit(changes)
+      const committed = Effect.suspend(() =>
+        bytes > Limits.recordBytesMax
+          ? Effect.fail(replyTooLarge(bytes))
+          : commits.commit(changes, entries[0]!.mailbox.shard.name)
+      )
+      return untilAnswered(Effect.catch(committed, (error) => {
+        if (error.reason === "TooLarge") return refuse(entries, replies, error)
+        if (error.reason !== "Conflict") return Effect.fail(error)
+        return Effect.flatMap(isGone(entries), (is) => is ? Effect.void : Effect.fail(error))
+      }))
+    })
+
+  const isGone = (entries: ReadonlyArray<Entry>): Effect.Effect<boolean, Failure> =>
+    Effect.map(
+      client.getMany(entries.map(({ key }) => key)),
+      ({ kvs }) =>
+        kvs.some((kv, at) => !Option.exists(kv, ({ createRevision }) => createRevision === entries[at]!.created))
+    )
+
+  /** The same commit would be too large each time, so the request ends with a defect. */
+  const refuse = (entries: ReadonlyArray<Entry>, replies: ReadonlyArray<Reply.Encoded>, { message }: Failure) => {
+    for (const entry of entries) entry.chunks = []
+    const cause = [{ _tag: "Die", defect: { name: "Error", message } }] as const
+    const defects = replies.map(({ id, requestId }): Reply.Encoded => ({
+      _tag: "WithExit",
+      id,
+      requestId,
+      exit: { _tag: "Failure", cause }
+    }))
+    return Effect.map(commit(new Changes.Changes(), defects), () => {
+      // The handler of a stream would wait for the acknowledgement.
+      entries.forEach((entry, at) => replies[at]!._tag === "Chunk" && mailboxes.interrupt(entry))
+      arrived.raise()
+    })
+  }
+
+  return {
+    saveReply: (reply) =>
+      Effect.flatMap(Changes.current, (transaction) =>
+        transaction !== undefined && reply._tag === "WithExit"
+          ? Effect.sync(() => void transaction.replies.push(reply))
+          : orPersistenceError(untilRoom(Effect.suspend(() => commit(new Changes.Changes(), [reply]))))),
+    withTransaction: (effect) =>
+      Changes.collect(effect, (changes) => Effect.catch(commit(changes, changes.replies), dieRetryably))
+  }
+}
+
+/**
+ * A message runs again after a failed commit. For an entity with `disableFatalDefects`, Effect does that only after a retryable
+ * `SqlError`, and stores any other defect as the reply (`ClusterSchema.WithTransaction`).
+ */
+const dieRetryably = (cause: Failure): Effect.Effect<never> =>
+  Effect.die(new SqlError.SqlError({ reason: new SqlError.SerializationError({ cause, message: cause.message }) }))
+
+/** Which retention applies. The steps of a workflow have none: they are removed with their workflow. */
+const kindOf = ({ envelope, key }: Records.Request, reply: Reply.WithExitEncoded): Kind | undefined => {
+  if (Workflows.isPart(envelope.address)) {
+    return Workflows.isRun(envelope) && !Workflows.isSuspended(reply) ? "workflows" : undefined
+  }
+  const { exit } = reply
+  if (exit._tag === "Failure" && exit.cause.some(({ _tag }) => _tag === "Die")) return "failed"
+  return key === undefined ? "replies" : "idempotencyKeys"
+}
