@@ -21,7 +21,11 @@ import { type CallerOptions, check, config, type Options } from "./Options.ts"
 import * as Runtime from "./Runtime.ts"
 
 export type { CallerOptions, Options }
+export { checkStored, type Problem } from "./actor/Check.ts"
 export { Actors, type Services } from "./Runtime.ts"
+
+/** Waits until every shard has an owner, and until this process has its share if it is a runner. Use it for a readiness probe. */
+export const ready: Effect.Effect<void, never, Runtime.Actors> = Runtime.Actors.use(({ ready }) => ready)
 
 const overTcp = (
   options: CallerOptions,

@@ -18,8 +18,9 @@
 import { Client } from "@dkv/client"
 import { Limits as WireLimits } from "@dkv/protocol"
 import { Effect, Option } from "effect"
-import { patiently } from "./Retries.ts"
-import { Actors } from "./Runtime.ts"
+import type { PersistedQueue } from "effect/persistence"
+import { Offering } from "./persistence/queue/Elements.ts"
+import { Actors } from "./Service.ts"
 import * as Changes from "./store/Changes.ts"
 
 /**
@@ -28,12 +29,8 @@ import * as Changes from "./store/Changes.ts"
  */
 export const get: (key: string) => Effect.Effect<Option.Option<Uint8Array>, never, Actors> = Effect.fnUntraced(
   function*(key) {
-    const changes = yield* Changes.current
-    const writer = changes?.chain.find(({ writes }) => writes.has(key))
-    if (writer !== undefined) return Option.fromUndefinedOr(writer.writes.get(key))
-    const stored = yield* patiently((yield* Actors).store.client.get(key))
-    if (changes?.expected.has(key) === false) changes.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
-    return Option.map(stored, ({ value }) => value)
+    const changes = (yield* transaction) ?? new Changes.Changes()
+    return yield* changes.read((yield* Actors).store.client, key)
   }
 )
 
@@ -49,6 +46,35 @@ export const put = (key: string, value: Client.Bytes): Effect.Effect<void, never
 
 export const remove = (key: string): Effect.Effect<void, never, Actors> => write(key, undefined)
 
+/**
+ * Adds an element to a queue of `DkvPersistedQueue` on the same cluster, and returns its id. Workers see it only if the handler commits.
+ * `queue.offer` itself adds it at once. It needs a transaction, and an element that cannot be stored is a defect.
+ */
+export const offer = <A, R>(
+  queue: PersistedQueue.PersistedQueue<A, R>,
+  ...element: Parameters<PersistedQueue.PersistedQueue<A, R>["offer"]>
+): Effect.Effect<string, never, R> =>
+  Effect.gen(function*() {
+    const changes = yield* transaction
+    if (changes === undefined) {
+      return yield* Effect.die(
+        new Error("Commit.offer needs an actor, or a handler with a transaction: use queue.offer")
+      )
+    }
+    const offering = { changes, isTaken: false }
+    const id = yield* Effect.orDie(Effect.provideService(queue.offer(...element), Offering, offering))
+    return offering.isTaken
+      ? id
+      : yield* Effect.die(
+        new Error("Commit.offer needs a queue of DkvPersistedQueue, so the element was added at once")
+      )
+  })
+
+const transaction: Effect.Effect<Changes.Changes | undefined> = Effect.map(Changes.current, (changes) => {
+  if (changes?.handler !== undefined) changes.handler.usesOtherKeys = true
+  return changes
+})
+
 const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {
   if (key === "" || !key.isWellFormed() || Buffer.byteLength(key) > WireLimits.keyBytesMax) {
     return yield* Effect.die(new Error(`a key must be a text of 1 to ${WireLimits.keyBytesMax} bytes`))
@@ -58,7 +84,7 @@ const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undef
       new Error(`the value of ${key} has ${value.length} bytes, and the limit is ${WireLimits.valueBytesMax}`)
     )
   }
-  const changes = yield* Changes.current
+  const changes = yield* transaction
   if (changes !== undefined) changes.writes.set(key, value)
   else yield* writeAlone(key, value)
 })

@@ -3,7 +3,7 @@
 /** The JSON of a persisted message, of a reply, and of an actor's state. A larger one is a defect of its sender. */
 export const recordBytesMax: number = 1024 * 1024
 
-/** The writes of one commit, and their bytes. A message takes two writes, and twice its size. More are a defect of the handler. */
+/** The writes of one commit, and their bytes. A message takes up to two writes, each of its size. More are a defect of the handler. */
 export const commitWritesMax = 1000
 export const commitBytesMax: number = 3.5 * 1024 * 1024
 
@@ -165,10 +165,79 @@ export const delayMillisMax: number = 1000 * 365 * 24 * 3_600_000
 /** The default deadline of a call of an actor. */
 export const callMillis = 30_000
 
-/** By default, a message for an actor is set aside when its handler has died so often. The pause doubles after each attempt. */
-export const attemptsMax = 5
+/** By default, a message for an actor is set aside when its handler has died so often, after 5 minutes. The pause doubles after each attempt. */
+export const defaultAttempts = 37
 export const attemptPauseMillis = 100
 export const attemptPauseMillisMax = 10_000
+
+/** @deprecated The default is `defaultAttempts`. */
+export const attemptsMax = 5
+
+/** The JSON of a call, and of a reply that is not stored. A larger one is a defect. A frame ends once it has the second length. */
+export const callBytesMax: number = 16 * 1024 * 1024
+export const frameLengthMax: number = 256 * 1024
+
+/** The memory for the calls of a runner. Further ones wait at their callers. */
+export const heldCallBytesMax: number = 256 * 1024 * 1024
+
+/** A call fails if so many runners have ended while they had it. */
+export const callDeathsMax = 4
+
+/** A caller writes its pass so often, and a runner checks it as often. After so many checks without a change, its calls wait. */
+export const passMillis = 2000
+export const passChecksMax = 4
+
+/** Receipts stay this long after their caller has ended or was cut off. After that, its running calls cannot commit. */
+export const receiptMillis: number = 60 * 60_000
+
+/** A caller closes a connection that has had no call for this time. */
+export const connectionIdleMillis = 30_000
+
+/** A runner starts handlers for this time, or takes so many steps. Then the event loop gets a turn. */
+export const sliceMillis = 10
+export const sliceStepsMax = 1024
+
+/** A runner looks at its actors so often, and a caller at its connections. */
+export const tickMillis = 1000
+
+/** The uncommitted messages of an actor that runs ahead. The next one waits. */
+export const aheadMax = 256
+
+/** While all places of a runner are taken, an actor gives its place up after so many sent messages. */
+export const shiftMax = 512
+
+/** So many actors whose first message is blocked, or waits for its next attempt, take no place. Further ones do. */
+export const parkedMax = 100_000
+
+/** The JSON of the states of a runner's idle actors. Above it, some leave the memory. */
+export const idleBytesMax: number = 128 * 1024 * 1024
+
+/** A blocked message is tried again after its age, but at least so often. A new owner tries it at once. */
+export const blockedMillisMax = 60_000
+
+/** A handler that has run this long is logged and listed. */
+export const slowMillis = 10_000
+
+/** The reason in such a list, and a stored defect. The rest is cut off. */
+export const reasonLengthMax = 1024
+export const defectLengthMax: number = 128 * 1024
+
+/** A shard that moves pauses its actors for this time. If a handler takes longer, the others go on. It looks at them so often. */
+export const handoverMillis = 250
+export const restMillis = 20
+
+/** The count of the runners that have died with a message is kept this long. */
+export const markMillis: number = 24 * 3_600_000
+
+/** `send` outside of a handler leaves an eighth of the store free, but at most this much. */
+export const reserveBytesMax: number = 256 * 1024 * 1024
+
+/** A runner connects to those that it watches so often, and reports one after so many failures in a row. */
+export const probeMillis = 2500
+export const probesMax = 2
+
+/** `checkStored` ends when it has found so many problems. */
+export const problemsMax = 1000
 
 /** The pause before a call of an actor, a commit after a conflict, or a connection is repeated. It doubles up to the second time. */
 export const repeatMillis = 10

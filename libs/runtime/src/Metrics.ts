@@ -2,6 +2,7 @@
 import { Monotonic } from "@dkv/protocol"
 import { Durations, Metrics } from "@dkv/telemetry"
 import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
+import type { Host } from "./host/Host.ts"
 import type { Mailboxes } from "./inbox/Mailboxes.ts"
 import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"
@@ -55,6 +56,19 @@ export const ofMailboxes = (mailboxes: Mailboxes): Effect.Effect<void, never, Sc
   Effect.map(Metrics.publisher, (publish) => {
     publish.gauge("dkv_actors_messages", "Unfinished persisted messages in memory.", () => mailboxes.size)
     publish.gauge("dkv_actors_mailboxes_behind", "Entities with a backlog in the store.", () => mailboxes.behind.size)
+  })
+
+export const ofHost = (host: Host): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.map(Metrics.publisher, (publish) => {
+    publish.gauge("dkv_actors_resident", "Actors in memory.", () => host.residents())
+    for (const status of ["blocked", "retrying", "running"] as const) {
+      publish.gauge(
+        "dkv_actors_stuck",
+        "Actors whose message is blocked, is retried, or has run for long.",
+        () => host.count(status),
+        { status }
+      )
+    }
   })
 
 export const ofSession = Effect.fnUntraced(function*(session: Session): Effect.fn.Return<void, never, Scope.Scope> {

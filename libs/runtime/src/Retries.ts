@@ -1,9 +1,27 @@
 /** Which failures are repeated, and after which pauses. */
 import { ClientError } from "@dkv/client"
-import { Effect, Exit, Schedule, Scope } from "effect"
+import { Effect, Exit, Random, Schedule, Scope } from "effect"
 import { ActorsError } from "./ActorsError.ts"
 import * as Limits from "./Limits.ts"
 import * as Warnings from "./Warnings.ts"
+
+/** The pause before a call or a commit is repeated, after so many earlier failures. `chance` is from 0 to 1. */
+export const repeatMillis = (failures: number, chance: number): number =>
+  Math.min(Limits.repeatMillis * 2 ** failures, Limits.repeatMillisMax) * (0.5 + chance / 2)
+
+export const repeatPause = (failures: number): Effect.Effect<void> =>
+  Effect.flatMap(Random.next, (chance) => Effect.sleep(repeatMillis(failures, chance)))
+
+/** The pauses of a sent message whose handler has died. */
+export const afterDefects = (
+  schedule: Schedule.Schedule<unknown> | undefined,
+  attempts: number | undefined
+): Schedule.Schedule<unknown> =>
+  schedule !== undefined && attempts === undefined ? schedule : Schedule.max([
+    schedule ??
+      Schedule.min([Schedule.exponential(Limits.attemptPauseMillis), Schedule.spaced(Limits.attemptPauseMillisMax)]),
+    Schedule.recurs(Math.max(1, attempts ?? Limits.defaultAttempts) - 1)
+  ])
 
 export const isTemporary = ({ reason }: ClientError): boolean =>
   reason === "Unavailable" || reason === "Unknown" || reason === "Busy"

@@ -1,8 +1,9 @@
 /** Puts a runner, or a process that only calls, together from its parts. */
 import { Client } from "@dkv/client"
-import { Address } from "@dkv/protocol"
-import { Context, Effect, Layer, type Scope } from "effect"
+import { Address, Loopback } from "@dkv/protocol"
+import { Context, Effect, Layer, Option, References, type Scope } from "effect"
 import {
+  Entity,
   MessageStorage,
   RunnerHealth,
   Runners,
@@ -12,7 +13,13 @@ import {
   Snowflake
 } from "effect/cluster"
 import type { WorkflowEngine } from "effect/workflow"
+import * as Headroom from "./actor/Headroom.ts"
+import * as Sender from "./actor/Sender.ts"
 import type { ActorsError } from "./ActorsError.ts"
+import * as EntityCalls from "./calls/EntityCalls.ts"
+import * as Router from "./calls/Router.ts"
+import * as Serving from "./calls/Serving.ts"
+import * as Host from "./host/Host.ts"
 import * as Inbox from "./inbox/Inbox.ts"
 import * as FullStore from "./messages/FullStore.ts"
 import * as Retention from "./messages/Retention.ts"
@@ -22,14 +29,17 @@ import * as Waiting from "./messages/Waiting.ts"
 import * as Metrics from "./Metrics.ts"
 import * as Routing from "./network/Routing.ts"
 import * as Rpc from "./network/Rpc.ts"
-import type { Transport } from "./network/Transport.ts"
+import type { Handler, Transport } from "./network/Transport.ts"
 import type { Checked } from "./Options.ts"
 import * as Evictions from "./failover/Evictions.ts"
 import { starting } from "./Retries.ts"
+import * as Owners from "./runners/Owners.ts"
+import * as Readiness from "./runners/Readiness.ts"
 import * as Registry from "./runners/Registry.ts"
 import * as Session from "./runners/Session.ts"
 import * as ShardLocks from "./runners/ShardLocks.ts"
 import * as Singletons from "./failover/Singletons.ts"
+import { Actors, type Parts } from "./Service.ts"
 import * as Commits from "./store/Commits.ts"
 import { Layout } from "./store/Layout.ts"
 import * as Settings from "./store/Settings.ts"
@@ -37,16 +47,7 @@ import type { Store } from "./store/Store.ts"
 import * as Warnings from "./Warnings.ts"
 import * as Engine from "./workflows/Engine.ts"
 
-/** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
-export class Actors extends Context.Service<Actors, {
-  readonly store: Store
-  readonly commits: Commits.Commits
-  readonly inbox: Inbox.Inbox
-  readonly session: Session.Session
-  readonly sharding: Sharding.Sharding["Service"]
-  /** The actors that this process has sent to since its last call, each with a token of the last send. */
-  readonly sentTo: Map<string, object>
-}>()("@dkv/actors/Actors") {}
+export { Actors }
 
 export type Services =
   | Actors
@@ -62,14 +63,24 @@ export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, run
   const generator = yield* Snowflake.Generator
   const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
   const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
-  const locks = runner && (yield* ShardLocks.make(store, session, Address.format(runner.address)))
+  const owners = yield* Owners.make(store)
+  const locks = runner && (yield* ShardLocks.make(store, session, owners.views.locks, Address.format(runner.address)))
   const fences = locks ?? ShardLocks.none
   const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
   const inbox = yield* Inbox.make(store, commits, fences)
   yield* Metrics.ofSession(session)
   yield* Metrics.ofMailboxes(inbox.mailboxes)
-  const runners = yield* Registry.make(store, session, locks, inbox.open)
+  const sender = Sender.make(store, owners, generator)
+  const host = yield* Host.make({ sender, commits, fences, inbox, session, config: sharding })
+  yield* Metrics.ofHost(host)
+  const runners = Registry.make(store, session, owners.views.runners, locks, {
+    open: (lock) => Effect.andThen(host.open(lock), inbox.open(lock)),
+    close: host.close
+  })
   return {
+    sender,
+    host,
+    ready: Readiness.wait(owners, session, locks, sharding),
     store,
     secret,
     session,
@@ -89,13 +100,16 @@ export const make = Effect.fnUntraced(function*(
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
   const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
-  const { commits, fences, inbox, messages, runners, secret, session, store } = yield* Effect.provideContext(
-    makeStores(options),
-    base
-  )
+  const { commits, fences, host, inbox, messages, ready, runners, secret, sender, session, store } = yield* Effect
+    .provideContext(
+      makeStores(options),
+      base
+    )
+  inbox.share(host)
+  const calls = Serving.make(store, host, options.leaseMillis)
   const subscribe = yield* Waiting.make(store)
   // The port must close after `Sharding` has stopped. Otherwise a runner that stops in order would be evicted.
-  const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret))
+  const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret, calls))
   const routing = yield* Effect.provideContext(
     Routing.make(messages, subscribe),
     Context.add(base, Runners.RpcClientProtocol, Rpc.clientProtocol(transport, secret))
@@ -103,14 +117,16 @@ export const make = Effect.fnUntraced(function*(
   const shared = Context.add(Context.make(MessageStorage.MessageStorage, messages), Runners.Runners, routing)
   const below = Context.add(Context.merge(base, shared), RunnerStorage.RunnerStorage, runners)
   const withWarnings = yield* Warnings.forSharding
-  // A runner without a lease is not listed, so each listed one is alive.
+  const health = Layer.succeed(RunnerHealth.RunnerHealth, Registry.health(store, sender.owners.views.runners))
   const built = yield* withWarnings(
-    build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), RunnerHealth.layerNoop]))
+    build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), health]))
   )
   const own = Context.get(built, Sharding.Sharding)
   const sharding = Sharding.Sharding.of({
     ...own,
-    registerEntity: (entity, handlers, more) => withWarnings(own.registerEntity(entity, handlers, more)),
+    registerEntity: (entity, handlers, more) =>
+      Effect.andThen(withWarnings(own.registerEntity(entity, handlers, more)), host.leave(entity.type)),
+    activeEntityCount: Effect.map(own.activeEntityCount, (count) => count + host.residents()),
     registerSingleton: Singletons.register(own, store, session, fences)
   })
   if (options.runner !== undefined) {
@@ -123,8 +139,42 @@ export const make = Effect.fnUntraced(function*(
       shardGroup
     })
   }
+  const router = yield* Router.make(sender, sharding, yield* connector(options, transport, secret, calls))
+  const around = yield* Effect.context()
+  const register: Parts["register"] = Effect.fnUntraced(function*(behaviour, group) {
+    if (options.runner === undefined) return
+    const context = Context.mergeAll(around, below, behaviour.context).pipe(
+      Context.add(Entity.CurrentRunnerAddress, Option.getOrThrow(options.sharding.runnerAddress)),
+      Context.add(References.CurrentLogAnnotations, {})
+    )
+    yield* host.register({ ...behaviour, context }, own.isShutdown)
+    yield* EntityCalls.serve(sharding, host, sender.owners, behaviour.name, group)
+  })
+  const admit = yield* Headroom.make(store)
   return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
     Context.add(Sharding.Sharding, sharding),
-    Context.add(Actors, { store, commits, inbox, session, sharding, sentTo: new Map() })
+    Context.add(Actors, {
+      store,
+      commits,
+      inbox,
+      session,
+      sharding,
+      sender,
+      router,
+      admit,
+      register,
+      ready,
+      sentTo: new Map()
+    })
   )
 }, Warnings.limited)
+
+/** A runner calls its own actors without the network, because it may not reach its own address. */
+const connector = Effect.fnUntraced(
+  function*({ runner }: Checked, transport: Transport, secret: string, calls: Handler) {
+    const [local, own] = [Loopback.make(), runner && Address.format(runner.address)]
+    if (own !== undefined) yield* local.serve(own, calls)
+    return (address: string) =>
+      address === own ? Effect.succeed(local.connect(own)) : transport.connect(Address.parse(address)!, secret)
+  }
+)

@@ -30,6 +30,8 @@ export const warn = (cause: { readonly message: string } | string, warning: stri
     })
   )
 
+export const conflict: Effect.Effect<void> = warn("Conflict", conflictLine.message[0])
+
 /** Runs an effect with a memory of causes for `warn`. Without one, each warning is logged. */
 export const limited = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.suspend(() => Effect.provideService(effect, Gate, makeGate()))

@@ -41,7 +41,7 @@ const accounts = (seen: Array<string> = []) =>
     Close: () => self.clear,
     Die: () => Effect.andThen(self.set({ balance: -seen.push("died") }), Effect.die("no luck")),
     Large: () => Effect.as(self.set({ balance: -1 }), "x".repeat(Limits.recordBytesMax))
-  }))
+  }), { attempts: 5 })
 
 const balanceOf = (id: string) => Effect.map(Account.state(id), ({ balance }) => balance)
 const ids = Array.from({ length: 12 }, (_, at) => `account/${at}`)
@@ -130,7 +130,7 @@ it.effect("a message whose handler keeps dying is set aside, and the next one ru
     const { run } = yield* process(accounts(seen))
     yield* run(Account.send("ann").Die())
     assert.strictEqual(yield* run(Account.call("ann").Deposit({ amount: 1 })), 1)
-    assert.lengthOf(seen, Limits.attemptsMax)
+    assert.lengthOf(seen, 5)
     assert.lengthOf(yield* keys("finished/failed/"), 1)
   })))
 

@@ -61,7 +61,7 @@ type Logging = Effect.Success<typeof logging>
 
 const troubles = [{
   name: "a lost lease",
-  cause: /does not own the shard/,
+  cause: /has lost its lease/,
   begin: ({ client, runner }: Logging) =>
     Effect.flatMap(runner.actors.session.tenure, ({ lease }) => client.revokeLease(lease)),
   end: () => Effect.void

@@ -1,7 +1,7 @@
 /** The commands below `dkvctl actors`. */
 import { type Entity, Messages, Purging, Repairs, Shards, States } from "@dkv/runtime/internal/admin"
-import { Effect } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
 import { UsageError } from "../Settings.ts"
 import * as Answers from "./Answers.ts"
@@ -66,11 +66,54 @@ const failed = Command.make(
     list({ type, id }, (store, names) => Messages.failed(store, entityOf(names), page), Answers.failed)
 ).pipe(help("List the messages that have ended with a defect", "The newest come first. -w json has the whole defect."))
 
+const stuck = (kind: "blocked" | "slow") =>
+  Command.make(
+    kind,
+    filtered,
+    ({ id, type, ...page }) =>
+      list({ type, id }, (store, names) => Messages.stuck(kind)(store, entityOf(names), page), Answers.stuck)
+  )
+
+const blocked = stuck("blocked").pipe(help(
+  "List the messages that their runner cannot understand",
+  "Each holds up its actor, and goes on by itself when a runner can handle it. cancel discards it. Runners make this list."
+))
+
+const slow = stuck("slow").pipe(help(
+  "List the handlers that have run for 10 s, or are tried again",
+  "cancel ends one. Runners make this list."
+))
+
+const text = (name: string, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar("TEXT"),
+    Flag.withDescription(description),
+    Flag.optional,
+    Flag.map(Option.getOrUndefined)
+  )
+
 const retry = Command.make(
   "retry",
-  { message },
-  ({ message }) => change({}, (store) => Repairs.retry(store, message), Answers.done)
-).pipe(help("Put a failed message into its inbox again", "It runs after the messages that wait there."))
+  {
+    messages: Argument.variadic(message),
+    type: text("type", "All failed messages of this type"),
+    id: text("id", "With --type: only those of this actor"),
+    all: Flag.Boolean("all").pipe(Flag.withDescription("All failed messages"), Flag.withDefault(false))
+  },
+  Effect.fnUntraced(function*({ all, messages, ...names }) {
+    if ([all, messages.length > 0, names.type !== undefined].filter(Boolean).length !== 1) {
+      return yield* new UsageError({ message: "give exactly one of the ids of messages, --type and --all" })
+    }
+    yield* messages.length > 0
+      ? change({}, (store) => Effect.forEach(messages, (message) => Repairs.retry(store, message)), Answers.done)
+      : change(names, (store, names) => Repairs.retryAll(store, entityOf(names)), Answers.count)
+  })
+).pipe(
+  help(
+    "Put failed messages into their inboxes again",
+    "They run after the messages that wait there. With --type or --all, it prints their number."
+  )
+)
 
 const cancel = Command.make(
   "cancel",
@@ -78,8 +121,8 @@ const cancel = Command.make(
   ({ message, ...names }) =>
     change(names, (store, names) => Repairs.cancel(store, entityOf(names), message), Answers.done)
 ).pipe(help(
-  "Cancel a message or a timer",
-  "Its caller gets a defect, and it is listed as failed. A handler that runs is interrupted, and its transaction does not commit. Exit code 1 if the message has finished."
+  "Cancel a message, a timer or a slow call",
+  "Its caller gets a defect, and a message is listed as failed. A handler that runs is interrupted, and its transaction does not commit. Exit code 1 if the message has finished, or 3 if it is not stored any more."
 ))
 
 const purge = Command.make(
@@ -111,13 +154,27 @@ const purgeFailed = Command.make(
       names,
       (store, names) =>
         message._tag === "Some" ? Purging.message(store, message.value) : Purging.failed(store, entityOf(names)),
-      Answers.removed
+      Answers.count
     )
   })
 ).pipe(help("Remove failed messages", "It prints their number. They cannot be retried after that."))
 
 export const actors = group.pipe(
-  Command.withSubcommands([runners, shards, states, state, inbox, timers, failed, retry, cancel, purge, purgeFailed]),
+  Command.withSubcommands([
+    runners,
+    shards,
+    states,
+    state,
+    inbox,
+    timers,
+    blocked,
+    slow,
+    failed,
+    retry,
+    cancel,
+    purge,
+    purgeFailed
+  ]),
   help(groupSummaries.actors, "The commands use only the store, so they also work while no runner is up."),
   Command.withExamples([
     { command: "dkvctl actors runners -w table", description: "Who has how many shards" },

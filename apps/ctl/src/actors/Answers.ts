@@ -45,7 +45,7 @@ export const state = (view: Views.State): Answer => ({
   json: view
 })
 
-const ofMessage: Columns<Views.Message> = {
+const ofMessage: Columns<Views.Message | Views.Stuck> = {
   ...ofActor,
   message: ({ message }) => message,
   name: ({ name }) => Cells.text(name)
@@ -70,6 +70,13 @@ export const failed = paged<Views.Failed>("messages", {
   failed: ({ failedMillis }) => Cells.time(failedMillis),
   payload,
   defect: ({ defect }) => Cells.shortError(defect)
+})
+
+export const stuck: (page: Page<Views.Stuck>) => Answer = paged<Views.Stuck>("messages", {
+  ...ofMessage,
+  status: ({ status }) => Cells.text(status),
+  age: ({ sinceMillis }) => `${Math.max(0, Math.round((Date.now() - sinceMillis) / 1000))}s`,
+  reason: ({ reason }) => Cells.text(reason)
 })
 
 const outcome = ({ error, result }: Views.Progress): string =>
@@ -100,7 +107,7 @@ export const workflow = (details: Executions.Details): Answer => ({
 
 export const done = (): Answer => ({ simple: "OK\n", json: { done: true }, head: ["result"], rows: [["OK"]] })
 
-export const removed = (messages: number): Answer => ({
+export const count = (messages: number): Answer => ({
   ...Cells.table([messages], { messages: String }),
   json: { messages }
 })

@@ -35,6 +35,17 @@ const Message = Struct({
   dueMillis: optionalKey(Finite)
 }).annotate({ identifier: "ActorMessage" })
 
+const Stuck = Struct({
+  type: String,
+  id: String,
+  message: String,
+  name: String,
+  status: Schema.Literals(["blocked", "retrying", "running"]),
+  reason: String,
+  sinceMillis: Finite,
+  isCall: Boolean
+}).annotate({ identifier: "StuckMessage" })
+
 const Status = Schema.Literals(["running", "suspended", "completed", "failed"])
 
 const progress = {
@@ -82,6 +93,21 @@ export const group = HttpApiGroup.make("actors").add(
     payload: Struct({ prefix, message: String }).annotate({ examples: [{ message: "661720262726430720" }] }),
     error
   }).annotateMerge(about("Put a failed message into its inbox again")),
+  HttpApiEndpoint.post("retryFailed", "/actors/retry-failed", {
+    payload: Struct({ prefix, type, id: filtered.id }).annotate({ examples: [{ type: "Account" }] }),
+    success: Struct({ messages: Int }),
+    error
+  }).annotateMerge(about("Put all failed messages of these actors into their inboxes again")),
+  HttpApiEndpoint.get("blocked", "/actors/blocked", { query: filtered, success: pageOf(Stuck), error })
+    .annotateMerge(about("List the messages that their runner cannot understand")),
+  HttpApiEndpoint.get("slow", "/actors/slow", { query: filtered, success: pageOf(Stuck), error })
+    .annotateMerge(about("List the handlers that have run for long, or are tried again")),
+  HttpApiEndpoint.post("cancel", "/actors/cancel", {
+    payload: Struct({ prefix, type: Text, id: Text, message: String }).annotate({
+      examples: [{ type: "Account", id: "ann", message: "661720262726430720" }]
+    }),
+    error
+  }).annotateMerge(about("Cancel a message, a timer or a slow call")),
   HttpApiEndpoint.get("workflows", "/actors/workflows", {
     query: { ...paging, name: optionalKey(Text), status: optionalKey(Status) },
     success: pageOf(Workflow),

@@ -76,6 +76,21 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     timers: messages(Messages.timers),
     failed: messages(Messages.failed),
     retry: (request) => inApplication(request, request.payload, (store, { message }) => Repairs.retry(store, message)),
+    retryFailed: (request) =>
+      inApplication(
+        request,
+        request.payload,
+        (store, { id, type }) =>
+          Effect.map(Repairs.retryAll(store, { entityType: type, entityId: id }), (messages) => ({ messages }))
+      ),
+    blocked: messages(Messages.stuck("blocked")),
+    slow: messages(Messages.stuck("slow")),
+    cancel: (request) =>
+      inApplication(
+        request,
+        request.payload,
+        (store, { id, message, type }) => Repairs.cancel(store, { entityType: type, entityId: id }, message)
+      ),
     workflows: (request) =>
       inApplication(request, request.query, (store, query) => Executions.list(store, query, query)),
     workflow: (request) => inApplication(request, request.query, Executions.show),

@@ -24,19 +24,21 @@
  * )
  * ```
  */
-import type { ClientError } from "@dkv/client"
-import { Cause, Deferred, Effect, ErrorReporter, Option, Stream } from "effect"
-import type { Duration, Layer, Schema, Scope } from "effect"
-import { Entity, type Sharding } from "effect/cluster"
+import { Client, type ClientError } from "@dkv/client"
+import { DateTime, Duration, Effect, Layer, Option, Stream } from "effect"
+import type { Schedule, Schema, Scope } from "effect"
+import type { Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
-import * as Limits from "../Limits.ts"
-import { repeatHeader } from "../network/Routing.ts"
-import { Actors } from "../Runtime.ts"
-import { Activation, type Handlers as AnyHandlers } from "./Activation.ts"
+import type { Handlers as AnyHandlers, Instance } from "../host/Instance.ts"
+import { afterDefects } from "../Retries.ts"
+import { Actors } from "../Service.ts"
+import { isHashed, textOf } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
 import type { ActorError } from "./ActorError.ts"
 import * as Calling from "./Calling.ts"
+import * as Codecs from "./Codecs.ts"
+import * as NamedTimers from "./NamedTimers.ts"
 import * as State from "./State.ts"
-import * as Wire from "./Wire.ts"
 
 export type { CallOptions, SendOptions } from "./Calling.ts"
 
@@ -80,6 +82,28 @@ export interface Self<A, Calls extends Rpc.Any> {
   readonly after: (delay: Duration.Input) => Sender<Calls>
 }
 
+/** Handlers get this together with `Self`. */
+export interface Timers<Calls extends Rpc.Any> {
+  /** An actor has one timer of each name. Setting it replaces the earlier one, also if that is due and has not run. */
+  readonly timer: (name: string) => Timer<Calls>
+}
+
+export interface Timer<Calls extends Rpc.Any> {
+  readonly after: (delay: Duration.Input) => TimerCalls<Calls>
+  readonly at: (time: DateTime.DateTime.Input) => TimerCalls<Calls>
+  /** Repeats until it is cancelled, first after one interval. Times that were missed are skipped. */
+  readonly every: (interval: Duration.Input) => TimerCalls<Calls>
+  /** The same by a cron expression, such as `0 9 * * *`. The default time zone is UTC. */
+  readonly cron: (expression: string, timeZone?: string) => TimerCalls<Calls>
+  readonly cancel: Effect.Effect<void, never, Actors>
+}
+
+type TimerCalls<Calls extends Rpc.Any> = {
+  readonly [Call in Calls as Call["_tag"]]: (
+    payload: Rpc.PayloadConstructor<Call>
+  ) => Effect.Effect<void, never, Actors | Rpc.ServicesClient<Call>>
+}
+
 /** An `ActorError` in a handler counts as a defect. */
 export type Handlers<Calls extends Rpc.Any, R = unknown> = {
   readonly [Call in Calls as Call["_tag"]]: (
@@ -95,9 +119,18 @@ type ServicesOf<H> = {
 }[keyof H]
 
 export interface LayerOptions {
-  /** A message that was sent is set aside when its handler has died so often. Default 5. */
+  /** A message that was sent is set aside when its handler has died so often. By default that takes 5 minutes. */
   readonly attempts?: number | undefined
-  /** An idle actor leaves the memory after this time. Default 1 minute. */
+  /** The pauses between these attempts. Its input is the defect. The message is set aside when it ends. */
+  readonly retry?: Schedule.Schedule<unknown> | undefined
+  /** A handler that takes longer is interrupted, which counts as a defect. Default: none. */
+  readonly timeout?: Duration.Input | undefined
+  /**
+   * The next handler starts before the last one has committed, so one busy actor is much faster. A handler may then see a state that is
+   * rolled back. Replies, messages and calls never show it, but an outside effect such as a `fetch` can. Default false.
+   */
+  readonly runAhead?: boolean | undefined
+  /** An idle actor leaves the memory after this time, or earlier if room is needed. Default 1 minute. */
   readonly maxIdleTime?: Duration.Input | undefined
 }
 
@@ -113,7 +146,7 @@ export interface Actor<S extends Schema.Top, Calls extends Rpc.Any> {
   readonly changes: (id: string) => Stream.Stream<S["Type"], ClientError, Actors | S["DecodingServices"]>
   /** Runs these actors on this runner. `build` is called each time that one of them comes into memory. */
   readonly toLayer: <H extends Handlers<Calls>>(
-    build: (self: Self<S["Type"], Calls>) => H,
+    build: (self: Self<S["Type"], Calls> & Timers<Calls>) => H,
     options?: LayerOptions
   ) => Layer.Layer<
     never,
@@ -127,16 +160,23 @@ export interface Actor<S extends Schema.Top, Calls extends Rpc.Any> {
   >
 }
 
+export interface Listing<S extends Schema.Top> {
+  /** The actors that have a stored state. `prefix` is the start of their ids. It starts no actor. */
+  readonly list: (
+    options?: { readonly prefix?: string | undefined }
+  ) => Stream.Stream<{ readonly id: string; readonly state: S["Type"] }, ClientError, Actors | S["DecodingServices"]>
+}
+
 /** `name` is part of the keys of its actors: with another name, they have no state. */
 export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
   name: string,
   definition: Definition<S, Calls>
-): Actor<S, Calls> => {
+): Actor<S, Calls> & Listing<S> => {
   const rpcs = definition.calls as unknown as ReadonlyArray<Rpc.AnyWithProps>
   const stream = rpcs.find(({ successSchema }) => RpcSchema.isStreamSchema(successSchema))
   if (stream !== undefined) throw new Error(`${stream._tag} of ${name} returns a stream: use changes, or an Entity`)
-  const calls = new Map(rpcs.map((rpc) => [rpc._tag, Wire.codecsOf(rpc)]))
-  const entity = Wire.entityOf(name, definition.shardGroup)
+  const calls = new Map(rpcs.map((rpc) => [rpc._tag, Codecs.ofCall(rpc)]))
+  const group = definition.shardGroup ?? "default"
   const state = State.make<S["Type"]>(name, definition)
 
   /** The types of `Caller` and `Sender` are those of the schemas. */
@@ -146,39 +186,78 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
   ) =>
     Object.fromEntries(Array.from(calls, ([tag, codecs]) => [
       tag,
-      (payload: unknown, options?: Options) => run({ entity, id, codecs }, payload, options)
+      (payload: unknown, options?: Options) => run({ entityType: name, entityId: id, group, codecs }, payload, options)
     ])) as Methods
 
-  const selfOf = (id: string, activation: Activation<S["Type"]>): Self<S["Type"], Calls> => ({
-    id,
+  const timerOf = ({ address }: Instance, name: string): Timer<Calls> => {
+    const by = (plan: Calling.Plan): TimerCalls<Calls> =>
+      methods(address.entityId, (target, payload) => Calling.setTimer(target, payload, plan))
+    const repeating = (timer: Parameters<typeof NamedTimers.next>[0], now: number) => ({
+      timer,
+      deliverAt: NamedTimers.next(timer, now, now)!
+    })
+    return {
+      after: (delay) =>
+        by((now) => Effect.map(Calling.delayOf(delay), (millis) => ({ timer: { name }, deliverAt: now + millis }))),
+      at: (time) =>
+        by(() => Effect.succeed({ timer: { name }, deliverAt: DateTime.toEpochMillis(DateTime.makeUnsafe(time)) })),
+      every: (interval) =>
+        by((now) =>
+          Effect.map(
+            Effect.flatMap(Calling.millis("the interval", interval, 1), Calling.delayOf),
+            (everyMillis) => repeating({ name, everyMillis }, now)
+          )
+        ),
+      cron: (expression, timeZone = "UTC") =>
+        by((now) => Effect.succeed(repeating({ name, cron: [expression, timeZone] }, now))),
+      cancel: Calling.cancelTimer(address, name)
+    }
+  }
+
+  const selfOf = (instance: Instance): Self<S["Type"], Calls> & Timers<Calls> => ({
+    id: instance.address.entityId,
     get state() {
-      return activation.draft
+      return instance.draft
     },
-    set: (next) => Effect.sync(() => activation.set(next)),
-    clear: Effect.sync(() => activation.clear()),
+    set: (next) => Effect.sync(() => instance.set(next)),
+    clear: instance.clear(),
     after: (delay) =>
       methods(
-        id,
+        instance.address.entityId,
         (target, payload, options?: Calling.SendOptions) => Calling.send(target, payload, { ...options, delay })
-      )
+      ),
+    timer: (name) => timerOf(instance, name)
   })
 
-  const toLayer: Actor<S, Calls>["toLayer"] = (build, { attempts = Limits.attemptsMax, maxIdleTime } = {}) =>
-    entity.toLayer(
-      Effect.gen(function*() {
-        const address = yield* Entity.CurrentAddress
-        const behaviour = { state, initial: definition.initial, calls, attemptsMax: Math.max(1, attempts) }
-        const activation = new Activation(yield* Actors, behaviour, address)
-        activation.handlers = build(selfOf(address.entityId, activation)) as unknown as AnyHandlers
-        return {
-          call: ({ headers, payload }) =>
-            withDefectAsReply(activation.call(payload, payload.id, repeatHeader in headers)),
-          send: ({ payload, requestId }) =>
-            withDefectAsReply(activation.send(payload, String(requestId), payload.isAwaited === true))
-        }
-      }),
-      { maxIdleTime, defectRetryPolicy: Calling.repeats }
-    )
+  const toLayer: Actor<S, Calls>["toLayer"] = (build, { attempts, maxIdleTime, retry, runAhead, timeout } = {}) =>
+    Layer.effectDiscard(Effect.gen(function*() {
+      yield* (yield* Actors).register({
+        name,
+        state,
+        calls,
+        build: (instance) => build(selfOf(instance)) as unknown as AnyHandlers,
+        context: yield* Effect.context(),
+        retry: afterDefects(retry, attempts),
+        timeoutMillis: yield* Calling.millis("timeout", timeout ?? Infinity, 1),
+        idleMillis: maxIdleTime === undefined ? undefined : Duration.toMillis(Duration.fromInputUnsafe(maxIdleTime)),
+        runsAhead: runAhead === true
+      }, group)
+    }))
+
+  const list: Listing<S>["list"] = ({ prefix = "" } = {}) =>
+    Stream.unwrap(Actors.useSync((actors) => {
+      const all = keyOf(actors, "")
+      // A long id has a hash in its key, and stands in its value.
+      const ranges = prefix === "" ? [all] : [...isHashed(prefix) ? [] : [keyOf(actors, prefix)], `${all}%%`]
+      return Stream.flatMap(Stream.fromIterable(ranges), (prefix) => actors.store.client.stream({ prefix })).pipe(
+        Stream.map((stored) => {
+          const part = Client.keyText(stored.key).slice(all.length)
+          return { stored, id: part.startsWith("%%") ? Records.decode<State.Stored>(stored).id ?? part : textOf(part) }
+        }),
+        Stream.filter(({ id }) => id.startsWith(prefix)),
+        Stream.mapEffect(({ id, stored }) => Effect.map(state.decode(stored), (state) => ({ id, state })))
+      )
+    }))
 
   const keyOf = ({ store }: Actors["Service"], entityId: string): string =>
     store.layout.state({ entityType: name, entityId })
@@ -199,25 +278,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         const key = keyOf(actors, id)
         return Stream.mapEffect(actors.store.client.follow({ key }), (keys) => state.decode(keys.get(key)))
       })),
+    list,
     toLayer
   }
 }
-
-/**
- * A defect ends only its own message: Effect restarts no entity for a deferred reply. The option `disableFatalDefects` would also
- * prevent the restart after a failed commit, which repeats the messages in their order.
- */
-const withDefectAsReply = <A, E, R>(
-  handler: Effect.Effect<A, E, R>
-): Effect.Effect<A | Deferred.Deferred<A, E>, E, R> =>
-  Effect.catchCauseIf(
-    handler,
-    (cause) => Cause.hasDies(cause) && !Cause.hasInterrupts(cause),
-    Effect.fnUntraced(function*(cause) {
-      // Effect neither reports nor traces the failure of a deferred reply.
-      yield* ErrorReporter.report(cause)
-      const reply = yield* Deferred.make<A, E>()
-      yield* Deferred.complete(reply, Effect.withSpan(Effect.failCause(cause), "Actor.defect"))
-      return reply
-    })
-  )

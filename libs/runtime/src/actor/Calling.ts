@@ -1,13 +1,19 @@
-/** The side of the caller: calls that wait for their answer, and messages that do not. */
-import { Cause, Clock, Effect, Schedule, Schema } from "effect"
+/** The side of the caller: calls that wait for their answer, messages that do not, and timers. */
+import { Monotonic } from "@dkv/protocol"
+import { Clock, Context, Effect, Option, Schema, Stream, Tracer } from "effect"
 import type { Duration } from "effect"
+import { EntityId } from "effect/cluster"
 import * as Limits from "../Limits.ts"
-import { repeatHeader } from "../network/Routing.ts"
 import { millisOf } from "../Options.ts"
-import { Actors } from "../Runtime.ts"
+import { untilAnswered } from "../Retries.ts"
+import { Actors, type Parts } from "../Service.ts"
 import * as Changes from "../store/Changes.ts"
+import type { Address } from "../store/Layout.ts"
 import { ActorError } from "./ActorError.ts"
-import * as Wire from "./Wire.ts"
+import * as Codecs from "./Codecs.ts"
+import * as Headroom from "./Headroom.ts"
+import { type Message, type Timer, titleOf, type Trace, traceOf } from "./Message.ts"
+import * as NamedTimers from "./NamedTimers.ts"
 
 export interface CallOptions {
   /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
@@ -22,81 +28,182 @@ export interface SendOptions extends Pick<CallOptions, "idempotencyKey"> {
 }
 
 export interface Target {
-  readonly entity: Wire.ActorEntity
-  readonly id: string
-  readonly codecs: Wire.CallCodecs
+  readonly entityType: string
+  readonly entityId: string
+  readonly group: string
+  readonly codecs: Codecs.CallCodecs
 }
 
-export const repeats: Schedule.Schedule<unknown> = Schedule.min([
-  Schedule.exponential(Limits.repeatMillis),
-  Schedule.spaced(Limits.repeatMillisMax)
-]).pipe(Schedule.jittered)
+export const call = (
+  target: Target,
+  payload: unknown,
+  options: CallOptions = {}
+): Effect.Effect<unknown, unknown, Actors> =>
+  traced(target, "call", (trace) => callTraced(target, payload, options, trace))
 
-const asRepeat = { headers: { [repeatHeader]: "true" } }
-
-export const call = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions = {}) {
-  const { sentTo, session, sharding } = yield* Actors
-  const timeoutMillis = yield* millis("timeout", options.timeout ?? Limits.callMillis)
-  const client = (yield* sharding.makeClient(target.entity))(target.id)
+const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions, trace?: Trace) {
+  const parts = yield* Actors
+  const timeoutMillis = options.timeout === undefined ? Limits.callMillis : yield* millis("timeout", options.timeout)
+  const deadline = (yield* Monotonic.now) + timeoutMillis
   const message = yield* messageOf(target, payload, options)
-  const name = nameOf(target)
-  const lastSend = (yield* Changes.current) === undefined ? sentTo.get(name) : undefined
-  const id = String(yield* sharding.getSnowflake)
-  let trouble: string | undefined
-  // After a send, the call takes the same way, so that it does not overtake.
-  const answered: Effect.Effect<Wire.Outcome, ActorError> = lastSend !== undefined
-    ? Effect.mapError(client.send({ ...message, isAwaited: true }), (cause) => failure(target, cause))
-    : Effect.suspend(() => client.call({ ...message, id }, trouble === undefined ? undefined : asRepeat)).pipe(
-      // A runner that stops interrupts its handlers.
-      Effect.catchCauseIf(Cause.hasInterruptsOnly, () => new Wire.Repeat({ message: "the actor has moved" })),
-      Effect.tapError((error) => Effect.sync(() => trouble = error.message || error._tag)),
-      Effect.retry(repeats),
-      Effect.mapError((cause) => failure(target, cause))
-    )
-  const { isError, output } = yield* Effect.timeoutOrElse(answered, {
-    duration: timeoutMillis,
-    orElse: () => Effect.fail(failure(target, late(timeoutMillis, trouble, session.trouble())))
-  })
-  if (lastSend !== undefined && sentTo.get(name) === lastSend) sentTo.delete(name)
-  const { error, success } = target.codecs
-  return yield* isError === true ? Effect.flatMap(error.decode(output), Effect.fail) : success.decode(output)
-})
-
-export const send = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions = {}) {
-  const { sentTo, sharding } = yield* Actors
-  const delayMillis = Math.max(0, yield* millis("delay", options.delay ?? 0, -Infinity))
-  if (delayMillis > Limits.delayMillisMax) {
-    return yield* Effect.die(new Error(`the delay is ${delayMillis} ms, and the limit is ${Limits.delayMillisMax}`))
+  const changes = yield* Changes.current
+  const handler = changes?.handler
+  const isOwn = handler?.address.entityId === target.entityId && handler.address.entityType === target.entityType
+  // Another fiber of the handler may outlast it, and then gets its answer.
+  if (isOwn && handler.fiber === (yield* Effect.fiber)) {
+    return yield* Effect.die(new Error(`${titleOf(target, message)} cannot run: ${ownCall}`))
   }
-  const at = delayMillis === 0 ? {} : { at: Math.ceil((yield* Clock.currentTimeMillis) + delayMillis) }
-  const client = (yield* sharding.makeClient(target.entity))(target.id)
-  const message = { ...yield* messageOf(target, payload, options), ...at }
-  yield* Effect.mapError(client.send(message, { discard: true }), (cause) => failure(target, cause))
-  if (delayMillis > 0 || (yield* Changes.current) !== undefined) return
-  const name = nameOf(target)
-  sentTo.delete(name)
-  sentTo.set(name, {})
-  if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
+  const late = (why: string): ActorError => {
+    const outage = parts.session.trouble()
+    const cause = outage !== undefined
+      ? `the cluster has no majority, or this process cannot reach it: ${outage}`
+      : isOwn && changes!.isOpen
+      ? ownCall
+      : why
+    return failure(target, new Error(`it has no result after ${timeoutMillis} ms: ${cause}`))
+  }
+  // The call must not show a state that may still be rolled back.
+  if (handler !== undefined) yield* handler.settled
+  if (changes === undefined && parts.sentTo.size > 0 && !(yield* afterSends(parts, target, timeoutMillis))) {
+    return yield* late(
+      "a message that this process has sent to the actor before is not handled yet: see dkvctl actors blocked, and slow"
+    )
+  }
+  const answer = yield* parts.router.call({ address: addressOf(parts, target), message, trace, deadline })
+  if ("wait" in answer) return yield* late(answer.wait)
+  if ("lost" in answer) return yield* failure(target, new Error(answer.lost))
+  if ("defect" in answer) return yield* Effect.die(Codecs.decodeDefect(answer.defect))
+  const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
+  return answer.isError === true ? yield* Effect.fail(value) : value
 })
 
-const late = (timeoutMillis: number, ofRunner: string | undefined, ofCluster: string | undefined): Error => {
-  const why = ofCluster === undefined
-    ? ofRunner ?? "no runner has answered"
-    : `the cluster has no majority, or this process cannot reach it: ${ofCluster}`
-  return new Error(`it has no result after ${timeoutMillis} ms: ${why}`)
+const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
+
+/** Waits until the last message of this process has left the inbox of the actor. Returns false at the timeout. */
+const afterSends = (
+  { sentTo, store: { client } }: Parts,
+  target: Target,
+  timeoutMillis: number
+): Effect.Effect<boolean, ActorError> => {
+  const name = nameOf(target)
+  const last = sentTo.get(name)
+  if (last === undefined) return Effect.succeed(true)
+  return Stream.runDrain(Stream.takeUntil(client.follow({ key: last.key }), ({ size }) => size === 0)).pipe(
+    untilAnswered,
+    Effect.mapBoth({
+      onSuccess: () => sentTo.get(name) === last && sentTo.delete(name),
+      onFailure: (cause) => failure(target, cause)
+    }),
+    Effect.timeoutOption(timeoutMillis),
+    Effect.map(Option.isSome)
+  )
 }
 
-const millis = (name: string, input: Duration.Input, least?: number): Effect.Effect<number> =>
+export const send = (
+  target: Target,
+  payload: unknown,
+  options: SendOptions = {}
+): Effect.Effect<void, ActorError, Actors> =>
+  traced(target, "send", (trace) => sendTraced(target, payload, options, trace))
+
+const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
+  const parts = yield* Actors
+  const { admit, commits, sentTo, sender } = parts
+  const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
+  const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
+  const outgoing = {
+    address: addressOf(parts, target),
+    message: yield* messageOf(target, payload, options),
+    trace,
+    deliverAt
+  }
+  const transaction = yield* Changes.current
+  if (transaction !== undefined) return void sender.write(transaction, outgoing)
+  const own = new Changes.Changes()
+  const { key } = sender.write(own, outgoing)
+  if (!(yield* admit(own.size.bytes))) {
+    return yield* new ActorError({
+      message: `${titleOf(target, outgoing.message)} was not stored: ${Headroom.refusal}`
+    })
+  }
+  own.onCommit.push((revision) => {
+    const name = nameOf(target)
+    if (deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return
+    sentTo.delete(name)
+    sentTo.set(name, { key, revision })
+    if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
+  })
+  yield* Effect.mapError(commits.attempt((changes) => own.moveTo(changes)), (cause) => failure(target, cause))
+})
+
+/** When a timer is due first, and how it repeats. */
+export type Plan = (now: number) => Effect.Effect<{ readonly timer: Timer; readonly deliverAt: number }>
+
+export const setTimer = Effect.fnUntraced(function*(target: Target, payload: unknown, plan: Plan) {
+  const parts = yield* Actors
+  const { deliverAt, timer } = yield* plan(yield* Clock.currentTimeMillis)
+  const message = { ...yield* messageOf(target, payload, {}), timer }
+  yield* NamedTimers.set(parts.sender, yield* inHandler, {
+    address: addressOf(parts, target),
+    message,
+    deliverAt: Math.ceil(deliverAt)
+  })
+})
+
+export const cancelTimer = Effect.fnUntraced(function*(address: Address, name: string) {
+  yield* NamedTimers.cancel((yield* Actors).sender, yield* inHandler, address, name)
+})
+
+const inHandler: Effect.Effect<Changes.Changes> = Effect.flatMap(
+  Changes.current,
+  (changes) =>
+    changes === undefined
+      ? Effect.die(new Error("a timer is part of a commit: set or cancel it before the handler ends"))
+      : Effect.succeed(changes)
+)
+
+export const delayOf = (input: Duration.Input): Effect.Effect<number> =>
+  Effect.flatMap(millis("delay", input, -Infinity), (delay) =>
+    delay > Limits.delayMillisMax
+      ? Effect.die(new Error(`the delay is ${delay} ms, and the limit is ${Limits.delayMillisMax}`))
+      : Effect.succeed(Math.max(0, delay)))
+
+export const millis = (name: string, input: Duration.Input, least?: number): Effect.Effect<number> =>
   Effect.orDie(Effect.fromResult(millisOf(name, input, least)))
 
-const nameOf = ({ entity, id }: Target): string => `${entity.type.length}:${entity.type}${id}`
+/** Without a tracer and a parent, nothing could see the span. */
+const traced = <A, E, R>(
+  { entityType }: Target,
+  way: string,
+  run: (trace?: Trace) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) =>
+    fiber.getRef(Tracer.Tracer) === Tracer.nativeTracer &&
+      Context.getOrUndefined(fiber.context, Tracer.ParentSpan) === undefined
+      ? run()
+      : Effect.useSpan(
+        `${entityType}/${way}`,
+        { kind: "client" },
+        (span) => run(Context.get(span.annotations, Tracer.DisablePropagation) ? undefined : traceOf(span))
+      )
+  )
+
+const nameOf = ({ entityId, entityType }: Target): string => `${entityType.length}:${entityType}${entityId}`
+
+const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Target): Address => ({
+  shardId: { group, id: sharding.getShardId(EntityId.make(entityId), group).id },
+  entityType,
+  entityId
+})
 
 const messageOf = (
-  { codecs }: Target,
+  { codecs, entityId }: Target,
   payload: unknown,
   { idempotencyKey: key }: CallOptions
-): Effect.Effect<Wire.Message> =>
-  key === ""
+): Effect.Effect<Message> =>
+  typeof entityId !== "string" || (key !== undefined && typeof key !== "string")
+    ? Effect.die(new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()"))
+    : key === ""
     ? Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
     : codecs.rpc.payloadSchema.makeEffect(payload).pipe(
       Effect.catch((issue) =>
@@ -110,9 +217,9 @@ const messageOf = (
       Effect.map((input) => ({ name: codecs.rpc._tag, input, ...key !== undefined && { key } }))
     )
 
-const failure = ({ codecs, entity, id }: Target, cause: Error): ActorError =>
+const failure = (target: Target, cause: Error): ActorError =>
   new ActorError({
-    message: `${codecs.rpc._tag} of ${entity.type} ${JSON.stringify(id)} may or may not have taken effect: ${
+    message: `${titleOf(target, { name: target.codecs.rpc._tag })} may or may not have taken effect: ${
       cause.message || cause.name
     }`,
     cause

@@ -17,11 +17,7 @@ export const startOf = ({ entityId, entityType }: Filter): string =>
 export const startOfWorkflows = (name: string | undefined): string =>
   name === undefined ? part(Workflows.typePrefix) : startOf({ entityType: Workflows.typePrefix + name })
 
-export const shards = (layout: Layout): string => layout.shard("").slice(0, -1)
-
 export const requests = (layout: Layout): string => layout.requestsOfType("").slice(0, -1)
-
-export const states = (layout: Layout): string => layout.state({ entityType: "", entityId: "" }).slice(0, -1)
 
 export const results = (layout: Layout, entity: Entity): string => layout.result(entity, "")
 
@@ -34,7 +30,3 @@ export const finished = (
 
 /** When the id of a request or a reply was made. */
 export const millisOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
-
-/** The inverse of `part`. A hash stays as it is. */
-export const textOf = (part: string): string =>
-  part.startsWith("%%") ? part : part.replace(/%25|%2F/g, (escape) => escape === "%25" ? "%" : "/")

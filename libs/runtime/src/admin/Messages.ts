@@ -1,13 +1,14 @@
 /** Lists the messages that wait in an inbox, wait for their time, or have failed. */
 import type { Client, ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
+import type { NoticeKind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import type { Failure } from "./Application.ts"
+import { decodeOption, type Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
 import * as Pages from "./Pages.ts"
 import * as Shards from "./Shards.ts"
-import { defectOf, type Failed, type Message, messageOf } from "./Views.ts"
+import { defectOf, type Failed, type Message, messageOf, type Stuck } from "./Views.ts"
 
 export type { Filter } from "./Keys.ts"
 
@@ -66,6 +67,17 @@ export const failed = (
   })
   return Pages.list(Pages.range(store, layout.allFinished("failed"), true), paging, failedAt)
 }
+
+/** The messages and calls that do not end, as their runners report them: the first of each actor. */
+export const stuck =
+  (kind: NoticeKind) =>
+  (store: Store, filter: Keys.Filter, paging: Pages.Paging): Effect.Effect<Pages.Page<Stuck>, Failure> =>
+    Pages.list(
+      Pages.range(store, store.layout.notices(kind) + Keys.startOf(filter)),
+      paging,
+      (key) =>
+        Effect.map(Pages.read(store, key), (stored) => stored && Option.getOrUndefined(decodeOption<Stuck>(stored)))
+    )
 
 /** Whether a key of `finished/` is about one of these actors. */
 export const isListingOf = ({ layout }: Store, filter: Keys.Filter, finished: Client.KeyValue): boolean =>

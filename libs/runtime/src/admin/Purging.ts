@@ -29,6 +29,8 @@ export const message = Effect.fnUntraced(function*(store: Store, id: string): Ef
   return yield* Retention.remove(store, finished === undefined ? [] : [finished])
 })
 
+const purged = "an operator has purged the actor"
+
 export interface Purged {
   readonly hadState: boolean
   /** Timers and finished messages count too. */
@@ -47,16 +49,32 @@ export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): 
   const requests = { prefix: layout.requests(entity) }
   yield* Repairs.checkNoWorkflow(entity)
   let messages = 0
+  let mailbox: typeof requests | undefined
   // A handler that ends meanwhile may set a timer. So the state goes only when no request is left.
   for (let round = 0; round < Limits.purgeRoundsMax; round++) {
     // The newest go first, so that none begins to run when the one before it is interrupted.
+    mailbox ??= yield* Effect.map(
+      Repairs.firstWaiting(store, entity),
+      (first) => first && { prefix: layout.mailbox(first.envelope.address) }
+    )
+    if (mailbox !== undefined) {
+      yield* client.stream({ ...mailbox, reverse: true }).pipe(
+        Stream.mapEffect((stored) => Repairs.end(store, Records.decode(stored), purged), {
+          concurrency: Limits.readsMax
+        }),
+        Stream.runDrain
+      )
+    }
     messages += yield* client.stream({ ...requests, reverse: true }).pipe(
       Stream.mapEffect((stored) => removeRequest(store, stored), { concurrency: Limits.readsMax }),
       Stream.runCount
     )
     const outcome = yield* client.transact({
-      if: [Transaction.every(requests, Transaction.isMissing(requests.prefix))],
-      then: { state: Transaction.remove(layout.state(entity)) }
+      if: [requests, mailbox ?? requests].map((range) => Transaction.every(range, Transaction.isMissing(range.prefix))),
+      then: {
+        state: Transaction.remove(layout.state(entity)),
+        timers: Transaction.removeRange({ prefix: layout.timerName(entity, "") })
+      }
     })
     if (!outcome.succeeded) continue
     const hadState = outcome.results.state.deleted > 0
@@ -78,7 +96,7 @@ const removeRequest = Effect.fnUntraced(function*(store: Store, stored: Client.K
     const { expectUnchanged, pending, replies, request, timer } = yield* Repairs.locate(store, record)
     if (request?.createRevision !== stored.createRevision) return
     if ((pending ?? timer) !== undefined) {
-      yield* Repairs.end(store, record, "an operator has purged the actor")
+      yield* Repairs.end(store, record, purged)
       continue
     }
     const exit = replies && Records.exitOf(Records.decode(replies))

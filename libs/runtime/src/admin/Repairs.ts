@@ -1,7 +1,9 @@
 /** Retries and cancels single messages, while their runner goes on. */
 import { type Client, type ClientError, Transaction } from "@dkv/client"
-import { Clock, Effect, Option, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Option, Stream } from "effect"
 import { MachineId, type Reply, Snowflake } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import * as Endings from "../messages/Endings.ts"
 import * as Stored from "../messages/Stored.ts"
 import * as Workflows from "../messages/Workflows.ts"
 import { Changes } from "../store/Changes.ts"
@@ -9,9 +11,9 @@ import type { Entity } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
 import { AdminError } from "./AdminError.ts"
-import { attempt, change, type Failure } from "./Application.ts"
+import { attempt, change, decodeOption, type Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
-import { requestAt } from "./Messages.ts"
+import { inboxes, isListingOf, requestAt } from "./Messages.ts"
 import * as Pages from "./Pages.ts"
 import { defectOf } from "./Views.ts"
 
@@ -23,6 +25,32 @@ export const retry = Effect.fnUntraced(function*(store: Store, message: string):
   }
   yield* store.client.compareAndDelete(listing, revision)
 })
+
+/** The same for all failed messages of these actors. Those of one actor keep their order. Returns their number. */
+export const retryAll = (store: Store, filter: Keys.Filter): Effect.Effect<number, Failure> => {
+  if (filter.entityType === undefined && filter.entityId !== undefined) {
+    return Effect.fail(AdminError.of("Invalid", "an id needs its type"))
+  }
+  const retryListed = Effect.fnUntraced(function*(finished: Client.KeyValue) {
+    const replies = yield* Pages.read(store, store.layout.prefix + Records.decode<Records.Finished>(finished).keys[0])
+    if (replies?.modRevision !== finished.modRevision) return 0
+    const retried = Effect.as(retry(store, Records.decode<Records.Replies>(replies).requestId), 1)
+    return yield* Effect.catchIf(retried, ({ reason }) => reason === "NotFound", () => Effect.succeed(0))
+  })
+  const actorOf = (finished: Client.KeyValue): string =>
+    Records.decode<Records.Finished>(finished).keys[1]!.split("/", 3).join("/")
+  return store.client.stream({ prefix: store.layout.allFinished("failed") }).pipe(
+    Stream.filter((finished) => isListingOf(store, filter, finished)),
+    Stream.grouped(Limits.batchMax),
+    Stream.mapEffect((some) =>
+      Effect.forEach(Object.values(Arr.groupBy(some, actorOf)), (own) => Effect.forEach(own, retryListed), {
+        concurrency: "unbounded"
+      })
+    ),
+    Stream.map((counts) => counts.flat().filter(Boolean).length),
+    Stream.runSum
+  )
+}
 
 /** A message that has ended with a defect: its final reply, and the key and the revision of its listing. */
 export const findFailed = Effect.fnUntraced(function*(store: Store, message: string) {
@@ -45,6 +73,7 @@ export const cancel = Effect.fnUntraced(function*(
   message: string
 ): Effect.fn.Return<void, Failure> {
   yield* Effect.andThen(checkId(message), checkNoWorkflow(entity))
+  if (yield* cancelCall(store, entity, message)) return
   const record = yield* find(store, entity, message)
   if (record === undefined) {
     return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
@@ -54,13 +83,29 @@ export const cancel = Effect.fnUntraced(function*(
   }
 })
 
-/** Any request of the entity has its shard, and so the key in the inbox. Only a timer has to be searched for. */
+/** Asks the runner to interrupt a call that it has listed as slow. Returns false if there is none. */
+const cancelCall = Effect.fnUntraced(function*({ client, layout }: Store, entity: Entity, message: string) {
+  const { kvs } = yield* client.page({ prefix: layout.notices("slow") + Keys.startOf(entity) })
+  const found = kvs.find((stored) =>
+    Option.exists(decodeOption<Records.Notice>(stored), (one) => one.isCall && one.message === message)
+  )
+  return found !== undefined &&
+    (yield* client.compareAndSwap(found.key, found.modRevision, "", { keepLease: true })).succeeded
+})
+
+/** The first message in the inbox of an entity. It has the shard, which an operator cannot compute. */
+export const firstWaiting = Effect.fnUntraced(
+  function*(store: Store, entity: Entity): Effect.fn.Return<Records.Request | undefined, Failure> {
+    const source = yield* inboxes(store, Keys.startOf(entity))
+    return (yield* Pages.list(source, { limit: 1 }, (key) => requestAt(store, key))).items[0]
+  }
+)
+
+/** Only a timer or a finished request has to be searched for. */
 const find = Effect.fnUntraced(function*(store: Store, entity: Entity, requestId: string) {
-  const [any] = (yield* store.client.page({ prefix: store.layout.requests(entity), limit: 1 })).kvs
-  if (any === undefined) return undefined
-  const { address } = Records.decode<Records.Request>(any).envelope
+  const address = (yield* firstWaiting(store, entity))?.envelope.address
   const isMeant = (record: Records.Request | undefined): boolean => record?.envelope.requestId === requestId
-  const waiting = yield* requestAt(store, store.layout.pending({ address, requestId }))
+  const waiting = address && (yield* requestAt(store, store.layout.pending({ address, requestId })))
   if (isMeant(waiting)) return waiting
   return Option.getOrUndefined(yield* Stream.runHead(Stream.filter(Stored.requests(store, entity), isMeant)))
 })
@@ -105,14 +150,11 @@ export const end = Effect.fnUntraced(function*(
 
 /** The writes that make a request a failed message. */
 const endingOf = ({ layout }: Store, record: Records.Request, reply: Reply.WithExitEncoded): Changes => {
-  const name = Records.nameOf(record)
   const changes = new Changes()
-  const keys = [layout.replies(name.requestId), layout.request(name)].map((key) => key.slice(layout.prefix.length))
-  if (record.deliverAt !== undefined) changes.writes.set(layout.timer(name, record.deliverAt), undefined)
-  changes.writes
-    .set(layout.pending(name), undefined)
-    .set(layout.replies(name.requestId), Records.encode({ ...name, replies: [reply] } satisfies Records.Replies))
-    .set(Keys.finished(layout, "failed", reply), Records.encode({ keys }))
+  if (record.deliverAt !== undefined) {
+    changes.writes.set(layout.timer(Records.nameOf(record), record.deliverAt), undefined)
+  }
+  Endings.fail(layout, changes, record, reply)
   return changes
 }
 

@@ -2,11 +2,10 @@
 import { Client } from "@dkv/client"
 import { Array as Arr, Effect, Stream } from "effect"
 import type { Entry } from "../runners/Registry.ts"
-import { part, shardOf } from "../store/Layout.ts"
+import { part, shardOf, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
 import { type Failure, settings } from "./Application.ts"
-import * as Keys from "./Keys.ts"
 import type { Runner, Shard } from "./Views.ts"
 
 export const runners = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Runner>, Failure> {
@@ -49,7 +48,7 @@ const namesIn = (store: Store, groups: ReadonlyArray<string>): Effect.Effect<Arr
 
 /** Reads one key of each group. */
 const groupsWithMessages = Effect.fnUntraced(function*({ client, layout }: Store) {
-  const prefix = Keys.shards(layout)
+  const prefix = layout.shards
   const groups: Array<string> = []
   // "0" follows the slash, and ":" follows the digits of a shard.
   for (let from = prefix;;) {
@@ -57,7 +56,7 @@ const groupsWithMessages = Effect.fnUntraced(function*({ client, layout }: Store
     if (first === undefined) return groups
     const key = Client.keyText(first.key)
     const group = /^([^/]*):\d+\//.exec(key.slice(prefix.length))?.[1]
-    if (group !== undefined) groups.push(Keys.textOf(group))
+    if (group !== undefined) groups.push(textOf(group))
     from = group === undefined ? `${key}\0` : `${prefix}${group}::`
   }
 })

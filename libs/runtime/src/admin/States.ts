@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Effect, Option } from "effect"
 import type { Stored } from "../actor/State.ts"
-import type { Entity } from "../store/Layout.ts"
+import { type Entity, textOf } from "../store/Layout.ts"
 import type { Store } from "../store/Store.ts"
 import { AdminError } from "./AdminError.ts"
 import { decodeOption, type Failure } from "./Application.ts"
@@ -16,9 +16,9 @@ export const list = (
   entityType: string | undefined,
   paging: Pages.Paging
 ): Effect.Effect<Pages.Page<State>, Failure> => {
-  const all = Keys.states(store.layout)
+  const all = store.layout.states
   return Pages.list(Pages.range(store, all + Keys.startOf({ entityType })), paging, (key) => {
-    const [type = "", id = ""] = key.slice(all.length).split("/").map(Keys.textOf)
+    const [type = "", id = ""] = key.slice(all.length).split("/").map(textOf)
     return Effect.map(Pages.read(store, key), (stored) => stored && viewOf({ entityType: type, entityId: id }, stored))
   })
 }

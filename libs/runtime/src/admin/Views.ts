@@ -1,5 +1,6 @@
 /** What an operator sees: plain JSON. Times are milliseconds since 1970, from the clock of the process that wrote them. */
 import type { Reply } from "effect/cluster"
+import * as Calls from "../actor/Message.ts"
 import type * as Records from "../store/Records.ts"
 import { millisOf } from "./Keys.ts"
 
@@ -74,16 +75,17 @@ export interface Step extends Progress {
   readonly dueMillis?: number
 }
 
-export const messageOf = ({ deliverAt, envelope: { address, payload, requestId, tag } }: Records.Request): Message => {
-  // An `Actor` has one tag for all its calls (`Wire.ts`).
-  const { input, name } = (payload ?? {}) as { readonly name?: unknown; readonly input?: unknown }
-  const isCall = tag === "send" && typeof name === "string" && input !== undefined
+export type Stuck = Records.Notice
+
+export const messageOf = ({ deliverAt, envelope }: Records.Request): Message => {
+  const { address, requestId } = envelope
+  const { input, name } = Calls.of(envelope)
   return {
     type: address.entityType,
     id: address.entityId,
     message: requestId,
-    name: isCall ? name : tag,
-    payload: isCall ? input : payload,
+    name,
+    payload: input,
     sentMillis: millisOf(requestId),
     ...deliverAt !== undefined && { dueMillis: deliverAt }
   }

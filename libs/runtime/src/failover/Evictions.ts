@@ -20,6 +20,7 @@ import * as Warnings from "../Warnings.ts"
 import type { Entry } from "../runners/Registry.ts"
 import type { Session } from "../runners/Session.ts"
 import * as View from "../runners/View.ts"
+import * as Reachability from "./Reachability.ts"
 
 export interface Network {
   readonly transport: Transport
@@ -38,16 +39,17 @@ export const start = Effect.fnUntraced(function*(
   const watchers = yield* FiberMap.make<number>()
   // Effect writes an address in this form, without brackets for IPv6.
   const ownKey = `${layout.runners}${network.own.host}:${network.own.port}`
-  yield* View.make(store, layout.runners, (entries) =>
+  const runners = yield* View.make(store, layout.runners, (entries) =>
     Effect.gen(function*() {
-      const next = nextAfter(ownKey, entries)
+      const next = Reachability.watchedBy(ownKey, entries)
       for (const [lease] of [...watchers]) {
         if (!next.some((entry) => entry.lease === lease)) yield* FiberMap.remove(watchers, lease)
       }
       for (const entry of next) {
-        yield* FiberMap.run(watchers, entry.lease, watch(store, network, entry), { onlyIfMissing: true })
+        yield* FiberMap.run(watchers, entry.lease, watch(store, network, ownKey, entry), { onlyIfMissing: true })
       }
     }))
+  yield* Reachability.obey(store, session, runners, ownKey)
   yield* View.make(store, layout.evicted, (marks) =>
     Effect.forEach(
       marks.values(),
@@ -55,38 +57,35 @@ export const start = Effect.fnUntraced(function*(
     ))
 })
 
-const nextAfter = (ownKey: string, entries: View.Keys): Array<Client.KeyValue> => {
-  const keys = [...entries.keys()].sort()
-  const ring = [...keys.filter((key) => key > ownKey), ...keys.filter((key) => key < ownKey)]
-  return ring.slice(0, Limits.watchedRunners).map((key) => entries.get(key)!)
-}
-
 /** Evicts only a runner that it has reached before. Otherwise a runner with a wrong address would be evicted with each new lease. */
-const watch = Effect.fnUntraced(function*(store: Store, { own, secret, transport }: Network, entry: Client.KeyValue) {
-  const { address } = Runner.Runner.decodeSync(Records.decode<Entry>(entry).runner)
-  const socket = yield* transport.connect(address, secret)
-  let [wasReached, pauseMillis]: [boolean, number] = [false, Limits.repeatMillis]
-  const connection = Effect.scoped(Effect.flatMap(socket.reader, ({ pull }) => {
-    wasReached = true
-    pauseMillis = Limits.repeatMillis
-    return Effect.forever(pull)
-  }))
-  for (;; pauseMillis = Math.min(2 * pauseMillis, Limits.repeatMillisMax)) {
-    if (transport.isRefusal(yield* Effect.flip(connection)) && wasReached) {
-      // Each attempt follows a new refusal, so that an old one does not count after an outage.
-      yield* evict(store, entry, address, own).pipe(
-        Effect.timeout(Limits.evictionMillis),
-        Effect.catch(({ message }) =>
-          Warnings.warn(
-            "a failed eviction",
-            `could not evict the runner ${Address.format(address)}, and tries again: ${message}`
+const watch = Effect.fnUntraced(
+  function*(store: Store, { own, secret, transport }: Network, ownKey: string, entry: Client.KeyValue) {
+    const { address } = Runner.Runner.decodeSync(Records.decode<Entry>(entry).runner)
+    const socket = yield* transport.connect(address, secret)
+    yield* Effect.forkChild(Reachability.probe(store, ownKey, entry, yield* transport.connect(address, secret)))
+    let [wasReached, pauseMillis]: [boolean, number] = [false, Limits.repeatMillis]
+    const connection = Effect.scoped(Effect.flatMap(socket.reader, ({ pull }) => {
+      wasReached = true
+      pauseMillis = Limits.repeatMillis
+      return Effect.forever(pull)
+    }))
+    for (;; pauseMillis = Math.min(2 * pauseMillis, Limits.repeatMillisMax)) {
+      if (transport.isRefusal(yield* Effect.flip(connection)) && wasReached) {
+        // Each attempt follows a new refusal, so that an old one does not count after an outage.
+        yield* evict(store, entry, address, own).pipe(
+          Effect.timeout(Limits.evictionMillis),
+          Effect.catch(({ message }) =>
+            Warnings.warn(
+              "a failed eviction",
+              `could not evict the runner ${Address.format(address)}, and tries again: ${message}`
+            )
           )
         )
-      )
+      }
+      yield* Effect.sleep(pauseMillis)
     }
-    yield* Effect.sleep(pauseMillis)
   }
-})
+)
 
 /** Does nothing if the runner has left since its entry was read. */
 const evict = Effect.fnUntraced(function*(

@@ -94,7 +94,8 @@ export class Feed implements Shard {
         limit: known + Math.min(room, this.all.budget.pageMax)
       })
       const found = yield* this.withChunks(kvs, () => true)
-      if (!this.isOpen) return
+      // The mailbox may have dropped earlier messages meanwhile.
+      if (!this.isOpen || mailbox.behindFrom !== from) return
       for (const stored of found) this.all.put(mailbox, stored)
       this.all.setBehind(mailbox, more ? kvs.at(-1)!.createRevision : undefined)
     }))

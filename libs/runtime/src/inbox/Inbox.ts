@@ -11,7 +11,7 @@ import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
 import * as Warnings from "../Warnings.ts"
 import { Feed } from "./Feed.ts"
-import { Budget, deliveryOf, inOrder, type Mailbox, Mailboxes } from "./Mailboxes.ts"
+import { Budget, deliveryOf, type Entry, inOrder, type Mailbox, Mailboxes } from "./Mailboxes.ts"
 
 type Claims = "unprocessedMessages" | "unprocessedMessagesById" | "resetRequests" | "resetAddresses" | "resetShards"
 
@@ -22,6 +22,16 @@ export interface Inbox {
   /** Raised when there is something to claim. */
   readonly arrived: Signal
   readonly claims: Pick<MessageStorage.Encoded, Claims>
+  /** From now on, `Sharding` gets only the messages that this reader does not take. */
+  readonly share: (reader: Reader) => void
+  /** Call it after messages were claimed, or a mailbox was unparked. */
+  readonly readOn: () => void
+}
+
+export interface Reader {
+  readonly takes: (type: string) => boolean
+  /** Attaches to the mailboxes that it has room for. */
+  readonly admit: () => void
 }
 
 export const make = Effect.fnUntraced(function*(
@@ -37,7 +47,10 @@ export const make = Effect.fnUntraced(function*(
   /** Open it after each change that makes room, and not before: the reader checks the room at once, on the same stack. */
   const mayRead = Latch.makeUnsafe(false)
 
+  let reader: Reader | undefined
+
   const changed = Effect.sync(() => {
+    reader?.admit()
     if (mailboxes.hasDeliveries) arrived.raise()
     mayRead.openUnsafe()
   })
@@ -99,7 +112,9 @@ export const make = Effect.fnUntraced(function*(
       Effect.sync(() => {
         if (!mailboxes.hasDeliveries) return []
         const [owned, wanted] = [new Set(shards), addresses && new Set(addresses.map(mailboxAt))]
-        const isWanted = (mailbox: Mailbox) => owned.has(mailbox.shard.name) && wanted?.has(mailbox) !== false
+        const isWanted = ({ mailbox, record }: Entry) =>
+          reader?.takes(record.envelope.address.entityType) !== true && owned.has(mailbox.shard.name) &&
+          wanted?.has(mailbox) !== false
         const deliveries = mailboxes.claim(limit, isWanted)
         mayRead.openUnsafe()
         return deliveries
@@ -128,5 +143,5 @@ export const make = Effect.fnUntraced(function*(
       Effect.sync(() => shards.forEach((shard) => feeds.get(shard)?.mailboxes.forEach((one) => mailboxes.unclaim(one))))
   }
 
-  return { mailboxes, open, arrived, claims }
+  return { mailboxes, open, arrived, claims, share: (given) => reader = given, readOn: () => mayRead.openUnsafe() }
 })

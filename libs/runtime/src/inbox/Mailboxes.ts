@@ -1,5 +1,5 @@
 /**
- * The unfinished messages of a runner's shards that are in memory, and which of them `Sharding` has claimed.
+ * The unfinished messages of a runner's shards that are in memory, and which of them `Sharding` or an actor has claimed.
  *
  * Each entity with messages has a mailbox, in the order of their create revisions. Memory is bounded in two ways. A mailbox that is
  * full stays _behind_, and reads on when it has room. And while too many messages are unclaimed, those for further entities stay in
@@ -38,8 +38,8 @@ export interface Entry extends Pick<Stored, "key" | "created" | "bytes"> {
   record: Records.Pending
   modified: number
   chunks: Stored["chunks"]
-  /** `held`: its last chunk is not acknowledged. `done`: it is finished, and the watch has not shown that yet. */
-  state: "waiting" | "held" | "claimed" | "done"
+  /** `held`: its last chunk is not acknowledged. `running`: an actor has begun it. `done`: it is finished, and the watch has not shown that yet. */
+  state: "waiting" | "held" | "claimed" | "running" | "done"
 }
 
 /** Mutable. */
@@ -49,6 +49,12 @@ export interface Mailbox {
   readonly entries: Map<string, Entry>
   /** The messages from this create revision on may be only in the store. */
   behindFrom: number | undefined
+  /** The highest create revision that it has had. */
+  newest: number
+  /** An actor claims all its messages, and is called after each change. */
+  reader: (() => void) | undefined
+  /** It reads nothing, because its first message is held. */
+  isParked: boolean
 }
 
 export interface Shard {
@@ -65,6 +71,8 @@ export interface Delivery {
 export class Mailboxes {
   readonly budget: Budget
   readonly behind: Set<Mailbox> = new Set()
+  /** The number of parked mailboxes. */
+  parked = 0
   private readonly byId = new Map<string, Entry>()
   private readonly waiting = new Set<Entry>()
   /** Acknowledgements and interrupts of claimed messages. */
@@ -85,6 +93,10 @@ export class Mailboxes {
     return this.byId.values()
   }
 
+  get unclaimed(): Iterable<Entry> {
+    return this.waiting
+  }
+
   get hasDeliveries(): boolean {
     return this.waiting.size + this.signals.length > 0
   }
@@ -95,7 +107,8 @@ export class Mailboxes {
   }
 
   /** How many more messages a mailbox may have now. */
-  roomOf({ entries }: Mailbox): number {
+  roomOf({ entries, isParked }: Mailbox): number {
+    if (isParked) return 0
     return (this.heldBytes < this.budget.heldBytesMax ? this.budget.mailboxMax : this.budget.mailboxFloor) -
       entries.size
   }
@@ -107,16 +120,54 @@ export class Mailboxes {
   }
 
   open(shard: Shard, prefix: string): Mailbox {
-    const mailbox = { shard, prefix, entries: new Map(), behindFrom: undefined }
+    const mailbox = {
+      shard,
+      prefix,
+      entries: new Map(),
+      behindFrom: undefined,
+      newest: 0,
+      reader: undefined,
+      isParked: false
+    }
     shard.mailboxes.set(prefix, mailbox)
     return mailbox
   }
 
   setBehind(mailbox: Mailbox, from: number | undefined): void {
     mailbox.behindFrom = from
-    if (from === undefined) this.behind.delete(mailbox)
+    if (from === undefined || mailbox.isParked) this.behind.delete(mailbox)
     else this.behind.add(mailbox)
     this.closeIfEmpty(mailbox)
+  }
+
+  attach(mailbox: Mailbox, reader: () => void): void {
+    mailbox.reader = reader
+    for (const entry of mailbox.entries.values()) if (entry.state === "waiting") this.offer(entry)
+  }
+
+  /** Its messages wait again, behind all others. */
+  detach(mailbox: Mailbox): void {
+    if (mailbox.reader === undefined) return
+    mailbox.reader = undefined
+    this.unpark(mailbox)
+    this.unclaim(mailbox)
+  }
+
+  /** Drops the messages after this one from memory, until `unpark`. */
+  park(first: Entry): void {
+    const { mailbox } = first
+    if (!mailbox.isParked) this.parked++
+    mailbox.isParked = true
+    const later = [...mailbox.entries.values()].filter((entry) => entry.state === "claimed" && entry !== first)
+    for (const entry of later) this.forget(entry)
+    this.setBehind(mailbox, later[0]?.created ?? mailbox.behindFrom)
+  }
+
+  unpark(mailbox: Mailbox): void {
+    if (!mailbox.isParked) return
+    this.parked--
+    mailbox.isParked = false
+    if (mailbox.behindFrom !== undefined) this.behind.add(mailbox)
   }
 
   /** Adds a message, or updates its signals. A read may have shown a newer state already. */
@@ -131,7 +182,9 @@ export class Mailboxes {
     mailbox.entries.set(entry.key, entry)
     this.byId.set(entry.record.envelope.requestId, entry)
     this.heldBytes += entry.bytes
+    mailbox.newest = Math.max(mailbox.newest, entry.created)
     this.offer(entry)
+    mailbox.reader?.()
   }
 
   /** A key was deleted at this revision. */
@@ -151,12 +204,12 @@ export class Mailboxes {
   }
 
   /** Returns up to `limit` waiting messages that are wanted, and all wanted signals. */
-  claim(limit: number, isWanted: (mailbox: Mailbox) => boolean): Array<Delivery> {
-    const deliveries = this.signals.filter(({ entry }) => isWanted(entry.mailbox)).map(({ delivery }) => delivery)
-    this.signals = this.signals.filter(({ entry }) => !isWanted(entry.mailbox))
+  claim(limit: number, isWanted: (entry: Entry) => boolean): Array<Delivery> {
+    const deliveries = this.signals.filter(({ entry }) => isWanted(entry)).map(({ delivery }) => delivery)
+    this.signals = this.signals.filter(({ entry }) => !isWanted(entry))
     for (const entry of this.waiting) {
       if (deliveries.length >= limit) break
-      if (!isWanted(entry.mailbox)) continue
+      if (!isWanted(entry)) continue
       this.setState(entry, "claimed")
       deliveries.push(deliveryOf(entry))
       if (entry.record.interrupt !== undefined) deliveries.push(interruptOf(entry, entry.record.interrupt))
@@ -185,7 +238,7 @@ export class Mailboxes {
     entry.record = record
     entry.modified = modified
     if (entry.state === "held") return this.offer(entry)
-    if (entry.state !== "claimed") return
+    if (entry.state !== "claimed" || entry.mailbox.reader !== undefined) return
     const { ack, envelope: { address, requestId }, interrupt } = record
     if (ack !== undefined && ack.id !== before.ack?.id) {
       const envelope = { _tag: "AckChunk", ...ack, address, requestId } as const
@@ -198,7 +251,7 @@ export class Mailboxes {
 
   private offer(entry: Entry): void {
     const isHeld = Records.unacknowledged(entry.chunks, entry.record).length > 0 && entry.record.interrupt === undefined
-    this.setState(entry, isHeld ? "held" : "waiting")
+    this.setState(entry, isHeld ? "held" : entry.mailbox.reader === undefined ? "waiting" : "claimed")
   }
 
   private setState(entry: Entry, state: Entry["state"]): void {
@@ -216,8 +269,11 @@ export class Mailboxes {
     this.heldBytes -= entry.bytes
   }
 
-  private closeIfEmpty({ behindFrom, entries, prefix, shard }: Mailbox): void {
-    if (entries.size === 0 && behindFrom === undefined) shard.mailboxes.delete(prefix)
+  private closeIfEmpty(mailbox: Mailbox): void {
+    mailbox.reader?.()
+    if (mailbox.entries.size > 0 || mailbox.behindFrom !== undefined) return
+    mailbox.shard.mailboxes.delete(mailbox.prefix)
+    this.detach(mailbox)
   }
 }
 

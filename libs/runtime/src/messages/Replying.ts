@@ -1,6 +1,6 @@
 /** Saves the replies of an owner, alone or in the transaction of their handler. */
 import { Effect, Option } from "effect"
-import { type MessageStorage, type Reply, Snowflake } from "effect/cluster"
+import type { MessageStorage, Reply } from "effect/cluster"
 import * as SqlError from "effect/sql/SqlError"
 import type { Inbox } from "../inbox/Inbox.ts"
 import type { Entry } from "../inbox/Mailboxes.ts"
@@ -8,10 +8,9 @@ import * as Limits from "../Limits.ts"
 import { untilAnswered, untilRoom } from "../Retries.ts"
 import * as Changes from "../store/Changes.ts"
 import { type Commits, type Failure, orPersistenceError, replyTooLarge } from "../store/Commits.ts"
-import type { Kind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import * as Workflows from "./Workflows.ts"
+import * as Endings from "./Endings.ts"
 
 export const make = (
   { client, layout }: Store,
@@ -20,28 +19,18 @@ export const make = (
 ): Pick<MessageStorage.Encoded, "saveReply" | "withTransaction"> => {
   /** Returns the size of the replies. */
   const addReply = (changes: Changes.Changes, entry: Entry, reply: Reply.Encoded): number => {
-    const name = Records.nameOf(entry.record)
     const key = layout.replies(reply.requestId)
     const earlier = Records.unacknowledged(entry.chunks, entry.record).filter(({ id }) => id !== reply.id)
-    const value = Records.encode({ ...name, replies: [...earlier, reply] } satisfies Records.Replies)
     changes.created.set(entry.key, entry.created)
-    changes.writes.set(key, value)
     if (reply._tag === "Chunk") {
-      changes.onCommit.push(() => entry.chunks = [...earlier, reply])
-      return value.length
+      const replies = [...earlier, reply]
+      changes.writes.set(key, Records.encode({ ...Records.nameOf(entry.record), replies } satisfies Records.Replies))
+      changes.onCommit.push(() => entry.chunks = replies)
+    } else {
+      Endings.write(layout, changes, entry.record, reply, earlier)
+      changes.onCommit.push(() => mailboxes.finish(entry))
     }
-    changes.writes.set(entry.key, undefined)
-    changes.onCommit.push(() => mailboxes.finish(entry))
-    const kind = kindOf(entry.record, reply)
-    if (kind !== undefined) {
-      const keys = [key.slice(layout.prefix.length), layout.request(name).slice(layout.prefix.length)] as const
-      const at = Snowflake.timestamp(Snowflake.Snowflake(reply.id))
-      changes.writes.set(
-        layout.finished(kind, at, reply.requestId),
-        Records.encode({ keys } satisfies Records.Finished)
-      )
-    }
-    return value.length
+    return changes.writes.get(key)!.length
   }
 
   /**
@@ -109,13 +98,3 @@ export const make = (
  */
 const dieRetryably = (cause: Failure): Effect.Effect<never> =>
   Effect.die(new SqlError.SqlError({ reason: new SqlError.SerializationError({ cause, message: cause.message }) }))
-
-/** Which retention applies. The steps of a workflow have none: they are removed with their workflow. */
-const kindOf = ({ envelope, key }: Records.Request, reply: Reply.WithExitEncoded): Kind | undefined => {
-  if (Workflows.isPart(envelope.address)) {
-    return Workflows.isRun(envelope) && !Workflows.isSuspended(reply) ? "workflows" : undefined
-  }
-  const { exit } = reply
-  if (exit._tag === "Failure" && exit.cause.some(({ _tag }) => _tag === "Die")) return "failed"
-  return key === undefined ? "replies" : "idempotencyKeys"
-}

@@ -83,7 +83,10 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
   }
 }
 
-const tooLarge = ({ envelope: { address, tag } }: Records.Request, bytes: number): ClusterError.MalformedMessage => {
+export const tooLarge = (
+  { envelope: { address, tag } }: Records.Request,
+  bytes: number
+): ClusterError.MalformedMessage => {
   const message = `the message ${tag} for ${address.entityType} has ${bytes} bytes, and the limit is ` +
     `${Limits.recordBytesMax}: store the data elsewhere, and send its name`
   return Object.assign(new ClusterError.MalformedMessage({ cause: new Error(message) }), { message })

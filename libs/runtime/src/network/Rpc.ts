@@ -7,6 +7,7 @@ import { NetAddress } from "effect/net"
 import { RpcClient, RpcSerialization, RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
 import type { ActorsError } from "../ActorsError.ts"
+import * as Frames from "../calls/Frames.ts"
 import * as Limits from "../Limits.ts"
 import type { Handler, Transport } from "./Transport.ts"
 
@@ -27,12 +28,14 @@ export const clientProtocol = (transport: Transport, secret: string): Runners.Rp
 export const listen = Effect.fnUntraced(function*(
   transport: Transport,
   address: Address.Address,
-  secret: string
+  secret: string,
+  calls: Handler
 ): Effect.fn.Return<Layer.Layer<never, never, Sharding.Sharding | MessageStorage.MessageStorage>, ActorsError,
   Scope.Scope>
 {
   const served = yield* Deferred.make<Handler>()
-  yield* transport.listen(address, secret, (socket) => Effect.flatMap(Deferred.await(served), (serve) => serve(socket)))
+  const rpc: Handler = (socket) => Effect.flatMap(Deferred.await(served), (serve) => serve(socket))
+  yield* transport.listen(address, secret, byFirstByte(calls, rpc))
   const server = SocketServer.SocketServer.of({
     address: NetAddress.unixPathAddress(""),
     run: Effect.fnUntraced(function*<R, E, A>(handler: (socket: Socket.Socket) => Effect.Effect<A, E, R>) {
@@ -49,3 +52,18 @@ export const listen = Effect.fnUntraced(function*(
     ])
   )
 })
+
+/** Calls of actors share the port. */
+const byFirstByte = (calls: Handler, rpc: Handler): Handler =>
+  Effect.fnUntraced(
+    function*(socket) {
+      const reader = yield* socket.reader
+      const unread = [yield* reader.pull]
+      const isCall = Buffer.from(unread[0]![0])[0] === Frames.hello.charCodeAt(0)
+      const pull = Effect.suspend(() => unread.length === 0 ? reader.pull : Effect.succeed(unread.pop()!))
+      yield* (isCall ? calls : rpc)(Socket.make({ reader: Effect.succeed({ ...reader, pull }), writer: socket.writer }))
+    },
+    Effect.scoped,
+    // The connections that watch a runner end without a byte.
+    Effect.catchTag("SocketError", () => Effect.void)
+  )

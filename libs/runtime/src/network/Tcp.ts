@@ -9,7 +9,7 @@ import { Address } from "@dkv/protocol"
 import { Credentials, Peek, SecureSockets } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
-import { Effect, FiberSet } from "effect"
+import { Effect, FiberSet, Semaphore } from "effect"
 import type { Scope } from "effect"
 import { Socket } from "effect/socket"
 import { timingSafeEqual } from "node:crypto"
@@ -106,12 +106,13 @@ const hasCode = (error: unknown, code: string): boolean =>
     ? error.errors.some((each) => hasCode(each, code))
     : error instanceof Error && ((error as NodeJS.ErrnoException).code === code || hasCode(error.cause, code))
 
-/** A socket that sends all writes of one turn of the event loop in one system call. */
+/** A socket that sends all writes of one turn of the event loop in one system call. One writer at a time waits for room. */
 const batching = (
   open: Effect.Effect<Net.Socket, Socket.SocketError, Scope.Scope>,
   options?: { readonly disableReconnects: boolean }
 ): Effect.Effect<Socket.Socket> => {
   let current: Net.Socket | undefined
+  const turn = Semaphore.makeUnsafe(1)
   const cork = Effect.sync(() => {
     const socket = current
     if (socket?.writableCorked !== 0) return
@@ -123,7 +124,10 @@ const batching = (
     ({ reader, writer }) =>
       Socket.make({
         reader,
-        writer: Effect.map(writer, (each) => ({ ...each, write: (chunk) => Effect.andThen(cork, each.write(chunk)) }))
+        writer: Effect.map(writer, (each) => ({
+          ...each,
+          write: (chunk) => turn.withPermit(Effect.andThen(cork, each.write(chunk)))
+        }))
       })
   )
 }

@@ -1,15 +1,14 @@
 /** Effect's `RunnerStorage`. A runner is a key on its lease. The list of runners and the state of the locks are in memory. */
 import { Transaction } from "@dkv/client"
 import { Effect } from "effect"
-import type { Scope } from "effect"
-import { RunnerStorage } from "effect/cluster"
+import { type RunnerHealth, RunnerStorage } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import { orPersistenceError } from "../store/Commits.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
 import type { Session } from "./Session.ts"
 import type { HeldLock, ShardLocks } from "./ShardLocks.ts"
-import * as View from "./View.ts"
+import type * as View from "./View.ts"
 
 export interface Entry {
   /** Effect's `Runner`, as JSON. */
@@ -17,16 +16,21 @@ export interface Entry {
   readonly isHealthy: boolean
 }
 
-/** `open` gets each lock that `Sharding` has acquired. A process that only calls has no `locks`. */
-export const make = Effect.fnUntraced(function*(
-  store: Store,
-  session: Session,
-  locks: ShardLocks | undefined,
-  open: (lock: HeldLock) => Effect.Effect<void>
-): Effect.fn.Return<RunnerStorage.RunnerStorage["Service"], never, Scope.Scope> {
-  const { client, layout } = store
-  const view = yield* View.make(store, layout.runners)
+export interface ShardUsers {
+  /** Gets each lock that `Sharding` has acquired. */
+  readonly open: (lock: HeldLock) => Effect.Effect<void>
+  /** Runs before a lock is released. Returns whether the handover is in order. */
+  readonly close: (shard: string) => Effect.Effect<boolean>
+}
 
+/** A process that only calls has no `locks`. */
+export const make = (
+  { client, layout }: Store,
+  session: Session,
+  view: View.View,
+  locks: ShardLocks | undefined,
+  { close, open }: ShardUsers
+): RunnerStorage.RunnerStorage["Service"] => {
   const register = Effect.fnUntraced(function*(address: string, runner: string, isHealthy: boolean) {
     const key = layout.runners + address
     const warning = Effect.logWarning(
@@ -80,7 +84,20 @@ export const make = Effect.fnUntraced(function*(
         Effect.onInterrupt(() => Effect.forEach(shards, (shard) => locks?.release(shard) ?? Effect.void))
       ),
     refresh: (_, shards) => Effect.sync(() => shards.filter((shard) => locks?.held(shard) !== undefined)),
-    release: (_, shard) => locks?.release(shard) ?? Effect.void,
+    release: Effect.fnUntraced(function*(_, shard) {
+      if (locks === undefined) return
+      if (yield* close(shard)) yield* locks.markClean(shard)
+      yield* locks.release(shard)
+    }),
     releaseAll: () => locks?.releaseAll ?? Effect.void
   })
+}
+
+/** A runner without a lease is not listed, and a listed one sets its own health (`Reachability.ts`). So Effect has nothing to change. */
+export const health = ({ layout }: Store, view: View.View): RunnerHealth.RunnerHealth["Service"] => ({
+  isAlive: ({ host, port }) =>
+    Effect.sync(() => {
+      const stored = view.now().get(`${layout.runners}${host}:${port}`)
+      return stored === undefined || Records.decode<Entry>(stored).isHealthy
+    })
 })

@@ -13,6 +13,7 @@ import { MachineId, type Snowflake } from "effect/cluster"
 import { ActorsError } from "../ActorsError.ts"
 import * as Limits from "../Limits.ts"
 import { persistently } from "../Retries.ts"
+import { knownLayout } from "../store/Settings.ts"
 import type { Store } from "../store/Store.ts"
 
 export interface Tenure {
@@ -138,7 +139,7 @@ const claimMachine = Effect.fnUntraced(function*({ client, layout }: Store, leas
     const key = layout.machines + machine
     const { succeeded } = yield* client.transact({
       if: [Transaction.isMissing(key)],
-      then: { put: Transaction.put(key, "", { lease }) }
+      then: { put: Transaction.put(key, String(knownLayout), { lease }) }
     })
     if (succeeded) return machine
   }

@@ -5,7 +5,7 @@
  * hold. So a call that has timed out, or whose outcome is unknown, leaves no lock behind.
  */
 import { Transaction } from "@dkv/client"
-import { Array as Arr, Deferred, Effect, Exit, Fiber, FiberHandle, Latch, Scope } from "effect"
+import { Array as Arr, Deferred, Effect, Exit, Fiber, FiberHandle, Latch, Option, Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { persistently } from "../Retries.ts"
 import { stepsOf } from "../store/Changes.ts"
@@ -13,17 +13,23 @@ import { type Fences, type Lock, removeUnchanged } from "../store/Commits.ts"
 import { part } from "../store/Layout.ts"
 import type { Store } from "../store/Store.ts"
 import type { Session, Tenure } from "./Session.ts"
-import * as View from "./View.ts"
+import type { View } from "./View.ts"
 
 export interface HeldLock extends Lock {
   /** Closes when the lock is lost or released. */
   readonly scope: Scope.Closeable
+  /** The owner before has not handed the shard over in order. */
+  readonly followsCrash: boolean
 }
 
 export interface ShardLocks extends Fences {
   /** Waits for at least one of these locks, and a moment for the others. If it is interrupted, the next call goes on. */
   readonly acquire: (shards: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<HeldLock>>
   readonly release: (shard: string) => Effect.Effect<void>
+  /** Records that the shard is handed over in order. */
+  readonly markClean: (shard: string) => Effect.Effect<void>
+  /** Whether the runner waits for a lock. */
+  readonly isWaiting: () => boolean
   readonly releaseAll: Effect.Effect<void>
 }
 
@@ -32,6 +38,7 @@ export const none: Fences = { held: () => undefined, lose: () => Effect.void }
 export const make = Effect.fnUntraced(function*(
   store: Store,
   session: Session,
+  view: View,
   address: string
 ): Effect.fn.Return<ShardLocks, never, Scope.Scope> {
   const { client, layout } = store
@@ -41,18 +48,32 @@ export const make = Effect.fnUntraced(function*(
   let wanted: ReadonlyArray<string> = []
   let hasTaken = Deferred.makeUnsafe<void>()
   const work = Latch.makeUnsafe(false)
-  const view = yield* View.make(store, layout.locks, () => work.open)
+  view.listen(() => work.openUnsafe())
   const keyOf = (shard: string): string => layout.locks + part(shard)
   const isMissing = (shard: string): boolean => !held.has(shard) && !taken.has(shard)
 
   const take = Effect.fnUntraced(function*({ lease, scope }: Tenure, shards: ReadonlyArray<string>) {
-    const steps = shards.map(keyOf).map((key) =>
-      Transaction.nested({ if: [Transaction.isMissing(key)], then: { put: Transaction.put(key, address, { lease }) } })
+    const steps = shards.map((shard) =>
+      Transaction.nested({
+        if: [Transaction.isMissing(keyOf(shard))],
+        then: {
+          put: Transaction.put(keyOf(shard), address, { lease }),
+          inUse: Transaction.replace(layout.inUse(shard), "")
+        }
+      })
     )
     const outcome = yield* client.transact({ then: stepsOf(steps) })
     for (const [at, shard] of shards.entries()) {
-      if (!outcome.succeeded || !outcome.results[at]!.succeeded) continue
-      const lock = { shard, key: keyOf(shard), revision: outcome.revision, scope: yield* Scope.fork(scope) }
+      const one = outcome.succeeded ? outcome.results[at] : undefined
+      if (one?.succeeded !== true) continue
+      const followsCrash = Option.isSome(one.results.inUse)
+      const lock = {
+        shard,
+        key: keyOf(shard),
+        revision: outcome.revision,
+        followsCrash,
+        scope: yield* Scope.fork(scope)
+      }
       taken.set(shard, lock)
       const forget = () => [held, taken].forEach((locks) => locks.get(shard) === lock && locks.delete(shard))
       yield* Scope.addFinalizer(lock.scope, Effect.andThen(Effect.sync(forget), work.open))
@@ -110,6 +131,16 @@ export const make = Effect.fnUntraced(function*(
       want([]),
       Effect.suspend(() => Effect.forEach([...held.values()], drop, { discard: true }))
     ),
+    // If it fails, the next owner only takes more care.
+    markClean: (shard) =>
+      Effect.suspend(() =>
+        held.has(shard)
+          ? Effect.ignore(
+            client.compareAndDelete(layout.inUse(shard), held.get(shard)!.revision, { timeout: Limits.tickMillis })
+          )
+          : Effect.void
+      ),
+    isWaiting: () => wanted.length > 0,
     held: (shard) => held.get(shard),
     // A scope does not interrupt the fiber that closes it, and that may be one of the lock's own.
     lose: (lock) =>

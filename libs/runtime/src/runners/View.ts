@@ -10,6 +10,9 @@ export type Keys = ReadonlyMap<string, Client.KeyValue>
 export interface View {
   /** Waits only for the first read. */
   readonly keys: Effect.Effect<Keys>
+  /** Empty before the first read. */
+  readonly now: () => Keys
+  readonly listen: (changed: () => void) => void
   readonly until: (isMet: (keys: Keys) => boolean) => Effect.Effect<void>
 }
 
@@ -20,10 +23,12 @@ export const make = Effect.fnUntraced(function*(
 ): Effect.fn.Return<View, never, Scope.Scope> {
   let known: Keys | undefined
   let next = Deferred.makeUnsafe<Keys>()
+  const listeners: Array<() => void> = []
   const changed = (keys: Keys) => {
     const waiting = next
     known = keys
     next = Deferred.makeUnsafe()
+    for (const listener of listeners) listener()
     return Effect.andThen(Deferred.succeed(waiting, keys), onChange(keys))
   }
   yield* Effect.forkScoped(persistently(`watch ${prefix}`)(Stream.runForEach(client.follow({ prefix }), changed)))
@@ -31,5 +36,10 @@ export const make = Effect.fnUntraced(function*(
     Effect.suspend(() =>
       known !== undefined && isMet(known) ? Effect.void : Effect.andThen(Deferred.await(next), until(isMet))
     )
-  return { keys: Effect.suspend(() => known === undefined ? Deferred.await(next) : Effect.succeed(known)), until }
+  return {
+    keys: Effect.suspend(() => known === undefined ? Deferred.await(next) : Effect.succeed(known)),
+    until,
+    now: () => known ?? new Map(),
+    listen: (listener) => void listeners.push(listener)
+  }
 })

@@ -1,8 +1,10 @@
 /** The reads and writes of one commit, while they are collected. */
-import { Transaction } from "@dkv/client"
-import { Context, Effect, Exit } from "effect"
+import { type Client, Transaction } from "@dkv/client"
+import { Context, Effect, Exit, Option } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Limits from "../Limits.ts"
+import { patiently } from "../Retries.ts"
+import type { Entity } from "./Layout.ts"
 
 /** A request that is written unless its primary key exists at the commit. */
 export interface Keyed {
@@ -10,6 +12,30 @@ export interface Keyed {
   readonly keys: ReadonlyArray<string>
   readonly value: Uint8Array
 }
+
+/** The handler of an actor. Mutable. */
+export interface Handler {
+  readonly address: Entity
+  /** Waits until the earlier handlers of the actor have committed. */
+  readonly settled: Effect.Effect<void>
+  /** It has read or written a key that other actors may use too. */
+  usesOtherKeys: boolean
+  fiber: object | undefined
+}
+
+export interface Size {
+  /** The reads or the writes, whichever are more. */
+  readonly parts: number
+  readonly bytes: number
+}
+
+/** Why the store would refuse a commit, if it would. */
+export const excessOf = ({ bytes, parts }: Size): string | undefined =>
+  parts > Limits.commitWritesMax
+    ? `a commit has ${parts} reads or writes, and the limit is ${Limits.commitWritesMax}: divide the work among messages`
+    : bytes > Limits.commitBytesMax
+    ? `a commit has ${bytes} bytes, and the limit is ${Limits.commitBytesMax}: divide the work among messages`
+    : undefined
 
 /** Mutable. */
 export class Changes {
@@ -25,9 +51,13 @@ export class Changes {
   /** Final replies. They become writes at the commit. */
   readonly replies: Array<Reply.WithExitEncoded> = []
   readonly onCommit: Array<(revision: number) => void> = []
+  readonly handler: Handler | undefined
+  /** The leases of written keys. */
+  leases: Map<string, number> | undefined
   isOpen = true
 
-  constructor(parent?: Changes) {
+  constructor(parent?: Changes, handler?: Handler) {
+    this.handler = handler ?? parent?.handler
     this.parent = parent
     this.expected = parent?.expected ?? new Map()
   }
@@ -41,33 +71,59 @@ export class Changes {
     return this.parent === undefined ? [this] : [this, ...this.parent.chain]
   }
 
-  /** Why the store would refuse them, if it would. */
-  get excess(): string | undefined {
-    const keyed = [...this.keyed.values()].flatMap(({ keys, value }) => keys.map((key) => [key, value] as const))
-    let bytes = 0
-    for (const [key, value] of [...this.writes, ...keyed]) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
+  get size(): Size {
+    let [bytes, writes] = [0, this.writes.size]
+    for (const [key, value] of this.writes) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
     for (const key of this.expected.keys()) bytes += Buffer.byteLength(key)
-    const parts = Math.max(this.writes.size + keyed.length, this.expected.size + this.keyed.size)
-    return parts > Limits.commitWritesMax
-      ? `a commit has ${parts} reads or writes, and the limit is ${Limits.commitWritesMax}: divide the work among messages`
-      : bytes > Limits.commitBytesMax
-      ? `a commit has ${bytes} bytes, and the limit is ${Limits.commitBytesMax}: divide the work among messages`
-      : undefined
+    for (const { keys, value } of this.keyed.values()) {
+      writes += keys.length
+      for (const key of keys) bytes += Buffer.byteLength(key) + value.length
+    }
+    return { parts: Math.max(writes, this.expected.size + this.keyed.size), bytes }
+  }
+
+  /** Those of `expected`, and then those of `created`. */
+  get conditions(): Array<Transaction.Condition> {
+    const conditions: Array<Transaction.Condition> = []
+    for (const [key, revision] of this.expected) conditions.push(Transaction.modRevision(key, "=", revision))
+    for (const [key, revision] of this.created) conditions.push(Transaction.createRevision(key, "=", revision))
+    return conditions
+  }
+
+  /** The value of a key with these changes. The commit gets the condition that no other writer has changed it. */
+  read(client: Client.Client["Service"], key: string): Effect.Effect<Option.Option<Uint8Array>> {
+    return Effect.gen({ self: this }, function*() {
+      const writer = this.chain.find(({ writes }) => writes.has(key))
+      if (writer !== undefined) return Option.fromUndefinedOr(writer.writes.get(key))
+      if (this.handler !== undefined) yield* this.handler.settled
+      const stored = yield* patiently(client.get(key))
+      if (!this.expected.has(key)) this.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
+      return Option.map(stored, ({ value }) => value)
+    })
   }
 
   toTransaction(fence: ReadonlyArray<Transaction.Condition>): Transaction.Transaction<Transaction.Steps, {}> {
-    const conditions = [...fence]
-    for (const [key, revision] of this.expected) conditions.push(Transaction.modRevision(key, "=", revision))
-    for (const [key, revision] of this.created) conditions.push(Transaction.createRevision(key, "=", revision))
     const steps: Array<Transaction.Step<unknown>> = []
     for (const [key, value] of this.writes) {
-      steps.push(value === undefined ? Transaction.remove(key) : Transaction.put(key, value))
+      const lease = this.leases?.get(key)
+      steps.push(
+        value === undefined
+          ? Transaction.remove(key)
+          : Transaction.put(key, value, lease === undefined ? undefined : { lease })
+      )
     }
     for (const [missing, { keys, value }] of this.keyed) {
       const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
       steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then }))
     }
-    return { if: conditions, then: stepsOf(steps) }
+    return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
+  }
+
+  /** Adds the conditions and the writes of another commit. Its conditions must not depend on the writes of this one. */
+  absorb(other: Changes): void {
+    for (const [key, revision] of other.expected) this.expected.set(key, revision)
+    for (const [key, revision] of other.created) this.created.set(key, revision)
+    other.moveTo(this)
   }
 
   moveTo(parent: Changes): void {

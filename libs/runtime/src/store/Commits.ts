@@ -50,7 +50,7 @@ export const make = ({ client }: Store, fences: Fences): Commits => {
   const commitFenced = (changes: Changes.Changes, shard: string | undefined): Effect.Effect<void, Failure> => {
     const lock = shard === undefined ? undefined : fences.held(shard)
     if (shard !== undefined && lock === undefined) return Effect.fail(fenced(shard))
-    const { excess } = changes
+    const excess = Changes.excessOf(changes.size)
     if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
     const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
     return Effect.flatMap(client.transact(changes.toTransaction(fence)), ({ revision, succeeded }) => {

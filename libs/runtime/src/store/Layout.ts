@@ -32,6 +32,9 @@ export class Layout {
   readonly machines: string
   readonly locks: string
   readonly evicted: string
+  readonly unreachable: string
+  readonly shards: string
+  readonly states: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -40,11 +43,14 @@ export class Layout {
     this.machines = `${prefix}machine/`
     this.locks = `${prefix}lock/`
     this.evicted = `${prefix}evicted/`
+    this.unreachable = `${prefix}unreachable/`
+    this.shards = `${prefix}shard/`
+    this.states = `${prefix}state/`
   }
 
   /** All that the owner of a shard watches. */
   shard(shard: string): string {
-    return `${this.prefix}shard/${part(shard)}/`
+    return `${this.shards}${part(shard)}/`
   }
 
   inbox(shard: string): string {
@@ -85,7 +91,7 @@ export class Layout {
 
   /** The replies to all requests of the process that has made this one. */
   repliesOfSender(requestId: string): string {
-    return `${this.prefix}reply/${BigInt.asUintN(10, BigInt(requestId) >> 12n)}/`
+    return `${this.prefix}reply/${machineOf(requestId)}/`
   }
 
   replies(requestId: string): string {
@@ -101,13 +107,47 @@ export class Layout {
   }
 
   state(entity: Entity): string {
-    return `${this.prefix}state/${entityPart(entity).slice(0, -1)}`
+    return `${this.states}${part(entity.entityType)}/${part(entity.entityId)}`
   }
 
   result(entity: Entity, key: string): string {
     return `${this.prefix}result/${entityPart(entity)}${part(key)}`
   }
+
+  timerName(entity: Entity, name: string): string {
+    return `${this.prefix}timer/${entityPart(entity)}${part(name)}`
+  }
+
+  pass(lease: number): string {
+    return `${this.prefix}caller/${lease}`
+  }
+
+  connection(lease: number, challenge: string): string {
+    return `${this.pass(lease)}/${part(challenge)}`
+  }
+
+  /** It is written with the lock of a shard, and deleted when the shard is handed over in order. */
+  inUse(shard: string): string {
+    return `${this.prefix}in-use/${part(shard)}`
+  }
+
+  suspect(requestId: string): string {
+    return `${this.prefix}suspect/${idPart(requestId)}`
+  }
+
+  notices(kind: NoticeKind): string {
+    return `${this.prefix}notice/${kind}/`
+  }
+
+  notice(kind: NoticeKind, entity: Entity, id: string): string {
+    return this.notices(kind) + entityPart(entity) + idPart(id)
+  }
 }
+
+export type NoticeKind = "blocked" | "slow"
+
+/** The number of the process that has made an id. */
+export const machineOf = (id: string): number => Number(BigInt.asUintN(10, BigInt(id) >> 12n))
 
 export const shardOf = ({ shardId }: Address): string => `${shardId.group}:${shardId.id}`
 
@@ -126,6 +166,12 @@ const entityPart = ({ entityId, entityType }: Entity): string => `${part(entityT
 
 /** Different texts give different parts, and no part has a slash. */
 export const part = (text: string): string =>
-  text.length > Limits.namePartLengthMax || !text.isWellFormed()
+  isHashed(text)
     ? `%%${createHash("sha256").update(text, "utf16le").digest("hex")}`
     : text.replace(/[%/]/g, (character) => character === "%" ? "%25" : "%2F")
+
+export const isHashed = (text: string): boolean => text.length > Limits.namePartLengthMax || !text.isWellFormed()
+
+/** The inverse of `part`. A hash stays as it is. */
+export const textOf = (part: string): string =>
+  part.startsWith("%%") ? part : part.replace(/%25|%2F/g, (escape) => escape === "%25" ? "%" : "/")

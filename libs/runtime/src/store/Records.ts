@@ -8,6 +8,8 @@ export interface Request {
   readonly envelope: Envelope.PartialRequestEncoded
   readonly key?: string | undefined
   readonly deliverAt?: number | undefined
+  /** It is only in its inbox, and has no key below `request/`. */
+  readonly isSingle?: true | undefined
 }
 
 /** A request in an inbox. Its caller writes the two signals into it, so they end with the request. */
@@ -28,6 +30,18 @@ export interface Replies extends Name {
 export interface Finished {
   readonly keys: readonly [string, ...ReadonlyArray<string>]
   readonly revision?: number
+}
+
+/** A message or a call that does not end. An operator cancels a call by making this value empty. */
+export interface Notice {
+  readonly type: string
+  readonly id: string
+  readonly message: string
+  readonly name: string
+  readonly status: "blocked" | "retrying" | "running"
+  readonly reason: string
+  readonly sinceMillis: number
+  readonly isCall: boolean
 }
 
 export const encode = (record: object): Uint8Array => Buffer.from(JSON.stringify(record))

@@ -1,10 +1,23 @@
 /** Adds elements, and removes those that have ended. Any process can do so, without a lease. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
-import { Effect, Option, Stream } from "effect"
+import { Context, Effect, Option, Stream } from "effect"
 import * as Limits from "../../Limits.ts"
+import type { Changes } from "../../store/Changes.ts"
 import { timePart } from "../../store/Layout.ts"
 import * as Entries from "../Entries.ts"
 import * as Keys from "./Keys.ts"
+
+/** Mutable. */
+interface InCommit {
+  readonly changes: Changes
+  isTaken: boolean
+}
+
+/** With it, an element is added by this commit. */
+export const Offering: Context.Reference<InCommit | undefined> = Context.Reference<InCommit | undefined>(
+  "@dkv/actors/Offering",
+  { defaultValue: () => undefined }
+)
 
 /** Does nothing if the id is in use. With `reopens`, an id whose element has ended is free. */
 export const add = Effect.fnUntraced(function*(
@@ -14,8 +27,19 @@ export const add = Effect.fnUntraced(function*(
   reopens: boolean
 ): Effect.fn.Return<void, ClientError | Entries.InvalidValue> {
   const key = keys.element(place.id)
+  const value = yield* Entries.encode(element)
+  const offering = yield* Offering
+  if (offering !== undefined) {
+    const { changes } = offering
+    offering.isTaken = true
+    const old = element.isCustomId ? yield* changes.read(client, key) : Option.none()
+    const end = Option.isSome(old) && reopens ? (yield* Keys.decodeElement(key, old.value)).end : undefined
+    if (Option.isSome(old) && end === undefined) return
+    if (end !== undefined) changes.writes.set(keys.ended(place.id, end), undefined)
+    return void changes.writes.set(key, value).set(keys.waiting(place), new Uint8Array())
+  }
   const puts = {
-    element: Transaction.put(key, yield* Entries.encode(element)),
+    element: Transaction.put(key, value),
     place: Transaction.put(keys.waiting(place), "")
   }
   // The old element may be removed or replaced between the steps.

@@ -1,0 +1,31 @@
+/** The service that the layers of `Actors` provide. */
+import { Context } from "effect"
+import type { Effect, Scope } from "effect"
+import type { Sharding } from "effect/cluster"
+import type { Admit } from "./actor/Headroom.ts"
+import type { Sender } from "./actor/Sender.ts"
+import type { Router } from "./calls/Router.ts"
+import type { Behaviour } from "./host/Instance.ts"
+import type { Inbox } from "./inbox/Inbox.ts"
+import type { Session } from "./runners/Session.ts"
+import type { Commits } from "./store/Commits.ts"
+import type { Store } from "./store/Store.ts"
+
+export interface Parts {
+  readonly store: Store
+  readonly commits: Commits
+  readonly inbox: Inbox
+  readonly session: Session
+  readonly sharding: Sharding.Sharding["Service"]
+  readonly sender: Sender
+  readonly router: Router
+  readonly admit: Admit
+  /** The actors that this process has sent to since its last call, each with its last message. */
+  readonly sentTo: Map<string, { readonly key: string; readonly revision: number }>
+  /** Runs a type of actor, if this process is a runner. */
+  readonly register: (behaviour: Behaviour, shardGroup: string) => Effect.Effect<void, never, Scope.Scope>
+  readonly ready: Effect.Effect<void>
+}
+
+/** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */
+export class Actors extends Context.Service<Actors, Parts>()("@dkv/actors/Actors") {}

@@ -1,0 +1,90 @@
+/** Finds what a program could not read of the stored states and messages. */
+import { Client, type ClientError } from "@dkv/client"
+import { Context, Effect, Layer, Stream } from "effect"
+import { Sharding } from "effect/cluster"
+import { WorkflowEngine } from "effect/workflow"
+import type { Behaviour } from "../host/Instance.ts"
+import type { Blocked } from "../host/Job.ts"
+import * as Limits from "../Limits.ts"
+import * as Workflows from "../messages/Workflows.ts"
+import { Actors } from "../Service.ts"
+import { textOf } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import * as Codecs from "./Codecs.ts"
+import * as Message from "./Message.ts"
+
+/** Something in the store that would block an actor. */
+export interface Problem {
+  readonly type: string
+  readonly id: string
+  /** The id of a message or a timer. Without it, the problem is the state. */
+  readonly message?: string
+  readonly reason: string
+}
+
+/**
+ * Reads all states, waiting messages and timers with the schemas of a program, and returns the first 1000 problems. Run it before a
+ * deploy, on `layerCaller`. It builds the layer of the program, but runs no handler. Of entities and workflows, it checks only that the
+ * program has them.
+ */
+export const checkStored = <A, E, R>(
+  program: Layer.Layer<A, E, R>
+): Effect.Effect<Array<Problem>, E | ClientError, R | Actors | WorkflowEngine.WorkflowEngine> =>
+  Effect.scopedWith(Effect.fnUntraced(function*(scope) {
+    const actors = yield* Actors
+    const { client, layout } = actors.store
+    const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Workflows.clockType])]
+    const note = (type: string): Effect.Effect<void> => Effect.sync(() => void others.add(type))
+    const listening = Context.make(Actors, {
+      ...actors,
+      register: (one) => Effect.sync(() => void behaviours.set(one.name, one))
+    }).pipe(
+      Context.add(Sharding.Sharding, {
+        ...actors.sharding,
+        registerEntity: ({ type }) => note(type),
+        registerSingleton: () => Effect.void
+      }),
+      Context.add(WorkflowEngine.WorkflowEngine, {
+        ...yield* WorkflowEngine.WorkflowEngine,
+        register: ({ _tag }) => note(Workflows.typePrefix + _tag)
+      })
+    )
+    yield* Effect.provideContext(Layer.buildWithScope(Layer.fresh(program), scope), listening)
+
+    const check = (
+      where: Omit<Problem, "reason">,
+      read: (behaviour: Behaviour) => Effect.Effect<unknown, Blocked>
+    ): Effect.Effect<Array<Problem>> => {
+      const behaviour = behaviours.get(where.type)
+      const found = (reason: string) => Effect.succeed([{ ...where, reason }])
+      if (behaviour === undefined) {
+        return others.has(where.type)
+          ? Effect.succeed([])
+          : found(`the program has no actor, entity or workflow ${where.type}`)
+      }
+      return Effect.provideContext(read(behaviour), behaviour.context).pipe(
+        Effect.as([]),
+        Effect.catch(({ message }) => found(message)),
+        Effect.catchDefect((defect) => found(String(defect)))
+      )
+    }
+    const states = Stream.mapEffect(client.stream({ prefix: layout.states }), ({ key, value }) => {
+      const [type = "", id = ""] = Client.keyText(key).slice(layout.states.length).split("/").map(textOf)
+      // Only the encoding shows whether a migrated state fits the schema.
+      return check(
+        { type, id },
+        ({ state }) => Effect.flatMap(state.open(Client.text(value)), (opened) => state.encode(id, opened))
+      )
+    })
+    const messages = Stream.mapEffect(client.stream({ prefix: layout.shards }), (stored) => {
+      const envelope = Records.decodePending(stored)?.envelope
+      if (envelope === undefined) return Effect.succeed([])
+      const { address: { entityId: id, entityType: type }, requestId: message } = envelope
+      return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
+    })
+    return yield* Stream.concat(states, messages).pipe(
+      Stream.flattenIterable,
+      Stream.take(Limits.problemsMax),
+      Stream.runCollect
+    )
+  }))

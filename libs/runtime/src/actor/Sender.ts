@@ -1,0 +1,47 @@
+/** Writes messages for actors. */
+import type { Snowflake } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import { tooLarge } from "../messages/Sending.ts"
+import type { Owners } from "../runners/Owners.ts"
+import type { Changes } from "../store/Changes.ts"
+import type { Address } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import { type Message, tag, type Trace } from "./Message.ts"
+
+export interface Outgoing {
+  readonly address: Address
+  readonly message: Message
+  readonly trace?: Trace | undefined
+  readonly deliverAt?: number | undefined
+}
+
+export interface Sender {
+  readonly store: Store
+  readonly owners: Owners
+  readonly nextId: () => string
+  /** Adds a message to a commit. Throws if it is too large. */
+  readonly write: (changes: Changes, outgoing: Outgoing) => { readonly requestId: string; readonly key: string }
+}
+
+export const make = (store: Store, owners: Owners, generator: Snowflake.Snowflake.Generator): Sender => {
+  const { layout } = store
+  const nextId = (): string => String(generator.nextUnsafe())
+  const write: Sender["write"] = ({ writes }, { address, deliverAt, message, trace }) => {
+    const name = { requestId: nextId(), address, tag }
+    // The key below `request/` lists a timer by its actor. A runner of layout 1 needs it to retry a message.
+    const isSingle = deliverAt === undefined && owners.areAllCurrent() || undefined
+    const record: Records.Request = {
+      envelope: { _tag: "Request", ...name, payload: message, headers: {}, ...trace },
+      deliverAt,
+      isSingle
+    }
+    const value = Records.encode(record)
+    if (value.length > Limits.recordBytesMax) throw tooLarge(record, value.length)
+    const key = deliverAt === undefined ? layout.pending(name) : layout.timer(name, deliverAt)
+    writes.set(key, value)
+    if (isSingle === undefined) writes.set(layout.request(name), value)
+    return { requestId: name.requestId, key }
+  }
+  return { store, owners, nextId, write }
+}

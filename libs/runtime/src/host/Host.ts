@@ -1,0 +1,193 @@
+/**
+ * Runs the actors of the shards that this runner holds. It gets all messages that are not for an entity of `Sharding`, so one of an
+ * unknown type waits here.
+ *
+ * One fiber steps the actors that have had an event, in their order. It pauses after a few milliseconds, so that the process renews
+ * its lease also under a backlog.
+ */
+import { Monotonic, Signal } from "@dkv/protocol"
+import { Duration, Effect, Fiber, FiberHandle, FiberSet, Scope } from "effect"
+import type { ShardingConfig } from "effect/cluster"
+import type { Sender } from "../actor/Sender.ts"
+import type { Inbox } from "../inbox/Inbox.ts"
+import * as Limits from "../Limits.ts"
+import type { Session } from "../runners/Session.ts"
+import type { HeldLock } from "../runners/ShardLocks.ts"
+import type { Commits, Fences } from "../store/Commits.ts"
+import { shardOf } from "../store/Layout.ts"
+import { type Activation, moved, type Shard, type Shared } from "./Activation.ts"
+import * as Gate from "./Gate.ts"
+import * as Handover from "./Handover.ts"
+import type { Behaviour } from "./Instance.ts"
+import { type Call, putOff, type Trouble } from "./Job.ts"
+import * as Loads from "./Loads.ts"
+import { Notices } from "./Notices.ts"
+import { Residents } from "./Residents.ts"
+import * as Suspects from "./Suspects.ts"
+
+export interface Host {
+  /** Runs a type of actor until the scope closes. If the whole runner stops then, its shards close first. */
+  readonly register: (
+    behaviour: Behaviour,
+    isStopping: Effect.Effect<boolean>
+  ) => Effect.Effect<void, never, Scope.Scope>
+  /** Whether the messages of a type come here. */
+  readonly takes: (type: string) => boolean
+  /** Leaves the messages of a type to `Sharding`, unless it is an actor. */
+  readonly leave: (type: string) => Effect.Effect<void>
+  readonly call: (call: Call) => void
+  readonly open: (lock: HeldLock) => Effect.Effect<void>
+  /** Waits until a shard can move. Returns whether no suspect of an earlier crash is left. */
+  readonly close: (shard: string) => Effect.Effect<boolean>
+  /** Gives waiting messages to their actors. */
+  readonly admit: () => void
+  readonly trouble: () => string | undefined
+  readonly residents: () => number
+  readonly count: (status: Trouble["status"]) => number
+}
+
+export interface Parts {
+  readonly sender: Sender
+  readonly commits: Commits
+  readonly fences: Fences
+  readonly inbox: Inbox
+  readonly session: Session
+  readonly config: ShardingConfig.ShardingConfig["Service"]
+}
+
+export const make = Effect.fnUntraced(function*(
+  { commits, config, fences, inbox, sender, session }: Parts
+): Effect.fn.Return<Host, never, Scope.Scope> {
+  const { mailboxes } = inbox
+  const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
+  const [behaviours, entities] = [new Map<string, Behaviour>(), new Set<string>()]
+  const shards = new Map<string, Shard & { closing?: Fiber.Fiber<void> }>()
+  const [ready, woken, used] = [new Set<Activation>(), new Signal(), new Signal()]
+  const wake = (activation: Activation): void => void (ready.add(activation).size === 1 && woken.raise())
+  const gate = yield* Gate.make(sender.store, commits, fences)
+  const load = yield* Loads.make(sender.store)
+  const shared: Shared = {
+    sender,
+    gate,
+    load,
+    suspects: Suspects.make(sender.store, fork),
+    mailboxes,
+    behaviours,
+    now,
+    fork,
+    wake
+  }
+  const residents = new Residents(shared, limitOf(config.maxResidentEntities))
+  const notices = new Notices(shared, session)
+  const takes = (type: string): boolean => !entities.has(type)
+  const ofType = (type: string): Array<Activation> =>
+    [...residents.all].filter(({ address }) => address.entityType === type)
+
+  const admit = (): void => {
+    for (const { mailbox, record: { envelope: { address } } } of mailboxes.unclaimed) {
+      if (!residents.hasPlace) return
+      const shard = shards.get(mailbox.shard.name)
+      if (shard !== undefined && takes(address.entityType)) residents.attach(residents.use(shard, address), mailbox)
+    }
+  }
+
+  const slice = Effect.sync(() => {
+    const end = now() + Limits.sliceMillis
+    let steps = 0
+    for (const activation of ready) {
+      const time = now()
+      if (time > end || steps++ === Limits.sliceStepsMax) break
+      ready.delete(activation)
+      residents.step(activation, time)
+    }
+    residents.makeRoom()
+    admit()
+    inbox.readOn()
+    used.raise()
+  })
+  const next = Effect.suspend(() => ready.size === 0 ? woken.wait : Effect.andThen(Effect.yieldNow, slice))
+  yield* Effect.forkScoped(Effect.forever(next, { disableYield: true }))
+
+  const publishing = yield* FiberHandle.make()
+  const tick = Effect.gen(function*() {
+    if (residents.all.size === 0 && notices.isEmpty) yield* used.wait
+    yield* Effect.sleep(Limits.tickMillis)
+    const time = now()
+    residents.removeIdle(time, Duration.toMillis(Duration.fromInputUnsafe(config.entityMaxIdleTime)))
+    for (const { jobs } of residents.all) jobs.expire(time)
+    yield* notices.collect(residents.all)
+    if (!notices.isEmpty) yield* FiberHandle.run(publishing, notices.publish(), { onlyIfMissing: true })
+  })
+  yield* Effect.forkScoped(Effect.forever(tick))
+
+  const close: Host["close"] = Effect.fnUntraced(function*(name) {
+    const shard = shards.get(name)
+    if (shard === undefined) return false
+    yield* Fiber.await(shard.closing ??= fork(Handover.closeShard(shared, shard, config.entityTerminationTimeout)))
+    return ![...shard.activations.values()].some(({ jobs }) => jobs.head?.isSuspect === true)
+  })
+
+  const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
+    const { name } = behaviour
+    if (behaviours.has(name)) return
+    behaviours.set(name, behaviour)
+    for (const { jobs } of ofType(name)) jobs.release()
+    yield* Effect.addFinalizer(Effect.fnUntraced(function*() {
+      if (yield* isStopping) yield* Effect.forEach([...shards.keys()], close, { concurrency: "unbounded" })
+      behaviours.delete(name)
+      yield* Handover.stop(ofType(name).filter(({ shard }) => shard.state === "open"), config.entityTerminationTimeout)
+    }))
+  })
+
+  const open: Host["open"] = (lock) =>
+    Effect.suspend(() => {
+      if (shards.get(lock.shard)?.lock === lock) return Effect.void
+      const shard: Shard = { lock, activations: new Map(), state: "open" }
+      shards.set(lock.shard, shard)
+      return Scope.addFinalizer(
+        lock.scope,
+        Effect.sync(() => {
+          shard.state = "lost"
+          if (shards.get(lock.shard) === shard) shards.delete(lock.shard)
+          for (const activation of shard.activations.values()) {
+            activation.interrupt()
+            wake(activation)
+          }
+        })
+      )
+    })
+
+  const call: Host["call"] = (call) => {
+    const shard = shards.get(shardOf(call.address))
+    if (shard === undefined) return putOff(call, moved)
+    const { jobs } = residents.use(shard, call.address)
+    if (jobs.calls.length < limitOf(config.entityMailboxCapacity)) jobs.add(call)
+    else putOff(call, `${jobs.calls.length} other calls wait for the actor`)
+  }
+
+  const leave: Host["leave"] = (type) =>
+    Effect.sync(() => {
+      if (behaviours.has(type)) return
+      entities.add(type)
+      for (const activation of ofType(type)) {
+        residents.detach(activation)
+        wake(activation)
+      }
+      inbox.arrived.raise()
+    })
+
+  return {
+    register,
+    takes,
+    leave,
+    call,
+    open,
+    close,
+    admit,
+    trouble: gate.trouble,
+    residents: () => residents.all.size,
+    count: (status) => notices.count(status)
+  }
+})
+
+const limitOf = (limit: number | "unbounded"): number => limit === "unbounded" ? Infinity : limit
