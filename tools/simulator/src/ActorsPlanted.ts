@@ -14,25 +14,109 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "changes.toTransaction([])"
   },
   {
+    name: "commit actors without the fence",
+    breaks: [rules.fence],
+    file: "libs/runtime/src/host/Gate.ts",
+    find: "changes.created.set(unit.lock.key, unit.lock.revision)",
+    replace: ""
+  },
+  {
     name: "ignore a stored result",
     breaks: [rules.twice],
-    file: "libs/runtime/src/actor/Activation.ts",
-    find: "if (Option.isSome(stored)) return",
-    replace: "if (Option.isSome(stored) && message.key !== undefined) return"
+    file: "libs/runtime/src/host/Turn.ts",
+    find: "if (result !== undefined) return",
+    replace: "if (false) return"
   },
   {
     name: "let a call overtake a send",
     breaks: [rules.order],
     file: "libs/runtime/src/actor/Calling.ts",
-    find: "  sentTo.set(name, {})\n",
+    find: "sentTo.set(name, { key, revision })",
     replace: ""
   },
   {
     name: "commit without the revisions that were read",
     breaks: [rules.isolated, rules.twice],
-    file: "libs/runtime/src/Commit.ts",
-    find: "changes?.expected.has(key) === false",
-    replace: "changes?.expected.has(key) === true"
+    file: "libs/runtime/src/store/Changes.ts",
+    find: "if (!this.expected.has(key))",
+    replace: "if (false)"
+  },
+  {
+    name: "commit a call whose connection is sealed",
+    breaks: [rules.twice, rules.refused],
+    file: "libs/runtime/src/host/Receipts.ts",
+    find: "changes.created.set(this.key, this.created)",
+    replace: ""
+  },
+  {
+    name: "overwrite receipts that are not acknowledged",
+    breaks: [rules.twice, rules.refused],
+    file: "libs/runtime/src/host/Receipts.ts",
+    find: "until <= this.acknowledged",
+    replace: "until < Infinity"
+  },
+  {
+    name: "repeat a call without a look at the receipts",
+    breaks: [rules.twice, rules.refused],
+    file: "libs/runtime/src/calls/Channel.ts",
+    find: "client.stream(slots)",
+    replace: "Stream.empty"
+  },
+  {
+    name: "keep the state of a commit that has failed",
+    breaks: [rules.twice, rules.order, rules.refused],
+    file: "libs/runtime/src/host/Activation.ts",
+    find: "turns.length)\n    this.revision = this.loaded = undefined",
+    replace: "turns.length)"
+  },
+  {
+    name: "repeat the messages of a failed commit in reverse",
+    breaks: [rules.order],
+    file: "libs/runtime/src/host/Activation.ts",
+    find: "turns.toReversed()",
+    replace: "turns"
+  },
+  {
+    name: "share a transaction between handlers that read keys",
+    breaks: [rules.isolated],
+    file: "libs/runtime/src/host/Turn.ts",
+    find: "changes.handler?.usesOtherKeys === true",
+    replace: "false"
+  },
+  {
+    name: "let a call show a state before its commit",
+    breaks: [rules.leak],
+    file: "libs/runtime/src/actor/Calling.ts",
+    find: "if (handler !== undefined) yield* handler.settled",
+    replace: ""
+  },
+  {
+    name: "run ahead of a call with the same idempotency key",
+    breaks: [rules.twice],
+    file: "libs/runtime/src/host/Activation.ts",
+    find: "resultNameOf(turn.job) === result",
+    replace: "false"
+  },
+  {
+    name: "erase the fields of a newer program",
+    breaks: [rules.fields],
+    file: "libs/runtime/src/actor/State.ts",
+    find: "unknown === undefined ? Option.some(known)",
+    replace: "true ? Option.some(known)"
+  },
+  {
+    name: "forget the messages behind a blocked one",
+    breaks: [rules.lost, rules.order, rules.drained, rules.workflow, hangs],
+    file: "libs/runtime/src/inbox/Mailboxes.ts",
+    find: "later[0]?.created ?? mailbox.behindFrom",
+    replace: "mailbox.behindFrom"
+  },
+  {
+    name: "do not count the runners that a message has ended",
+    breaks: [rules.drained, rules.lost, rules.workflow, hangs],
+    file: "libs/runtime/src/host/Suspects.ts",
+    find: "mark(key, deaths + 1)",
+    replace: "mark(key, deaths)"
   },
   {
     name: "do not look for the timers of an earlier owner",
@@ -54,13 +138,6 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/runtime/src/inbox/Mailboxes.ts",
     find: "one.key < other.key ? -1 : 1",
     replace: "one.key < other.key ? 1 : -1"
-  },
-  {
-    name: "run later messages after a failed commit",
-    breaks: [rules.order],
-    file: "libs/runtime/src/actor/Activation.ts",
-    find: "      this.unconfirmed = this.actors.inbox.mailboxes.get(requestId)\n",
-    replace: ""
   },
   {
     name: "refuse the activities of a compensation",

@@ -2,7 +2,7 @@
 import type { MemoryMember } from "@dkv/world"
 import type { Prng } from "@dkv/world/Prng"
 import type { Process } from "./Process.ts"
-import type { Fault } from "./Scenario.ts"
+import type { Fault, Scenario } from "./Scenario.ts"
 import type { Stage } from "./Stage.ts"
 
 export interface Targets {
@@ -25,6 +25,7 @@ const graceMillis = 30_000
 export class Faults {
   readonly counts: Partial<Record<Fault, number>> = {}
   private readonly affected = new Set<Process | MemoryMember>()
+  private isDeploying = false
   private readonly stage: Stage
   private readonly targets: Targets
   private readonly prng: Prng
@@ -36,7 +37,7 @@ export class Faults {
   }
 
   get areOver(): boolean {
-    return this.affected.size === 0
+    return this.affected.size === 0 && !this.isDeploying
   }
 
   /** Plans faults of some of these kinds for the next `millis`. The first second has none. */
@@ -50,6 +51,33 @@ export class Faults {
     for (let at = 1000 + prng.below(gapMillis); at < millis && chosen.length > 0; at += prng.exponential(gapMillis)) {
       stage.world.after(at, () => stage.isOver || this.start(prng.pick(chosen)))
     }
+  }
+
+  /** Plans a rolling deploy that begins within `millis`. It may be rolled back, also halfway, and is then made again. */
+  planDeploy(first: Scenario["actors"], next: Scenario["actors"], millis: number): void {
+    const { prng, stage, targets: { runners } } = this
+    const tried = runners.slice(0, prng.below(runners.length + 1))
+    const to = (actors: Scenario["actors"], some: ReadonlyArray<Process>) => some.map((runner) => ({ runner, actors }))
+    const steps = [...to(next, tried), ...to(first, tried), ...to(next, runners)]
+    const gapMillis = millis / steps.length
+    const later = (): void => {
+      this.isDeploying = steps.length > 0 && !stage.isOver
+      if (this.isDeploying) stage.world.after(prng.between(0, gapMillis) + 100, step)
+    }
+    const step = (): void => {
+      const { actors, runner } = steps[0]!
+      if (!this.isFree(runner)) return later()
+      steps.shift()
+      this.affected.add(runner)
+      stage.say(`${actors === next ? "deploy" : "rollback"}: ${runner.place}`)
+      this.stopInOrder(runner, () => {
+        runner.actors = actors
+        this.affected.delete(runner)
+        if (!stage.isOver) runner.boot()
+        later()
+      })
+    }
+    later()
   }
 
   private start(fault: Fault): void {
@@ -102,19 +130,26 @@ export class Faults {
 
   private stop(): void {
     const runner = this.choose("stop runner", this.targets.runners)
-    if (runner === undefined) return
+    if (runner !== undefined) this.stopInOrder(runner, () => this.endLater("stop runner", runner, () => runner.boot()))
+  }
+
+  private isFree(target: Process | MemoryMember): boolean {
+    return !this.affected.has(target) && target.machine !== undefined
+  }
+
+  private stopInOrder(runner: Process, onEnd: () => void): void {
     const ended = (): void => {
       cancel()
       runner.halt("kill")
       this.stage.say(`${runner.place} has ended`)
-      this.endLater("stop runner", runner, () => runner.boot())
+      onEnd()
     }
     const cancel = this.stage.world.after(graceMillis, ended)
     runner.stop(ended)
   }
 
   private choose<Target extends Process | MemoryMember>(fault: Fault, all: ReadonlyArray<Target>): Target | undefined {
-    const free = all.filter((target) => !this.affected.has(target))
+    const free = all.filter((target) => this.isFree(target))
     if (free.length === 0) return undefined
     const target = this.prng.pick(free)
     this.affected.add(target)

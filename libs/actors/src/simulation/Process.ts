@@ -16,6 +16,15 @@ export interface Program {
   readonly context: Context.Context<never>
 }
 
+/** Ends the simulated runner that has it. */
+export const Ending: Context.Reference<(() => void) | undefined> = Context.Reference<(() => void) | undefined>(
+  "@dkv/actors/Ending",
+  { defaultValue: () => undefined }
+)
+
+/** A process that has ended itself starts again within this time. */
+const restartMillisMax = 2000
+
 interface Boot {
   readonly machine: Machine
   readonly fiber: Fiber.Fiber<never, unknown>
@@ -29,6 +38,8 @@ const skewMillisMax = 100
 export class Process {
   /** Its address, and its name in the trace. */
   readonly place: string
+  /** What it runs from its next start on. */
+  actors: Scenario["actors"] | undefined
   /** Undefined while it is down. */
   private current: Boot | undefined
   private services: Context.Context<Services> | undefined
@@ -40,6 +51,7 @@ export class Process {
     this.stage = stage
     this.place = place
     this.program = program
+    this.actors = program.actors
   }
 
   get machine(): Machine | undefined {
@@ -55,7 +67,8 @@ export class Process {
   }
 
   boot(): void {
-    const { place, program: { actors = Layer.empty, context, endpoints, options }, stage } = this
+    if (this.current !== undefined) return
+    const { actors = Layer.empty, place, program: { context, endpoints, options }, stage } = this
     const { prng } = stage.world
     const machine = stage.world.machine({ wallMillis: startMillis + prng.between(-skewMillisMax, skewMillisMax) })
     const runtime = Effect.flatMap(Loopback.Loopback, (sockets) => Runtime.make(options, Transport.ofLoopback(sockets)))
@@ -69,7 +82,8 @@ export class Process {
     )
     const own = context.pipe(
       Context.add(Logger.CurrentLoggers, new Set([logger])),
-      Context.add(WebCrypto.WebCrypto, stage.cryptoOf(machine))
+      Context.add(WebCrypto.WebCrypto, stage.cryptoOf(machine)),
+      Context.add(Ending, options.runner && (() => this.machine === machine && this.endItself()))
     )
     const live = Effect.flatMap(Layer.build(layer), (services) => {
       if (this.machine === machine) this.services = Context.merge(own, services)
@@ -112,5 +126,13 @@ export class Process {
       machine.resume()
       this.stage.world.schedule(() => fiber.interruptUnsafe(), machine)
     }
+  }
+
+  private endItself(): void {
+    const { place, stage } = this
+    if (stage.isOver) return
+    stage.say(`${place} ends itself`)
+    this.halt("kill")
+    stage.world.after(stage.world.prng.between(0, restartMillisMax), () => stage.isOver || this.boot())
   }
 }

@@ -12,6 +12,11 @@ export type Invariant<R> = Effect.Effect<boolean | void, unknown, R>
 export interface Scenario {
   /** Actors, entities and workflows. Each runner builds this layer each time that it starts. */
   readonly actors: Layer.Layer<never, unknown, Services>
+  /**
+   * The next release of `actors`. During the load, the runners get it one by one. Some seeds roll it back, and deploy it again. All
+   * runners have it in the end.
+   */
+  readonly next?: Layer.Layer<never, unknown, Services> | undefined
   /** Runs once, before the load and the faults. It must succeed. */
   readonly setup?: Effect.Effect<unknown, unknown, Services | Scope.Scope> | undefined
   /**

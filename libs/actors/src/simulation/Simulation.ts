@@ -8,6 +8,7 @@
 import { ActorsError } from "@dkv/runtime"
 import { Budget, check, millisOf } from "@dkv/runtime/internal"
 import { Context, Effect } from "effect"
+import { Ending } from "./Process.ts"
 import { type Outcome, type Plan, Run } from "./Run.ts"
 import { faults, type Options, type Report, type Scenario } from "./Scenario.ts"
 import { SimulationError } from "./SimulationError.ts"
@@ -42,6 +43,15 @@ export const run: (
   }
   return reports
 })
+
+/** Ends the runner of this handler, as an uncaught exception or a lack of memory does. It starts again within two seconds. */
+export const endProcess: Effect.Effect<never> = Effect.flatMap(
+  Effect.service(Ending),
+  (end) =>
+    end === undefined
+      ? Effect.die(new Error("endProcess works only on a runner of a simulation"))
+      : Effect.andThen(Effect.sync(end), Effect.never)
+)
 
 const planOf = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<Omit<Plan, "trace">, ActorsError> {
   const { callers = 3, concurrency = 1, duration = "20 seconds", runner = {}, runners = 3 } = options

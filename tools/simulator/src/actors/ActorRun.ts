@@ -9,7 +9,13 @@ import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Program from "./Program.ts"
 
-export const events = ["runs with tiny mailboxes", "runs until all is removed"] as const
+export const events = [
+  "runs with tiny mailboxes",
+  "runs until all is removed",
+  "runs with a deploy",
+  "runs with a message that ends its process",
+  "runs ahead"
+] as const
 
 /** With these, a few messages make a runner read its inboxes in pages. */
 const tiny: Budget = {
@@ -28,12 +34,23 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
     const prng = new Prng(seed)
     const [isTiny, isRemoved, shardsPerGroup] = [seed % 3 === 0, seed % 10 === 0, prng.pick([2, 6, 12])]
     const kinds = prng.shuffled(Load.kinds).slice(0, prng.pick([2, 4, Load.kinds.length]))
+    const [isDeployed, hasBomb, runsAhead] = [prng.chance(0.3), prng.chance(0.2), prng.chance(0.5)]
+    const { first, next } = Program.releases(runsAhead)
     let ledger: Ledger
     const scenario = (): Simulation.Scenario => {
       ledger = new Ledger(shardsPerGroup)
-      return scenarioOf(ledger, kinds, isRemoved)
+      return {
+        ...scenarioOf(ledger, kinds, isRemoved),
+        ...isDeployed ? { actors: first, next } : { actors: next },
+        setup: hasBomb ? Program.Bomb.send("one").Explode(undefined, { delay: 4000 }) : undefined
+      }
     }
-    const runner = { sharding: { shardsPerGroup }, ...isRemoved && { retention: shortRetention } }
+    // Entities and workflows that wait for each other need more places.
+    const hasOnlyActors = kinds.every((kind) => Load.kinds.indexOf(kind) <= Load.kinds.indexOf("relay"))
+    const runner = {
+      sharding: { shardsPerGroup, ...isTiny && hasOnlyActors && { maxResidentEntities: 2, entityMailboxCapacity: 4 } },
+      ...isRemoved && { retention: shortRetention }
+    }
     const simulation = Simulation.run(scenario, {
       seed,
       runners: prng.pick([1, 2, 3, 3]),
@@ -53,7 +70,9 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
           "steps that failed": report!.failed,
           commits: report!.commits
         },
-        events: { [events[0]]: Number(isTiny), [events[1]]: Number(isRemoved) },
+        events: Object.fromEntries(
+          [isTiny, isRemoved, isDeployed, hasBomb, runsAhead].map((is, at) => [events[at], Number(is)])
+        ),
         proven: "nothing"
       })),
       Effect.catchTag("SimulationError", ({ failure, message }) => {
@@ -66,7 +85,11 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
     )
   })
 
-const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: boolean): Simulation.Scenario => {
+const scenarioOf = (
+  ledger: Ledger,
+  kinds: ReadonlyArray<Load.Kind>,
+  isRemoved: boolean
+): Omit<Simulation.Scenario, "actors"> => {
   const steps = Load.steps(ledger)
   let lanes = 0
   const isEmpty = Effect.fnUntraced(function*(rule: "drained" | "removed", folder: string) {
@@ -74,7 +97,6 @@ const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: 
     ledger.check(rule, kvs.length === 0, () => Client.text(kvs[0]!.key))
   })
   return {
-    actors: Program.layer,
     load: Effect.fnUntraced(function*() {
       yield* Effect.sleep(yield* Random.nextBetween(0, 2000))
       const kind = kinds[yield* Random.nextIntBetween(0, kinds.length - 1)]!
@@ -94,7 +116,7 @@ const scenarioOf = (ledger: Ledger, kinds: ReadonlyArray<Load.Kind>, isRemoved: 
       yield* isEmpty("drained", "shard")
       ledger.checkTrips()
       if (isRemoved) {
-        for (const folder of ["request", "reply", "result", "finished"]) {
+        for (const folder of ["request", "reply", "result", "finished", "timer", "notice"]) {
           yield* isEmpty("removed", folder)
         }
       }

@@ -13,6 +13,8 @@ export const rules = {
   stream: "a stream with a living caller runs to its end",
   fence: "an old owner commits nothing",
   isolated: "no transaction overwrites another",
+  fields: "an older program keeps the fields that it does not know",
+  leak: "a call shows no state before its commit",
   workflow: "every workflow ends",
   undone: "a workflow undoes all its steps if it fails, and none if it succeeds",
   drained: "no message stays in an inbox",
@@ -41,6 +43,7 @@ export class Ledger {
   private readonly lengths = new Map<string, number>()
   /** By shard, the revision of its last signature. */
   private readonly signed = new Map<string, number>()
+  private readonly stars = new Map<string, number>()
   private readonly shards: ReadonlyArray<string>
 
   constructor(shardCount: number) {
@@ -63,6 +66,12 @@ export class Ledger {
       const writer = Client.text(signature.value)
       this.check("fence", writer === owner, () => `${writer} has written for ${shard}, which ${owner} owns`)
     }
+    for (const id of Program.guests) {
+      const { stars = 0 } = yield* Program.Guest.state(id)
+      this.check("fields", stars >= (this.stars.get(id) ?? 0), () => `${id} has lost stars`)
+      this.stars.set(id, stars)
+    }
+    this.check("leak", (yield* Program.Witness.state("one")) === 0, () => "the witness has seen one")
     for (const id of Program.journals) {
       const text = yield* Program.Journal.state(id)
       const before = this.lengths.get(id) ?? 0

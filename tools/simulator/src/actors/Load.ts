@@ -3,7 +3,19 @@ import type { Actors } from "@dkv/actors"
 import { Effect, Exit, Random, Schedule, Stream } from "effect"
 import { DurableDeferred } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
-import { Approval, childOf, Clerk, Journal, journalOf, Order, orderSteps, Relay, Trip } from "./Program.ts"
+import {
+  Approval,
+  childOf,
+  Clerk,
+  Guest,
+  guests,
+  Journal,
+  journalOf,
+  Order,
+  orderSteps,
+  Relay,
+  Trip
+} from "./Program.ts"
 
 const below = (count: number) => Random.nextIntBetween(0, count - 1)
 const clerk = Effect.zipWith(Clerk.client, below(4), (make, at) => make(`clerk${at}`))
@@ -19,9 +31,12 @@ const insist = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
 export const kinds = [
   "mixed",
   "call",
+  "burst",
   "try",
   "keyed",
   "timer",
+  "move",
+  "visit",
   "relay",
   "write",
   "count",
@@ -40,20 +55,25 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
   const promise = (lane: string, count = 1) => Effect.sync(() => void ledger.promised.set(lane, count))
   const expect = (answer: unknown, wanted: string) =>
     Effect.sync(() => ledger.check("answer", String(answer) === wanted, () => `"${String(answer)}" is not "${wanted}"`))
+  const call = Effect.fnUntraced(function*(lane: string) {
+    yield* expect(yield* Journal.call(journalOf(lane)).Append({ lane, number: 1 }), `${lane}=1`)
+    yield* promise(lane)
+  })
   return {
     /** Sends and calls, one after the other. The first failure ends the lane, because its message may come later. */
     mixed: Effect.fnUntraced(function*(lane: string) {
       const [id, count] = [journalOf(lane), 1 + (yield* below(8))]
       for (let number = 1; number <= count; number++) {
-        if ((yield* below(4)) > 0) yield* Journal.send(id).Append({ lane, number })
-        else yield* expect(yield* Journal.call(id).Append({ lane, number }), `${lane}=${number}`)
+        if ((yield* below(4)) > 0) {
+          yield* Journal.send(id)[(yield* below(8)) === 0 ? "Extend" : "Append"]({ lane, number })
+        } else yield* expect(yield* Journal.call(id).Append({ lane, number }), `${lane}=${number}`)
         yield* promise(lane, number)
       }
     }),
-    call: Effect.fnUntraced(function*(lane: string) {
-      yield* expect(yield* Journal.call(journalOf(lane)).Append({ lane, number: 1 }), `${lane}=1`)
-      yield* promise(lane)
-    }),
+    call,
+    /** Calls that share commits. */
+    burst: (lane: string) =>
+      Effect.forEach("abcdefghijkl", (letter) => call(lane + letter), { concurrency: "unbounded" }),
     try: (lane: string) =>
       Journal.call(journalOf(lane)).Try({ lane }).pipe(
         Effect.andThen(promise(lane)),
@@ -72,10 +92,24 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
       else yield* Journal.send(id).Append({ lane, number: 1 }, { delay: millis })
       yield* promise(lane)
     }),
+    move: Effect.fnUntraced(function*(lane: string) {
+      for (let moves = 0; moves < 3; moves++) {
+        yield* Journal.call(journalOf(lane)).Move({ lane, millis: yield* below(100) })
+        yield* promise(lane)
+      }
+    }),
+    visit: Effect.fnUntraced(function*(lane: string) {
+      yield* Guest.send(guests[yield* below(guests.length)]!).Visit({ lane })
+      yield* promise(lane)
+    }),
     relay: Effect.fnUntraced(function*() {
-      const [id, count] = [`relay${yield* below(3)}`, 1 + (yield* below(6))]
-      yield* Relay[(yield* Random.nextBoolean) ? "call" : "send"](id).Forward({ count })
-      yield* promise(id, (ledger.promised.get(id) ?? 0) + count)
+      const id = `relay${yield* below(3)}`
+      const forward = Effect.gen(function*() {
+        const count = 1 + (yield* below(4))
+        yield* Relay[(yield* Random.nextBoolean) ? "call" : "send"](id).Forward({ count })
+        yield* promise(id, (ledger.promised.get(id) ?? 0) + count)
+      })
+      yield* Effect.replicateEffect(forward, 1 + (yield* below(3)), { concurrency: "unbounded" })
     }),
     write: Effect.fnUntraced(function*(lane: string) {
       const write = Effect.flatMap((yield* clerk).Write({ lane }), (answer) => expect(answer, lane))
@@ -85,6 +119,8 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
     count: Effect.fnUntraced(function*(lane: string) {
       yield* (yield* clerk).Count({ lane }, { discard: true })
       yield* promise(lane)
+      const byActor = (lane: string) => Effect.andThen(Journal.send(journalOf(lane)).Count({ lane }), promise(lane))
+      yield* Effect.forEach([`${lane}a`, `${lane}b`], byActor, { concurrency: 2 })
     }),
     sign: () => Effect.flatMap(clerk, ({ Sign }) => Sign(undefined, { discard: true })),
     stream: Effect.fnUntraced(function*() {

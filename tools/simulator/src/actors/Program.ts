@@ -3,6 +3,7 @@
  * is lost, doubled or early shows there.
  */
 import { Actor, type Actors, Commit } from "@dkv/actors"
+import { Simulation } from "@dkv/actors/simulation"
 import { Effect, Layer, Option, Random, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
@@ -13,16 +14,50 @@ const lane = Schema.String
 
 export class Refused extends Schema.TaggedError<Refused>()("Refused", {}) {}
 
-/** Its state is a text of words `lane=number`. */
+const entry = { payload: { lane, number: Schema.Int }, success: Schema.String }
+
+const firstCalls = [
+  Rpc.make("Append", entry),
+  Rpc.make("Count", { payload: { lane } }),
+  Rpc.make("Try", { payload: { lane }, error: Refused }),
+  Rpc.make("Later", { payload: { lane, millis: Schema.Int } }),
+  Rpc.make("Move", { payload: { lane, millis: Schema.Int } })
+]
+
+const FirstJournal = Actor.make("Journal", { state: Schema.String, initial: "", calls: firstCalls })
+
+/** Its state is a text of words `lane=number`. The first release lacks `Extend`, which does the same as `Append`. */
 export const Journal = Actor.make("Journal", {
   state: Schema.String,
   initial: "",
-  calls: [
-    Rpc.make("Append", { payload: { lane, number: Schema.Int }, success: Schema.String }),
-    Rpc.make("Try", { payload: { lane }, error: Refused }),
-    Rpc.make("Later", { payload: { lane, millis: Schema.Int } })
-  ]
+  calls: [...firstCalls, Rpc.make("Extend", entry)]
 })
+
+const Visit = Rpc.make("Visit", { payload: { lane } })
+
+const FirstGuest = Actor.make("Guest", {
+  state: Schema.Struct({ visits: Schema.Int }),
+  initial: { visits: 0 },
+  calls: [Visit]
+})
+
+/** The first release lacks the field `stars`, which only grows. */
+export const Guest = Actor.make("Guest", {
+  state: Schema.Struct({ visits: Schema.Int, stars: Schema.optionalKey(Schema.Int) }),
+  initial: { visits: 0 },
+  calls: [Visit]
+})
+
+export const guests = ["g0", "g1", "g2"]
+
+/** Counts the calls that have shown a state of a relay before its commit. */
+export const Witness = Actor.make("Witness", {
+  state: Schema.Int,
+  initial: 0,
+  calls: [Rpc.make("See", { payload: { relay: Schema.String, count: Schema.Int } })]
+})
+
+export const Bomb = Actor.make("Bomb", { state: Schema.Null, initial: null, calls: [Rpc.make("Explode")] })
 
 /** Numbers its messages to a journal by its state. */
 export const Relay = Actor.make("Relay", {
@@ -65,8 +100,12 @@ export const counterKey = "counter"
 export const signatureKey = (shard: string): string => `signature/${shard}`
 
 /** Some handlers take long, so that faults meet them at work. */
-const work = Effect.gen(function*() {
+const pause = Effect.gen(function*() {
   if ((yield* Random.next) < 0.2) yield* Effect.sleep(yield* Random.nextBetween(0, 200))
+})
+
+const work = Effect.gen(function*() {
+  yield* pause
   const { shardId } = Option.getOrThrow(yield* Effect.serviceOption(Entity.CurrentAddress))
   const { host, port } = Option.getOrThrow(yield* Effect.serviceOption(Entity.CurrentRunnerAddress))
   yield* Commit.put(signatureKey(`${shardId.group}:${shardId.id}`), `${host}:${port}`)
@@ -74,39 +113,66 @@ const work = Effect.gen(function*() {
 
 const append = (lane: string, number = 1) => Effect.orDie(Journal.send(journalOf(lane)).Append({ lane, number }))
 
-const JournalLive = Journal.toLayer((self) => {
+/** An actor that signs has a transaction of its own, so most do not. */
+const act = Effect.flatMap(Random.next, (chance) => chance < 0.25 ? work : pause)
+
+const count = Effect.gen(function*() {
+  const before = Option.getOrElse(yield* Commit.getString(counterKey), () => "0")
+  yield* work
+  yield* Commit.put(counterKey, String(Number(before) + 1))
+})
+
+const journal = (self: Parameters<Parameters<typeof FirstJournal.toLayer>[0]>[0]) => {
   const add = (entry: string) => Effect.suspend(() => Effect.as(self.set(`${self.state} ${entry}`), entry))
   return {
     Append: Effect.fnUntraced(function*({ lane, number }) {
       // Other handlers change this key, so some commits conflict.
       if ((yield* Random.next) < 0.2) yield* Commit.get(signatureKey("default:1"))
-      return yield* Effect.tap(add(`${lane}=${number}`), work)
+      return yield* Effect.tap(add(`${lane}=${number}`), act)
     }),
+    Count: ({ lane }) => Effect.andThen(add(`${lane}=1`), count),
     Try: Effect.fnUntraced(function*({ lane }) {
       yield* add(`${lane}=1`)
-      yield* work
+      yield* act
       if (yield* Random.nextBoolean) return yield* new Refused()
     }),
-    Later: ({ lane, millis }) => Effect.andThen(work, self.after(millis).Append({ lane, number: 1 }))
-  }
-}, { maxIdleTime: "5 seconds" })
+    Later: ({ lane, millis }) => Effect.andThen(act, self.after(millis).Append({ lane, number: 1 })),
+    Move: ({ lane, millis }) =>
+      self.state.includes(` ${lane}=`)
+        ? Effect.void
+        : Effect.andThen(act, self.timer(lane).after(millis).Append({ lane, number: 1 }))
+  } satisfies Actor.Handlers<(typeof firstCalls)[number]>
+}
 
-const RelayLive = Relay.toLayer((self) => ({
-  Forward: Effect.fnUntraced(function*({ count }) {
-    for (let sent = 0; sent < count; sent++) {
-      yield* self.set(self.state + 1)
-      yield* append(self.id, self.state)
-    }
-    yield* work
-  })
+const relays = (options: Actor.LayerOptions) =>
+  Relay.toLayer((self) => ({
+    Forward: Effect.fnUntraced(function*({ count }) {
+      // The witness may be down, and the relay goes on without it.
+      if (count === 1) {
+        yield* Effect.ignore(Witness.call("one").See({ relay: self.id, count: self.state }, { timeout: 1000 }))
+      }
+      for (let sent = 0; sent < count; sent++) {
+        yield* self.set(self.state + 1)
+        yield* append(self.id, self.state)
+      }
+      yield* act
+    })
+  }), options)
+
+const WitnessLive = Witness.toLayer((self) => ({
+  See: ({ count, relay }) =>
+    Effect.flatMap(
+      Effect.option(Relay.state(relay)),
+      (stored) => Option.exists(stored, (sent) => sent < count) ? self.set(self.state + 1) : Effect.void
+    )
 }))
+
+const BombLive = Bomb.toLayer(() => ({ Explode: () => Effect.andThen(pause, Simulation.endProcess) }))
 
 const ClerkLive = Clerk.toLayer({
   Write: ({ payload: { lane } }) => append(lane).pipe(Effect.andThen(work), Effect.as(lane)),
   Count: Effect.fnUntraced(function*({ payload: { lane } }) {
-    const before = Option.getOrElse(yield* Commit.getString(counterKey), () => "0")
-    yield* work
-    yield* Commit.put(counterKey, String(Number(before) + 1))
+    yield* count
     yield* append(lane)
   }),
   Sign: () => work,
@@ -158,11 +224,25 @@ const TripLive = Trip.toLayer(Effect.fnUntraced(function*({ fails, hasChild, id 
   if (fails) yield* Activity.make({ name: "pay", error: Refused, execute: Effect.andThen(work, new Refused()) })
 }))
 
-export const layer: Layer.Layer<never, never, Actors.Services> = Layer.mergeAll(
-  JournalLive,
-  RelayLive,
-  ClerkLive,
-  OrderLive,
-  ParcelLive,
-  TripLive
-)
+export const releases = (runAhead: boolean): Record<"first" | "next", Layer.Layer<never, never, Actors.Services>> => {
+  const options = { runAhead, maxIdleTime: 5000 }
+  const both = Layer.mergeAll(relays(options), WitnessLive, BombLive, ClerkLive, OrderLive, ParcelLive, TripLive)
+  return {
+    first: Layer.mergeAll(
+      both,
+      FirstJournal.toLayer(journal, options),
+      FirstGuest.toLayer(
+        (self) => ({ Visit: ({ lane }) => Effect.andThen(self.set({ visits: self.state.visits + 1 }), append(lane)) }),
+        options
+      )
+    ),
+    next: Layer.mergeAll(
+      both,
+      Journal.toLayer((self) => ({ ...journal(self), Extend: journal(self).Append }), options),
+      Guest.toLayer((self) => ({
+        Visit: ({ lane }) =>
+          Effect.andThen(self.set({ visits: self.state.visits + 1, stars: (self.state.stars ?? 0) + 1 }), append(lane))
+      }), options)
+    )
+  }
+}
