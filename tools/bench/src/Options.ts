@@ -49,6 +49,7 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `etcd-api`: puts, ranges and transactions through the etcd API of dkv, beside etcd.
  * - `kubernetes`: a real `kube-apiserver` on dkv and on etcd.
  * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
+ * - `actor-calls`: calls and messages of actors, beside Restate and the baseline.
  * - `actor-failover`: the time until the entities of a killed runner answer, for both.
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
  * - `console`: its size, the time to open a folder among a million keys, and puts while it is open.
@@ -82,6 +83,7 @@ export const rowNames = [
   "etcd-api",
   "kubernetes",
   "actors",
+  "actor-calls",
   "actor-failover",
   "actor-memory",
   "console",

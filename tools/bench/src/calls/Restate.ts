@@ -1,0 +1,91 @@
+/** Three nodes of Restate with two copies, and a process with a counter. The packages of its makers are installed for the run. */
+import { Effect, FileSystem } from "effect"
+import { execFile } from "node:child_process"
+import { promisify } from "node:util"
+import { BenchError } from "../BenchError.ts"
+import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
+import type { Options } from "../Options.ts"
+import * as Ports from "../Ports.ts"
+import * as Http from "./Http.ts"
+import { type Load, rate } from "./Load.ts"
+
+export const version = "1.8.1"
+
+const packages = [`@restatedev/restate-server@${version}`, "@restatedev/restate-sdk@1.17.2"]
+
+const service = (port: string): string => `
+  import { createEndpointHandler, object } from "@restatedev/restate-sdk"
+  import { createServer } from "node:http2"
+
+  const add = async (context) => {
+    const count = (await context.get("count") ?? 0) + 1
+    context.set("count", count)
+    return count
+  }
+  const services = [object({ name: "Counter", handlers: { add } })]
+  createServer({ maxSessionMemory: 200 }, createEndpointHandler({ services })).listen(${port}, "127.0.0.1")
+`
+
+export const start = Effect.fnUntraced(function*(options: Options) {
+  const files = yield* FileSystem.FileSystem
+  const directory = yield* temporaryDirectory(options.dataDirectory, "restate")
+  const write = (name: string, text: string) =>
+    Effect.as(Effect.orDie(files.writeFileString(`${directory}/${name}`, text)), `${directory}/${name}`)
+  yield* write("package.json", "{}")
+  yield* Effect.tryPromise({
+    try: (signal) =>
+      promisify(execFile)("npm", ["install", "--ignore-scripts", "--no-audit", ...packages], {
+        cwd: directory,
+        signal
+      }),
+    catch: (cause) => new BenchError({ message: `npm could not install Restate: ${String(cause)}` })
+  })
+  const [peers, admins, ingresses, [own]] = yield* Effect.all([
+    Ports.freeAddresses(3),
+    Ports.freeAddresses(3),
+    Ports.freeAddresses(3),
+    Ports.freeAddresses(1)
+  ])
+  // It is as patient as dkv's runners, so that a busy machine moves no partitions.
+  const configuration = (at: number): string => `
+    node-name = "node-${at}"
+    base-dir = ${JSON.stringify(`${directory}/data`)}
+    listen-mode = "tcp"
+    bind-ip = "127.0.0.1"
+    bind-address = "${peers[at]}"
+    advertised-host = "127.0.0.1"
+    advertised-address = "http://${peers[at]}"
+    auto-provision = ${at === 0}
+    default-replication = 2
+    default-num-partitions = 3
+    disable-telemetry = true
+    log-filter = "warn"
+    gossip-failure-threshold = 200
+    gossip-loneliness-threshold = 600
+    gossip-time-skew-threshold = "20s"
+    metadata-client.addresses = ${JSON.stringify(peers.map((peer) => `http://${peer}`))}
+    admin.bind-address = "${admins[at]}"
+    ingress.bind-address = "${ingresses[at]}"
+  `
+  const environment = { DO_NOT_TRACK: "1", RESTATE_LOGGING: "WARN" }
+  const run = (name: string, command: string, ...args: ReadonlyArray<string>) =>
+    spawn({ name, command, args, environment, logFile: `${directory}/${name}.log` })
+  const server =
+    `${directory}/node_modules/@restatedev/restate-server-${process.platform}-${process.arch}/bin/restate-server`
+  const processes = [
+    yield* run("service", process.execPath, yield* write("service.mjs", service(own!.split(":").at(-1)!)))
+  ]
+  for (const at of peers.keys()) {
+    processes.push(yield* run(`restate-${at}`, server, "--config-file", yield* write(`${at}.toml`, configuration(at))))
+  }
+
+  let turn = 0
+  const measure = (load: Load) =>
+    Http.attempt(() => rate(load, (id) => Http.post(`http://${ingresses[turn++ % 3]}/Counter/${id}/add`)))
+  yield* Http.whenUp(
+    Http.attempt(() => Http.post(`http://${admins[0]}/deployments`, { uri: `http://${own}` })),
+    processes
+  )
+  yield* Http.whenUp(measure({ kind: "call", actors: 60, callers: 60, millis: 100 }), processes)
+  return measure
+})

@@ -1,0 +1,58 @@
+/** A runner with a member, or a caller that runs each `Load` that is posted to it. It also runs on earlier releases. */
+import { Actor, Actors } from "@dkv/actors"
+import { Client } from "@dkv/client"
+import { DkvNode } from "@dkv/member/node"
+import { Effect, Layer, ManagedRuntime, Schedule, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { randomUUID } from "node:crypto"
+import { createServer } from "node:http"
+import { json } from "node:stream/consumers"
+import { type Load, rate } from "./Load.ts"
+
+export type Settings =
+  & { readonly address: string }
+  & ({ readonly member: DkvNode.Options } | { readonly endpoints: ReadonlyArray<string> })
+
+const settings = JSON.parse(process.argv[3]!) as Settings
+const { address } = settings
+/** A busy machine must not move shards. */
+const leaseTtl = "20 seconds"
+
+const definition = { state: Schema.Int, initial: 0, calls: [Rpc.make("Add", { success: Schema.Int })] }
+const [Counter, Hot] = [Actor.make("Counter", definition), Actor.make("Hot", definition)]
+
+if ("member" in settings) {
+  const live = (actor: typeof Counter) =>
+    actor.toLayer((self) => ({ Add: () => Effect.map(self.set(self.state + 1), () => self.state) }), {
+      runAhead: actor === Hot
+    })
+  const below = Layer.provide(Actors.layer({ address, leaseTtl }), DkvNode.layer(settings.member))
+  await Effect.runPromise(Layer.launch(Layer.provide(Layer.merge(live(Counter), live(Hot)), below)))
+} else {
+  const { endpoints } = settings
+  const runtime = ManagedRuntime.make(
+    Layer.provideMerge(Actors.layerCaller({ leaseTtl }), Client.layer({ endpoints, timeout: 30_000 }))
+  )
+  const run = Effect.runPromiseWith(await runtime.context())
+  const client = await run(Effect.service(Client.Client))
+  const schedule = Schedule.spaced(50)
+  await run(Effect.repeat(client.page({ prefix: "actors/lock/" }), {
+    schedule,
+    until: ({ kvs }) =>
+      kvs.length === 300 && Object.values(Object.groupBy(kvs, ({ lease }) => lease)).every((own) => own!.length < 120)
+  }))
+  const operations: Record<Load["kind"], (id: string) => Promise<unknown>> = {
+    call: (id) => run(Counter.call(id).Add()),
+    keyed: (id) => run(Counter.call(id).Add(undefined, { idempotencyKey: randomUUID() })),
+    hot: (id) => run(Hot.call(id).Add()),
+    send: (id) => run(Counter.send(`sent ${id}`).Add())
+  }
+  const handled = () =>
+    run(Effect.repeat(client.count({ prefix: "actors/shard/" }), { schedule, until: (count) => count === 0 }))
+  const { hostname, port } = new URL(`http://${address}`)
+  createServer((request, response) =>
+    void (json(request) as Promise<Load>)
+      .then((load) => rate(load, operations[load.kind], load.kind === "send" ? handled : undefined))
+      .then((perSecond) => response.end(String(perSecond)), (error) => response.writeHead(500).end(String(error)))
+  ).listen(Number(port), hostname)
+}

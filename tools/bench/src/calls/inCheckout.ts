@@ -1,0 +1,16 @@
+/** Runs `counters.ts` with the packages of the checkout in the first argument. */
+import { registerHooks } from "node:module"
+import { pathToFileURL } from "node:url"
+
+const parentURL = pathToFileURL(`${process.argv[2]}/package.json`).href
+
+registerHooks({
+  resolve: (specifier, context, next) =>
+    next(
+      specifier,
+      context.parentURL?.endsWith("/calls/counters.ts") === true && !specifier.startsWith(".")
+        ? { ...context, parentURL }
+        : context
+    )
+})
+await import("./counters.ts")
