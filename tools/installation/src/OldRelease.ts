@@ -29,7 +29,10 @@ export const all: ReadonlyArray<Release> = [
 export const nameOf = ({ commit }: Release): string => commit.slice(0, 7)
 
 /** Fails with `Unavailable` if the clone lacks the commit and cannot fetch it. */
-export const install = async (release: Release, site: Site): Promise<Members.Programs> => {
+export const install = async (
+  release: Release,
+  site: Site
+): Promise<Members.Programs & { readonly folder: string }> => {
   await fetchCommit(release)
   const options = site.folder(`release-${nameOf(release)}`)
   const folder = options.cwd
@@ -50,7 +53,7 @@ export const install = async (release: Release, site: Site): Promise<Members.Pro
   await Project.install(options, "--ignore-scripts")
   mkdirSync(join(folder, "node_modules", "@dkv"))
   for (const path of manifests) symlinkSync(join(folder, path), join(folder, "node_modules", "@dkv", basename(path)))
-  return { dkv: await bundle(folder, "node"), dkvctl: await bundle(folder, "ctl") }
+  return { folder, dkv: await bundle(folder, "node"), dkvctl: await bundle(folder, "ctl") }
 }
 
 const git = (...args: ReadonlyArray<string>): Promise<string> => Shell.run("git", args, Shell.inClone)

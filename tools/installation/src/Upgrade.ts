@@ -6,8 +6,9 @@
  * A cluster of the first release then gets TLS and users (`Secure`). A later one has a user, a lease and a watch all the
  * time (`Tenants`), and makes backups (`Backups`).
  */
-import { cpSync, readdirSync, readFileSync, statSync } from "node:fs"
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
+import * as ActorUpgrade from "./ActorUpgrade.ts"
 import * as Backups from "./Backups.ts"
 import { clusterMillisMax } from "./Limits.ts"
 import { expect, startLoad, until } from "./Load.ts"
@@ -42,6 +43,7 @@ export const tryRelease = async (release: OldRelease.Release, site: Site): Promi
     }
   })
   await upgrade(release, old, today, Project.below(site.newest))
+  if (existsSync(join(old.folder, "libs", "actors"))) await ActorUpgrade.tryIt(old.folder, site.newest)
 }
 
 const upgrade = (
