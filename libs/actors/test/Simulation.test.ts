@@ -61,3 +61,31 @@ it.live("a wrong option is refused", () =>
     assert.include(yield* refusal({ duration: Infinity }), "duration must be finite")
     assert.include(yield* refusal({ faults: ["fire" as Simulation.Fault] }), "\"fire\" is no fault")
   }))
+
+it.live(
+  "a message that ends its process is named and set aside, and slow ones beside it are not",
+  () =>
+    Effect.gen(function*() {
+      const Import = Actor.make("Import", { state: Schema.Boolean, initial: false, calls: [Rpc.make("Parse")] })
+      const sound = ["a", "b", "c", "d"]
+      const lines: Array<string> = []
+      yield* Simulation.run(
+        {
+          actors: Import.toLayer((self) => ({
+            Parse: () =>
+              self.id === "bad" ? Effect.delay(Simulation.endProcess, 100) : Effect.delay(self.set(true), 1000)
+          })).pipe(Layer.provide(Layer.effectDiscard(Effect.sleep(1500)))),
+          setup: Effect.forEach(["bad", ...sound], (id) => Import.send(id).Parse()),
+          load: () => Effect.void,
+          eventually: Effect.map(
+            Effect.forEach(sound, Import.state),
+            (all) => all.every(Boolean) && lines.some((line) => line.includes("+finished/failed/"))
+          )
+        },
+        { seed: 1, runners: 1, callers: 1, duration: 1000, faults: [], trace: (line) => lines.push(line) }
+      )
+      assert.lengthOf(lines.filter((line) => line.includes("ends itself")), 5)
+      assert.match(lines.filter((line) => line.includes("set aside")).join("\n"), /^.*Parse of Import "bad".*$/)
+    }),
+  120_000
+)

@@ -170,7 +170,7 @@ export const defaultAttempts = 37
 export const attemptPauseMillis = 100
 export const attemptPauseMillisMax = 10_000
 
-/** @deprecated The default is `defaultAttempts`. */
+/** The most attempts for a stored message whose caller waits. */
 export const attemptsMax = 5
 
 /** The JSON of a call, and of a reply that is not stored. A larger one is a defect. A frame ends once it has the second length. */
@@ -209,6 +209,9 @@ export const shiftMax = 512
 /** So many actors whose first message is blocked, or waits for its next attempt, take no place. Further ones do. */
 export const parkedMax = 100_000
 
+/** They also do while the messages in memory have more than this. */
+export const parkedBytesMax: number = 256 * 1024 * 1024
+
 /** The JSON of the states of a runner's idle actors. Above it, some leave the memory. */
 export const idleBytesMax: number = 128 * 1024 * 1024
 
@@ -223,13 +226,17 @@ export const reasonLengthMax = 1024
 export const defectLengthMax: number = 128 * 1024
 
 /** A shard that moves pauses its actors for this time. If a handler takes longer, the others go on. It looks at them so often. */
-export const handoverMillis = 250
+export const handoverMillis = 1000
 export const restMillis = 20
+
+/** While a message runs alone after crashes, no other handler starts for the first time, and no other suspect for the second. */
+export const aloneMillis = 5000
+export const suspectMillis = 60_000
 
 /** The count of the runners that have died with a message is kept this long. */
 export const markMillis: number = 24 * 3_600_000
 
-/** `send` outside of a handler leaves an eighth of the store free, but at most this much. */
+/** `send` leaves an eighth of the store free, but at most this much. The handlers of sent messages may use half of that. */
 export const reserveBytesMax: number = 256 * 1024 * 1024
 
 /** A runner connects to those that it watches so often, and reports one after so many failures in a row. */

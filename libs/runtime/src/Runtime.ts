@@ -150,7 +150,7 @@ export const make = Effect.fnUntraced(function*(
     yield* host.register({ ...behaviour, context }, own.isShutdown)
     yield* EntityCalls.serve(sharding, host, sender.owners, behaviour.name, group)
   })
-  const admit = yield* Headroom.make(store)
+  const headroom = yield* Headroom.make(store)
   return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
     Context.add(Sharding.Sharding, sharding),
     Context.add(Actors, {
@@ -161,7 +161,7 @@ export const make = Effect.fnUntraced(function*(
       sharding,
       sender,
       router,
-      admit,
+      headroom,
       register,
       ready,
       sentTo: new Map()

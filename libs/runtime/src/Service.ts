@@ -2,7 +2,7 @@
 import { Context } from "effect"
 import type { Effect, Scope } from "effect"
 import type { Sharding } from "effect/cluster"
-import type { Admit } from "./actor/Headroom.ts"
+import type { Headroom } from "./actor/Headroom.ts"
 import type { Sender } from "./actor/Sender.ts"
 import type { Router } from "./calls/Router.ts"
 import type { Behaviour } from "./host/Instance.ts"
@@ -19,7 +19,7 @@ export interface Parts {
   readonly sharding: Sharding.Sharding["Service"]
   readonly sender: Sender
   readonly router: Router
-  readonly admit: Admit
+  readonly headroom: Headroom
   /** The actors that this process has sent to since its last call, each with its last message. */
   readonly sentTo: Map<string, { readonly key: string; readonly revision: number }>
   /** Runs a type of actor, if this process is a runner. */

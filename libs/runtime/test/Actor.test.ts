@@ -1,9 +1,12 @@
 import { Actors } from "@dkv/actors"
+import { Client } from "@dkv/client"
 import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
+import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Actor, Commit, Limits } from "../src/index.ts"
+import { DkvPersistedQueue } from "../src/persistence.ts"
 import * as Runners from "./Runners.ts"
 
 class TooLittle extends Schema.TaggedError<TooLittle>()("TooLittle", { balance: Schema.Int }) {}
@@ -201,4 +204,39 @@ it.effect("a newer program migrates a state, and an older one refuses it", () =>
     assert.strictEqual(yield* run(Newer.call("ann").Round()), 500n)
     const exit = yield* run(Effect.exit(Account.state("ann")))
     assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "has version 2, and this program has 1")
+  })))
+
+it.effect("the actors of a type are listed by the start of their ids", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { run } = yield* (yield* Runners.make).process(accounts())
+    const all = ["a/50%", `a/${"x".repeat(600)}`, "b", "b".repeat(600)]
+    for (const id of all) yield* run(Account.call(id).Deposit({ amount: id.length }))
+    const listed = all.map((id) => ({ id, state: { balance: id.length } }))
+    assert.sameDeepMembers(yield* run(Stream.runCollect(Account.list())), listed)
+    assert.sameDeepMembers(yield* run(Stream.runCollect(Account.list({ prefix: "a/" }))), listed.slice(0, 2))
+  })))
+
+it.effect("an offer to a queue is part of the commit", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { client, process } = yield* Runners.make
+    const queues = yield* Effect.provideService(
+      Layer.build(DkvPersistedQueue.layer({ prefix: "jobs/" })),
+      Client.Client,
+      client
+    )
+    const queue = yield* Effect.provideContext(PersistedQueue.make({ name: "mails", schema: Schema.String }), queues)
+    const Desk = Actor.make("Desk", {
+      state: Schema.Null,
+      initial: null,
+      calls: [Rpc.make("Mail", { payload: { id: Schema.String } })]
+    })
+    const { run } = yield* process(Desk.toLayer(() => ({
+      Mail: ({ id }) =>
+        Effect.andThen(Commit.offer(queue, id, { id }), id === "dies" ? Effect.die("a bug") : Effect.void)
+    })))
+    for (const id of ["dies", "first", "first", "second"]) yield* run(Effect.exit(Desk.call("one").Mail({ id })))
+    assert.deepStrictEqual(yield* Effect.replicateEffect(queue.take((text) => Effect.succeed(text)), 2), [
+      "first",
+      "second"
+    ])
   })))

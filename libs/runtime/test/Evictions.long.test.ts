@@ -155,7 +155,7 @@ test(
     const before = yield* lease
     yield* first.closePort
     yield* Runners.until(lease, (now) => now !== before)
-    yield* Effect.andThen(shared, Effect.sleep(Limits.leaseMillis))
+    yield* Effect.all([first.openPort, shared, Effect.sleep(Limits.leaseMillis)])
     assert.isEmpty(doubled)
     assert.sameMembers(running, ids)
   }, Runners.withDelay(20))

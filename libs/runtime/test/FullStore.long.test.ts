@@ -13,20 +13,20 @@ import { failureOf, test } from "./Virtual.ts"
 const Sink = Actor.make("Sink", {
   state: Schema.Int,
   initial: 0,
-  calls: [Rpc.make("Take", { payload: { text: Schema.String } })]
+  calls: [Rpc.make("Take", { payload: { text: Schema.String }, success: Schema.String })]
 })
 const options = { payload: { id: Schema.String }, idempotencyKey: ({ id }: { id: string }) => id }
 const [Child, Parent] = [Workflow.make("Child", options), Workflow.make("Parent", options)]
 
 const program = Layer.mergeAll(
-  Sink.toLayer((self) => ({ Take: () => self.set(self.state + 1) })),
+  Sink.toLayer((self) => ({ Take: ({ text }) => Effect.as(self.set(self.state + 1), text) })),
   Child.toLayer(() => Effect.void),
   Parent.toLayer(() =>
     Effect.andThen(Child.execute({ id: "needed" }), DurableClock.sleep({ name: "long", duration: "1 day" }))
   )
 )
 
-const retention = { replies: 5000, workflows: 5000 }
+const retention = { idempotencyKeys: 5000, workflows: 5000 }
 const messages = 10
 
 /** The finished messages fill the store. One finished workflow is still needed by its parent. */
@@ -37,8 +37,10 @@ const filled = Effect.gen(function*() {
   yield* runner.run(Parent.execute({ id: "one" }, { discard: true }))
   yield* Runners.until(keys("finished/workflows/"), (all) => all.length === 1)
   yield* runner.run(Child.execute({ id: "free" }))
-  yield* runner.run(Effect.replicateEffect(Sink.send("one").Take({ text: "x".repeat(20_000) }), messages))
-  yield* Runners.until(keys("finished/replies/"), (all) => all.length === messages)
+  for (let sent = 0; sent < messages; sent++) {
+    yield* runner.run(Sink.send("one").Take({ text: "x".repeat(20_000) }, { idempotencyKey: String(sent) }))
+  }
+  yield* Runners.until(keys("finished/idempotencyKeys/"), (all) => all.length === messages)
   yield* client.clusterSettings({ spaceBytesMax: 150_000 })
   yield* Runners.until(Effect.isFailure(client.put("key", "")), Boolean)
   const compact = Effect.flatMap(client.getMany(["key"]), ({ revision }) => client.compact(revision))
@@ -52,10 +54,10 @@ test(
   Effect.fnUntraced(function*() {
     const { compact, keys, process, runner } = yield* filled
     yield* runner.stop
-    yield* Effect.sleep(retention.replies)
+    yield* Effect.sleep(retention.idempotencyKeys)
     yield* compact
     assert.match(yield* failureOf(process(program, { retention })), /the store is full/)
-    assert.isEmpty(yield* keys("finished/replies/"))
+    assert.isEmpty(yield* keys("finished/idempotencyKeys/"))
     assert.lengthOf(yield* keys("finished/workflows/"), 1)
     yield* compact
     const { run } = yield* Effect.retry(Effect.delay(process(program, { retention }), 1000), { times: 5 })
@@ -69,7 +71,7 @@ test(
   Effect.fnUntraced(function*() {
     const { client, compact, keys, runner } = yield* filled
     yield* client.revokeLease((yield* runner.actors.session.tenure).lease)
-    yield* Runners.until(keys("finished/replies/"), (all) => all.length === 0)
+    yield* Runners.until(keys("finished/idempotencyKeys/"), (all) => all.length === 0)
     yield* compact
     yield* runner.run(take)
     assert.strictEqual(yield* runner.run(Sink.state("one")), messages + 1)
@@ -86,7 +88,7 @@ test(
     let refusal: ClientError | undefined
     const around: Runners.Faulty["around"] = (commit) => Effect.suspend(() => refusal ?? commit)
     yield* Effect.retry(Effect.delay(client.put("key", ""), 100), { times: 100 })
-    const { actors } = yield* process(program, { retention: { replies: 15_000 } }, { around }).pipe(
+    const { actors } = yield* process(program, { retention: { idempotencyKeys: 15_000 } }, { around }).pipe(
       Effect.provideService(Logger.CurrentLoggers, new Set([Logger.make(({ message }) => lines.push(String(message)))]))
     )
     refusal = new ClientError({ reason: "Invalid", detail: "NoSpace", message: "not even a delete" })
@@ -95,10 +97,10 @@ test(
     assert.deepStrictEqual(lines.filter((line) => line.includes("could not be removed")), [
       "the store is full, and finished messages could not be removed: not even a delete"
     ])
-    assert.lengthOf(yield* keys("finished/replies/"), messages)
+    assert.lengthOf(yield* keys("finished/idempotencyKeys/"), messages)
     yield* client.raiseAlarm({ kind: "NoSpace" })
     refusal = undefined
-    yield* Runners.until(keys("finished/replies/"), (all) => all.length === 0)
+    yield* Runners.until(keys("finished/idempotencyKeys/"), (all) => all.length === 0)
   })
 )
 

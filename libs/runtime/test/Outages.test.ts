@@ -122,40 +122,57 @@ const jars = Jar.toLayer((self) => ({
   Take: () => self.state === 0 ? Effect.fail(new Empty()) : self.set(self.state - 1)
 }))
 
-it.effect("a call that was refused has no effect when its first attempt arrives late", () =>
+for (const when of ["before", "after"]) {
+  it.effect(`a call takes effect once if its connection breaks ${when} its commit`, () =>
+    inVirtualTime(
+      Effect.gen(function*() {
+        const { process } = yield* Runners.make
+        const broken = yield* Deferred.make<never, Socket.SocketError>()
+        const cut = Effect.andThen(
+          Deferred.fail(broken, new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1006 }) })),
+          Effect.sleep(500)
+        )
+        let isArmed = false
+        const around: Runners.Faulty["around"] = (commit) =>
+          Effect.suspend(() =>
+            !isArmed ? commit : when === "before" ? Effect.andThen(cut, commit) : Effect.tap(commit, cut)
+          )
+        yield* process(jars, {}, { around })
+        const transport = (sound: Transport.Transport): Transport.Transport => ({
+          ...sound,
+          connect: (address, secret) =>
+            Effect.map(sound.connect(address, secret), (socket) =>
+              isArmed ? socket : Socket.make({
+                reader: Effect.map(socket.reader, (reader) => ({
+                  ...reader,
+                  pull: Effect.raceFirst(reader.pull, Deferred.await(broken))
+                })),
+                writer: socket.writer
+              }))
+        })
+        const { run } = yield* process(undefined, {}, { transport })
+        yield* run(Jar.call("one").Fill())
+        isArmed = true
+        yield* run(Jar.call("one").Take())
+        assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 2000), 0)
+      }),
+      secondsMax
+    ))
+}
+
+it.effect("a call and a message take effect once after a commit that had no answer", () =>
   inVirtualTime(
     Effect.gen(function*() {
       const { process } = yield* Runners.make
-      yield* process(jars)
-      const late = yield* Deferred.make<Effect.Effect<void, Socket.SocketError>>()
-      const broken = new Socket.SocketError({ reason: new Socket.SocketCloseError({ code: 1006 }) })
-      // The first request stays in the network, and its connection breaks.
-      const transport = (sound: Transport.Transport): Transport.Transport => ({
-        ...sound,
-        connect: (address, secret) =>
-          Effect.map(sound.connect(address, secret), (socket) => {
-            const deliver = Effect.fnUntraced(function*(chunk: Parameters<Socket.Writer["write"]>[0]) {
-              const other = yield* sound.connect(address, secret)
-              const { pull } = yield* other.reader
-              yield* (yield* other.writer).write(chunk)
-              yield* pull
-            }, Effect.scoped)
-            const writer = Effect.map(socket.writer, (writer): Socket.Writer => ({
-              ...writer,
-              write: (chunk) =>
-                String(chunk).includes("Take") && Deferred.doneUnsafe(late, Effect.succeed(deliver(chunk)))
-                  ? Effect.fail(broken)
-                  : writer.write(chunk)
-            }))
-            return Socket.make({ reader: socket.reader, writer })
-          })
-      })
-      const { run } = yield* process(undefined, {}, { transport })
-      assert.instanceOf(yield* run(Effect.flip(Jar.call("one").Take())), Empty)
-      yield* run(Jar.send("one").Fill())
-      yield* run(Runners.until(Jar.state("one"), (count) => count === 1))
-      yield* Effect.flatten(Deferred.await(late))
-      assert.strictEqual(yield* run(Jar.state("one")), 1)
+      const { around, state } = outage("Unknown")
+      yield* process(jars, {}, { around })
+      const { run } = yield* process()
+      for (const way of ["call", "send"] as const) {
+        yield* run(Jar.call("one").Fill())
+        state.count = 1
+        yield* run(Jar[way]("one").Fill())
+      }
+      assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 3000), 4)
     }),
     secondsMax
   ))

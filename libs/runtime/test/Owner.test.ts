@@ -8,6 +8,7 @@ import { Feed } from "../src/inbox/Feed.ts"
 import { Mailboxes } from "../src/inbox/Mailboxes.ts"
 import { Limits } from "../src/index.ts"
 import { Layout, Records, Workflows } from "../src/internal.ts"
+import * as Owners from "../src/runners/Owners.ts"
 import * as Registry from "../src/runners/Registry.ts"
 import * as Session from "../src/runners/Session.ts"
 import * as ShardLocks from "../src/runners/ShardLocks.ts"
@@ -53,8 +54,12 @@ it.effect("a lock is released if the call that has taken it times out before it 
     Effect.gen(function*() {
       const store = yield* open
       const session = yield* Session.make(store, Limits.leaseMillis, yield* Snowflake.makeGenerator)
-      const locks = yield* ShardLocks.make(store, session, "a:1")
-      const storage = yield* Registry.make(store, session, locks, () => Effect.never)
+      const { views } = yield* Owners.make(store)
+      const locks = yield* ShardLocks.make(store, session, views.locks, "a:1")
+      const storage = Registry.make(store, session, views.runners, locks, {
+        open: () => Effect.never,
+        close: () => Effect.succeed(true)
+      })
       const count = Effect.map(store.client.page({ prefix: store.layout.locks }), ({ kvs }) => kvs.length)
       const acquiring = storage.acquire(RunnerAddress.make("a", 1), [ShardId.make("default", 1)])
       yield* Effect.race(acquiring, Runners.until(Effect.sync(() => locks.held("default:1")), Boolean))

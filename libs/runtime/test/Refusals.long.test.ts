@@ -140,7 +140,7 @@ test(
 )
 
 test(
-  "a payload that does not decode is a defect that names its field, and stays in the store while the next one runs",
+  "a payload that does not decode fails with the name of its field, and stays in the store while the next one runs",
   Effect.fnUntraced(function*() {
     const { client, keys, process } = yield* Runners.make
     yield* process(program())
@@ -149,16 +149,16 @@ test(
     const NewerFlow = Workflow.make("Flow", { ...flowOptions, payload: { size: Schema.String } })
     const payload = { size: "large" }
     const failures = yield* run(Effect.all({
-      call: failureOf(newer.Counter.call("one").Add(payload)),
+      call: failureOf(newer.Counter.call("one").Add(payload, { timeout: 2000 })),
       entity: failureOf(Effect.flatMap(newer.Plain.client, (client) => client("one").Make(payload))),
       workflow: failureOf(NewerFlow.execute(payload))
     }))
     for (const [kind, text] of Object.entries(failures)) assert.match(text, /Expected number.*size/s, kind)
-    yield* run(newer.Counter.send("one").Add(payload))
+    yield* run(newer.Counter.send("other").Add(payload))
     yield* run(Counter.call("one").Add({ size: 1 }))
     assert.deepStrictEqual([yield* run(Counter.state("one")), yield* run(make(1))], [1, "x"])
-    assert.lengthOf(yield* keys("finished/failed/"), 2)
-    const { kvs } = yield* client.page({ prefix: "actors/request/" })
+    assert.lengthOf(yield* keys("finished/failed/"), 1)
+    const { kvs } = yield* client.page({ from: "actors/request/", to: "actors/state/" })
     assert.lengthOf(kvs.filter(({ value }) => new TextDecoder().decode(value).includes("large")), 3)
   })
 )

@@ -101,8 +101,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "erase the fields of a newer program",
     breaks: [rules.fields],
     file: "libs/runtime/src/actor/State.ts",
-    find: "unknown === undefined ? Option.some(known)",
-    replace: "true ? Option.some(known)"
+    find: "unknown === undefined ? known",
+    replace: "true ? known"
   },
   {
     name: "forget the messages behind a blocked one",
@@ -115,8 +115,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "do not count the runners that a message has ended",
     breaks: [rules.drained, rules.lost, rules.workflow, hangs],
     file: "libs/runtime/src/host/Suspects.ts",
-    find: "mark(key, deaths + 1)",
-    replace: "mark(key, deaths)"
+    find: "mark(deaths + 1)",
+    replace: "mark(deaths)"
   },
   {
     name: "do not look for the timers of an earlier owner",

@@ -3,6 +3,7 @@ import { Monotonic } from "@dkv/protocol"
 import { Clock, Context, Effect, Option, Schema, Stream, Tracer } from "effect"
 import type { Duration } from "effect"
 import { EntityId } from "effect/cluster"
+import { Blocked } from "../host/Job.ts"
 import * as Limits from "../Limits.ts"
 import { millisOf } from "../Options.ts"
 import { untilAnswered } from "../Retries.ts"
@@ -108,7 +109,7 @@ export const send = (
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
-  const { admit, commits, sentTo, sender } = parts
+  const { commits, headroom, sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
   const outgoing = {
@@ -118,14 +119,20 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
     deliverAt
   }
   const transaction = yield* Changes.current
-  if (transaction !== undefined) return void sender.write(transaction, outgoing)
   const own = new Changes.Changes()
-  const { key } = sender.write(own, outgoing)
-  if (!(yield* admit(own.size.bytes))) {
+  const { bytes, key } = sender.write(own, outgoing)
+  const handler = transaction?.handler
+  if (handler?.freedBytes !== undefined) {
+    const growth = Math.min(bytes, -(handler.freedBytes -= bytes))
+    if (growth > 0 && !(yield* headroom.forBacklog(growth))) {
+      return yield* Effect.die(new Blocked({ message: Headroom.refusal }))
+    }
+  } else if ((transaction === undefined || handler !== undefined) && !(yield* headroom.forNewWork(own.size.bytes))) {
     return yield* new ActorError({
       message: `${titleOf(target, outgoing.message)} was not stored: ${Headroom.refusal}`
     })
   }
+  if (transaction !== undefined) return own.moveTo(transaction)
   own.onCommit.push((revision) => {
     const name = nameOf(target)
     if (deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return

@@ -21,7 +21,10 @@ export interface Sender {
   readonly owners: Owners
   readonly nextId: () => string
   /** Adds a message to a commit. Throws if it is too large. */
-  readonly write: (changes: Changes, outgoing: Outgoing) => { readonly requestId: string; readonly key: string }
+  readonly write: (
+    changes: Changes,
+    outgoing: Outgoing
+  ) => { readonly requestId: string; readonly key: string; readonly bytes: number }
 }
 
 export const make = (store: Store, owners: Owners, generator: Snowflake.Snowflake.Generator): Sender => {
@@ -41,7 +44,7 @@ export const make = (store: Store, owners: Owners, generator: Snowflake.Snowflak
     const key = deliverAt === undefined ? layout.pending(name) : layout.timer(name, deliverAt)
     writes.set(key, value)
     if (isSingle === undefined) writes.set(layout.request(name), value)
-    return { requestId: name.requestId, key }
+    return { requestId: name.requestId, key, bytes: value.length }
   }
   return { store, owners, nextId, write }
 }

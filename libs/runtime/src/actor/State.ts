@@ -1,6 +1,6 @@
 /** The stored state of an actor: JSON with the version of its schema. */
 import { Client } from "@dkv/client"
-import { Effect, Option } from "effect"
+import { Effect, Option, Predicate } from "effect"
 import type { Schema } from "effect"
 import { Blocked } from "../host/Job.ts"
 import * as Limits from "../Limits.ts"
@@ -31,6 +31,8 @@ export interface Opened<A> {
 export interface State<A> {
   /** A new copy each time. */
   readonly initial: Effect.Effect<A>
+  /** A copy of a state that is the `initial` of the definition, or has an object of it as a field. Any other is returned as it is. */
+  readonly unshared: (state: A) => A
   /** For a reader. A state that cannot be read is a defect. */
   readonly decode: (stored: Client.KeyValue | undefined) => Effect.Effect<A>
   /** For the actor, which will write it again. */
@@ -39,7 +41,7 @@ export interface State<A> {
   readonly encode: (
     id: string,
     opened: Opened<A>
-  ) => Effect.Effect<Pick<Opened<A>, "unknown"> & { readonly text: string }, Blocked>
+  ) => Effect.Effect<Pick<Opened<A>, "unknown"> & { readonly text: string }>
 }
 
 export const make = <A>(name: string, definition: Definition<A>): State<A> => {
@@ -73,7 +75,7 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     const versions = `has version ${stored.version}, and this program has ${version}`
     if (stored.version > version) return Effect.fail(blocked(`${versions}: upgrade the program`))
     return migrate === undefined ? Effect.fail(blocked(`${versions}: give the actor a function migrate`)) : Effect.try({
-      try: () => migrate(stored.state, stored.version),
+      try: () => copyOf(migrate(stored.state, stored.version)),
       catch: (error) => blocked(`${versions}, whose function migrate has failed: ${String(error)}`)
     })
   }
@@ -88,14 +90,8 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
 
   const encode: State<A>["encode"] = (id, { state, unknown }) =>
     Effect.flatMap(codec.encode(state), (known) => {
-      const whole = unknown === undefined ? Option.some(known) : UnknownFields.restore(unknown, known)
-      if (Option.isNone(whole)) {
-        return Effect.fail(blocked(
-          "has a list with fields that this program does not know, and the handler has changed its elements: " +
-            "deploy the program that knows them, or raise version to drop them"
-        ))
-      }
-      const text = JSON.stringify({ version, state: whole.value, id: isHashed(id) ? id : undefined } satisfies Stored)
+      const whole = unknown === undefined ? known : UnknownFields.restore(unknown, known)
+      const text = JSON.stringify({ version, state: whole, id: isHashed(id) ? id : undefined } satisfies Stored)
       const bytes = Buffer.byteLength(text)
       return bytes > Limits.recordBytesMax
         ? Effect.die(
@@ -103,10 +99,18 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
             `the state of this ${name} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: divide it among actors`
           )
         )
-        : Effect.succeed({ text, unknown: unknown && UnknownFields.find(whole.value, known) })
+        : Effect.succeed({ text, unknown: unknown && UnknownFields.find(whole, known) })
     })
 
+  const fields = Object.entries(definition.initial ?? {}).filter(([, value]) =>
+    typeof value === "object" && value !== null
+  )
+  const isShared = (state: A): boolean =>
+    state === definition.initial ||
+    fields.some(([name, value]) => Predicate.hasProperty(state, name) && state[name] === value)
+
   return {
+    unshared: (state) => isShared(state) ? copyOf(state) : state,
     initial,
     open,
     encode,

@@ -2,10 +2,10 @@
  * Keeps the fields of a stored state that the schema of this program lacks, because a newer program may have written them. All values
  * are JSON.
  *
- * An object keeps them while it stays at its place with the same `_tag` and `id`. An element of a list is found again by its `id`, or
- * else by its content.
+ * An object keeps them while it stays at its place with the same `_tag` and `id`. An element of a list is found again by its `id`.
+ * Without one, it is found by its content, by its first field, or by its position in a list of the same length.
  */
-import { Option, Predicate } from "effect"
+import { Array as Arr, Predicate } from "effect"
 
 export interface Versions {
   readonly stored: unknown
@@ -17,45 +17,39 @@ export interface Versions {
 export const find = (stored: unknown, known: unknown): Versions | undefined =>
   hasMore(stored, known) ? structuredClone({ stored, known }) : undefined
 
-/** Adds the unknown fields to the next state. None if it is unclear to which element of a list they belong. */
-export const restore = ({ known, stored }: Versions, next: unknown): Option.Option<unknown> => {
-  if (!hasMore(stored, known)) return Option.some(next)
-  if (Array.isArray(next) && Array.isArray(stored)) return restoreList(stored, known as Array<unknown>, next)
-  if (!isObject(stored) || !isObject(known) || !isObject(next) || identityOf(known) !== identityOf(next)) {
-    return Option.some(next)
+/** Adds the unknown fields to the next state. */
+export const restore = ({ known, stored }: Versions, next: unknown): unknown => {
+  if (!hasMore(stored, known)) return next
+  if (Array.isArray(next) && Array.isArray(stored) && Array.isArray(known)) {
+    const origins = originsOf(known, next)
+    return next.map((element, at) => restore({ stored: stored[origins[at]!], known: known[origins[at]!] }, element))
   }
-  const own = Object.entries(next).map(([name, value]) =>
-    Option.map(
-      restore({ stored: fieldOf(stored, name), known: fieldOf(known, name) }, value),
-      (whole) => [name, whole] as const
-    )
-  )
-  const others = Object.entries(stored).filter(([name]) => !Object.hasOwn(known, name) && !Object.hasOwn(next, name))
-  return Option.map(Option.all(own), (fields) => Object.fromEntries([...fields, ...others]))
+  if (!isObject(stored) || !isObject(known) || !isObject(next) || identityOf(known) !== identityOf(next)) return next
+  return Object.fromEntries([
+    ...Object.entries(next).map((
+      [name, value]
+    ) => [name, restore({ stored: fieldOf(stored, name), known: fieldOf(known, name) }, value)]),
+    ...Object.entries(stored).filter(([name]) => !Object.hasOwn(known, name) && !Object.hasOwn(next, name))
+  ])
 }
 
-const restoreList = (
-  stored: ReadonlyArray<unknown>,
-  known: ReadonlyArray<unknown>,
-  next: ReadonlyArray<unknown>
-): Option.Option<unknown> => {
-  const left = new Map<string, Array<Versions>>()
-  for (const [at, element] of known.entries()) {
-    const name = nameOf(element)
-    if (!left.has(name)) left.set(name, [])
-    left.get(name)!.push({ stored: stored[at], known: element })
+/** For each element of `next`, its position in `before`, or -1. */
+const originsOf = (before: ReadonlyArray<unknown>, next: ReadonlyArray<unknown>): Array<number> => {
+  const [origins, left] = [next.map(() => -1), new Set(before.keys())]
+  const byPosition = (_: unknown, at: number): string => String(at)
+  const namings: Array<typeof byPosition> = [nameOf, firstFieldOf, ...before.length === next.length ? [byPosition] : []]
+  for (const name of namings) {
+    const candidates = Arr.groupBy(left, (at) => `=${name(before[at], at)}`)
+    for (const [at, element] of next.entries()) {
+      if (origins[at] === -1) left.delete(origins[at] = candidates[`=${name(element, at)}`]?.shift() ?? -1)
+    }
   }
-  let hasNew = false
-  const elements = next.map((element) => {
-    const before = left.get(nameOf(element))?.shift()
-    hasNew ||= before === undefined
-    return before === undefined ? Option.some(element) : restore(before, element)
-  })
-  // An element that is gone, together with a new one, may be one that has changed.
-  const isUnclear = hasNew &&
-    [...left.values()].flat().some((gone) => !hasId(gone.known) && hasMore(gone.stored, gone.known))
-  return isUnclear ? Option.none() : Option.all(elements)
+  return origins
 }
+
+/** That of an entry of a map is its key. */
+const firstFieldOf = (element: unknown): string =>
+  JSON.stringify(Object.entries(element ?? {}).find(([name]) => name !== "_tag") ?? element)
 
 const hasMore = (stored: unknown, known: unknown): boolean =>
   Array.isArray(stored)

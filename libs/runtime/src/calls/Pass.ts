@@ -28,38 +28,41 @@ export const hashOf = (token: string): string => createHash("sha256").update(tok
 /** One pass for all connections of a process. It ends with the last one. */
 export const share = Effect.fnUntraced(
   function*(store: Store): Effect.fn.Return<Effect.Effect<Pass, ClientError, Scope.Scope>, never, Scope.Scope> {
-    const shared: RcRef.RcRef<Pass, ClientError> = yield* RcRef.make({ acquire: make(store) })
+    const shared: RcRef.RcRef<Pass, ClientError> = yield* RcRef.make({
+      acquire: make(store, Effect.suspend(() => RcRef.invalidate(shared)))
+    })
     return RcRef.get(shared)
   }
 )
 
-const make = Effect.fnUntraced(function*({ client, layout }: Store): Effect.fn.Return<Pass, ClientError, Scope.Scope> {
-  const { id: lease } = yield* client.grantLease(Limits.receiptMillis)
-  const lost = yield* Deferred.make<never, Broken>()
-  const pass: Pass = {
-    lease,
-    token: randomBytes(32).toString("hex"),
-    lost: Deferred.await(lost),
-    trouble: undefined,
-    unanswered: 0
+const make = Effect.fnUntraced(
+  function*({ client, layout }: Store, forget: Effect.Effect<void>): Effect.fn.Return<Pass, ClientError, Scope.Scope> {
+    const { id: lease } = yield* client.grantLease(Limits.receiptMillis)
+    const lost = yield* Deferred.make<never, Broken>()
+    const pass: Pass = {
+      lease,
+      token: randomBytes(32).toString("hex"),
+      lost: Deferred.await(lost),
+      trouble: undefined,
+      unanswered: 0
+    }
+    // Without an answer it ends by itself.
+    yield* Effect.addFinalizer(() =>
+      pass.unanswered > 0 ? Effect.void : Effect.ignore(client.revokeLease(lease, { timeout: Limits.tickMillis }))
+    )
+    const write = client.put(layout.pass(lease), hashOf(pass.token), { lease })
+    yield* write
+    yield* Effect.andThen(client.renewLease(lease), write).pipe(
+      Effect.map(() => pass.trouble = undefined),
+      Effect.catchIf(
+        ({ detail }) => detail !== "LeaseNotFound",
+        ({ message }) => Effect.sync(() => pass.trouble = message)
+      ),
+      Effect.delay(Limits.passMillis),
+      Effect.forever,
+      Effect.catch(({ message }) => Effect.andThen(forget, Deferred.fail(lost, new Broken({ message })))),
+      Effect.forkScoped
+    )
+    return pass
   }
-  // Without an answer it ends by itself.
-  yield* Effect.addFinalizer(() =>
-    pass.unanswered > 0 ? Effect.void : Effect.ignore(client.revokeLease(lease, { timeout: Limits.tickMillis }))
-  )
-  const write = client.put(layout.pass(lease), hashOf(pass.token), { lease })
-  yield* write
-  yield* Effect.andThen(client.renewLease(lease), write).pipe(
-    Effect.match({
-      onSuccess: () => void (pass.trouble = undefined),
-      onFailure: ({ detail, message }) => {
-        pass.trouble = message
-        if (detail === "LeaseNotFound") Deferred.doneUnsafe(lost, Effect.fail(new Broken({ message })))
-      }
-    }),
-    Effect.delay(Limits.passMillis),
-    Effect.forever,
-    Effect.forkScoped
-  )
-  return pass
-})
+)

@@ -33,8 +33,11 @@ export const make = (store: Store, host: Host, leaseMillis: number): Handler => 
 
     /** Checks in a row that found the same pass. None ends during an outage. */
     let [unchanged, revision] = [0, yield* readPass]
-    const check = Effect.map(Effect.delay(readPass, Limits.passMillis), (found) => {
-      unchanged = found === revision ? unchanged + 1 : 0
+    const check = Effect.gen(function*() {
+      const found = yield* Effect.delay(readPass, Limits.passMillis)
+      if (found !== revision) unchanged = 0
+      // Under an alarm no user can write, and calls that only read go on.
+      else if (unchanged === 0 || (yield* untilAnswered(store.client.alarms())).length === 0) unchanged++
       revision = found
     })
 

@@ -31,7 +31,7 @@ export interface Shared {
   readonly sender: Sender
   readonly gate: Gate
   readonly load: Load
-  readonly suspects: Suspects
+  readonly suspects: Suspects<Activation>
   readonly mailboxes: Mailboxes
   readonly behaviours: ReadonlyMap<string, Behaviour>
   readonly now: () => number
@@ -71,8 +71,8 @@ export class Activation implements Owner {
   revision: number | undefined
   instance: Instance | undefined
   running: Running | undefined
-  /** It starts nothing more, because its shard waits for it. */
-  isLeaving = false
+  /** Its shard has waited for a handler of this call before a move, so the next one is left to the next owner. */
+  slowCall: string | undefined
   /** The messages that it has committed since it got its mailbox. */
   handled = 0
   private readonly shared: Shared
@@ -115,7 +115,7 @@ export class Activation implements Owner {
     if (jobs.hold !== undefined && jobs.head?.trouble?.status === "blocked") {
       return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.trouble.reason}`)
     }
-    if (this.running !== undefined || this.waits > 0 || shard.state !== "open" || this.isLeaving) return
+    if (this.running !== undefined || this.waits > 0 || shard.state !== "open") return
     const behaviour = shared.behaviours.get(this.address.entityType)
     const job = jobs.peek(now, (entry) => this.isSuspect(entry, behaviour))
     if (job === undefined || !this.mayStart(job, behaviour)) return
@@ -168,6 +168,7 @@ export class Activation implements Owner {
 
   private mayStart(job: Job, behaviour: Behaviour | undefined): boolean {
     const { bytes, turns } = this.uncommitted
+    if (job.message.name === this.slowCall || this.shared.suspects.holdsBack(job, this)) return false
     if (turns.length === 0) return true
     const result = resultNameOf(job)
     return behaviour?.runsAhead === true && behaviour === this.instance?.behaviour && this.doubtful === 0 &&
@@ -233,7 +234,8 @@ export class Activation implements Owner {
     this.shared.wake(this)
     if (job._tag === "Call") return putOff(job, `it is blocked: ${reason}`)
     if (job.trouble?.reason !== reason) job.trouble = { status: "blocked", reason, since: now }
-    job.isSuspect = false
+    // A type may only be late, and then its handler runs in this process.
+    if (this.instance !== undefined) job.isSuspect = false
     this.park(
       job,
       Effect.sleep(Math.min(Math.max(now - job.trouble.since, Limits.tickMillis), Limits.blockedMillisMax))
@@ -295,12 +297,16 @@ export class Activation implements Owner {
     this.jobs.restore(job)
   }
 
-  /** Holds a message for a time that may be long. The messages after it leave the memory. */
+  /** Holds a message for a time that may be long. Then the state and the later messages leave the memory. */
   private park(job: Sent, pause: Effect.Effect<void>): void {
     this.restore(job, true)
     if (job.entry.state === "done") return
-    this.shared.mailboxes.park(job.entry)
-    this.hold(pause)
+    const free = Effect.sync(() => {
+      if (job.entry.state === "claimed") this.shared.mailboxes.park(job.entry)
+      if (!this.isBusy && this.waits === 0) this.instance?.reset(this.revision = this.loaded = undefined)
+      this.shared.wake(this)
+    })
+    this.hold(Effect.andThen(Effect.forkChild(Effect.delay(free, Limits.tickMillis / 2)), pause))
   }
 
   private hold(wait: Effect.Effect<void>): void {

@@ -2,6 +2,7 @@
 import { Cause, Clock, Duration, Effect, ErrorReporter, Pull, Schedule, Tracer } from "effect"
 import { titleOf } from "../actor/Message.ts"
 import * as Limits from "../Limits.ts"
+import { afterDefects } from "../Retries.ts"
 import type { Instance } from "./Instance.ts"
 import type { Job, Sent } from "./Job.ts"
 
@@ -23,7 +24,9 @@ export const pause = (instance: Instance, job: Sent, cause: Cause.Cause<unknown>
   Effect.gen(function*() {
     const [title, defect] = [titleOf(instance.address, job.message), Cause.squash(cause)]
     const isFirst = job.pauseAfter === undefined
-    job.pauseAfter ??= yield* pausesOf(instance.behaviour.retry)
+    job.pauseAfter ??= yield* pausesOf(
+      afterDefects(instance.behaviour.retry, job.message.isAwaited === true ? Limits.attemptsMax : undefined)
+    )
     const millis = yield* job.pauseAfter(defect)
     if (millis === undefined && job.verdict === undefined) {
       job.verdict = { defect }

@@ -1,11 +1,10 @@
 /** Brings actors to rest before their shard moves, or before their layer closes. */
-import { Effect } from "effect"
-import type { Duration } from "effect"
+import { Duration, Effect } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Activation, Shard, Shared } from "./Activation.ts"
 
 /** Closes a shard when none of its actors is busy. While it waits for a long handler, the other actors go on. */
-export const closeShard = Effect.fnUntraced(function*({ wake }: Shared, shard: Shard, timeout: Duration.Input) {
+export const closeShard = Effect.fnUntraced(function*({ now, wake }: Shared, shard: Shard, timeout: Duration.Input) {
   const busy = (): Array<Activation> => [...shard.activations.values()].filter(({ isBusy }) => isBusy)
   const set = (state: Shard["state"]): void => {
     if (shard.state !== "lost") shard.state = state
@@ -13,18 +12,24 @@ export const closeShard = Effect.fnUntraced(function*({ wake }: Shared, shard: S
   const closing = Effect.gen(function*() {
     while (true) {
       set("closed")
-      yield* Effect.timeoutOption(untilRest(busy()), Limits.handoverMillis)
-      const slow = busy()
-      if (slow.length === 0) return
-      for (const activation of slow) activation.isLeaving = true
-      set("open")
+      const oldest = busy().reduce((time, { running }) => Math.min(time, running?.since ?? time), now())
+      yield* Effect.timeoutOption(untilRest(busy()), Math.max(0, oldest + Limits.handoverMillis - now()))
+      if (busy().length === 0) return
+      const slow = busy().flatMap((activation) => {
+        const { running } = activation
+        if (running === undefined || now() - running.since < Limits.handoverMillis) return []
+        activation.slowCall = running.job.message.name
+        return [() => activation.running === running]
+      })
+      if (slow.length > 0) set("open")
       shard.activations.forEach(wake)
-      yield* untilRest(slow)
+      do yield* Effect.sleep(Limits.restMillis)
+      while (slow.some((isRunning) => isRunning()))
     }
   })
   if (busy().length > 0) yield* Effect.timeoutOption(closing, timeout)
   set("closed")
-  yield* stop(busy(), 0)
+  yield* stop(busy(), Duration.min(Duration.fromInputUnsafe(timeout), Duration.millis(Limits.handoverMillis)))
 })
 
 /** Interrupts the handlers that have not ended in time, and waits briefly for their finalizers. */

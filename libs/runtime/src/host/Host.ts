@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function*(
     sender,
     gate,
     load,
-    suspects: Suspects.make(sender.store, fork),
+    suspects: Suspects.make(sender.store, { fork, now, wake }),
     mailboxes,
     behaviours,
     now,

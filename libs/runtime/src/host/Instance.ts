@@ -59,7 +59,7 @@ export class Instance {
   }
 
   set(state: unknown): void {
-    this.draft = state
+    this.draft = this.behaviour.state.unshared(state)
     this.change = "set"
   }
 
@@ -84,7 +84,7 @@ export class Instance {
   }
 
   /** Encodes the draft of a handler that has succeeded. It becomes the state at `keep`. */
-  end(): Effect.Effect<Ended, Blocked> {
+  end(): Effect.Effect<Ended> {
     const { change, draft: state, unknown } = this
     const ended = (stored: Pick<Opened<unknown>, "unknown"> & { readonly text: string | undefined }): Ended => ({
       isChanged: change !== "none",

@@ -90,7 +90,8 @@ export class Residents {
   }
 
   private get parked(): number {
-    return Math.min(this.shared.mailboxes.parked, Limits.parkedMax)
+    const { heldBytes, parked } = this.shared.mailboxes
+    return heldBytes > Limits.parkedBytesMax ? 0 : Math.min(parked, Limits.parkedMax)
   }
 
   private get isCrowded(): boolean {

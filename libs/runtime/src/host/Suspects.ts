@@ -1,51 +1,92 @@
 /**
- * Finds a message whose handler ends its process. After a crash, the first message of each actor is a _suspect_. It gets a mark in
+ * Finds a message whose handler ends its process. After a crash, the first message of each actor is a _suspect_. It has a mark in
  * the store while it runs, so the next owner knows how many processes have died with it. With each death it runs beside fewer
- * suspects, and in the end alone. Only deaths that it has had alone set it aside.
+ * suspects, and in the end alone. Two deaths alone set it aside.
+ *
+ * Other handlers can be held back only for a few seconds. A later death may be theirs, so it counts less.
  */
-import { Effect, Option, Semaphore } from "effect"
+import { Deferred, Effect, Option, Semaphore } from "effect"
 import { titleOf } from "../actor/Message.ts"
 import * as Limits from "../Limits.ts"
 import { persistently } from "../Retries.ts"
 import type { Store } from "../store/Store.ts"
-import type { Sent } from "./Job.ts"
+import type { Job, Sent } from "./Job.ts"
 
-export interface Suspects {
+export interface Suspects<Actor> {
   /** Waits until a suspect may run, and sets its `leave`. Or it sets its `verdict`. */
   readonly admit: (job: Sent) => Effect.Effect<void>
+  /** Whether another message runs alone. The actor is then woken later. */
+  readonly holdsBack: (job: Job, actor: Actor) => boolean
+}
+
+export interface Surroundings<Actor> {
+  readonly fork: (effect: Effect.Effect<unknown>) => void
+  readonly now: () => number
+  readonly wake: (actor: Actor) => void
 }
 
 /** How many suspects run together, by the deaths in their marks. */
-const together = [4096, 32, 1, 1]
+const together = [16_384, 32, 1, 1]
 const permits = together[0]!
+const lateDeath = 0.25
 
-export const make = ({ client, layout }: Store, fork: (effect: Effect.Effect<unknown>) => void): Suspects => {
+export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surroundings<Actor>): Suspects<Actor> => {
   const places = Semaphore.makeUnsafe(permits)
+  const held = new Set<Actor>()
+  let alone: Job | undefined
   const repeated = persistently("mark a message after a crash")
-  const mark = (key: string, deaths: number): Effect.Effect<unknown> =>
-    deaths === 0 ? repeated(client.delete(key)) : repeated(client.put(key, String(deaths), { ttl: Limits.markMillis }))
-
-  const admit = Effect.fnUntraced(function*(job: Sent) {
-    const { address, requestId } = job.entry.record.envelope
-    const key = layout.suspect(requestId)
-    const deaths = Number(Option.getOrUndefined(yield* repeated(client.getString(key)))) || 0
-    const story = `${deaths + 1} runners have died while they handled ${titleOf(address, job.message)}`
-    const weight = deaths < together.length ? permits / together[deaths]! : 0
-    yield* Effect.uninterruptibleMask((restore) =>
-      Effect.map(restore(places.take(weight)), () => {
-        job.leave = (hasEnded) => {
-          job.leave = undefined
-          // The next suspect may end the process, so the mark goes first.
-          fork(Effect.andThen(mark(key, hasEnded ? 0 : deaths), places.release(weight)))
-        }
-      })
-    )
-    if (weight === 0) {
-      job.verdict = { defect: new Error(`${story}: its handler seems to end the process`) }
-      return yield* Effect.logError(`${story}, so the message ${requestId} is set aside`)
-    }
-    if (weight === permits) yield* Effect.logWarning(`${story}, so it runs alone now`)
-    yield* mark(key, deaths + 1)
+  const endSolitude = Effect.sync(() => {
+    alone = undefined
+    held.forEach(wake)
+    held.clear()
   })
-  return { admit }
+
+  /** Keeps the mark of a suspect until it has `left`. One fiber does all its writes, so they stay in order. */
+  const guard = Effect.fnUntraced(function*(job: Sent, admitted: Effect.Effect<unknown>, left: Effect.Effect<boolean>) {
+    const { address, requestId } = job.entry.record.envelope
+    const [key, title] = [layout.suspect(requestId), titleOf(address, job.message)]
+    const deaths = Number(Option.getOrUndefined(yield* repeated(client.getString(key)))) || 0
+    const mark = (count: number): Effect.Effect<unknown> =>
+      count === 0 ? repeated(client.delete(key)) : repeated(client.put(key, String(count), { ttl: Limits.markMillis }))
+    const unmark = Effect.flatMap(left, (hasEnded) => mark(hasEnded ? 0 : deaths))
+    const leavesWithin = (millis: number) => Effect.map(Effect.timeoutOption(left, millis), Option.isSome)
+    const others = together[Math.floor(deaths)]
+    if (others === undefined) {
+      const why = `runners have died again and again while they handled ${title}, also when it ran alone`
+      job.verdict = { defect: new Error(`${why}: its handler seems to end the process`) }
+      return yield* Effect.all([Effect.logError(`${why}, so the message ${requestId} is set aside`), admitted, unmark])
+    }
+    const run = Effect.gen(function*() {
+      if (job.leave === undefined) return true
+      if (others === 1) alone = job
+      if (others === 1) {
+        yield* Effect.logWarning(`several runners have died while they handled ${title}, so it runs alone now`)
+      }
+      yield* Effect.andThen(mark(deaths + 1), admitted)
+      if (others === 1) {
+        yield* Effect.andThen(
+          (yield* leavesWithin(Limits.aloneMillis)) ? unmark : mark(deaths + lateDeath),
+          endSolitude
+        )
+      }
+      // The next suspect may end the process, so the mark goes before the place.
+      return (yield* leavesWithin(Limits.suspectMillis)) && (yield* Effect.as(unmark, true))
+    })
+    if (!(yield* places.withPermits(permits / others)(run))) yield* unmark
+  })
+
+  const admit = (job: Sent): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      const [admitted, left] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<boolean>()]
+      const { trouble } = job
+      job.trouble ??= { status: "retrying", reason: "its runner has died, so it waits for its turn", since: now() }
+      job.leave = (hasEnded) => {
+        job.leave = undefined
+        Deferred.doneUnsafe(left, Effect.succeed(hasEnded))
+      }
+      fork(guard(job, Deferred.succeed(admitted, undefined), Deferred.await(left)))
+      return Effect.map(Deferred.await(admitted), () => void (job.trouble = trouble))
+    })
+
+  return { admit, holdsBack: (job, actor) => alone !== undefined && alone !== job && held.add(actor).size > 0 }
 }

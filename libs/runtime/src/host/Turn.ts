@@ -53,7 +53,14 @@ export const ofDefect = (job: Call, defect: unknown): Turn =>
 
 const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.fn.Return<Turn, Blocked> {
   const { instance: { address }, result, sender, settled } = setting
-  const changes = new Changes.Changes(undefined, { address, settled, usesOtherKeys: false, fiber: undefined })
+  const freedBytes = job._tag === "Sent" ? job.entry.bytes - Limits.messageOverheadBytes : undefined
+  const changes = new Changes.Changes(undefined, {
+    address,
+    settled,
+    usesOtherKeys: false,
+    fiber: undefined,
+    freedBytes
+  })
   const end = (answer: string, keep?: Turn["keep"]): Turn => {
     if (job._tag === "Sent") finish(sender, changes, job, answer)
     return turnOf(job, changes, answer, keep)
@@ -110,9 +117,10 @@ const handle = Effect.fnUntraced(function*(
       Effect.die(new Error(`${titleOf(address, message)} has not ended within its timeout of ${timeoutMillis} ms`))
   })
   const own = new Changes.Changes(changes)
-  const exit = yield* Effect.exit(Effect.provideService(Effect.scoped(limited), Changes.Current, own))
-  own.isOpen = false
-  const result = yield* Effect.result(exit)
+  const close = Effect.sync(() => own.isOpen = false)
+  const result = yield* Effect.result(
+    Effect.ensuring(Effect.provideService(Effect.scoped(limited), Changes.Current, own), close)
+  )
   if (Result.isFailure(result)) {
     if (result.failure instanceof ActorError) return yield* Effect.die(result.failure)
     const output = yield* codecs.error.encode(result.failure)

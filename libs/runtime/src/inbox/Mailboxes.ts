@@ -73,11 +73,11 @@ export class Mailboxes {
   readonly behind: Set<Mailbox> = new Set()
   /** The number of parked mailboxes. */
   parked = 0
+  heldBytes = 0
   private readonly byId = new Map<string, Entry>()
   private readonly waiting = new Set<Entry>()
   /** Acknowledgements and interrupts of claimed messages. */
   private signals: Array<{ readonly entry: Entry; readonly delivery: Delivery }> = []
-  private heldBytes = 0
   private waitingBytes = 0
 
   constructor(budget: Budget) {

@@ -21,6 +21,8 @@ export interface Handler {
   /** It has read or written a key that other actors may use too. */
   usesOtherKeys: boolean
   fiber: object | undefined
+  /** The size of its message, less those that it has sent. Undefined for a call. */
+  freedBytes: number | undefined
 }
 
 export interface Size {

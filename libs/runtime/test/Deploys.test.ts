@@ -1,0 +1,145 @@
+/** Two releases of one program meet each other's messages and states. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Option, Schema } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
+import * as UnknownFields from "../src/actor/UnknownFields.ts"
+import { Repairs } from "../src/admin.ts"
+import { Actor, Actors } from "../src/index.ts"
+import * as Observed from "./Observed.ts"
+import { failureOf, test } from "./Virtual.ts"
+
+const add = <Item extends Schema.Top>(item: Item) => Rpc.make("Add", { payload: { item } })
+const Old = Actor.make("Cart", { state: Schema.String, initial: "", calls: [add(Schema.Literal("a"))] })
+const definition = {
+  state: Schema.String,
+  initial: "",
+  version: 2,
+  migrate: String,
+  calls: [add(Schema.String), Rpc.make("Discount")]
+}
+const [Cart, Basket] = [Actor.make("Cart", definition), Actor.make("Basket", definition)]
+const Bell = Entity.make("Bell", [Rpc.make("Ring").annotate(ClusterSchema.Persisted, true)])
+
+const first = Old.toLayer((self) => ({ Add: ({ item }) => self.set(self.state + item) }))
+const live = (actor: typeof Cart) =>
+  actor.toLayer((self) => ({
+    Add: ({ item }) => self.set(self.state + item),
+    Discount: () => self.set(`${self.state}%`)
+  }))
+const next = Layer.mergeAll(live(Cart), live(Basket), Bell.toLayer({ Ring: () => Effect.void }))
+
+test("what a runner cannot understand is logged once, listed, foreseen, and handled in order after a deploy", () =>
+  Effect.gen(function*() {
+    const { client, drained, logged, process, stuck } = yield* Observed.make
+    const [runner, { run }] = [yield* process(first, { sharding: { maxResidentEntities: 2 } }), yield* process()]
+    yield* client.put("actors/state/Cart/state", JSON.stringify({ version: 2, state: "new" }))
+    yield* run(
+      Effect.all([
+        Cart.send("call").Discount(),
+        Cart.send("payload").Add({ item: "b" }),
+        Basket.send("type").Discount()
+      ])
+    )
+    const ids = ["call", "payload", "state", "sound"]
+    for (const id of [...ids, ...ids]) yield* run(Cart.send(id).Add({ item: "a" }))
+    yield* Effect.sleep(8000)
+    const reasons = [/no actor, entity or workflow Basket/, /no call Discount/, /payload does not fit/, /has version 2/]
+    for (const [at, { reason }] of (yield* stuck("blocked", 4)).entries()) assert.match(reason, reasons[at]!)
+    assert.lengthOf(logged("is blocked"), 4)
+    assert.strictEqual(yield* run(Cart.state("sound")), "aa")
+    assert.include(
+      yield* failureOf(runner.run(Old.call("call").Add({ item: "a" }, { timeout: 500 }))),
+      "the earlier message Discount is blocked"
+    )
+    assert.sameMembers((yield* run(Actors.checkStored(first))).map(({ id }) => id), [
+      "call",
+      "payload",
+      "state",
+      "type"
+    ])
+    assert.isEmpty(yield* run(Actors.checkStored(next)))
+    yield* Effect.all([runner.stop, process(next), drained, stuck("blocked", 0)])
+    assert.deepStrictEqual(yield* run(Effect.forEach(ids, Cart.state)), ["%aa", "baa", "newaa", "aa"])
+  }))
+
+test("an operator discards a blocked message, and the next one runs", () =>
+  Effect.gen(function*() {
+    const { drained, failed, process, store, stuck } = yield* Observed.make
+    const { run } = yield* process(first)
+    yield* run(Effect.all([Cart.send("one").Discount(), Cart.send("one").Add({ item: "a" })]))
+    yield* Repairs.cancel(store, { entityType: "Cart", entityId: "one" }, (yield* stuck("blocked", 1))[0]!.message)
+    yield* Effect.all([drained, stuck("blocked", 0)])
+    assert.strictEqual(yield* run(Old.state("one")), "a")
+    assert.strictEqual((yield* failed(1))[0]!.name, "Discount")
+  }))
+
+test("the messages of an actor and an entity wait until their layers are built", () =>
+  Effect.gen(function*() {
+    const { drained, failed, process, stuck } = yield* Observed.make
+    const { run } = yield* process(Layer.empty, { sharding: { entityRegistrationTimeout: 100 } })
+    const ring = Effect.flatMap(Bell.client, (bell) => bell("one").Ring(undefined, { discard: true }))
+    yield* (yield* process()).run(Effect.all([Cart.send("one").Discount(), ring, ring]))
+    yield* stuck("blocked", 2)
+    yield* run(Effect.provide(Effect.all([drained, stuck("blocked", 0), failed(0)]), next))
+    assert.strictEqual(yield* run(Cart.state("one")), "%")
+  }))
+
+test("a message has one key, and a timer a name, only once no runner has layout 1", () =>
+  Effect.gen(function*() {
+    const { client, keys, owners, process } = yield* Observed.make
+    const { run } = yield* process(
+      Old.toLayer((self) => ({ Add: (payload) => self.timer("t").after("1 day").Add(payload) }))
+    )
+    const { id: lease } = yield* client.grantLease("1 hour")
+    yield* Effect.all([
+      owners,
+      client.put("actors/machine/old", "", { lease }),
+      client.put("actors/lock/other:1", "old:1", { lease }),
+      Effect.sleep(100)
+    ])
+    yield* run(Basket.send("before").Discount())
+    assert.include(yield* failureOf(run(Old.call("one").Add({ item: "a" }, { timeout: 500 }))), "upgrade all runners")
+    yield* client.revokeLease(lease)
+    yield* run(Effect.all([Old.call("one").Add({ item: "a" }), Basket.send("after").Discount()]))
+    assert.deepStrictEqual((yield* keys("request/Basket/")).map((key) => key.split("/")[0]), ["before"])
+  }))
+
+test("a runner keeps the fields of a state that it does not know", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* Observed.make
+    const User = Actor.make("User", {
+      state: Schema.Struct({ visits: Schema.Int }),
+      initial: { visits: 0 },
+      calls: [Rpc.make("Visit")]
+    })
+    const { run } = yield* process(
+      User.toLayer((self) => ({ Visit: () => self.set({ visits: self.state.visits + 1 }) }))
+    )
+    const stored = (visits: number) => JSON.stringify({ version: 1, state: { visits, stars: 5 } })
+    yield* client.put("actors/state/User/ann", stored(1))
+    yield* run(Effect.replicateEffect(User.call("ann").Visit(), 2))
+    assert.deepStrictEqual(yield* client.getString("actors/state/User/ann"), Option.some(stored(3)))
+  }))
+
+it.each([
+  ["stays in a nested object", { a: { n: 1, x: 1 } }, { a: { n: 2 } }, { a: { n: 2, x: 1 } }],
+  ["goes with its object", { a: { n: 1, x: 1 } }, {}, {}],
+  ["does not pass to another member of a union", { _tag: "A", x: 1 }, { _tag: "B" }, { _tag: "B" }],
+  ["moves with its element", [{ n: 1, x: 1 }, { n: 2, x: 2 }], [{ n: 2 }], [{ n: 2, x: 2 }]],
+  ["stays beside a new element", [{ n: 1, x: 1 }], [{ n: 0 }, { n: 1 }], [{ n: 0 }, { n: 1, x: 1 }]],
+  ["stays in a changed element with an id", [{ id: 1, n: 1, x: 1 }], [{ id: 1, n: 2 }], [{ id: 1, n: 2, x: 1 }]],
+  [
+    "stays in a changed entry of a map",
+    [["a", { n: 1, x: 1 }]],
+    [["b", { n: 1 }], ["a", { n: 2 }]],
+    [["b", { n: 1 }], ["a", { n: 2, x: 1 }]]
+  ],
+  ["stays in a changed element at its position", [{ n: 1, x: 1 }], [{ n: 2 }], [{ n: 2, x: 1 }]]
+])("an unknown field %s", (_, stored, next, expected) => {
+  const known: unknown = JSON.parse(JSON.stringify(stored), (name, value) => name === "x" ? undefined : value)
+  assert.deepStrictEqual(
+    UnknownFields.restore(UnknownFields.find(stored, known)!, next),
+    expected
+  )
+})

@@ -1,0 +1,47 @@
+import { assert } from "@effect/vitest"
+import { Clock, Effect, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { Actor, type Actors } from "../src/index.ts"
+import * as Observed from "./Observed.ts"
+import { failureOf, test } from "./Virtual.ts"
+
+const Ring = Rpc.make("Ring", { payload: { text: Schema.String } })
+const Alarm = Actor.make("Alarm", { state: Schema.Null, initial: null, calls: [Rpc.make("Use"), Ring] })
+
+type Use = (timer: Actor.Timer<typeof Ring>) => Effect.Effect<void, never, Actors.Actors>
+
+const open = Effect.gen(function*() {
+  const cluster = yield* Observed.make
+  const rung: Array<string> = []
+  let next: Use
+  const { run } = yield* cluster.process(Alarm.toLayer((self) => ({
+    Use: () => next(self.timer("a/b")),
+    Ring: ({ text }) => (rung.push(text), text === "dies" ? Effect.die("a bug") : Effect.void)
+  }), { attempts: 1 }))
+  return { ...cluster, rung, use: (given: Use) => (next = given, run(Alarm.call("one").Use())) }
+})
+
+test("a timer replaces the one of its name, also if that is due, and leaves no key", () =>
+  Effect.gen(function*() {
+    const { drained, keys, rung, use } = yield* open
+    yield* use((timer) => timer.after("1 day").Ring({ text: "waits" }))
+    yield* use((timer) => timer.after(500).Ring({ text: "due" }))
+    const date = new Date((yield* Clock.currentTimeMillis) + 3000)
+    yield* use((timer) => Effect.delay(timer.at(date).Ring({ text: "last" }), 1000))
+    yield* failureOf(use((timer) => Effect.andThen(timer.cancel, Effect.die("rolled back"))))
+    yield* drained
+    assert.isAtLeast(yield* Clock.currentTimeMillis, date.getTime())
+    assert.deepStrictEqual([rung, yield* keys("timer/"), yield* keys("request/")], [["last"], [], []])
+  }))
+
+test("a timer repeats until it is cancelled, also after its message was set aside", () =>
+  Effect.gen(function*() {
+    const { failed, keys, rung, use } = yield* open
+    yield* use((timer) => timer.every("1 second").Ring({ text: "dies" }))
+    yield* failed(3)
+    yield* use((timer) => timer.cron("*/2 * * * * *").Ring({ text: "cron" }))
+    yield* Effect.sleep(4000)
+    yield* use((timer) => timer.cancel)
+    assert.deepStrictEqual([rung, yield* keys("shard/")], [["dies", "dies", "dies", "cron", "cron"], []])
+    assert.include(yield* failureOf(use((timer) => timer.every(0).Ring({ text: "" }))), "is no time")
+  }))

@@ -1,0 +1,74 @@
+/** A runner takes calls only from a process that keeps writing below the prefix. */
+import { Loopback } from "@dkv/protocol"
+import { assert } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import * as EntityCalls from "../src/calls/EntityCalls.ts"
+import * as Frames from "../src/calls/Frames.ts"
+import { hashOf } from "../src/calls/Pass.ts"
+import { Actor, Limits } from "../src/index.ts"
+import * as Observed from "./Observed.ts"
+import { test } from "./Virtual.ts"
+
+const Door = Actor.make("Door", { state: Schema.Int, initial: 0, calls: [Rpc.make("Open")] })
+const doors = Door.toLayer((self) => ({ Open: () => self.set(self.state + 1) }))
+const message = { name: "Open", input: null }
+
+test("a call needs the key of its connection, the token of its pass, and a pass that changes", () =>
+  Effect.gen(function*() {
+    const { client, owners, process, store: { layout } } = yield* Observed.make
+    const { address, run } = yield* process(doors)
+    const { id: lease } = yield* client.grantLease("1 hour")
+    yield* Effect.all([owners, client.put(layout.pass(lease), hashOf("token"))])
+    const connect = Effect.fnUntraced(function*(token: string, writes: boolean) {
+      const lines = yield* Frames.open((yield* Loopback.Loopback).connect(address))
+      const { challenge } = yield* Effect.andThen(lines.write(Frames.hello), Frames.expect(lines, Frames.Welcome))
+      if (writes) yield* client.put(layout.connection(lease, challenge), "")
+      yield* lines.write(JSON.stringify({ lease, token }))
+      const calls: Frames.Calls = { seen: 0, items: [[1, 1e15, null, ["Door", "one", "default", 1, message, null]]] }
+      return { call: Effect.andThen(lines.write(JSON.stringify(calls)), lines.read) }
+    })
+    yield* Effect.flip((yield* connect("token", false)).call)
+    yield* Effect.flip((yield* connect(hashOf("token"), true)).call)
+    const { call } = yield* connect("token", true)
+    assert.include(yield* call, "output")
+    assert.include(
+      yield* Effect.delay(call, (Limits.passChecksMax + 1) * Limits.passMillis),
+      "has not shown that it may write"
+    )
+    assert.strictEqual(yield* run(Door.state("one")), 1)
+  }))
+
+test("a call without a pass is taken only from a living process of layout 1, and once", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* Observed.make
+    yield* process(doors)
+    const { actors: { session, sharding }, run } = yield* process()
+    const address = { entityType: "Door", entityId: "one", shardId: { group: "default", id: 1 } }
+    const call = Effect.delay(EntityCalls.call(sharding, { address, message, trace: undefined }, "7", true), 100)
+    assert.property(yield* call, "wait")
+    yield* client.put(`actors/machine/${(yield* session.tenure).machine}`, "", { keepLease: true })
+    assert.deepStrictEqual([yield* call, yield* call], [{ output: null }, { output: null }])
+    assert.strictEqual(yield* run(Door.state("one")), 1)
+  }))
+
+test("a process that has stopped calling leaves no key", () =>
+  Effect.gen(function*() {
+    const { keys, process } = yield* Observed.make
+    const [runner, caller] = [yield* process(doors), yield* process()]
+    yield* Effect.all([caller.run(Door.call("one").Open()), caller.stop])
+    assert.isEmpty(yield* keys("caller/"))
+    yield* runner.run(Effect.replicateEffect(Door.call("one").Open(), 10))
+    assert.lengthOf(yield* keys("caller/"), 3)
+    assert.isEmpty(yield* Effect.delay(keys("caller/"), Limits.connectionIdleMillis + 2000))
+  }))
+
+test("a caller whose pass was revoked takes a new one", () =>
+  Effect.gen(function*() {
+    const { client, keys, process } = yield* Observed.make
+    const { run } = yield* process(doors)
+    yield* run(Door.call("one").Open())
+    yield* client.revokeLease(Number((yield* keys("caller/"))[0]))
+    yield* Effect.delay(run(Door.call("one").Open()), 2 * Limits.passMillis)
+    assert.strictEqual(yield* run(Door.state("one")), 2)
+  }))
