@@ -1,6 +1,6 @@
 /** The faults of a long run, one at a time. Only the last member is ever restarted, so the memory of the others shows leaks. */
-import { Effect, Option } from "effect"
-import { soakFaultMillis } from "../Limits.ts"
+import { Effect, Option, Schedule } from "effect"
+import { soakCallMillis, soakFaultMillis, soakTickMillis } from "../Limits.ts"
 import { Progress } from "../Progress.ts"
 import type { SecureCluster } from "./SecureCluster.ts"
 
@@ -22,7 +22,12 @@ export const run = Effect.fnUntraced(
       const signal = (name: NodeJS.Signals) => Effect.sync(() => process.kill(members[at]!.pid, name))
       return Effect.acquireUseRelease(signal("SIGSTOP"), () => Effect.sleep(soakFaultMillis), () => signal("SIGCONT"))
     }
-    const moveTo = (at: number) => root.transferLeader(Option.some(seats[at]!.name))
+    // A transfer ends after one election timeout, and a member that has just started may need longer.
+    const moveTo = (at: number) =>
+      Effect.retry(
+        root.transferLeader(Option.some(seats[at]!.name)),
+        Schedule.upTo(Schedule.spaced(soakTickMillis), { duration: soakCallMillis })
+      )
     const next = (at: number): number => (at + 1) % seats.length
     const faults = [
       ["freeze the leader", freeze],
