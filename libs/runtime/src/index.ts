@@ -1,6 +1,6 @@
 /** Actors and workflows on dkv. */
 export * as Actor from "./actor/Actor.ts"
-export { ActorError } from "./actor/ActorError.ts"
+export { ActorError } from "./ActorError.ts"
 export * as Actors from "./Actors.ts"
 export { ActorsError } from "./ActorsError.ts"
 export * as Commit from "./Commit.ts"

@@ -25,7 +25,7 @@ export const planted: ReadonlyArray<Planted> = [
     breaks: [rules.twice],
     file: "libs/runtime/src/host/Turn.ts",
     find: "if (result !== undefined) return",
-    replace: "if (false) return"
+    replace: "if (result?.version === 0) return"
   },
   {
     name: "let a call overtake a send",
@@ -100,9 +100,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "erase the fields of a newer program",
     breaks: [rules.fields],
-    file: "libs/runtime/src/actor/State.ts",
-    find: "unknown === undefined ? known",
-    replace: "true ? known"
+    file: "libs/runtime/src/encoding/State.ts",
+    find: "UnknownFields.restore(unknown, known)",
+    replace: "known"
   },
   {
     name: "forget the messages behind a blocked one",

@@ -29,16 +29,16 @@ import { DateTime, Duration, Effect, Layer, Option, Stream } from "effect"
 import type { Schedule, Schema, Scope } from "effect"
 import type { Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
+import type { ActorError } from "../ActorError.ts"
+import * as Codecs from "../encoding/Codecs.ts"
+import * as State from "../encoding/State.ts"
 import type { Handlers as AnyHandlers, Instance } from "../host/Instance.ts"
 import { afterDefects } from "../Retries.ts"
+import * as NamedTimers from "../sending/NamedTimers.ts"
 import { Actors } from "../Service.ts"
 import { isHashed, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import type { ActorError } from "./ActorError.ts"
 import * as Calling from "./Calling.ts"
-import * as Codecs from "./Codecs.ts"
-import * as NamedTimers from "./NamedTimers.ts"
-import * as State from "./State.ts"
 
 export type { CallOptions, SendOptions } from "./Calling.ts"
 
@@ -134,7 +134,8 @@ export interface LayerOptions {
   readonly maxIdleTime?: Duration.Input | undefined
 }
 
-export interface Actor<S extends Schema.Top, Calls extends Rpc.Any> {
+/** `More` is what its handlers get besides `Self`. */
+export interface Actor<S extends Schema.Top, Calls extends Rpc.Any, More = unknown> {
   readonly name: string
   /** Calls an actor, and waits for its answer. The call takes effect once, also if its runner fails meanwhile. */
   readonly call: (id: string) => Caller<Calls>
@@ -146,7 +147,7 @@ export interface Actor<S extends Schema.Top, Calls extends Rpc.Any> {
   readonly changes: (id: string) => Stream.Stream<S["Type"], ClientError, Actors | S["DecodingServices"]>
   /** Runs these actors on this runner. `build` is called each time that one of them comes into memory. */
   readonly toLayer: <H extends Handlers<Calls>>(
-    build: (self: Self<S["Type"], Calls> & Timers<Calls>) => H,
+    build: (self: Self<S["Type"], Calls> & More) => H,
     options?: LayerOptions
   ) => Layer.Layer<
     never,
@@ -171,7 +172,7 @@ export interface Listing<S extends Schema.Top> {
 export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
   name: string,
   definition: Definition<S, Calls>
-): Actor<S, Calls> & Listing<S> => {
+): Actor<S, Calls, Timers<Calls>> & Listing<S> => {
   const rpcs = definition.calls as unknown as ReadonlyArray<Rpc.AnyWithProps>
   const stream = rpcs.find(({ successSchema }) => RpcSchema.isStreamSchema(successSchema))
   if (stream !== undefined) throw new Error(`${stream._tag} of ${name} returns a stream: use changes, or an Entity`)
@@ -229,7 +230,10 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     timer: (name) => timerOf(instance, name)
   })
 
-  const toLayer: Actor<S, Calls>["toLayer"] = (build, { attempts, maxIdleTime, retry, runAhead, timeout } = {}) =>
+  const toLayer: Actor<S, Calls, Timers<Calls>>["toLayer"] = (
+    build,
+    { attempts, maxIdleTime, retry, runAhead, timeout } = {}
+  ) =>
     Layer.effectDiscard(Effect.gen(function*() {
       yield* (yield* Actors).register({
         name,

@@ -3,15 +3,15 @@ import { Client, type ClientError } from "@dkv/client"
 import { Context, Effect, Layer, Stream } from "effect"
 import { Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
+import type { Blocked } from "../encoding/Blocked.ts"
+import * as Codecs from "../encoding/Codecs.ts"
+import * as Message from "../encoding/Message.ts"
 import type { Behaviour } from "../host/Instance.ts"
-import type { Blocked } from "../host/Job.ts"
 import * as Limits from "../Limits.ts"
 import * as Workflows from "../messages/Workflows.ts"
 import { Actors } from "../Service.ts"
 import { textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import * as Codecs from "./Codecs.ts"
-import * as Message from "./Message.ts"
 
 /** Something in the store that would block an actor. */
 export interface Problem {

@@ -1,7 +1,7 @@
 /** The stored states of actors. To read them starts no actor. */
 import { Client } from "@dkv/client"
 import { Effect, Option } from "effect"
-import type { Stored } from "../actor/State.ts"
+import type { Stored } from "../encoding/State.ts"
 import { type Entity, textOf } from "../store/Layout.ts"
 import type { Store } from "../store/Store.ts"
 import { AdminError } from "./AdminError.ts"

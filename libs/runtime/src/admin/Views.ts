@@ -1,6 +1,6 @@
 /** What an operator sees: plain JSON. Times are milliseconds since 1970, from the clock of the process that wrote them. */
 import type { Reply } from "effect/cluster"
-import * as Calls from "../actor/Message.ts"
+import * as Calls from "../encoding/Message.ts"
 import type * as Records from "../store/Records.ts"
 import { millisOf } from "./Keys.ts"
 

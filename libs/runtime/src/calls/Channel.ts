@@ -9,12 +9,12 @@
  */
 import { Cause, Deferred, Effect, Scope, Stream } from "effect"
 import type { Socket } from "effect/socket"
-import type { Answer } from "../actor/Message.ts"
+import type { Answer } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
+import * as Frames from "../network/Frames.ts"
 import { untilAnswered } from "../Retries.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import * as Frames from "./Frames.ts"
 import type { Pass } from "./Pass.ts"
 
 export interface Outgoing {

@@ -9,8 +9,8 @@ import { Deferred, Effect, RcRef } from "effect"
 import type { Scope } from "effect"
 import { createHash, randomBytes } from "node:crypto"
 import * as Limits from "../Limits.ts"
+import { Broken } from "../network/Frames.ts"
 import type { Store } from "../store/Store.ts"
-import { Broken } from "./Frames.ts"
 
 /** Mutable. */
 export interface Pass {

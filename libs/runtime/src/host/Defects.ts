@@ -1,6 +1,6 @@
 /** What follows when a handler has died: the report, and for a sent message the next attempt or its end. */
 import { Cause, Clock, Duration, Effect, ErrorReporter, Pull, Schedule, Tracer } from "effect"
-import { titleOf } from "../actor/Message.ts"
+import { titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import { afterDefects } from "../Retries.ts"
 import type { Instance } from "./Instance.ts"

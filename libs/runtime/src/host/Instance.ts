@@ -2,10 +2,10 @@
 import { Context, Effect } from "effect"
 import type { Schedule } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
-import type { CallCodecs } from "../actor/Codecs.ts"
-import type { Opened, State } from "../actor/State.ts"
+import type { Blocked } from "../encoding/Blocked.ts"
+import type { CallCodecs } from "../encoding/Codecs.ts"
+import type { Opened, State } from "../encoding/State.ts"
 import type { Address } from "../store/Layout.ts"
-import type { Blocked } from "./Job.ts"
 
 export type Handlers = Readonly<Record<string, (payload: unknown) => unknown>>
 

@@ -1,7 +1,6 @@
 /** The work of an actor: calls, which are only in memory, and sent messages, which are in its inbox. */
-import { Data } from "effect"
 import type { Effect } from "effect"
-import type { Message, Trace } from "../actor/Message.ts"
+import type { Message, Trace } from "../encoding/Message.ts"
 import type { Entry } from "../inbox/Mailboxes.ts"
 import type { Address } from "../store/Layout.ts"
 import type { Receipts } from "./Receipts.ts"
@@ -50,9 +49,6 @@ export interface Trouble {
   /** On the monotonic clock. */
   readonly since: number
 }
-
-/** This runner cannot handle a job, but another program may. */
-export class Blocked extends Data.TaggedError("Blocked")<{ readonly message: string }> {}
 
 /** The call has not taken effect, and its caller repeats it after a pause. */
 export const putOff = (call: Call, wait: string): void => call.answer(JSON.stringify({ wait }))

@@ -3,7 +3,7 @@
  * it, but calls do.
  */
 import type { Fiber } from "effect"
-import * as Message from "../actor/Message.ts"
+import * as Message from "../encoding/Message.ts"
 import type { Entry, Mailbox } from "../inbox/Mailboxes.ts"
 import { type Call, type Job, putOff, type Sent } from "./Job.ts"
 

@@ -4,7 +4,7 @@
  */
 import { Transaction } from "@dkv/client"
 import { Array as Arr, Clock, Effect, Option } from "effect"
-import { titleOf } from "../actor/Message.ts"
+import { titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import type { Session } from "../runners/Session.ts"
 import { stepsOf } from "../store/Changes.ts"

@@ -6,7 +6,7 @@
  * Other handlers can be held back only for a few seconds. A later death may be theirs, so it counts less.
  */
 import { Deferred, Effect, Option, Semaphore } from "effect"
-import { titleOf } from "../actor/Message.ts"
+import { titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import { persistently } from "../Retries.ts"
 import type { Store } from "../store/Store.ts"

@@ -2,18 +2,19 @@
 import { Client } from "@dkv/client"
 import { Clock, Effect, Predicate, Result, Tracer } from "effect"
 import type { Reply } from "effect/cluster"
-import { ActorError } from "../actor/ActorError.ts"
-import * as Codecs from "../actor/Codecs.ts"
-import { type Outcome, titleOf } from "../actor/Message.ts"
-import * as NamedTimers from "../actor/NamedTimers.ts"
-import type { Sender } from "../actor/Sender.ts"
+import { ActorError } from "../ActorError.ts"
+import type { Blocked } from "../encoding/Blocked.ts"
+import * as Codecs from "../encoding/Codecs.ts"
+import { type Outcome, titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import * as Endings from "../messages/Endings.ts"
+import * as NamedTimers from "../sending/NamedTimers.ts"
+import type { Sender } from "../sending/Sender.ts"
 import * as Changes from "../store/Changes.ts"
 import { replyTooLarge } from "../store/Commits.ts"
 import * as Records from "../store/Records.ts"
 import type { Instance } from "./Instance.ts"
-import { type Blocked, type Call, type Job, resultNameOf, type Sent } from "./Job.ts"
+import { type Call, type Job, resultNameOf, type Sent } from "./Job.ts"
 
 export interface Turn extends Changes.Size {
   readonly job: Job
@@ -66,7 +67,9 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     return turnOf(job, changes, answer, keep)
   }
   if (job._tag === "Sent") {
-    if (job.message.timer !== undefined && !(yield* NamedTimers.fire(sender, changes, job))) return end("")
+    if (job.message.timer !== undefined && !(yield* NamedTimers.fire(sender, changes, job.entry.record, job.message))) {
+      return end("")
+    }
     if (job.verdict !== undefined) return end("")
   }
   const resultName = resultNameOf(job)

@@ -7,8 +7,8 @@ import { NetAddress } from "effect/net"
 import { RpcClient, RpcSerialization, RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
 import type { ActorsError } from "../ActorsError.ts"
-import * as Frames from "../calls/Frames.ts"
 import * as Limits from "../Limits.ts"
+import * as Frames from "./Frames.ts"
 import type { Handler, Transport } from "./Transport.ts"
 
 /** JSON, as in the store. */

@@ -1,10 +1,10 @@
 /** Timers that can be replaced, cancelled and repeated. Each is a delayed message, and the key of its name points to that message. */
 import { Clock, Cron, Effect, Option } from "effect"
-import { Blocked, type Sent } from "../host/Job.ts"
+import { Blocked } from "../encoding/Blocked.ts"
+import { type Message, tag, type Timer } from "../encoding/Message.ts"
 import type { Changes } from "../store/Changes.ts"
 import type { Address } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import { tag, type Timer } from "./Message.ts"
 import type { Outgoing, Sender } from "./Sender.ts"
 
 interface Pointer {
@@ -37,8 +37,12 @@ export const cancel = (sender: Sender, changes: Changes, address: Address, name:
 
 /** Ends a timer that is due, or sets it again. Returns false if it was replaced or cancelled meanwhile. */
 export const fire = Effect.fnUntraced(
-  function*(sender: Sender, changes: Changes, { entry, message }: Sent): Effect.fn.Return<boolean> {
-    const { address, requestId } = entry.record.envelope
+  function*(
+    sender: Sender,
+    changes: Changes,
+    { envelope: { address, requestId } }: Records.Request,
+    message: Message
+  ): Effect.fn.Return<boolean> {
     const timer = message.timer!
     const pointer = yield* read(sender, changes, address, timer.name)
     if (pointer?.requestId !== requestId) return false

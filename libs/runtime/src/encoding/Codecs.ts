@@ -1,8 +1,8 @@
 /** Between the values of the user and JSON. */
 import { Effect, Schema } from "effect"
 import type { Rpc } from "effect/rpc"
-import { Blocked } from "../host/Job.ts"
 import * as Limits from "../Limits.ts"
+import { Blocked } from "./Blocked.ts"
 import type { Message } from "./Message.ts"
 
 export interface Codec<A = unknown> {

@@ -10,7 +10,7 @@ import { Signal } from "@dkv/protocol"
 import { Data, Effect, Schema } from "effect"
 import type { Scope } from "effect"
 import { Socket } from "effect/socket"
-import type { Answer, Message, Trace } from "../actor/Message.ts"
+import type { Answer, Message, Trace } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 
 /** Effect's RPC on the same port begins with a brace. */

@@ -1,5 +1,6 @@
 /** Writes messages for actors. */
 import type { Snowflake } from "effect/cluster"
+import { type Message, tag, type Trace } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import { tooLarge } from "../messages/Sending.ts"
 import type { Owners } from "../runners/Owners.ts"
@@ -7,7 +8,6 @@ import type { Changes } from "../store/Changes.ts"
 import type { Address } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import { type Message, tag, type Trace } from "./Message.ts"
 
 export interface Outgoing {
   readonly address: Address

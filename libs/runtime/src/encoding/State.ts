@@ -2,9 +2,9 @@
 import { Client } from "@dkv/client"
 import { Effect, Option, Predicate } from "effect"
 import type { Schema } from "effect"
-import { Blocked } from "../host/Job.ts"
 import * as Limits from "../Limits.ts"
 import { isHashed } from "../store/Layout.ts"
+import { Blocked } from "./Blocked.ts"
 import * as Codecs from "./Codecs.ts"
 import * as UnknownFields from "./UnknownFields.ts"
 
