@@ -16,6 +16,7 @@ type Begin<Target> = (target: Target) => () => void
 
 /** A fault lasts up to one of these times. They are below and above a lease, the deadline of a call, and the time of doubt. */
 const lengthsMillis = [500, 5000, 5000, 8000, 16_000]
+const flapMillisMax = 500
 const gapsMeanMillis = [1000, 2000, 4000]
 
 /** A runner that stops in order is killed after this time, as Kubernetes does. */
@@ -86,7 +87,9 @@ export class Faults {
     const processes = [...runners, ...callers].map(({ place }) => place)
     const store = members.flatMap(({ places }) => places)
     const cutProcess: Begin<Process> = ({ place }) =>
-      this.cut([place], this.prng.pick([store, processes, [...store, ...processes]]))
+      this.prng.chance(0.5)
+        ? this.flap(place, processes)
+        : this.cut([place], this.prng.pick([store, processes, [...store, ...processes]]))
     const killMember: Begin<MemoryMember> = (member) => {
       member.kill()
       return () => member.boot()
@@ -167,8 +170,24 @@ export class Faults {
     })
   }
 
+  /** Cuts briefly and resets the connections, again and again. So calls lose their answers at any moment. */
+  private flap(place: string, others: ReadonlyArray<string>): () => void {
+    const { prng, stage: { world } } = this
+    let heal: (() => void) | undefined
+    let cancel: () => void
+    const turn = (): void => {
+      heal = heal === undefined ? this.cut([place], others, 1) : void heal()
+      cancel = world.after(prng.between(0, flapMillisMax), turn)
+    }
+    turn()
+    return () => {
+      cancel()
+      heal?.()
+    }
+  }
+
   /** Cuts both directions, or only one. At the end, the connections go on or are reset. */
-  private cut(places: ReadonlyArray<string>, others: ReadonlyArray<string>): () => void {
+  private cut(places: ReadonlyArray<string>, others: ReadonlyArray<string>, resetChance = 0.3): () => void {
     const { sockets } = this.stage
     const outward = places.flatMap((place) =>
       others.filter((other) => !places.includes(other)).map((other) => [place, other] as const)
@@ -177,7 +196,7 @@ export class Faults {
     const links = this.prng.pick([outward, inward, [...outward, ...inward], [...outward, ...inward]])
     for (const [from, to] of links) sockets.cut(from, to)
     return () => {
-      if (this.prng.chance(0.3)) { for (const [from, to] of outward) sockets.reset(from, to) }
+      if (this.prng.chance(resetChance)) { for (const [from, to] of outward) sockets.reset(from, to) }
       for (const [from, to] of links) sockets.heal(from, to)
     }
   }

@@ -33,20 +33,23 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
   Effect.suspend(() => {
     const prng = new Prng(seed)
     const [isTiny, isRemoved, shardsPerGroup] = [seed % 3 === 0, seed % 10 === 0, prng.pick([2, 6, 12])]
-    const kinds = prng.shuffled(Load.kinds).slice(0, prng.pick([2, 4, Load.kinds.length]))
+    const hasOnlyActors = prng.chance(0.35)
+    const kinds = prng.shuffled(hasOnlyActors ? Load.ofActors : Load.kinds).slice(
+      0,
+      prng.pick([2, 4, Load.kinds.length])
+    )
     const [isDeployed, hasBomb, runsAhead] = [prng.chance(0.3), prng.chance(0.2), prng.chance(0.5)]
     const { first, next } = Program.releases(runsAhead)
     let ledger: Ledger
     const scenario = (): Simulation.Scenario => {
       ledger = new Ledger(shardsPerGroup)
       return {
-        ...scenarioOf(ledger, kinds, isRemoved),
+        ...scenarioOf(ledger, kinds, isRemoved, hasOnlyActors ? 100 : 2000),
         ...isDeployed ? { actors: first, next } : { actors: next },
         setup: hasBomb ? Program.Bomb.send("one").Explode(undefined, { delay: 4000 }) : undefined
       }
     }
     // Entities and workflows that wait for each other need more places.
-    const hasOnlyActors = kinds.every((kind) => Load.kinds.indexOf(kind) <= Load.kinds.indexOf("relay"))
     const runner = {
       sharding: { shardsPerGroup, ...isTiny && hasOnlyActors && { maxResidentEntities: 2, entityMailboxCapacity: 4 } },
       ...isRemoved && { retention: shortRetention }
@@ -56,7 +59,8 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
       runners: prng.pick([1, 2, 3, 3]),
       callers: 2,
       concurrency: 6,
-      duration: 12_000,
+      duration: hasOnlyActors ? 8000 : 12_000,
+      faults: hasOnlyActors ? Simulation.faults.filter((fault) => /^(cut|pause|firewall) /.test(fault)) : undefined,
       runner,
       trace
     })
@@ -88,7 +92,8 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
 const scenarioOf = (
   ledger: Ledger,
   kinds: ReadonlyArray<Load.Kind>,
-  isRemoved: boolean
+  isRemoved: boolean,
+  pauseMillisMax: number
 ): Omit<Simulation.Scenario, "actors"> => {
   const steps = Load.steps(ledger)
   let lanes = 0
@@ -98,7 +103,7 @@ const scenarioOf = (
   })
   return {
     load: Effect.fnUntraced(function*() {
-      yield* Effect.sleep(yield* Random.nextBetween(0, 2000))
+      yield* Effect.sleep(yield* Random.nextBetween(0, pauseMillisMax))
       const kind = kinds[yield* Random.nextIntBetween(0, kinds.length - 1)]!
       yield* steps[kind](`${kind}${++lanes}`)
     }),

@@ -28,23 +28,9 @@ const insist = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
     Effect.catch(Effect.failCause)
   )
 
-export const kinds = [
-  "mixed",
-  "call",
-  "burst",
-  "try",
-  "keyed",
-  "timer",
-  "move",
-  "visit",
-  "relay",
-  "write",
-  "count",
-  "sign",
-  "stream",
-  "order",
-  "trip"
-] as const
+export const ofActors = ["mixed", "call", "burst", "try", "keyed", "timer", "move", "visit", "relay"] as const
+
+export const kinds = [...ofActors, "write", "count", "sign", "stream", "order", "trip"] as const
 
 export type Kind = (typeof kinds)[number]
 
