@@ -89,3 +89,25 @@ it.live(
     }),
   120_000
 )
+
+it.live("a call that ends its process fails, and slow ones beside it do not", () =>
+  Effect.gen(function*() {
+    const Import = Actor.make("Import", { state: Schema.Null, initial: null, calls: [Rpc.make("Parse")] })
+    const failures: Array<string> = []
+    const parse = (id: string) =>
+      Effect.catch(
+        Import.call(id).Parse(undefined, { timeout: 100_000 }),
+        ({ message }) => Effect.sync(() => failures.push(message))
+      )
+    yield* Simulation.run(
+      {
+        actors: Import.toLayer(({ id }) => ({
+          Parse: () => id === "c" ? Effect.delay(Simulation.endProcess, 100) : Effect.sleep(1500)
+        })),
+        setup: Effect.forEach("abcde", parse, { concurrency: "unbounded" }),
+        load: () => Effect.void
+      },
+      { seed: 1, runners: 1, callers: 1, duration: 1000, faults: [] }
+    )
+    assert.match(failures.join("\n"), /^Parse of Import "c".*its handler may end its process$/)
+  }), 120_000)

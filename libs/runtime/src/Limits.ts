@@ -197,6 +197,10 @@ export const connectionIdleMillis = 30_000
 export const sliceMillis = 10
 export const sliceStepsMax = 1024
 
+/** After a longer stall of the event loop, fewer actors work on their inboxes at once, but at least so many. */
+export const stallMillis = 500
+export const placesMin = 16
+
 /** A runner looks at its actors so often, and a caller at its connections. */
 export const tickMillis = 1000
 

@@ -109,3 +109,27 @@ test("a handler that returns no Effect has a defect that says so", () =>
     assert.include(yield* failureOf(run(List.call("one").Bad({ item: "" }))), "has returned a promise")
     assert.include(yield* failureOf(run(List.call("one").Good({ item: "" }))), "has returned no Effect")
   }))
+
+test("what a failed handler has left running does not change the state of the next one", () =>
+  Effect.gen(function*() {
+    const { run } = yield* (yield* Observed.make).process(List.toLayer((self) => {
+      const later = (change: Effect.Effect<unknown>) => Effect.forkDetach(Effect.delay(change, 600))
+      return {
+        Good: () => Effect.map(Effect.sleep(400), () => self.state),
+        Bad: ({ item }) =>
+          item === "hangs"
+            ? Effect.andThen(later(Effect.sync(() => self.state.push(item))), Effect.never)
+            : Effect.andThen(later(self.set([item])), Effect.delay(Effect.die("a bug"), 400))
+      }
+    }, { timeout: 500 }))
+    for (const item of ["hangs", "dies"]) {
+      yield* failureOf(run(List.call("one").Bad({ item })))
+      assert.isEmpty(yield* run(List.call("one").Good({ item })), item)
+    }
+  }))
+
+test("a retry that is no schedule is refused", () =>
+  Effect.map(
+    failureOf(open(Effect.void, { retry: { times: 3 } as never })),
+    (text) => assert.include(text, "is no Schedule")
+  ))

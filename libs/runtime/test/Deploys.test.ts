@@ -135,7 +135,13 @@ it.each([
     [["b", { n: 1 }], ["a", { n: 2 }]],
     [["b", { n: 1 }], ["a", { n: 2, x: 1 }]]
   ],
-  ["stays in a changed element at its position", [{ n: 1, x: 1 }], [{ n: 2 }], [{ n: 2, x: 1 }]]
+  [
+    "stays in a changed element at its position",
+    [{ n: 1, s: "a", x: 1 }],
+    [{ n: 2, s: "a" }],
+    [{ n: 2, s: "a", x: 1 }]
+  ],
+  ["does not pass to another element", [{ s: "a", x: 1 }], [{ s: "b" }], [{ s: "b" }]]
 ])("an unknown field %s", (_, stored, next, expected) => {
   const known: unknown = JSON.parse(JSON.stringify(stored), (name, value) => name === "x" ? undefined : value)
   assert.deepStrictEqual(

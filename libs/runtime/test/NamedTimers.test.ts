@@ -1,6 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { Repairs } from "../src/admin.ts"
 import { Actor, type Actors } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
 import { failureOf, test } from "./Virtual.ts"
@@ -16,7 +17,9 @@ const open = Effect.gen(function*() {
   let next: Use
   const { run } = yield* cluster.process(Alarm.toLayer((self) => ({
     Use: () => next(self.timer("a/b")),
-    Ring: ({ text }) => (rung.push(text), text === "dies" ? Effect.die("a bug") : Effect.void)
+    Ring: (
+      { text }
+    ) => (rung.push(text), text === "dies" ? Effect.die("a bug") : rung.join() === "hangs" ? Effect.never : Effect.void)
   }), { attempts: 1 }))
   return { ...cluster, rung, use: (given: Use) => (next = given, run(Alarm.call("one").Use())) }
 })
@@ -44,4 +47,13 @@ test("a timer repeats until it is cancelled, also after its message was set asid
     yield* use((timer) => timer.cancel)
     assert.deepStrictEqual([rung, yield* keys("shard/")], [["dies", "dies", "dies", "cron", "cron"], []])
     assert.include(yield* failureOf(use((timer) => timer.every(0).Ring({ text: "" }))), "is no time")
+  }))
+
+test("a repeating timer goes on when an operator cancels its hanging handler", () =>
+  Effect.gen(function*() {
+    const { failed, rung, store, stuck, use } = yield* open
+    yield* use((timer) => timer.every("1 second").Ring({ text: "hangs" }))
+    yield* Repairs.cancel(store, { entityType: "Alarm", entityId: "one" }, (yield* stuck("slow", 1))[0]!.message)
+    yield* Effect.andThen(failed(1), Effect.sleep(2500))
+    assert.isAbove(rung.length, 2)
   }))

@@ -43,7 +43,8 @@ const Stuck = Struct({
   status: Schema.Literals(["blocked", "retrying", "running"]),
   reason: String,
   sinceMillis: Finite,
-  isCall: Boolean
+  isCall: Boolean,
+  timer: optionalKey(String)
 }).annotate({ identifier: "StuckMessage" })
 
 const Status = Schema.Literals(["running", "suspended", "completed", "failed"])

@@ -25,8 +25,8 @@
  * ```
  */
 import { Client, type ClientError } from "@dkv/client"
-import { DateTime, Duration, Effect, Layer, Option, Stream } from "effect"
-import type { Schedule, Schema, Scope } from "effect"
+import { DateTime, Duration, Effect, Layer, Option, Schedule, Stream } from "effect"
+import type { Schema, Scope } from "effect"
 import type { Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
 import type { ActorError } from "../ActorError.ts"
@@ -36,6 +36,7 @@ import type { Handlers as AnyHandlers, Instance } from "../host/Instance.ts"
 import { afterDefects } from "../Retries.ts"
 import * as NamedTimers from "../sending/NamedTimers.ts"
 import { Actors } from "../Service.ts"
+import * as Changes from "../store/Changes.ts"
 import { isHashed, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import * as Calling from "./Calling.ts"
@@ -191,6 +192,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     ])) as Methods
 
   const timerOf = ({ address }: Instance, name: string): Timer<Calls> => {
+    if (typeof name !== "string") throw new Error(`the name of a timer must be a text, and is ${String(name)}`)
     const by = (plan: Calling.Plan): TimerCalls<Calls> =>
       methods(address.entityId, (target, payload) => Calling.setTimer(target, payload, plan))
     const repeating = (timer: Parameters<typeof NamedTimers.next>[0], now: number) => ({
@@ -220,8 +222,8 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     get state() {
       return instance.draft
     },
-    set: (next) => Effect.sync(() => instance.set(next)),
-    clear: instance.clear(),
+    set: (next) => unlessFailed(Effect.sync(() => instance.set(next))),
+    clear: unlessFailed(instance.clear()),
     after: (delay) =>
       methods(
         instance.address.entityId,
@@ -235,6 +237,11 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     { attempts, maxIdleTime, retry, runAhead, timeout } = {}
   ) =>
     Layer.effectDiscard(Effect.gen(function*() {
+      if (retry !== undefined && !Schedule.isSchedule(retry)) {
+        return yield* Effect.die(
+          new Error(`retry of ${name} is no Schedule: give one, such as Schedule.spaced("1 second"), or use attempts`)
+        )
+      }
       yield* (yield* Actors).register({
         name,
         state,
@@ -286,3 +293,11 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     toLayer
   }
 }
+
+/** A fiber may outlast its handler, and the state then belongs to the next one. */
+const unlessFailed = (change: Effect.Effect<void>): Effect.Effect<void> =>
+  Effect.withFiber((fiber) =>
+    fiber.getRef(Changes.Current)?.handler?.hasFailed === true
+      ? Effect.die(new Error("a fiber of a handler that has failed cannot change the state"))
+      : change
+  )

@@ -73,7 +73,7 @@ export const cancel = Effect.fnUntraced(function*(
   message: string
 ): Effect.fn.Return<void, Failure> {
   yield* Effect.andThen(checkId(message), checkNoWorkflow(entity))
-  if (yield* cancelCall(store, entity, message)) return
+  if (yield* cancelAtRunner(store, entity, message)) return
   const record = yield* find(store, entity, message)
   if (record === undefined) {
     return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
@@ -83,11 +83,14 @@ export const cancel = Effect.fnUntraced(function*(
   }
 })
 
-/** Asks the runner to interrupt a call that it has listed as slow. Returns false if there is none. */
-const cancelCall = Effect.fnUntraced(function*({ client, layout }: Store, entity: Entity, message: string) {
+/** Asks the runner to end a call or a timer that it has listed as slow. Returns false if there is none. */
+const cancelAtRunner = Effect.fnUntraced(function*({ client, layout }: Store, entity: Entity, message: string) {
   const { kvs } = yield* client.page({ prefix: layout.notices("slow") + Keys.startOf(entity) })
   const found = kvs.find((stored) =>
-    Option.exists(decodeOption<Records.Notice>(stored), (one) => one.isCall && one.message === message)
+    Option.exists(
+      decodeOption<Records.Notice>(stored),
+      (one) => Records.isCancelledByRunner(one) && one.message === message
+    )
   )
   return found !== undefined &&
     (yield* client.compareAndSwap(found.key, found.modRevision, "", { keepLease: true })).succeeded

@@ -43,7 +43,14 @@ interface Call extends Outgoing {
   fiber: Fiber.Fiber<void> | undefined
   /** The leases of the runners that had it when their connections ended. */
   cutAt: Set<number> | undefined
+  /** Its part of `doubtfulMax` while it is under way. */
+  weight: number
 }
+
+/** A call may be what ends its runners. After two cuts, so many are under way together, and after three each is alone. */
+const doubtfulMax = 16
+
+const weightOf = ({ cutAt }: Call): number => [0, 0, 1][cutAt?.size ?? 0] ?? doubtfulMax
 
 export const make = Effect.fnUntraced(function*(
   { nextId, owners, store }: Sender,
@@ -65,6 +72,7 @@ export const make = Effect.fnUntraced(function*(
   const channels = new Map<number, Channel<Call>>()
   const moved = new Signal()
   let earliest = Infinity
+  let doubtful = 0
 
   const lookAt = (time: number): void => {
     if (time >= earliest) return
@@ -72,7 +80,13 @@ export const make = Effect.fnUntraced(function*(
     moved.raise()
   }
 
+  const land = (call: Call): void => {
+    doubtful -= call.weight
+    call.weight = 0
+  }
+
   const drop = (call: Call): void => {
+    land(call)
     call.isDone = true
     calls.delete(call)
     call.fiber?.interruptUnsafe()
@@ -85,6 +99,7 @@ export const make = Effect.fnUntraced(function*(
 
   const settle = (call: Call, answer: Answer | Lost): void => {
     if (call.isDone) return
+    land(call)
     call.channel = call.fiber = undefined
     if (!("wait" in answer)) return finish(call, answer)
     const deaths = [...call.cutAt ?? []].filter((lease) => !owners.isListed(lease)).length
@@ -124,6 +139,11 @@ export const make = Effect.fnUntraced(function*(
         wait: `no runner has answered, because none has the shard ${shard} of ${store.layout.prefix}`
       })
     }
+    if (doubtful + weightOf(call) > doubtfulMax) {
+      call.trouble = "several runners have ended while they had it, so it waits for its turn"
+      return lookAt(call.dueAt = now() + Limits.repeatMillis)
+    }
+    doubtful += call.weight = weightOf(call)
     if (owner.isFormer) {
       const isRepeat = call.formerId !== undefined
       const attempt = EntityCalls.call(sharding, call.request, call.formerId ??= nextId(), isRepeat)
@@ -157,9 +177,7 @@ export const make = Effect.fnUntraced(function*(
     for (const call of calls) {
       if (call.dueAt === Infinity) continue
       call.failures = 0
-      // Calls that were cut off together arrive apart, in case one of them ends its runner.
-      const spreadMillis = (call.cutAt?.size ?? 0) > 1 ? random.nextDoubleUnsafe() * Limits.repeatMillisMax : 0
-      lookAt(call.dueAt = now() + spreadMillis)
+      lookAt(call.dueAt = now())
     }
   })
 
@@ -189,7 +207,8 @@ export const make = Effect.fnUntraced(function*(
         trouble: undefined,
         channel: undefined,
         fiber: undefined,
-        cutAt: undefined
+        cutAt: undefined,
+        weight: 0
       }
       calls.add(call)
       lookAt(deadline)

@@ -3,7 +3,7 @@
  * are JSON.
  *
  * An object keeps them while it stays at its place with the same `_tag` and `id`. An element of a list is found again by its `id`.
- * Without one, it is found by its content, by its first field, or by its position in a list of the same length.
+ * Without one, it is found by its content, by its first field, or by its position and an unchanged text.
  */
 import { Array as Arr, Predicate } from "effect"
 
@@ -35,17 +35,21 @@ export const restore = ({ known, stored }: Versions, next: unknown): unknown => 
 
 /** For each element of `next`, its position in `before`, or -1. */
 const originsOf = (before: ReadonlyArray<unknown>, next: ReadonlyArray<unknown>): Array<number> => {
+  const isTuple = typeof before[0] !== "object" && before[0] === next[0] && before.length === next.length
+  if (isTuple) return [...next.keys()]
   const [origins, left] = [next.map(() => -1), new Set(before.keys())]
-  const byPosition = (_: unknown, at: number): string => String(at)
-  const namings: Array<typeof byPosition> = [nameOf, firstFieldOf, ...before.length === next.length ? [byPosition] : []]
-  for (const name of namings) {
-    const candidates = Arr.groupBy(left, (at) => `=${name(before[at], at)}`)
+  for (const name of [nameOf, firstFieldOf]) {
+    const candidates = Arr.groupBy(left, (at) => `=${name(before[at])}`)
     for (const [at, element] of next.entries()) {
-      if (origins[at] === -1) left.delete(origins[at] = candidates[`=${name(element, at)}`]?.shift() ?? -1)
+      if (origins[at] === -1) left.delete(origins[at] = candidates[`=${name(element)}`]?.shift() ?? -1)
     }
   }
-  return origins
+  return origins.map((origin, at) => origin === -1 && left.has(at) && sharesText(before[at], next[at]) ? at : origin)
 }
+
+const sharesText = (one: unknown, other: unknown): boolean =>
+  isObject(one) && isObject(other) &&
+  Object.entries(one).some(([name, value]) => name !== "_tag" && typeof value === "string" && value === other[name])
 
 /** That of an entry of a map is its key. */
 const firstFieldOf = (element: unknown): string =>

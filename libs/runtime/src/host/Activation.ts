@@ -124,7 +124,7 @@ export class Activation implements Owner {
       jobs.remove(job)
       return this.block(job, `the runner has no actor, entity or workflow ${this.address.entityType}`)
     }
-    if (this.instance?.behaviour !== behaviour) {
+    if (this.instance?.behaviour !== behaviour || this.instance.isAbandoned) {
       this.instance = new Instance(behaviour, this.address)
       this.revision = this.loaded = undefined
     }
@@ -141,6 +141,19 @@ export class Activation implements Owner {
     running.state = "dropped"
     this.restore(running.job, false)
     running.fiber?.interruptUnsafe()
+  }
+
+  /** Ends a running call, or sets the first message aside. */
+  cancel(job: Job): void {
+    const { jobs, running } = this
+    if (job === jobs.head) {
+      job.verdict = { defect: new Error("an operator has cancelled the message") }
+      if (running?.job === job) this.interrupt()
+      else jobs.release()
+    } else if (running?.job === job && running.state === "running") {
+      running.state = "cancelled"
+      running.fiber?.interruptUnsafe()
+    }
   }
 
   judge(count: number, verdict: Verdict): void {
@@ -172,7 +185,8 @@ export class Activation implements Owner {
     if (job.message.name === this.slowCall || this.shared.suspects.holdsBack(job, this)) return false
     if (turns.length === 0) return true
     const result = resultNameOf(job)
-    return behaviour?.runsAhead === true && behaviour === this.instance?.behaviour && this.doubtful === 0 &&
+    return behaviour?.runsAhead === true && behaviour === this.instance?.behaviour && !this.instance.isAbandoned &&
+      this.doubtful === 0 &&
       turns.length < Limits.aheadMax && bytes < Limits.commitBytesMax && (job._tag === "Call" || !job.isSuspect) &&
       (result === undefined || !turns.some((turn) => resultNameOf(turn.job) === result))
   }

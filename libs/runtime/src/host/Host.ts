@@ -6,7 +6,7 @@
  * its lease also under a backlog.
  */
 import { Monotonic, Signal } from "@dkv/protocol"
-import { Duration, Effect, Fiber, FiberHandle, FiberSet, Scope } from "effect"
+import { Context, Duration, Effect, Fiber, FiberHandle, FiberSet, Scheduler, Scope } from "effect"
 import type { ShardingConfig } from "effect/cluster"
 import type { Inbox } from "../inbox/Inbox.ts"
 import * as Limits from "../Limits.ts"
@@ -22,6 +22,7 @@ import type { Behaviour } from "./Instance.ts"
 import { type Call, putOff, type Trouble } from "./Job.ts"
 import * as Loads from "./Loads.ts"
 import { Notices } from "./Notices.ts"
+import * as Pacing from "./Pacing.ts"
 import { Residents } from "./Residents.ts"
 import * as Suspects from "./Suspects.ts"
 
@@ -78,6 +79,7 @@ export const make = Effect.fnUntraced(function*(
     wake
   }
   const residents = new Residents(shared, limitOf(config.maxResidentEntities))
+  const scheduler = Pacing.make(yield* Scheduler.Scheduler, now)
   const notices = new Notices(shared, session)
   const takes = (type: string): boolean => !entities.has(type)
   const ofType = (type: string): Array<Activation> =>
@@ -111,8 +113,11 @@ export const make = Effect.fnUntraced(function*(
   const publishing = yield* FiberHandle.make()
   const tick = Effect.gen(function*() {
     if (residents.all.size === 0 && notices.isEmpty) yield* used.wait
+    const due = now() + Limits.tickMillis
     yield* Effect.sleep(Limits.tickMillis)
     const time = now()
+    residents.adapt(time - due)
+    admit()
     residents.removeIdle(time, Duration.toMillis(Duration.fromInputUnsafe(config.entityMaxIdleTime)))
     for (const { jobs } of residents.all) jobs.expire(time)
     yield* notices.collect(residents.all)
@@ -130,7 +135,7 @@ export const make = Effect.fnUntraced(function*(
   const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
     const { name } = behaviour
     if (behaviours.has(name)) return
-    behaviours.set(name, behaviour)
+    behaviours.set(name, { ...behaviour, context: Context.add(behaviour.context, Scheduler.Scheduler, scheduler) })
     for (const { jobs } of ofType(name)) jobs.release()
     yield* Effect.addFinalizer(Effect.fnUntraced(function*() {
       if (yield* isStopping) yield* Effect.forEach([...shards.keys()], close, { concurrency: "unbounded" })

@@ -30,6 +30,8 @@ export class Instance {
   readonly context: Context.Context<never>
   /** The state as the running handler sees it. */
   draft: unknown
+  /** A handler was interrupted. Its promises may go on and change the draft, so later handlers need another instance. */
+  isAbandoned = false
   private change: "none" | "set" | "cleared" = "none"
   /** The JSON of the state after the last handler that has succeeded. Undefined for the initial state. */
   private text: string | undefined

@@ -16,8 +16,7 @@ import type { Job, Trouble } from "./Job.ts"
 /** Mutable. */
 interface Shown {
   readonly notice: Records.Notice
-  /** Of a call. */
-  readonly running: Running | undefined
+  readonly cancel: () => void
   /** Where it may be stored, and whether it certainly is. */
   key?: string
   isStored: boolean
@@ -53,7 +52,8 @@ export class Notices {
     return Effect.flatMap(Clock.currentTimeMillis, (wallMillis) => {
       const [now, before, lines] = [this.shared.now(), this.shown, [] as Array<string>]
       this.shown = new Map()
-      const show = ({ address }: Activation, job: Job, cause: Trouble | Running): void => {
+      const show = (activation: Activation, job: Job, cause: Trouble | Running): void => {
+        const { address } = activation
         if (before.has(cause)) return void this.shown.set(cause, before.get(cause)!)
         const { reason, status } = "status" in cause
           ? cause
@@ -66,12 +66,13 @@ export class Notices {
           status,
           reason: reason.slice(0, Limits.reasonLengthMax),
           sinceMillis: Math.round(wallMillis - (now - cause.since)),
-          isCall: job._tag === "Call"
+          isCall: job._tag === "Call",
+          ...job.message.timer && { timer: job.message.timer.name }
         }
-        this.shown.set(cause, { notice, running: notice.isCall && "job" in cause ? cause : undefined, isStored: false })
+        this.shown.set(cause, { notice, cancel: () => activation.cancel(job), isStored: false })
         const title = `${titleOf(address, job.message)} (message ${notice.message})`
         if (status === "blocked") {
-          lines.push(`${title} is blocked, and waits for a runner that can handle it: ${notice.reason}`)
+          lines.push(`${title} is blocked, and waits: ${notice.reason}`)
         }
         if (status === "running") {
           lines.push(`${title} has run for ${Math.round((now - cause.since) / 1000)} s: dkvctl actors cancel ends it`)
@@ -122,12 +123,12 @@ export class Notices {
         })
         for (const one of some) one.isStored = true
       }
-      const calls = [...this.shown.values()].filter(({ isStored, running }) => isStored && running !== undefined)
+      const calls = [...this.shown.values()].filter(({ isStored, notice }) =>
+        isStored && Records.isCancelledByRunner(notice)
+      )
       if (calls.length === 0) return
-      for (const [{ running }, stored] of Arr.zip(calls, (yield* client.getMany(calls.map(({ key }) => key!))).kvs)) {
-        if (running?.state !== "running" || !Option.exists(stored, ({ value }) => value.length === 0)) continue
-        running.state = "cancelled"
-        running.fiber?.interruptUnsafe()
+      for (const [{ cancel }, stored] of Arr.zip(calls, (yield* client.getMany(calls.map(({ key }) => key!))).kvs)) {
+        if (Option.exists(stored, ({ value }) => value.length === 0)) cancel()
       }
     }).pipe(
       Effect.catch((error) =>

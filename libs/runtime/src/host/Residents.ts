@@ -15,17 +15,28 @@ export class Residents {
   private idleBytes = 0
   /** Actors that have a mailbox. */
   private readers = 0
+  private recentReadersMax = 0
+  /** The places that may be used now. */
+  private places: number
   private readonly shared: Shared
   private readonly placesMax: number
 
   constructor(shared: Shared, placesMax: number) {
     this.shared = shared
-    this.placesMax = placesMax
+    this.places = this.placesMax = placesMax
   }
 
   /** Whether another actor may work on its inbox. One whose first message is held takes no place, up to a limit. */
   get hasPlace(): boolean {
-    return this.readers - this.parked < this.placesMax
+    return this.readers - this.parked < this.places
+  }
+
+  /** Code in promises cannot be paced (`Pacing.ts`). So after a stall of the event loop, fewer actors work at once for a while. */
+  adapt(stallMillis: number): void {
+    const isCause = stallMillis > Limits.stallMillis && this.recentReadersMax > Limits.placesMin
+    const places = isCause ? this.recentReadersMax * Limits.stallMillis / stallMillis / 2 : 1.2 * this.places
+    this.places = Math.min(Math.max(places, Limits.placesMin), this.placesMax)
+    this.recentReadersMax = this.readers - this.parked
   }
 
   use(shard: Shard, address: Address): Activation {
@@ -44,6 +55,7 @@ export class Residents {
     if (activation.jobs.mailbox === undefined) this.readers++
     activation.jobs.mailbox = mailbox
     activation.handled = 0
+    this.recentReadersMax = Math.max(this.recentReadersMax, this.readers - this.parked)
     this.shared.mailboxes.attach(mailbox, () => this.shared.wake(activation))
   }
 

@@ -1,6 +1,6 @@
 /** Runs the handler of one job, and collects all that its commit has to write. */
 import { Client } from "@dkv/client"
-import { Clock, Effect, Predicate, Result, Tracer } from "effect"
+import { Clock, Effect, type Exit, Predicate, Result, Tracer } from "effect"
 import type { Reply } from "effect/cluster"
 import { ActorError } from "../ActorError.ts"
 import type { Blocked } from "../encoding/Blocked.ts"
@@ -59,6 +59,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     address,
     settled,
     usesOtherKeys: false,
+    hasFailed: false,
     fiber: undefined,
     freedBytes
   })
@@ -111,7 +112,7 @@ const handle = Effect.fnUntraced(function*(
     changes.handler!.fiber = fiber
     const returned = handlers[message.name]?.(payload)
     return Effect.isEffect(returned)
-      ? returned as Effect.Effect<unknown>
+      ? Effect.onInterrupt(returned as Effect.Effect<unknown>, () => Effect.sync(() => instance.isAbandoned = true))
       : Effect.die(noEffect(titleOf(address, message), returned))
   })
   const limited = timeoutMillis === Infinity ? handler : Effect.timeoutOrElse(handler, {
@@ -120,13 +121,27 @@ const handle = Effect.fnUntraced(function*(
       Effect.die(new Error(`${titleOf(address, message)} has not ended within its timeout of ${timeoutMillis} ms`))
   })
   const own = new Changes.Changes(changes)
-  const close = Effect.sync(() => own.isOpen = false)
+  const close = ({ _tag }: Exit.Exit<unknown, unknown>) => Effect.sync(() => {
+    own.isOpen = false
+    own.handler!.hasFailed = _tag === "Failure"
+  })
   const result = yield* Effect.result(
-    Effect.ensuring(Effect.provideService(Effect.scoped(limited), Changes.Current, own), close)
+    Effect.onExit(Effect.provideService(Effect.scoped(limited), Changes.Current, own), close)
   )
   if (Result.isFailure(result)) {
     if (result.failure instanceof ActorError) return yield* Effect.die(result.failure)
-    const output = yield* codecs.error.encode(result.failure)
+    const output = yield* Effect.catchDefect(
+      codecs.error.encode(result.failure),
+      (cause) =>
+        Effect.die(
+          new Error(
+            `${titleOf(address, message)} has failed with an error that its call does not declare: ${
+              String(result.failure)
+            }`,
+            { cause }
+          )
+        )
+    )
     if (_tag === "Sent" && message.isAwaited !== true) {
       yield* Effect.logWarning(`${titleOf(address, message)} has failed, and no caller waits for it:`, output)
     }

@@ -20,6 +20,7 @@ export interface Handler {
   readonly settled: Effect.Effect<void>
   /** It has read or written a key that other actors may use too. */
   usesOtherKeys: boolean
+  hasFailed: boolean
   fiber: object | undefined
   /** The size of its message, less those that it has sent. Undefined for a call. */
   freedBytes: number | undefined

@@ -126,7 +126,8 @@ const conflict = new NotCommitted({ reason: "Conflict", message: "a key has chan
 export const replyTooLarge = (bytes: number): NotCommitted =>
   new NotCommitted({
     reason: "TooLarge",
-    message: `the reply has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: return less, or a stream`
+    message:
+      `the reply has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: return less, or a stream from an entity`
   })
 
 const fenced = (shard: string): NotCommitted =>

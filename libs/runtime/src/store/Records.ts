@@ -42,7 +42,13 @@ export interface Notice {
   readonly reason: string
   readonly sinceMillis: number
   readonly isCall: boolean
+  /** The name of its timer. */
+  readonly timer?: string
 }
+
+/** A call is not in the store, and a timer has to be set again. */
+export const isCancelledByRunner = ({ isCall, status, timer }: Notice): boolean =>
+  isCall || (timer !== undefined && status !== "blocked")
 
 export const encode = (record: object): Uint8Array => Buffer.from(JSON.stringify(record))
 
