@@ -31,6 +31,14 @@ it.live.each([{ name: "layer", layer: DkvNode.layer }, { name: "layerWorker", la
       yield* Effect.promise(async () => {
         assert.deepStrictEqual(await ok("GET /v1/actors"), { prefixes: ["apps/shop/", "other/"] })
         assert.match((await ask("GET /v1/actors/state?type=Account")).json.message, /the parameter id is missing/)
+        for (const list of ["blocked", "slow"]) {
+          assert.deepStrictEqual(await ok(`GET /v1/actors/${list}?prefix=other/`), { items: [] })
+        }
+        assert.deepStrictEqual(await ok("POST /v1/actors/retry-failed", { prefix: "other/" }), { messages: 0 })
+        assert.strictEqual(
+          await status("POST /v1/actors/cancel", { prefix: "other/", type: "Account", id: "a/b", message: "1" }),
+          404
+        )
         await ok("POST /v1/roles", { name: "ann" })
         await ok("POST /v1/roles/ann/grant", { kind: "read", prefix: "apps/shop/" })
         for (const name of ["root", "ann"]) {

@@ -54,3 +54,19 @@ for (const disableFatalDefects of [false, true]) {
       assert.strictEqual(yield* run(Effect.flatMap(Shop.client, (shop) => shop("one").Sell())), 2)
     }))
 }
+
+test("conflicts after a crash do not count as deaths of the runner", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* Runners.make
+    const { run } = yield* process()
+    yield* run(List.send("one").Add({ item: "first" }))
+    for (let shard = 1; shard <= 12; shard++) yield* client.put(`actors/in-use/default:${shard}`, "")
+    const [{ key }] = (yield* client.page({ prefix: "actors/shard/" })).kvs as [Client.KeyValue]
+    yield* client.put(`actors/suspect/${Buffer.from(key).toString().slice(-16)}`, "3")
+    const conflicting = conflicts(client, 1)
+    const lists = List.toLayer((self) => ({
+      Add: ({ item }) => Effect.map(Effect.andThen(conflicting, self.set([...self.state, item])), () => self.state)
+    }))
+    yield* process(lists, {}, { deleteDelay: Effect.sleep(500) })
+    assert.deepStrictEqual(yield* run(List.call("one").Add({ item: "second" })), ["first", "second"])
+  }))

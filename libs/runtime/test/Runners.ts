@@ -12,6 +12,8 @@ export interface Faulty {
   readonly around?: <A>(commit: Effect.Effect<A, ClientError>) => Effect.Effect<A, ClientError>
   /** Holds up each delivery of a watch. */
   readonly watchDelay?: Effect.Effect<void>
+  /** Holds up each single delete. */
+  readonly deleteDelay?: Effect.Effect<void>
   readonly transport?: (sound: Transport.Transport) => Transport.Transport
 }
 
@@ -36,11 +38,12 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit, watchDelay } = faulty
+    const { around = (commit) => commit, deleteDelay, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...connected.client,
         transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
+        ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
         ...watchDelay && { watch: (watched) => Stream.tap(connected.client.watch(watched), () => watchDelay) }
       })
     )

@@ -3,6 +3,7 @@ import type { Views } from "@dkv/runtime/internal/admin"
 import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Latch, Schema } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { stripVTControlCharacters } from "node:util"
 import * as Application from "./Application.ts"
@@ -18,6 +19,15 @@ const Counter = Actor.make("shop/Counter", {
   ]
 })
 const type = Counter.name
+
+/** A stored call, as a caller of layout 1 makes it after a send. */
+const storedAdd = (by: number) =>
+  Effect.flatMap(
+    Entity.make(type, [
+      Rpc.make("send", { payload: Schema.Unknown, success: Schema.Unknown }).annotate(ClusterSchema.Persisted, true)
+    ]).client,
+    (client) => client("ann").send({ name: "Add", input: { by }, isAwaited: true })
+  )
 
 const setUp = Effect.gen(function*() {
   const application = yield* Application.make
@@ -148,7 +158,7 @@ it.effect("a cancelled message answers its caller, and its handler does not begi
     const cancel = ({ id, message }: Views.Message) => exitCode("actors", "cancel", type, id, message)
     control.gate.closeUnsafe()
     yield* run(Counter.send("ann").Add({ by: 1 }))
-    const waiting = yield* Effect.forkChild(run(Counter.call("ann").Add({ by: 10 })))
+    const waiting = yield* Effect.forkChild(run(storedAdd(10)))
     yield* run(Counter.send("bob").Add({ by: 100, note: "stubborn" }))
     yield* begun(2)
     const [running, queued, stubborn] = yield* messages("inbox", 3)
@@ -164,6 +174,26 @@ it.effect("a cancelled message answers its caller, and its handler does not begi
     assert.strictEqual(yield* cancel({ ...running!, message: "5" }), 3)
     assert.strictEqual(yield* exitCode("actors", "retry", queued!.message), 0)
     yield* until(run(Counter.state("ann")), (state) => state === 10)
+  })))
+
+it.effect("blocked messages are listed, and failed ones are retried together", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { control, dkvctl, exitCode, messages, run } = yield* setUp
+    yield* run(Actor.make(type, { state: Schema.Int, initial: 0, calls: [Rpc.make("New")] }).send("eve").New())
+    const { text } = yield* until(Effect.delay(dkvctl("actors", "blocked"), 1000), ({ text }) => text !== "")
+    assert.match(text, /\teve\t.*\tNew\tblocked\t\d+s\tthe actor has no call New/)
+    control.isBroken = true
+    yield* run(Effect.forEach(["ann", "bob", "cid", "dan"], (id) => Counter.send(id).Add({ by: 5 })))
+    const [first, second, third] = yield* messages("failed", 4)
+    control.isBroken = false
+    for (const args of [[], ["--all", "--id", "ann"]]) {
+      assert.strictEqual(yield* exitCode("actors", "retry", ...args), 2)
+    }
+    assert.strictEqual(yield* exitCode("actors", "retry", first!.message, second!.message), 0)
+    for (const args of [["--type", type, "--id", third!.id], ["--all"]]) {
+      assert.strictEqual((yield* dkvctl("actors", "retry", ...args)).text, "1\n")
+    }
+    yield* messages("failed", 0)
   })))
 
 it.effect("a cancelled timer does not fire, and the next one does", () =>
@@ -183,7 +213,7 @@ it.effect("an actor that is purged in memory begins again, and others keep what 
     yield* run(Counter.send("ann").Add({ by: 2 }, { delay: "1 day" }))
     control.gate.closeUnsafe()
     yield* run(Counter.send("ann").Add({ by: 4 }))
-    const waiting = yield* Effect.forkChild(run(ann.Add({ by: 8 })))
+    const waiting = yield* Effect.forkChild(run(storedAdd(8)))
     yield* Effect.andThen(begun(3), messages("inbox", 2))
     assert.deepStrictEqual(yield* json("actors", "purge", type, "ann"), { hadState: true, messages: 3, results: 1 })
     assert.include(defectOf(yield* Fiber.await(waiting)), "an operator has purged the actor")

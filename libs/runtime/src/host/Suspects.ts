@@ -5,7 +5,7 @@
  *
  * Other handlers can be held back only for a few seconds. A later death may be theirs, so it counts less.
  */
-import { Deferred, Effect, Option, Semaphore } from "effect"
+import { Deferred, Effect, Fiber, Option, Semaphore } from "effect"
 import { titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import { persistently } from "../Retries.ts"
@@ -20,7 +20,7 @@ export interface Suspects<Actor> {
 }
 
 export interface Surroundings<Actor> {
-  readonly fork: (effect: Effect.Effect<unknown>) => void
+  readonly fork: (effect: Effect.Effect<unknown>) => Fiber.Fiber<unknown>
   readonly now: () => number
   readonly wake: (actor: Actor) => void
 }
@@ -33,6 +33,8 @@ const lateDeath = 0.25
 export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surroundings<Actor>): Suspects<Actor> => {
   const places = Semaphore.makeUnsafe(permits)
   const held = new Set<Actor>()
+  /** By message. A further attempt waits until the mark of the last one is gone, or it would count that as a death. */
+  const guards = new Map<string, Fiber.Fiber<unknown>>()
   let alone: Job | undefined
   const repeated = persistently("mark a message after a crash")
   const endSolitude = Effect.sync(() => {
@@ -84,7 +86,13 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
         job.leave = undefined
         Deferred.doneUnsafe(left, Effect.succeed(hasEnded))
       }
-      fork(guard(job, Deferred.succeed(admitted, undefined), Deferred.await(left)))
+      const { key } = job.entry
+      const earlier = guards.has(key) ? Fiber.await(guards.get(key)!) : Effect.void
+      const fiber = fork(
+        Effect.andThen(earlier, guard(job, Deferred.succeed(admitted, undefined), Deferred.await(left)))
+      )
+      guards.set(key, fiber)
+      fiber.addObserver(() => guards.get(key) === fiber && guards.delete(key))
       return Effect.map(Deferred.await(admitted), () => void (job.trouble = trouble))
     })
 
