@@ -198,3 +198,17 @@ it.effect("a runner that learns from a timer that its lock has moved stops readi
     }),
     secondsMax
   ))
+
+it.effect("a runner that has not noticed the loss of its locks commits no message of an actor", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { client, owners, process } = yield* Runners.make
+      const { run } = yield* process(jars)
+      yield* owners
+      yield* client.deleteRange({ prefix: "actors/lock/" })
+      for (let shard = 1; shard <= 12; shard++) yield* client.put(`actors/lock/default:${shard}`, "another runner")
+      yield* run(Jar.send("one").Fill())
+      assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 2000), 0)
+    }),
+    secondsMax
+  ))

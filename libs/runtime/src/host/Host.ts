@@ -104,7 +104,7 @@ export const make = Effect.fnUntraced(function*(
     }
     residents.makeRoom()
     admit()
-    inbox.readOn()
+    if (mailboxes.size + mailboxes.behind.size > 0) inbox.readOn()
     used.raise()
   })
   const next = Effect.suspend(() => ready.size === 0 ? woken.wait : Effect.andThen(Effect.yieldNow, slice))

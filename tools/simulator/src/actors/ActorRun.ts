@@ -44,7 +44,7 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
     const scenario = (): Simulation.Scenario => {
       ledger = new Ledger(shardsPerGroup)
       return {
-        ...scenarioOf(ledger, kinds, isRemoved, hasOnlyActors ? 100 : 2000),
+        ...scenarioOf(ledger, isDeployed ? [...kinds, "visit", "visit"] : kinds, isRemoved, hasOnlyActors ? 100 : 2000),
         ...isDeployed ? { actors: first, next } : { actors: next },
         setup: hasBomb ? Program.Bomb.send("one").Explode(undefined, { delay: 4000 }) : undefined
       }
