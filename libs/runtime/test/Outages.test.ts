@@ -151,10 +151,10 @@ for (const when of ["before", "after"]) {
               }))
         })
         const { run } = yield* process(undefined, {}, { transport })
-        yield* run(Jar.call("one").Fill())
+        yield* run(Effect.flip(Jar.call("one").Take()))
         isArmed = true
-        yield* run(Jar.call("one").Take())
-        assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 2000), 0)
+        yield* run(Jar.call("one").Fill())
+        assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 2000), 1)
       }),
       secondsMax
     ))
@@ -209,6 +209,25 @@ it.effect("a runner that has not noticed the loss of its locks commits no messag
       for (let shard = 1; shard <= 12; shard++) yield* client.put(`actors/lock/default:${shard}`, "another runner")
       yield* run(Jar.send("one").Fill())
       assert.strictEqual(yield* Effect.delay(run(Jar.state("one")), 2000), 0)
+    }),
+    secondsMax
+  ))
+
+it.effect("a call takes effect once if its commit has no answer, and its runner loses the lock meanwhile", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { process } = yield* Runners.make
+      const { around, state } = outage("Unknown")
+      const { actors: { session } } = yield* process(jars, {}, { around })
+      // The caller learns late that the lease has ended.
+      let lateMillis = 0
+      const { run } = yield* process(undefined, {}, { followDelay: Effect.suspend(() => Effect.sleep(lateMillis)) })
+      yield* run(Jar.call("one").Fill())
+      state.count = 1
+      lateMillis = 3000
+      yield* Effect.forkChild(Effect.delay(session.end((yield* session.tenure).lease, "a test"), 100))
+      yield* run(Jar.call("one").Fill())
+      assert.strictEqual(yield* run(Jar.state("one")), 2)
     }),
     secondsMax
   ))

@@ -14,6 +14,8 @@ export interface Faulty {
   readonly watchDelay?: Effect.Effect<void>
   /** Holds up each single delete. */
   readonly deleteDelay?: Effect.Effect<void>
+  /** Holds up each change of the runners and locks that it sees. */
+  readonly followDelay?: Effect.Effect<void>
   readonly transport?: (sound: Transport.Transport) => Transport.Transport
 }
 
@@ -38,12 +40,13 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit, deleteDelay, watchDelay } = faulty
+    const { around = (commit) => commit, deleteDelay, followDelay, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...connected.client,
         transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
         ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
+        ...followDelay && { follow: (range) => Stream.tap(connected.client.follow(range), () => followDelay) },
         ...watchDelay && { watch: (watched) => Stream.tap(connected.client.watch(watched), () => watchDelay) }
       })
     )
