@@ -70,7 +70,7 @@ export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, run
   const inbox = yield* Inbox.make(store, commits, fences)
   yield* Metrics.ofSession(session)
   yield* Metrics.ofMailboxes(inbox.mailboxes)
-  const sender = Sender.make(store, owners, generator)
+  const sender = Sender.make(store, owners, yield* Headroom.make(store), generator)
   const host = yield* Host.make({ sender, commits, fences, inbox, session, config: sharding })
   yield* Metrics.ofHost(host)
   const runners = Registry.make(store, session, owners.views.runners, locks, {
@@ -150,7 +150,6 @@ export const make = Effect.fnUntraced(function*(
     yield* host.register({ ...behaviour, context }, own.isShutdown)
     yield* EntityCalls.serve(sharding, host, sender.owners, behaviour.name, group)
   })
-  const headroom = yield* Headroom.make(store)
   return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
     Context.add(Sharding.Sharding, sharding),
     Context.add(Actors, {
@@ -161,7 +160,6 @@ export const make = Effect.fnUntraced(function*(
       sharding,
       sender,
       router,
-      headroom,
       register,
       ready,
       sentTo: new Map()

@@ -6,7 +6,6 @@ import type { Router } from "./calls/Router.ts"
 import type { Behaviour } from "./host/Instance.ts"
 import type { Inbox } from "./inbox/Inbox.ts"
 import type { Session } from "./runners/Session.ts"
-import type { Headroom } from "./sending/Headroom.ts"
 import type { Sender } from "./sending/Sender.ts"
 import type { Commits } from "./store/Commits.ts"
 import type { Store } from "./store/Store.ts"
@@ -19,7 +18,6 @@ export interface Parts {
   readonly sharding: Sharding.Sharding["Service"]
   readonly sender: Sender
   readonly router: Router
-  readonly headroom: Headroom
   /** The actors that this process has sent to since its last call, each with its last message. */
   readonly sentTo: Map<string, { readonly key: string; readonly revision: number }>
   /** Runs a type of actor, if this process is a runner. */

@@ -141,6 +141,13 @@ it.each([
     [{ n: 2, s: "a" }],
     [{ n: 2, s: "a", x: 1 }]
   ],
+  [
+    "follows the texts of its element",
+    [{ n: 1, s: "a", x: 1 }, { n: 2, s: "b", x: 2 }],
+    [{ n: 3, s: "b" }, { n: 2, s: "a" }],
+    [{ n: 3, s: "b", x: 2 }, { n: 2, s: "a", x: 1 }]
+  ],
+  ["stays in an element without texts", [{ n: 1, x: 1 }], [{ n: 2 }], [{ n: 2, x: 1 }]],
   ["does not pass to another element", [{ s: "a", x: 1 }], [{ s: "b" }], [{ s: "b" }]]
 ])("an unknown field %s", (_, stored, next, expected) => {
   const known: unknown = JSON.parse(JSON.stringify(stored), (name, value) => name === "x" ? undefined : value)

@@ -1,6 +1,6 @@
 /** More work than a runner has places, time or space for. */
 import { assert } from "@effect/vitest"
-import { Array as Arr, Effect, Fiber, Schema } from "effect"
+import { Array as Arr, Effect, Fiber, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Actor, Actors, Limits } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
@@ -114,6 +114,10 @@ test("a backlog whose handlers send more messages than the store holds drains", 
     const mailers = Mailer.toLayer(() => ({ Mail: () => Worker.send("one").Work({ text: "x".repeat(10_000) }) }))
     const { run } = yield* process(mailers)
     yield* run(Effect.all([each(150, () => Mailer.send("one").Mail()), Effect.sleep(3000)]))
+    assert.match(
+      (yield* (yield* process()).run(Effect.flip(Mailer.call("one").Mail()))).message,
+      /was refused: the store is full/
+    )
     yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.result(client.compact()), 1000)))
     yield* Effect.sleep(10_000)
     yield* run(Effect.provide(drained, workers()))
@@ -165,4 +169,17 @@ test("a runner is ready when it has its shards, and loses them if it cannot be r
     yield* sound.run(each(30, (id) => Worker.call(id).Work({})))
     assert.deepStrictEqual([...yield* owners], [sound.address])
     assert.lengthOf(logged("cannot connect to this one"), 1)
+  }))
+
+test("a stop lets a handler finish that calls a slow actor of its shard twice", () =>
+  Effect.gen(function*() {
+    const { process } = yield* Observed.make
+    const Boss = Actor.make("Boss", { state: Schema.Int, initial: 0, calls: [Rpc.make("Order")] })
+    const bosses = Boss.toLayer((self) => ({
+      Order: () => Effect.andThen(Effect.replicateEffect(Worker.call(self.id).Work({ millis: 2000 }), 2), self.set(1))
+    }))
+    const [runner, { run }] = [yield* process(Layer.merge(bosses, workers())), yield* process()]
+    yield* run(Effect.all([Actors.ready, Boss.send("one").Order(), Effect.sleep(1500)]))
+    assert.isBelow(yield* millisOf(runner.stop), 5000)
+    assert.deepStrictEqual(yield* run(Effect.all([Boss.state("one"), Worker.state("one")])), [1, 2])
   }))

@@ -4,7 +4,6 @@ import { Clock, Context, Effect, Option, Schema, Stream, Tracer } from "effect"
 import type { Duration } from "effect"
 import { EntityId } from "effect/cluster"
 import { ActorError } from "../ActorError.ts"
-import { Blocked } from "../encoding/Blocked.ts"
 import * as Codecs from "../encoding/Codecs.ts"
 import { type Message, type Timer, titleOf, type Trace, traceOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
@@ -63,6 +62,7 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
       : why
     return failure(target, new Error(`it has no result after ${timeoutMillis} ms: ${cause}`))
   }
+  handler?.onCall()
   // The call must not show a state that may still be rolled back.
   if (handler !== undefined) yield* handler.settled
   if (changes === undefined && parts.sentTo.size > 0 && !(yield* afterSends(parts, target, timeoutMillis))) {
@@ -72,6 +72,9 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   }
   const answer = yield* parts.router.call({ address: addressOf(parts, target), message, trace, deadline })
   if ("wait" in answer) return yield* late(answer.wait)
+  if ("refused" in answer) {
+    return yield* new ActorError({ message: `${titleOf(target, message)} was refused: ${answer.refused}` })
+  }
   if ("lost" in answer) return yield* failure(target, new Error(answer.lost))
   if ("defect" in answer) return yield* Effect.die(Codecs.decodeDefect(answer.defect))
   const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
@@ -109,7 +112,7 @@ export const send = (
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
-  const { commits, headroom, sentTo, sender } = parts
+  const { commits, sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
   const outgoing = {
@@ -119,20 +122,15 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
     deliverAt
   }
   const transaction = yield* Changes.current
+  if (transaction?.handler !== undefined) transaction.handler.hasSent = true
+  if (transaction !== undefined) return void sender.write(transaction, outgoing)
   const own = new Changes.Changes()
-  const { bytes, key } = sender.write(own, outgoing)
-  const handler = transaction?.handler
-  if (handler?.freedBytes !== undefined) {
-    const growth = Math.min(bytes, -(handler.freedBytes -= bytes))
-    if (growth > 0 && !(yield* headroom.forBacklog(growth))) {
-      return yield* Effect.die(new Blocked({ message: Headroom.refusal }))
-    }
-  } else if ((transaction === undefined || handler !== undefined) && !(yield* headroom.forNewWork(own.size.bytes))) {
+  const { key } = sender.write(own, outgoing)
+  if (!(yield* sender.headroom.forNewWork(own.size.bytes))) {
     return yield* new ActorError({
       message: `${titleOf(target, outgoing.message)} was not stored: ${Headroom.refusal}`
     })
   }
-  if (transaction !== undefined) return own.moveTo(transaction)
   own.onCommit.push((revision) => {
     const name = nameOf(target)
     if (deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return

@@ -78,7 +78,9 @@ export const serve = (
           resume(
             "wait" in answer
               ? Effect.fail(new Repeat({ message: answer.wait }))
-              : "defect" in answer
+              : "refused" in answer ?
+              Effect.fail(new Repeat({ message: answer.refused })) :
+              "defect" in answer
               ? Effect.die(decodeDefect(answer.defect))
               : Effect.succeed(answer)
           )

@@ -28,8 +28,8 @@ export interface Outcome {
 
 export type Final = Outcome | { readonly defect: unknown }
 
-/** `wait` has the reason why a call has not taken effect. */
-export type Answer = Final | { readonly wait: string }
+/** `wait` and `refused` have the reason why a call has not taken effect. After `wait`, its caller repeats it. */
+export type Answer = Final | { readonly wait: string } | { readonly refused: string }
 
 export interface Trace {
   readonly traceId: string

@@ -29,6 +29,8 @@ export interface Opened<A> {
 }
 
 export interface State<A> {
+  /** The `initial` of the definition. */
+  readonly given: A
   /** A new copy each time. */
   readonly initial: Effect.Effect<A>
   /** A copy of a state that is the `initial` of the definition, or has an object of it as a field. Any other is returned as it is. */
@@ -110,6 +112,7 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     fields.some(([name, value]) => Predicate.hasProperty(state, name) && state[name] === value)
 
   return {
+    given: definition.initial,
     unshared: (state) => isShared(state) ? copyOf(state) : state,
     initial,
     open,

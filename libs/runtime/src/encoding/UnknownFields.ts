@@ -3,7 +3,7 @@
  * are JSON.
  *
  * An object keeps them while it stays at its place with the same `_tag` and `id`. An element of a list is found again by its `id`.
- * Without one, it is found by its content, by its first field, or by its position and an unchanged text.
+ * Without one, it is found by its content, by its texts, or by its position unless all its texts have changed.
  */
 import { Array as Arr, Predicate } from "effect"
 
@@ -38,22 +38,28 @@ const originsOf = (before: ReadonlyArray<unknown>, next: ReadonlyArray<unknown>)
   const isTuple = typeof before[0] !== "object" && before[0] === next[0] && before.length === next.length
   if (isTuple) return [...next.keys()]
   const [origins, left] = [next.map(() => -1), new Set(before.keys())]
-  for (const name of [nameOf, firstFieldOf]) {
+  for (const name of [nameOf, keyOf]) {
     const candidates = Arr.groupBy(left, (at) => `=${name(before[at])}`)
     for (const [at, element] of next.entries()) {
       if (origins[at] === -1) left.delete(origins[at] = candidates[`=${name(element)}`]?.shift() ?? -1)
     }
   }
-  return origins.map((origin, at) => origin === -1 && left.has(at) && sharesText(before[at], next[at]) ? at : origin)
+  return origins.map((origin, at) => origin === -1 && left.has(at) && isAlike(before[at], next[at]) ? at : origin)
 }
 
-const sharesText = (one: unknown, other: unknown): boolean =>
-  isObject(one) && isObject(other) &&
-  Object.entries(one).some(([name, value]) => name !== "_tag" && typeof value === "string" && value === other[name])
+const isAlike = (one: unknown, other: unknown): boolean => {
+  const [before, after] = [textsOf(one), textsOf(other)]
+  return before.length === 0 || before.some((text) => after.includes(text))
+}
 
-/** That of an entry of a map is its key. */
-const firstFieldOf = (element: unknown): string =>
-  JSON.stringify(Object.entries(element ?? {}).find(([name]) => name !== "_tag") ?? element)
+/** The key of an entry of a map, or the texts of an object. */
+const keyOf = (element: unknown): string =>
+  Array.isArray(element) ? JSON.stringify(element[0]) : textsOf(element).join() || nameOf(element)
+
+const textsOf = (element: unknown): Array<string> =>
+  Object.entries(isObject(element) ? element : {}).filter(([name, value]) =>
+    name !== "_tag" && typeof value === "string"
+  ).map((field) => JSON.stringify(field))
 
 const hasMore = (stored: unknown, known: unknown): boolean =>
   Array.isArray(stored)

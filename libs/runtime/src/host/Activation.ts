@@ -13,6 +13,7 @@ import type { Entry, Mailboxes } from "../inbox/Mailboxes.ts"
 import * as Limits from "../Limits.ts"
 import { isFull, isOutage, repeatPause } from "../Retries.ts"
 import type { HeldLock } from "../runners/ShardLocks.ts"
+import * as Headroom from "../sending/Headroom.ts"
 import type { Sender } from "../sending/Sender.ts"
 import type { Failure } from "../store/Commits.ts"
 import type { Address } from "../store/Layout.ts"
@@ -113,7 +114,10 @@ export class Activation implements Owner {
     if (jobs.head?.entry.state === "done") jobs.dropHead()
     if (jobs.head === undefined && jobs.mailbox?.isParked === true) shared.mailboxes.unpark(jobs.mailbox)
     if (shard.state === "lost") return jobs.putOffCalls(moved)
-    if (jobs.hold !== undefined && jobs.head?.trouble?.status === "blocked") {
+    if (
+      jobs.hold !== undefined && jobs.head?.trouble?.status === "blocked" &&
+      jobs.head.trouble.reason !== Headroom.refusal
+    ) {
       return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.trouble.reason}`)
     }
     if (this.running !== undefined || this.waits > 0 || shard.state !== "open") return
@@ -139,7 +143,7 @@ export class Activation implements Owner {
     const { running } = this
     if (running === undefined || running.state === "dropped") return
     running.state = "dropped"
-    this.restore(running.job, false)
+    this.restore(running.job)
     running.fiber?.interruptUnsafe()
   }
 
@@ -218,9 +222,16 @@ export class Activation implements Owner {
   }
 
   private start(job: Job, instance: Instance, now: number): void {
-    const { loaded, shared: { sender }, stateKey } = this
+    const { loaded, shared: { sender, suspects }, stateKey } = this
     const running: Running = this.running = { job, since: now, state: "running" }
-    const setting = { sender, instance, stateKey, result: loaded?.result, settled: this.uncommitted.settled() }
+    const setting = {
+      sender,
+      instance,
+      stateKey,
+      result: loaded?.result,
+      settled: this.uncommitted.settled(),
+      onCall: () => suspects.letOthersRun(job)
+    }
     this.loaded = undefined
     this.jobs.remove(job)
     running.fiber = Effect.runForkWith(instance.context)(Turn.run(setting, job))
@@ -301,20 +312,20 @@ export class Activation implements Owner {
   private rollBack(): void {
     this.interrupt()
     const turns = this.uncommitted.shift()
-    for (const { job } of turns.toReversed()) this.restore(job, true)
+    for (const { job } of turns.toReversed()) this.restore(job)
     this.failures++
     this.doubtful = Math.max(this.doubtful, turns.length)
     this.revision = this.loaded = undefined
   }
 
-  private restore(job: Job, hasEnded: boolean): void {
-    if (job._tag === "Sent") job.leave?.(hasEnded)
+  private restore(job: Job): void {
+    if (job._tag === "Sent") job.leave?.(false)
     this.jobs.restore(job)
   }
 
   /** Holds a message for a time that may be long. Then the state and the later messages leave the memory. */
   private park(job: Sent, pause: Effect.Effect<void>): void {
-    this.restore(job, true)
+    this.restore(job)
     if (job.entry.state === "done") return
     const free = Effect.sync(() => {
       if (job.entry.state === "claimed") this.shared.mailboxes.park(job.entry)

@@ -15,16 +15,27 @@ export const closeShard = Effect.fnUntraced(function*({ now, wake }: Shared, sha
       const oldest = busy().reduce((time, { running }) => Math.min(time, running?.since ?? time), now())
       yield* Effect.timeoutOption(untilRest(busy()), Math.max(0, oldest + Limits.handoverMillis - now()))
       if (busy().length === 0) return
+      for (const activation of shard.activations.values()) {
+        if (activation.jobs.calls.length > 0) activation.slowCall = undefined
+      }
       const slow = busy().flatMap((activation) => {
         const { running } = activation
         if (running === undefined || now() - running.since < Limits.handoverMillis) return []
         activation.slowCall = running.job.message.name
-        return [() => activation.running === running]
+        return [{ activation, running }]
       })
       if (slow.length > 0) set("open")
       shard.activations.forEach(wake)
-      do yield* Effect.sleep(Limits.restMillis)
-      while (slow.some((isRunning) => isRunning()))
+      while (true) {
+        yield* Effect.sleep(Limits.restMillis)
+        const ended = slow.filter(({ activation, running }) => activation.running !== running)
+        if (ended.length === slow.length) break
+        // A handler that still runs may wait for one of these calls.
+        for (const { activation } of ended.filter(({ activation }) => activation.jobs.calls.length > 0)) {
+          activation.slowCall = undefined
+          wake(activation)
+        }
+      }
     }
   })
   if (busy().length > 0) yield* Effect.timeoutOption(closing, timeout)

@@ -58,6 +58,8 @@ export class Instance {
   reset(text: string | undefined): void {
     this.text = text
     this.opened = undefined
+    if (text === undefined) this.draft = this.behaviour.state.unshared(this.behaviour.state.given)
+    this.unknown = undefined
   }
 
   set(state: unknown): void {
@@ -93,7 +95,9 @@ export class Instance {
       text: stored.text,
       keep: () => {
         this.text = stored.text
-        this.opened = { state, unknown: stored.unknown }
+        // An instance of a class cannot be copied, so the next handler decodes it.
+        const isShared = typeof state === "object" && state === this.behaviour.state.given
+        this.opened = isShared ? undefined : { state, unknown: stored.unknown }
       }
     })
     return change === "set"

@@ -33,8 +33,8 @@ export interface Sent {
   readonly trace: Trace | undefined
   /** It may have run in a process that has died. */
   isSuspect: boolean
-  /** Set while a suspect may run. Call it when its handler has ended, or was interrupted. */
-  leave?: ((hasEnded: boolean) => void) | undefined
+  /** Set while a suspect may run. Call it after the attempt. */
+  leave?: ((hasCommitted: boolean) => void) | undefined
   /** The pause after a defect, or undefined if there is no further attempt. */
   pauseAfter?: (defect: unknown) => Effect.Effect<number | undefined>
   /** It is set aside with this defect, and its handler does not run again. */

@@ -20,11 +20,14 @@ export const make = (base: Scheduler.Scheduler, now: () => number): Scheduler.Sc
   const run = (): void => {
     const [count, until] = [tasks.length, end = now() + Limits.sliceMillis]
     let done = 0
-    while (done < count && now() <= until) tasks[done++]!()
-    tasks.splice(0, done)
-    end = undefined
-    isPlanned = false
-    if (tasks.length > 0) plan()
+    try {
+      while (done < count && now() <= until) tasks[done++]!()
+    } finally {
+      tasks.splice(0, done)
+      end = undefined
+      isPlanned = false
+      if (tasks.length > 0) plan()
+    }
   }
 
   const isUsedUp = (): boolean => {

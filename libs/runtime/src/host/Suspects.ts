@@ -17,6 +17,8 @@ export interface Suspects<Actor> {
   readonly admit: (job: Sent) => Effect.Effect<void>
   /** Whether another message runs alone. The actor is then woken later. */
   readonly holdsBack: (job: Job, actor: Actor) => boolean
+  /** A message that calls another actor cannot stay alone. */
+  readonly letOthersRun: (job: Job) => void
 }
 
 export interface Surroundings<Actor> {
@@ -37,11 +39,12 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
   const guards = new Map<string, Fiber.Fiber<unknown>>()
   let alone: Job | undefined
   const repeated = persistently("mark a message after a crash")
-  const endSolitude = Effect.sync(() => {
+  const letOthersRun = (job: Job): void => {
+    if (alone !== job) return
     alone = undefined
     held.forEach(wake)
     held.clear()
-  })
+  }
 
   /** Keeps the mark of a suspect until it has `left`. One fiber does all its writes, so they stay in order. */
   const guard = Effect.fnUntraced(function*(job: Sent, admitted: Effect.Effect<unknown>, left: Effect.Effect<boolean>) {
@@ -50,7 +53,7 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
     const deaths = Number(Option.getOrUndefined(yield* repeated(client.getString(key)))) || 0
     const mark = (count: number): Effect.Effect<unknown> =>
       count === 0 ? repeated(client.delete(key)) : repeated(client.put(key, String(count), { ttl: Limits.markMillis }))
-    const unmark = Effect.flatMap(left, (hasEnded) => mark(hasEnded ? 0 : deaths))
+    const unmark = Effect.flatMap(left, (hasCommitted) => mark(hasCommitted ? 0 : deaths))
     const leavesWithin = (millis: number) => Effect.map(Effect.timeoutOption(left, millis), Option.isSome)
     const others = together[Math.floor(deaths)]
     if (others === undefined) {
@@ -68,7 +71,7 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
       if (others === 1) {
         yield* Effect.andThen(
           (yield* leavesWithin(Limits.aloneMillis)) ? unmark : mark(deaths + lateDeath),
-          endSolitude
+          Effect.sync(() => letOthersRun(job))
         )
       }
       // The next suspect may end the process, so the mark goes before the place.
@@ -82,9 +85,9 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
       const [admitted, left] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<boolean>()]
       const { trouble } = job
       job.trouble ??= { status: "retrying", reason: "its runner has died, so it waits for its turn", since: now() }
-      job.leave = (hasEnded) => {
+      job.leave = (hasCommitted) => {
         job.leave = undefined
-        Deferred.doneUnsafe(left, Effect.succeed(hasEnded))
+        Deferred.doneUnsafe(left, Effect.succeed(hasCommitted))
       }
       const { key } = job.entry
       const earlier = guards.has(key) ? Fiber.await(guards.get(key)!) : Effect.void
@@ -96,5 +99,9 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
       return Effect.map(Deferred.await(admitted), () => void (job.trouble = trouble))
     })
 
-  return { admit, holdsBack: (job, actor) => alone !== undefined && alone !== job && held.add(actor).size > 0 }
+  return {
+    admit,
+    letOthersRun,
+    holdsBack: (job, actor) => alone !== undefined && alone !== job && held.add(actor).size > 0
+  }
 }

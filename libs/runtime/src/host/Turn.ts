@@ -3,11 +3,12 @@ import { Client } from "@dkv/client"
 import { Clock, Effect, type Exit, Predicate, Result, Tracer } from "effect"
 import type { Reply } from "effect/cluster"
 import { ActorError } from "../ActorError.ts"
-import type { Blocked } from "../encoding/Blocked.ts"
+import { Blocked } from "../encoding/Blocked.ts"
 import * as Codecs from "../encoding/Codecs.ts"
 import { type Outcome, titleOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import * as Endings from "../messages/Endings.ts"
+import * as Headroom from "../sending/Headroom.ts"
 import * as NamedTimers from "../sending/NamedTimers.ts"
 import type { Sender } from "../sending/Sender.ts"
 import * as Changes from "../store/Changes.ts"
@@ -27,14 +28,12 @@ export interface Turn extends Changes.Size {
   readonly keep: (() => void) | undefined
 }
 
-export interface Setting {
+export interface Setting extends Pick<Changes.Handler, "settled" | "onCall"> {
   readonly sender: Sender
   readonly instance: Instance
   readonly stateKey: string
   /** The key of `resultNameOf`. */
   readonly result: Client.KeyValue | undefined
-  /** Waits until the earlier turns of the actor have committed. */
-  readonly settled: Effect.Effect<void>
 }
 
 export const run = (setting: Setting, job: Job): Effect.Effect<Turn, Blocked> => {
@@ -54,14 +53,14 @@ export const ofDefect = (job: Call, defect: unknown): Turn =>
 
 const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.fn.Return<Turn, Blocked> {
   const { instance: { address }, result, sender, settled } = setting
-  const freedBytes = job._tag === "Sent" ? job.entry.bytes - Limits.messageOverheadBytes : undefined
   const changes = new Changes.Changes(undefined, {
     address,
     settled,
     usesOtherKeys: false,
     hasFailed: false,
     fiber: undefined,
-    freedBytes
+    hasSent: false,
+    onCall: setting.onCall
   })
   const end = (answer: string, keep?: Turn["keep"]): Turn => {
     if (job._tag === "Sent") finish(sender, changes, job, answer)
@@ -95,8 +94,27 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGate + 1, bytes: turn.bytes })
-  return excess === undefined ? turn : yield* Effect.die(new Error(excess))
+  if (excess !== undefined) return yield* Effect.die(new Error(excess))
+  if (!changes.handler!.hasSent || (yield* hasRoom(setting, turn))) return turn
+  return job._tag === "Sent"
+    ? yield* new Blocked({ message: Headroom.refusal })
+    : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Headroom.refusal }))
 })
+
+/** A turn that frees as much as it writes always has room. */
+const hasRoom = (
+  { instance, sender: { headroom }, stateKey }: Setting,
+  { changes: { writes }, job }: Turn
+): Effect.Effect<boolean> => {
+  let growth = writes.has(stateKey) ? -instance.bytes : 0
+  for (const value of writes.values()) growth += value?.length ?? 0
+  if (job._tag === "Sent") growth -= job.entry.bytes - Limits.messageOverheadBytes
+  return growth <= 0
+    ? Effect.succeed(true)
+    : job._tag === "Sent"
+    ? headroom.forBacklog(growth)
+    : headroom.forNewWork(growth)
+}
 
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */
 const handle = Effect.fnUntraced(function*(

@@ -8,6 +8,7 @@ import type { Changes } from "../store/Changes.ts"
 import type { Address } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import type { Headroom } from "./Headroom.ts"
 
 export interface Outgoing {
   readonly address: Address
@@ -19,15 +20,21 @@ export interface Outgoing {
 export interface Sender {
   readonly store: Store
   readonly owners: Owners
+  readonly headroom: Headroom
   readonly nextId: () => string
   /** Adds a message to a commit. Throws if it is too large. */
   readonly write: (
     changes: Changes,
     outgoing: Outgoing
-  ) => { readonly requestId: string; readonly key: string; readonly bytes: number }
+  ) => { readonly requestId: string; readonly key: string }
 }
 
-export const make = (store: Store, owners: Owners, generator: Snowflake.Snowflake.Generator): Sender => {
+export const make = (
+  store: Store,
+  owners: Owners,
+  headroom: Headroom,
+  generator: Snowflake.Snowflake.Generator
+): Sender => {
   const { layout } = store
   const nextId = (): string => String(generator.nextUnsafe())
   const write: Sender["write"] = ({ writes }, { address, deliverAt, message, trace }) => {
@@ -44,7 +51,7 @@ export const make = (store: Store, owners: Owners, generator: Snowflake.Snowflak
     const key = deliverAt === undefined ? layout.pending(name) : layout.timer(name, deliverAt)
     writes.set(key, value)
     if (isSingle === undefined) writes.set(layout.request(name), value)
-    return { requestId: name.requestId, key, bytes: value.length }
+    return { requestId: name.requestId, key }
   }
-  return { store, owners, nextId, write }
+  return { store, owners, headroom, nextId, write }
 }

@@ -22,8 +22,9 @@ export interface Handler {
   usesOtherKeys: boolean
   hasFailed: boolean
   fiber: object | undefined
-  /** The size of its message, less those that it has sent. Undefined for a call. */
-  freedBytes: number | undefined
+  hasSent: boolean
+  /** Runs before it calls an actor. */
+  readonly onCall: () => void
 }
 
 export interface Size {
