@@ -113,7 +113,8 @@ test("a backlog whose handlers send more messages than the store holds drains", 
     const Mailer = Actor.make("Mailer", { state: Schema.Null, initial: null, calls: [Rpc.make("Mail")] })
     const mailers = Mailer.toLayer(() => ({ Mail: () => Worker.send("one").Work({ text: "x".repeat(10_000) }) }))
     const { run } = yield* process(mailers)
-    yield* run(Effect.all([each(150, () => Mailer.send("one").Mail()), Effect.sleep(3000)]))
+    // The first compactions free room again.
+    yield* run(Effect.all([each(150, () => Mailer.send("one").Mail()), Effect.sleep(180_000)]))
     assert.match(
       (yield* (yield* process()).run(Effect.flip(Mailer.call("one").Mail()))).message,
       /was refused: the store is full/
