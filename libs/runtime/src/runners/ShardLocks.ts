@@ -16,8 +16,6 @@ import type { Session, Tenure } from "./Session.ts"
 import type { View } from "./View.ts"
 
 export interface HeldLock extends Lock {
-  /** Closes when the lock is lost or released. */
-  readonly scope: Scope.Closeable
   /** The owner before has not handed the shard over in order. */
   readonly followsCrash: boolean
 }

@@ -3,7 +3,7 @@
  * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
  */
 import { type Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Context, Data, Effect, Option } from "effect"
+import { Array as Arr, Context, Data, Effect, Option, type Scope } from "effect"
 import { ClusterError, Entity } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import { isOutage } from "../Retries.ts"
@@ -23,6 +23,8 @@ export interface Lock {
   readonly key: string
   /** The create revision of the key. */
   readonly revision: number
+  /** Closes when the lock is lost or released. */
+  readonly scope: Scope.Closeable
 }
 
 export interface Fences {

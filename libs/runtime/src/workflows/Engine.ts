@@ -5,11 +5,12 @@
  * The engine tries some reads only four times, and then stores their failure as the result of the workflow. In its view, the reads of
  * a handler outlast an outage.
  */
-import { Context, Effect, Equal, Layer } from "effect"
+import { Context, Effect, Equal, Fiber, Layer } from "effect"
 import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
 import type { Subscribe } from "../messages/Waiting.ts"
 import { persistently } from "../Retries.ts"
+import * as Abandon from "../store/Abandon.ts"
 import type { Commits, Fences } from "../store/Commits.ts"
 import * as Layout from "../store/Layout.ts"
 import * as Workflows from "../messages/Workflows.ts"
@@ -33,11 +34,25 @@ export const layer = (
     persistently("wait for a workflow")
   )
 
+  /**
+   * The engine waits for the reply of its own run where it cannot be interrupted. Without the lock, that reply never comes, and this
+   * runner could never take the shard again.
+   */
+  const abandonWithLock = Effect.fnUntraced(function*(shard: string) {
+    const lock = fences.held(shard)
+    if (lock !== undefined) {
+      yield* Effect.acquireUseRelease(Effect.forkIn(Effect.never, lock.scope), Fiber.await, Fiber.interrupt)
+    }
+    return yield* Abandon.afterLoss
+  })
+
   const registerReplyHandler: typeof storage.registerReplyHandler = (message) =>
     Effect.withFiber(({ context }) => {
       const { address, requestId } = message.envelope
       const isInside = Equal.equals(Context.getOrUndefined(context, Entity.CurrentAddress), address)
-      return isInside ? storage.registerReplyHandler(message) : untilEnded(String(requestId))
+      return isInside
+        ? Effect.raceFirst(storage.registerReplyHandler(message), abandonWithLock(Layout.shardOf(address)))
+        : untilEnded(String(requestId))
     })
 
   /**
