@@ -1,6 +1,6 @@
 /** The interrupts of the workflows in a batch of deliveries are read together. */
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Option, Schema } from "effect"
+import { Effect, Latch, Option, Schema, Scope } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import type { Delivery } from "../src/inbox/Mailboxes.ts"
 import { Layout, Workflows } from "../src/internal.ts"
@@ -80,7 +80,7 @@ const afterBatch = Effect.gen(function*() {
     envelope: { _tag: "Request", requestId: "1", address: addressOf(id), tag: "run", payload: {}, headers: {} },
     lastSentReply: Option.none()
   })
-  const owner = { lock: { shard: "default:1", key: "", revision: 1 } }
+  const owner = { lock: { shard: "default:1", key: "", scope: Scope.makeUnsafe(), revision: 1 } }
   const { isMissing, readAhead } = Interrupts.make(
     { client, layout },
     { held: () => owner.lock, lose: () => Effect.void }

@@ -105,20 +105,30 @@ test("a backlog that has grown until it was refused drains", () =>
     assert.strictEqual(yield* run(Worker.state("one")), sent)
   }))
 
+const Mailer = Actor.make("Mailer", { state: Schema.Null, initial: null, calls: [Rpc.make("Mail")] })
+const mailers = Mailer.toLayer(() => ({ Mail: () => Worker.send("one").Work({ text: "x".repeat(10_000) }) }))
+
+test("a call whose handler sends is refused before the store is full, and has no effect", () =>
+  Effect.gen(function*() {
+    const { client, drained, process } = yield* Observed.make
+    yield* client.clusterSettings({ spaceBytesMax: 1_000_000 })
+    yield* Runners.until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
+    const { run } = yield* process(mailers)
+    let sent = 0
+    const call = Effect.map(Mailer.call("one").Mail(), () => sent++)
+    assert.include(yield* failureOf(run(Effect.replicateEffect(call, 200))), "was refused: the store is full, but")
+    yield* run(Effect.provide(drained, workers()))
+    assert.isAbove(sent, 30)
+    assert.strictEqual(yield* run(Worker.state("one")), sent)
+  }))
+
 test("a backlog whose handlers send more messages than the store holds drains", () =>
   Effect.gen(function*() {
     const { client, drained, process } = yield* Observed.make
     yield* client.clusterSettings({ spaceBytesMax: 1_000_000 })
     yield* Runners.until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
-    const Mailer = Actor.make("Mailer", { state: Schema.Null, initial: null, calls: [Rpc.make("Mail")] })
-    const mailers = Mailer.toLayer(() => ({ Mail: () => Worker.send("one").Work({ text: "x".repeat(10_000) }) }))
     const { run } = yield* process(mailers)
-    // The first compactions free room again.
-    yield* run(Effect.all([each(150, () => Mailer.send("one").Mail()), Effect.sleep(180_000)]))
-    assert.match(
-      (yield* (yield* process()).run(Effect.flip(Mailer.call("one").Mail()))).message,
-      /was refused: the store is full/
-    )
+    yield* run(Effect.all([each(150, () => Mailer.send("one").Mail()), Effect.sleep(3000)]))
     yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.result(client.compact()), 1000)))
     yield* Effect.sleep(10_000)
     yield* run(Effect.provide(drained, workers()))

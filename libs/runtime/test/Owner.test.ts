@@ -2,7 +2,7 @@
 import { Transaction } from "@dkv/client"
 import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Scope } from "effect"
 import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"
 import { Feed } from "../src/inbox/Feed.ts"
 import { Mailboxes } from "../src/inbox/Mailboxes.ts"
@@ -34,7 +34,7 @@ it.effect("an owner without room keeps all messages of a commit that also emptie
         Transaction.put(keyOf(id, requestId), Records.encode({ envelope: envelope(id, requestId) }))
       const { revision } = yield* client.transact({ then: { other: put("other", "1"), first: put("one", "2") } })
       const mailboxes = new Mailboxes({ ...Limits, waitingBytesMax: 1 })
-      const feed = new Feed(store, mailboxes, { shard: "default:1", key: "", revision })
+      const feed = new Feed(store, mailboxes, { shard: "default:1", key: "", scope: Scope.makeUnsafe(), revision })
       yield* feed.scan
       yield* Effect.forkScoped(feed.watch(Effect.void))
       yield* client.transact({

@@ -108,7 +108,7 @@ test(
     yield* client.put(reply.key, reply.value)
     const [shard] = yield* keys("lock/")
     yield* client.revokeLease(Option.getOrThrow(yield* client.get(`actors/lock/${shard}`)).lease)
-    assert.strictEqual(yield* run(Effect.timeout(Flow.execute({}), 60_000)), "done")
+    assert.strictEqual(yield* run(Flow.execute({})), "done")
   })
 )
 
