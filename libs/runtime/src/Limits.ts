@@ -247,6 +247,42 @@ export const reserveBytesMax: number = 256 * 1024 * 1024
 export const probeMillis = 2500
 export const probesMax = 2
 
+/** The journal of a run. At either limit the run pauses before its next step. It can still be interrupted and undone. */
+export const journalStepsMax = 100_000
+export const journalBytesMax: number = 128 * 1024 * 1024
+
+/** A run that only waits leaves the memory after the first time. Each step adds the second, because it makes the replay dearer. */
+export const lingerMillis = 200
+export const lingerPerStepMillis = 5
+
+/** A plain timer up to this time keeps its run in memory. A longer one is stored. A trial of new code ends after this time too. */
+export const briefMillis = 60_000
+
+/** A replay gives the event loop a turn after so many results. */
+export const replayRoundsMax = 64
+
+/** A trial makes up the results of so many added steps, and is repeated so often with other results. Then the run is blocked. */
+export const addedStepsMax = 1000
+export const trialsMax = 8
+
+/** Each blocked run of a runner adds this time to the pause between the replays of all. */
+export const blockedSpacingMillis = 20
+
+/** The defaults of `Workflows.step`: the time of an attempt, the time of all attempts, and the longest pause between two. */
+export const stepMillis: number = 10 * 60_000
+export const stepRetryMillis: number = 24 * 3_600_000
+export const stepPauseMillisMax = 60_000
+
+/** A step with an undo that has begun gets so many attempts after its run has stopped waiting for it. Then it is logged, and left. */
+export const lateAttemptsMax = 6
+
+/** The greatest limit of concurrency for steps. A larger one is a defect. */
+export const concurrentMax = 10_000
+
+/** An event waits this long for its run to start. After the removal of a run, events for its key are dropped for the second time. */
+export const earlyEventMillis: number = 30 * 24 * 3_600_000
+export const lateEventMillis: number = 7 * 24 * 3_600_000
+
 /** `checkStored` ends when it has found so many problems. */
 export const problemsMax = 1000
 

@@ -61,6 +61,13 @@ export const ofMailboxes = (mailboxes: Mailboxes): Effect.Effect<void, never, Sc
 export const ofHost = (host: Host): Effect.Effect<void, never, Scope.Scope> =>
   Effect.map(Metrics.publisher, (publish) => {
     publish.gauge("dkv_actors_resident", "Actors in memory.", () => host.residents())
+    publish.gauge("dkv_workflows_resident", "Runs in memory.", () => host.runs.size)
+    publish.gauge("dkv_workflows_blocked", "Runs that the code of this runner cannot replay.", () => host.runs.blocked)
+    for (const outcome of ["completed", "failed", "died", "paused"] as const) {
+      publish.counter("dkv_workflows_total", "Runs that have ended or paused.", () => host.runs.counts[outcome], {
+        outcome
+      })
+    }
     for (const status of ["blocked", "retrying", "running"] as const) {
       publish.gauge(
         "dkv_actors_stuck",

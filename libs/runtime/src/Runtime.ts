@@ -4,6 +4,7 @@ import { Address, Loopback } from "@dkv/protocol"
 import { Context, Effect, Layer, Option, References, type Scope } from "effect"
 import {
   Entity,
+  EntityId,
   MessageStorage,
   RunnerHealth,
   Runners,
@@ -12,7 +13,7 @@ import {
   ShardingConfig,
   Snowflake
 } from "effect/cluster"
-import type { WorkflowEngine } from "effect/workflow"
+import { WorkflowEngine } from "effect/workflow"
 import type { ActorsError } from "./ActorsError.ts"
 import * as EntityCalls from "./calls/EntityCalls.ts"
 import * as Router from "./calls/Router.ts"
@@ -41,11 +42,13 @@ import * as Headroom from "./sending/Headroom.ts"
 import * as Sender from "./sending/Sender.ts"
 import { Actors, type Parts } from "./Service.ts"
 import * as Commits from "./store/Commits.ts"
-import { Layout } from "./store/Layout.ts"
+import * as Layout from "./store/Layout.ts"
 import * as Settings from "./store/Settings.ts"
 import type { Store } from "./store/Store.ts"
 import * as Warnings from "./Warnings.ts"
 import * as Engine from "./workflows/Engine.ts"
+import * as Format from "./workflows/journal/Format.ts"
+import * as Listing from "./workflows/journal/Listing.ts"
 
 export { Actors }
 
@@ -57,40 +60,42 @@ export type Services =
   | Runners.Runners
 
 /** Effect's two stores, without `Sharding`. */
-export const makeStores = Effect.fnUntraced(function*({ leaseMillis, prefix, runner, sharding }: Checked) {
-  const plain: Store = { client: yield* Client.Client, layout: new Layout(prefix) }
-  const { idle, store } = yield* FullStore.relieve(plain, runner?.retention)
-  const generator = yield* Snowflake.Generator
-  const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
-  const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
-  const owners = yield* Owners.make(store)
-  const locks = runner && (yield* ShardLocks.make(store, session, owners.views.locks, Address.format(runner.address)))
-  const fences = locks ?? ShardLocks.none
-  const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
-  const inbox = yield* Inbox.make(store, commits, fences)
-  yield* Metrics.ofSession(session)
-  yield* Metrics.ofMailboxes(inbox.mailboxes)
-  const sender = Sender.make(store, owners, yield* Headroom.make(store), generator)
-  const host = yield* Host.make({ sender, commits, fences, inbox, session, config: sharding })
-  yield* Metrics.ofHost(host)
-  const runners = Registry.make(store, session, owners.views.runners, locks, {
-    open: (lock) => Effect.andThen(host.open(lock), inbox.open(lock)),
-    close: host.close
-  })
-  return {
-    sender,
-    host,
-    ready: Readiness.wait(owners, session, locks, sharding),
-    store,
-    secret,
-    session,
-    fences,
-    commits,
-    inbox,
-    runners,
-    messages: yield* Storage.make(store, commits, fences, inbox)
+export const makeStores = Effect.fnUntraced(
+  function*({ leaseMillis, prefix, runner, sharding }: Checked, addressOf: Host.Parts["addressOf"]) {
+    const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix) }
+    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention)
+    const generator = yield* Snowflake.Generator
+    const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
+    const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
+    const owners = yield* Owners.make(store)
+    const locks = runner && (yield* ShardLocks.make(store, session, owners.views.locks, Address.format(runner.address)))
+    const fences = locks ?? ShardLocks.none
+    const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
+    const inbox = yield* Inbox.make(store, commits, fences)
+    yield* Metrics.ofSession(session)
+    yield* Metrics.ofMailboxes(inbox.mailboxes)
+    const sender = Sender.make(store, owners, yield* Headroom.make(store), generator)
+    const host = yield* Host.make({ sender, commits, fences, inbox, session, addressOf, config: sharding })
+    yield* Metrics.ofHost(host)
+    const runners = Registry.make(store, session, owners.views.runners, locks, {
+      open: (lock) => Effect.andThen(host.open(lock), inbox.open(lock)),
+      close: host.close
+    })
+    return {
+      sender,
+      host,
+      ready: Readiness.wait(owners, session, locks, sharding),
+      store,
+      secret,
+      session,
+      fences,
+      commits,
+      inbox,
+      runners,
+      messages: yield* Storage.make(store, commits, inbox)
+    }
   }
-})
+)
 
 export const make = Effect.fnUntraced(function*(
   options: Checked,
@@ -100,12 +105,17 @@ export const make = Effect.fnUntraced(function*(
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
   const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
+  const addressOf = (run: Format.Reference): Layout.Address => {
+    const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
+    return { shardId: { group, id }, ...Format.entityOf(run) }
+  }
   const { commits, fences, host, inbox, messages, ready, runners, secret, sender, session, store } = yield* Effect
     .provideContext(
-      makeStores(options),
+      makeStores(options, addressOf),
       base
     )
   inbox.share(host)
+  const access = { store, commits, nextId: sender.nextId }
   const calls = Serving.make(store, host, options.leaseMillis)
   const subscribe = yield* Waiting.make(store)
   // The port must close after `Sharding` has stopped. Otherwise a runner that stops in order would be evicted.
@@ -121,12 +131,12 @@ export const make = Effect.fnUntraced(function*(
   const built = yield* withWarnings(
     build(Layer.provide(Sharding.layer, [Layer.succeedContext(below), health]))
   )
-  const own = Context.get(built, Sharding.Sharding)
+  const own: Sharding.Sharding["Service"] = Context.get(built, Sharding.Sharding)
   const sharding = Sharding.Sharding.of({
     ...own,
     registerEntity: (entity, handlers, more) =>
       Effect.andThen(withWarnings(own.registerEntity(entity, handlers, more)), host.leave(entity.type)),
-    activeEntityCount: Effect.map(own.activeEntityCount, (count) => count + host.residents()),
+    activeEntityCount: Effect.map(own.activeEntityCount, (count) => count + host.residents() + host.runs.size),
     registerSingleton: Singletons.register(own, store, session, fences)
   })
   if (options.runner !== undefined) {
@@ -135,22 +145,35 @@ export const make = Effect.fnUntraced(function*(
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
     yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
-    yield* sharding.registerSingleton("dkv/retention", Retention.run(store, commits, options.runner.retention), {
+    const tasks = [
+      Retention.run(store, commits, options.runner.retention),
+      (yield* Listing.maintain(access, sender.owners)).singleton
+    ]
+    yield* sharding.registerSingleton("dkv/retention", Effect.all(tasks, { concurrency: "unbounded", discard: true }), {
       shardGroup
     })
   }
   const router = yield* Router.make(sender, sharding, yield* connector(options, transport, secret, calls))
   const around = yield* Effect.context()
-  const register: Parts["register"] = Effect.fnUntraced(function*(behaviour, group) {
-    if (options.runner === undefined) return
-    const context = Context.mergeAll(around, below, behaviour.context).pipe(
+  const contextFor = (services: Context.Context<never>): Context.Context<never> =>
+    Context.mergeAll(around, below, services).pipe(
       Context.add(Entity.CurrentRunnerAddress, Option.getOrThrow(options.sharding.runnerAddress)),
       Context.add(References.CurrentLogAnnotations, {})
     )
-    yield* host.register({ ...behaviour, context }, own.isShutdown)
+  const register: Parts["register"] = Effect.fnUntraced(function*(behaviour, group) {
+    if (options.runner === undefined) return
+    yield* host.register({ ...behaviour, context: contextFor(behaviour.context) }, own.isShutdown)
     yield* EntityCalls.serve(sharding, host, sender.owners, behaviour.name, group)
   })
-  return Context.merge(shared, yield* build(Engine.layer(sharding, messages, subscribe, commits, fences))).pipe(
+  const registerWorkflow: Engine.Parts["register"] = Effect.fnUntraced(function*(definition) {
+    if (options.runner === undefined) return
+    yield* host.registerWorkflow({ ...definition, context: contextFor(definition.context) }, own.isShutdown)
+    // `Sharding` begins to hand its shards over when the scope of an entity closes.
+    yield* own.registerEntity(Entity.make(`dkv/Workflow/${definition.workflow._tag}`, []), Effect.succeed({}))
+  })
+  const engine = Engine.make({ ...access, addressOf, subscribe, headroom: sender.headroom, register: registerWorkflow })
+  return shared.pipe(
+    Context.add(WorkflowEngine.WorkflowEngine, engine),
     Context.add(Sharding.Sharding, sharding),
     Context.add(Actors, {
       store,

@@ -2,7 +2,6 @@
 export { Budget } from "./inbox/Mailboxes.ts"
 export * as Retention from "./messages/Retention.ts"
 export * as Stored from "./messages/Stored.ts"
-export * as Workflows from "./messages/Workflows.ts"
 export * as Transport from "./network/Transport.ts"
 export * as Options from "./Options.ts"
 export { check, type Checked, defaultPrefix, millisOf } from "./Options.ts"

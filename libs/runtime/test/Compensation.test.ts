@@ -70,19 +70,3 @@ test(
     assert.isFalse(hasActed)
   }, Runners.withDelay(20))
 )
-
-for (const [name, wait] of Object.entries({ "a long sleep": nap, "a child that sleeps": Child.execute({}) })) {
-  test(
-    `a compensation with ${name} gets a defect, and the next one runs`,
-    Effect.fnUntraced(function*() {
-      const { endsUndone, interrupt } = yield* start(
-        Effect.andThen(Workflow.withCompensation(Effect.void, () => wait), nap)
-      )
-      const exit = yield* Effect.andThen(interrupt, endsUndone)
-      assert.include(
-        String(exit),
-        "a compensation or finalizer of the workflow Flow has stopped, because it cannot be suspended"
-      )
-    }, Runners.withDelay(20))
-  )
-}

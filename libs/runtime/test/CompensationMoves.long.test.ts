@@ -104,7 +104,9 @@ for (const [how, runner] of [["move", "stops"], ["cut", "is cut off"]] as const)
         undoneBy(Effect.andThen(gate.await, act("second", note("second")))),
         nap
       ])
-      yield* Effect.all([flow.interrupt, flow[how], flow.ends("Failure", ["second on 2", "first on 2"])])
+      // A runner that is cut off cannot store the result, so that step runs twice.
+      const lost = how === "cut" ? ["second on 1"] : []
+      yield* Effect.all([flow.interrupt, flow[how], flow.ends("Failure", [...lost, "second on 2", "first on 2"])])
     }, Runners.withDelay(20))
   )
 }
@@ -152,7 +154,7 @@ test(
       gate.await,
       Effect.orDie(Effect.timeout(act("step", note("step")), 5000))
     ])
-    yield* Effect.andThen(cut, ends("Success", ["step on 2"]))
+    yield* Effect.andThen(cut, ends("Success", ["step on 1", "step on 2"]))
   }, Runners.withDelay(20))
 )
 

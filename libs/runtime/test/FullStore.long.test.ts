@@ -5,7 +5,7 @@ import { Effect, Layer, Logger, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
 import { Actor, Limits } from "../src/index.ts"
-import * as Workflows from "../src/messages/Workflows.ts"
+import * as Removal from "../src/workflows/journal/Removal.ts"
 import * as Records from "../src/store/Records.ts"
 import * as Runners from "./Runners.ts"
 import { failureOf, test } from "./Virtual.ts"
@@ -113,10 +113,11 @@ test(
     const key = store.layout.keyed({ entityType: "Workflow/Child", entityId: executionId }, "run", "")
     yield* run(Child.execute({ id: "twice" }))
     const first = Records.decode<Records.Request>(Option.getOrThrow(yield* client.get(key)))
-    yield* Workflows.remove(store, commits, first)
+    const { modRevision } = Option.getOrThrow(yield* client.get(store.layout.replies(first.envelope.requestId)))
+    yield* Removal.remove(store, commits, first, modRevision)
     assert.isTrue(Option.isNone(yield* client.get(key)))
     yield* run(Child.execute({ id: "twice" }))
-    yield* Workflows.remove(store, commits, first)
+    yield* Removal.remove(store, commits, first, modRevision)
     assert.isTrue(Option.isSome(yield* client.get(key)))
   })
 )

@@ -1,10 +1,7 @@
-/** The interrupts of the workflows in a batch of deliveries are read together. */
+/** Workflows that start together, and their interrupts. */
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Option, Schema, Scope } from "effect"
+import { Effect, Latch, Schema } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
-import type { Delivery } from "../src/inbox/Mailboxes.ts"
-import { Layout, Workflows } from "../src/internal.ts"
-import * as Interrupts from "../src/messages/Interrupts.ts"
 import * as Runners from "./Runners.ts"
 import { millisOf, test } from "./Virtual.ts"
 
@@ -64,65 +61,4 @@ test(
     yield* Effect.all([Effect.sleep(500), go.open, ended])
     assert.isEmpty(acted)
   }, Runners.withDelay(delayMillis))
-)
-
-/** Has read ahead for the workflows `interrupted` and `plain`. */
-const afterBatch = Effect.gen(function*() {
-  const { client } = yield* Runners.make
-  const layout = new Layout.Layout("actors/")
-  const addressOf = (entityId: string) => ({
-    entityType: "Workflow/Flow",
-    entityId,
-    shardId: { group: "default", id: 1 }
-  })
-  const keyOf = (id: string): string => layout.keyed(addressOf(id), "deferred", Workflows.interruptSignal)
-  const runOf = (id: string): Delivery => ({
-    envelope: { _tag: "Request", requestId: "1", address: addressOf(id), tag: "run", payload: {}, headers: {} },
-    lastSentReply: Option.none()
-  })
-  const owner = { lock: { shard: "default:1", key: "", scope: Scope.makeUnsafe(), revision: 1 } }
-  const { isMissing, readAhead } = Interrupts.make(
-    { client, layout },
-    { held: () => owner.lock, lose: () => Effect.void }
-  )
-  yield* client.put(keyOf("interrupted"), "")
-  yield* readAhead([runOf("interrupted"), runOf("plain")])
-  return { owner, readAhead, isMissing: (id: string) => isMissing(keyOf(id)) }
-})
-
-test(
-  "an interrupt counts as missing only if it was looked for and not found",
-  Effect.fnUntraced(function*() {
-    const { isMissing } = yield* afterBatch
-    assert.deepStrictEqual(yield* Effect.forEach(["plain", "interrupted", "other"], isMissing), [true, false, false])
-  })
-)
-
-test(
-  "a run takes no answer that was read ahead",
-  Effect.fnUntraced(function*() {
-    const { isMissing } = yield* afterBatch
-    const { WorkflowInstance } = WorkflowEngine
-    assert.isFalse(
-      yield* Effect.provideService(isMissing("plain"), WorkflowInstance, WorkflowInstance.initial(Flow, "plain"))
-    )
-  })
-)
-
-test(
-  "an answer ends with the next batch, which may bring the interrupt",
-  Effect.fnUntraced(function*() {
-    const { isMissing, readAhead } = yield* afterBatch
-    yield* readAhead([])
-    assert.isFalse(yield* isMissing("plain"))
-  })
-)
-
-test(
-  "an answer ends with its lock, because another owner may have handled an interrupt",
-  Effect.fnUntraced(function*() {
-    const { isMissing, owner } = yield* afterBatch
-    owner.lock = { ...owner.lock, revision: 2 }
-    assert.isFalse(yield* isMissing("plain"))
-  })
 )

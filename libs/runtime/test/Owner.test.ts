@@ -1,4 +1,5 @@
 /** The locks, the inboxes and the retention of an owner, without `Sharding`. */
+import * as Removal from "../src/workflows/journal/Removal.ts"
 import { Transaction } from "@dkv/client"
 import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
@@ -7,7 +8,7 @@ import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"
 import { Feed } from "../src/inbox/Feed.ts"
 import { Mailboxes } from "../src/inbox/Mailboxes.ts"
 import { Limits } from "../src/index.ts"
-import { Layout, Records, Workflows } from "../src/internal.ts"
+import { Layout, Records } from "../src/internal.ts"
 import * as Owners from "../src/runners/Owners.ts"
 import * as Registry from "../src/runners/Registry.ts"
 import * as Session from "../src/runners/Session.ts"
@@ -78,7 +79,7 @@ it.effect("a parent that is removed at the same moment does not keep its child f
     const payload = { "~effect/cluster/ClusterWorkflowEngine/payloadParentKey": parent }
     const address = { entityType: "Workflow/Parcel", entityId: "2" }
     const child = Records.decode<Records.Request>({ value: Records.encode({ envelope: { address, payload } }) })
-    assert.isTrue(yield* Workflows.hasRunningParent({ client, layout }, child))
+    assert.isTrue(yield* Removal.hasRunningParent({ client, layout }, child))
     const getMany: typeof client.getMany = (keys) => Effect.andThen(client.delete(key), client.getMany(keys))
-    assert.isFalse(yield* Workflows.hasRunningParent({ client: { ...client, getMany }, layout }, child))
+    assert.isFalse(yield* Removal.hasRunningParent({ client: { ...client, getMany }, layout }, child))
   })))

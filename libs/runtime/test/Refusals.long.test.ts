@@ -133,7 +133,9 @@ test(
     const { run } = yield* process()
     const size = Limits.recordBytesMax
     const all = [failureOf(make(size)), failureOf(Flow.execute({ size })), failureOf(Flow.execute({ size: size / 2 }))]
-    for (const text of yield* run(Effect.all(all))) assert.match(text, /the reply has \d+ bytes, and the limit is/)
+    for (const text of yield* run(Effect.all(all))) {
+      assert.match(text, /the (reply|result of .*) has \d+ bytes, and the limit is/)
+    }
     assert.deepStrictEqual(seen, ["entity", "activity", "activity"])
     assert.strictEqual(yield* run(make(1)), "x")
   })
@@ -146,12 +148,10 @@ test(
     yield* process(program())
     const { run } = yield* process()
     const newer = define(Schema.String)
-    const NewerFlow = Workflow.make("Flow", { ...flowOptions, payload: { size: Schema.String } })
     const payload = { size: "large" }
     const failures = yield* run(Effect.all({
       call: failureOf(newer.Counter.call("one").Add(payload, { timeout: 2000 })),
-      entity: failureOf(Effect.flatMap(newer.Plain.client, (client) => client("one").Make(payload))),
-      workflow: failureOf(NewerFlow.execute(payload))
+      entity: failureOf(Effect.flatMap(newer.Plain.client, (client) => client("one").Make(payload)))
     }))
     for (const [kind, text] of Object.entries(failures)) assert.match(text, /Expected number.*size/s, kind)
     yield* run(newer.Counter.send("other").Add(payload))
@@ -159,6 +159,6 @@ test(
     assert.deepStrictEqual([yield* run(Counter.state("one")), yield* run(make(1))], [1, "x"])
     assert.lengthOf(yield* keys("finished/failed/"), 1)
     const { kvs } = yield* client.page({ from: "actors/request/", to: "actors/state/" })
-    assert.lengthOf(kvs.filter(({ value }) => new TextDecoder().decode(value).includes("large")), 3)
+    assert.lengthOf(kvs.filter(({ value }) => new TextDecoder().decode(value).includes("large")), 2)
   })
 )

@@ -21,9 +21,11 @@ test(
     const stored = yield* Latch.make()
     let runs = 0
     const flow = Flow.toLayer(Effect.fnUntraced(function*() {
-      runs++
       yield* Effect.andThen(stored.await, DurableDeferred.await(Event))
-      return yield* Effect.as(Activity.make({ name: "slow", execute: Effect.sleep(3000) }), "done")
+      return yield* Effect.as(
+        Activity.make({ name: "slow", execute: Effect.andThen(Effect.sync(() => runs++), Effect.sleep(3000)) }),
+        "done"
+      )
     }))
     const { run } = yield* process(flow, {}, { watchDelay: Effect.sleep(300) })
     const id = yield* run(Flow.execute({}, { discard: true }))

@@ -57,7 +57,7 @@ test(
     }))
     const one = Effect.fnUntraced(function*(id: number) {
       const execution = yield* Flow.execute({ id }, { discard: true })
-      yield* Effect.delay(complete("go", id), 20 * id)
+      yield* Effect.delay(complete("go", id), 35 * id)
       yield* Runners.until(Flow.poll(execution), Option.exists(({ _tag }) => _tag === "Complete"))
     })
     assert.isBelow(yield* millisOf(run(Effect.forEach(Arr.range(0, 19), one, atOnce))), 2000)

@@ -4,9 +4,8 @@ import { assert } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, Option, Schema } from "effect"
 import { Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
+import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { Commit } from "../src/index.ts"
-import { Layout } from "../src/internal.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 
@@ -82,33 +81,6 @@ test(
     yield* run(Runners.until(Flow.poll(yield* run(Flow.execute({}, { discard: true }))), Option.isSome))
     yield* (yield* run(Waker.client))("one").Wake(undefined, { discard: true })
     yield* Deferred.await(ended)
-  })
-)
-
-test(
-  "seed 21: a runner takes a shard again that it lost while it woke a parent, whose run another owner has reset",
-  Effect.fnUntraced(function*() {
-    const { client, keys, owners, process } = yield* Runners.make
-    const Child = Workflow.make("Child", { payload: {}, idempotencyKey: () => "one" })
-    const Go = DurableDeferred.make("Go")
-    const { run } = yield* process(Layer.merge(
-      Flow.toLayer(() => Effect.as(Child.execute({}), "done")),
-      Child.toLayer(() => DurableDeferred.await(Go))
-    ))
-    yield* owners
-    const id = yield* run(Flow.execute({}, { discard: true }))
-    yield* Effect.sleep(2000)
-    const { envelope } = JSON.parse(
-      Option.getOrThrow(yield* client.getString(`actors/request/Workflow%2FFlow/${id}/run/=`))
-    )
-    const reply = Option.getOrThrow(yield* client.get(new Layout.Layout("actors/").replies(envelope.requestId)))
-    yield* client.delete(reply.key)
-    const token = yield* run(DurableDeferred.tokenFromPayload(Go, { workflow: Child, payload: {} }))
-    yield* Effect.andThen(run(DurableDeferred.succeed(Go, { token, value: undefined })), Effect.sleep(3000))
-    yield* client.put(reply.key, reply.value)
-    const [shard] = yield* keys("lock/")
-    yield* client.revokeLease(Option.getOrThrow(yield* client.get(`actors/lock/${shard}`)).lease)
-    assert.strictEqual(yield* run(Flow.execute({})), "done")
   })
 )
 

@@ -1,5 +1,5 @@
 /** The commands below `dkvctl workflows`. */
-import { Executions, listMax } from "@dkv/runtime/internal/admin"
+import { Executions, listMax, RunRepairs } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
@@ -43,17 +43,29 @@ const show = Command.make(
     )
 ).pipe(help("Show a workflow and its steps", "Exit code 3 if there is no such workflow."))
 
-const resume = Command.make("resume", execution, (names) => change(names, Executions.resume, Answers.done)).pipe(
+const resume = Command.make(
+  "resume",
+  execution,
+  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "resume" }), Answers.done)
+).pipe(
   help("Run a suspended workflow again", "Finished steps keep their results. Exit code 1 if it is not suspended.")
 )
 
-const interrupt = Command.make("interrupt", execution, (names) => change(names, Executions.interrupt, Answers.done))
+const interrupt = Command.make(
+  "interrupt",
+  execution,
+  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "interrupt" }), Answers.done)
+)
   .pipe(help(
     "Stop a workflow, and run its compensation",
     "An activity that runs ends first. The command does not wait. Exit code 1 if the workflow has finished."
   ))
 
-const purge = Command.make("purge", execution, (names) => change(names, Executions.purge, Answers.done)).pipe(help(
+const purge = Command.make(
+  "purge",
+  execution,
+  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "purge" }), Answers.done)
+).pipe(help(
   "Remove a finished workflow with its steps",
   "After that, the same payload starts it again. Exit code 1 if it has not finished, or if its parent has not."
 ))

@@ -47,7 +47,7 @@ const Stuck = Struct({
   timer: optionalKey(String)
 }).annotate({ identifier: "StuckMessage" })
 
-const Status = Schema.Literals(["running", "suspended", "completed", "failed"])
+const Status = Schema.Literals(["running", "suspended", "paused", "blocked", "completed", "failed"])
 
 const progress = {
   status: Status,

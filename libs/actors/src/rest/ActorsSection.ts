@@ -8,6 +8,7 @@ import {
   Executions,
   Messages,
   Repairs,
+  RunRepairs,
   Shards,
   States,
   type Store
@@ -94,8 +95,10 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     workflows: (request) =>
       inApplication(request, request.query, (store, query) => Executions.list(store, query, query)),
     workflow: (request) => inApplication(request, request.query, Executions.show),
-    resume: (request) => inApplication(request, request.payload, Executions.resume),
-    interrupt: (request) => inApplication(request, request.payload, Executions.interrupt)
+    resume: (request) =>
+      inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, { action: "resume" })),
+    interrupt: (request) =>
+      inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, { action: "interrupt" }))
   })
 }
 

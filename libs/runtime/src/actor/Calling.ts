@@ -14,6 +14,8 @@ import * as NamedTimers from "../sending/NamedTimers.ts"
 import { Actors, type Parts } from "../Service.ts"
 import * as Changes from "../store/Changes.ts"
 import type { Address } from "../store/Layout.ts"
+import { Within } from "../workflows/replay/Step.ts"
+import * as Body from "../workflows/steps/Body.ts"
 
 export interface CallOptions {
   /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
@@ -39,7 +41,19 @@ export const call = (
   payload: unknown,
   options: CallOptions = {}
 ): Effect.Effect<unknown, unknown, Actors> =>
-  traced(target, "call", (trace) => callTraced(target, payload, options, trace))
+  Body.match(
+    () => traced(target, "call", (trace) => callTraced(target, payload, options, trace)),
+    (replay) =>
+      Body.call(
+        replay,
+        stepNameOf(target),
+        target.codecs.rpc,
+        options.timeout !== undefined,
+        (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
+      )
+  )
+
+const stepNameOf = ({ codecs, entityId, entityType }: Target): string => `${entityType}/${entityId}/${codecs.rpc._tag}`
 
 const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions, trace?: Trace) {
   const parts = yield* Actors
@@ -108,7 +122,10 @@ export const send = (
   payload: unknown,
   options: SendOptions = {}
 ): Effect.Effect<void, ActorError, Actors> =>
-  traced(target, "send", (trace) => sendTraced(target, payload, options, trace))
+  Body.match(
+    () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
+    (replay) => Body.send(replay, stepNameOf(target), send(target, payload, options))
+  )
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
@@ -123,10 +140,12 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   }
   const transaction = yield* Changes.current
   if (transaction?.handler !== undefined) transaction.handler.hasSent = true
-  if (transaction !== undefined) return void sender.write(transaction, outgoing)
-  const own = new Changes.Changes()
+  if (transaction !== undefined && (yield* Within)?.task.kind !== "send") {
+    return void sender.write(transaction, outgoing)
+  }
+  const own = transaction ?? new Changes.Changes()
   const { key } = sender.write(own, outgoing)
-  if (!(yield* sender.headroom.forNewWork(own.size.bytes))) {
+  if (transaction === undefined && !(yield* sender.headroom.forNewWork(own.size.bytes))) {
     return yield* new ActorError({
       message: `${titleOf(target, outgoing.message)} was not stored: ${Headroom.refusal}`
     })
@@ -138,7 +157,9 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
     sentTo.set(name, { key, revision })
     if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
   })
-  yield* Effect.mapError(commits.attempt((changes) => own.moveTo(changes)), (cause) => failure(target, cause))
+  if (transaction === undefined) {
+    yield* Effect.mapError(commits.attempt((changes) => own.moveTo(changes)), (cause) => failure(target, cause))
+  }
 })
 
 /** When a timer is due first, and how it repeats. */

@@ -1,6 +1,6 @@
-/** Finds what a program could not read of the stored states and messages. */
+/** Finds what a program could not read of the stored states, messages and runs. */
 import { Client, type ClientError } from "@dkv/client"
-import { Context, Effect, Layer, Stream } from "effect"
+import { Context, Effect, Layer, Scheduler, Stream } from "effect"
 import { Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
 import type { Blocked } from "../encoding/Blocked.ts"
@@ -8,24 +8,31 @@ import * as Codecs from "../encoding/Codecs.ts"
 import * as Message from "../encoding/Message.ts"
 import type { Behaviour } from "../host/Instance.ts"
 import * as Limits from "../Limits.ts"
-import * as Workflows from "../messages/Workflows.ts"
 import { Actors } from "../Service.ts"
-import { textOf } from "../store/Layout.ts"
+import { type Entity, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import * as Journal from "../workflows/journal/Journal.ts"
+import * as Listing from "../workflows/journal/Listing.ts"
+import * as Digests from "../workflows/replay/Digests.ts"
+import type { Definition } from "../workflows/replay/Replay.ts"
+import * as Trial from "../workflows/replay/Trial.ts"
+import * as Waits from "../workflows/steps/Waits.ts"
 
-/** Something in the store that would block an actor. */
+/** Something in the store that would block an actor or a run. */
 export interface Problem {
   readonly type: string
   readonly id: string
-  /** The id of a message or a timer. Without it, the problem is the state. */
+  /** The id of a message or a timer. Without it, the problem is the state or the run. */
   readonly message?: string
   readonly reason: string
 }
 
 /**
  * Reads all states, waiting messages and timers with the schemas of a program, and returns the first 1000 problems. Run it before a
- * deploy, on `layerCaller`. It builds the layer of the program, but runs no handler. Of entities and workflows, it checks only that the
- * program has them.
+ * deploy, on `layerCaller`. It builds the layer of the program, but runs no handler. It replays each unfinished workflow, and runs none of
+ * its steps. Of entities, it checks only that the program has them.
  */
 export const checkStored = <A, E, R>(
   program: Layer.Layer<A, E, R>
@@ -33,7 +40,8 @@ export const checkStored = <A, E, R>(
   Effect.scopedWith(Effect.fnUntraced(function*(scope) {
     const actors = yield* Actors
     const { client, layout } = actors.store
-    const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Workflows.clockType])]
+    const [behaviours, others] = [new Map<string, Behaviour>(), new Set<string>()]
+    const definitions = new Map<string, Definition>()
     const note = (type: string): Effect.Effect<void> => Effect.sync(() => void others.add(type))
     const listening = Context.make(Actors, {
       ...actors,
@@ -46,7 +54,12 @@ export const checkStored = <A, E, R>(
       }),
       Context.add(WorkflowEngine.WorkflowEngine, {
         ...yield* WorkflowEngine.WorkflowEngine,
-        register: ({ _tag }) => note(Workflows.typePrefix + _tag)
+        register: (workflow, body) =>
+          Effect.map(
+            Effect.context(),
+            (context) =>
+              void definitions.set(workflow._tag, { workflow, body, context: Digests.inOrder(context) } as Definition)
+          )
       })
     )
     yield* Effect.provideContext(Layer.buildWithScope(Layer.fresh(program), scope), listening)
@@ -78,13 +91,38 @@ export const checkStored = <A, E, R>(
     })
     const messages = Stream.mapEffect(client.stream({ prefix: layout.shards }), (stored) => {
       const envelope = Records.decodePending(stored)?.envelope
-      if (envelope === undefined) return Effect.succeed([])
+      if (envelope === undefined || Format.isPart(envelope.address)) return Effect.succeed([])
       const { address: { entityId: id, entityType: type }, requestId: message } = envelope
       return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
     })
+    const runs = Stream.mapEffect(Listing.unfinished(actors.store), (run) => checkRun(actors.store, definitions, run), {
+      concurrency: Limits.batchMax
+    })
     return yield* Stream.concat(states, messages).pipe(
+      Stream.concat(runs),
       Stream.flattenIterable,
       Stream.take(Limits.problemsMax),
       Stream.runCollect
     )
   }))
+
+const checkRun = Effect.fnUntraced(
+  function*(
+    store: Store,
+    definitions: ReadonlyMap<string, Definition>,
+    run: Entity
+  ): Effect.fn.Return<Array<Problem>, ClientError> {
+    const [journal, definition] = [yield* Journal.load(store, run), definitions.get(Format.nameOf(run))]
+    if (journal.start === undefined || journal.result?._tag === "Complete") return []
+    const setting = {
+      journal,
+      pacing: yield* Scheduler.Scheduler,
+      timer: Waits.timer,
+      patienceMillis: Limits.tickMillis
+    }
+    const reason = definition === undefined
+      ? `the program has no actor, entity or workflow ${run.entityType}`
+      : (yield* Trial.check({ ...setting, definition, context: definition.context })).mismatch
+    return reason === undefined ? [] : [{ type: run.entityType, id: run.entityId, reason }]
+  }
+)

@@ -1,206 +1,275 @@
-/** The executions of workflows, in the form in which Effect's `ClusterWorkflowEngine` stores them. */
-import type { ClientError } from "@dkv/client"
+/** Finds and shows the runs of workflows. */
+import { Client, type ClientError } from "@dkv/client"
 import { KeyBounds } from "@dkv/protocol"
-import { Effect, Option, Stream } from "effect"
-import { Snowflake } from "effect/cluster"
+import { Effect, Stream } from "effect"
+import { Workflow as Definition } from "effect/workflow"
 import * as Limits from "../Limits.ts"
 import * as Stored from "../messages/Stored.ts"
-import * as Workflows from "../messages/Workflows.ts"
-import * as Session from "../runners/Session.ts"
-import * as Records from "../store/Records.ts"
+import { type Entity, part, textOf, timePart, workflowTypes } from "../store/Layout.ts"
 import type { Store } from "../store/Store.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import * as Journal from "../workflows/journal/Journal.ts"
+import * as Listing from "../workflows/journal/Listing.ts"
+import * as Requests from "../workflows/journal/Requests.ts"
 import { AdminError } from "./AdminError.ts"
-import { attempt, change, type Failure } from "./Application.ts"
+import type { Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
-import { inboxes, requestAt } from "./Messages.ts"
+import { requestAt } from "./Messages.ts"
 import * as Pages from "./Pages.ts"
-import { type Cause, errorOf, type Exit, type Progress, type Status, type Step, type Workflow } from "./Views.ts"
+import { errorOf, type Exit, type Progress, type Status, type Step, type Workflow } from "./Views.ts"
+
+export { statuses } from "../workflows/journal/Format.ts"
 
 export interface Execution {
   readonly name: string
+  /** The execution id, or the `idempotencyKey` of the run. */
   readonly id: string
 }
 
 export interface Filter {
   readonly name?: string | undefined
   readonly status?: Status | undefined
+  /** Runs that have started at or after this time, in milliseconds since 1970. */
+  readonly sinceMillis?: number | undefined
+  /** Runs that have started before this time. */
+  readonly untilMillis?: number | undefined
+}
+
+export interface Count {
+  readonly name: string
+  readonly status: Status
+  readonly count: number
 }
 
 export interface Details extends Workflow {
-  /** In the order of their starts. */
+  /** In the order of their starts. A step that works in its first attempt is not stored yet. */
   readonly steps: ReadonlyArray<Step>
-  /** It has more than `Limits.listMax` steps, and some are left out. */
+  /** It has more than 10 000 steps, and the first ones are left out. */
   readonly hasMoreSteps: boolean
+  /** The steps that it waits for. */
+  readonly waits: ReadonlyArray<Step>
+  readonly parents: ReadonlyArray<Execution>
+  readonly children: ReadonlyArray<Execution>
 }
 
-/** By name and id. Running workflows are found in the inboxes. For any other status, all workflows are read. */
-export const list = Effect.fnUntraced(function*(
-  store: Store,
-  { name, status }: Filter,
-  paging: Pages.Paging
-): Effect.fn.Return<Pages.Page<Workflow>, Failure> {
-  const select = Effect.fnUntraced(function*(key: string) {
-    const run = yield* requestAt(store, key)
-    if (run === undefined || !Workflows.isRun(run.envelope)) return undefined
-    const view = viewOf(run, yield* progressOf(store, run))
-    return view.status === (status ?? view.status) ? view : undefined
-  })
-  const start = Keys.startOfWorkflows(name)
-  if (status === "running") return yield* Pages.list(withoutSleeps(yield* inboxes(store, start), start), paging, select)
-  const anyone = { entityType: "", entityId: "" }
-  const ending = store.layout.keyed(anyone, "run", "").slice(store.layout.requests(anyone).length - 1)
-  const source = withoutSleeps(Pages.range(store, Keys.requests(store.layout) + start), start)
-  return yield* Pages.list(source, paging, (key) => key.endsWith(ending) ? select(key) : Effect.undefined)
-})
-
-/** The sleeps of all workflows are one type among those of the workflows. A list jumps over it. */
-const withoutSleeps = (source: Pages.Source, start: string): Pages.Source => {
-  const clocks = Keys.startOf({ entityType: Workflows.clockType })
-  if (!clocks.startsWith(start)) return source
-  const { end, key } = KeyBounds.ofPrefix(Buffer.from(clocks.slice(start.length)))
-  return (after, limit) =>
-    source(after !== undefined && KeyBounds.compare(after.subarray(0, key.length), key) === 0 ? end : after, limit)
-}
-
-export const show = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<Details, Failure> {
-  const run = yield* runOf(store, which)
-  const { address } = run.envelope
-  const steps = yield* Stored.requests(store, { ...address, entityType: Workflows.clockType }).pipe(
-    Stream.concat(Stored.requests(store, address)),
-    Stream.filter(({ envelope, key }) => !Workflows.isRun(envelope) && !isWakeUp(envelope.tag, key)),
-    Stream.take(Limits.listMax + 1),
-    Stream.mapEffect((record) => stepOf(store, record), { concurrency: Limits.readsMax }),
-    Stream.runCollect
-  )
-  return {
-    ...viewOf(run, yield* progressOf(store, run)),
-    steps: steps.slice(0, Limits.listMax).sort((one, other) => one.startedMillis - other.startedMillis),
-    hasMoreSteps: steps.length > Limits.listMax
-  }
-})
-
-/** Runs a suspended workflow again from its start. Finished steps keep their results. */
-export const resume = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
-  const run = yield* runOf(store, which)
-  while (true) {
-    const exit = yield* exitOf(store, run)
-    if (exit === undefined || !Workflows.isSuspended(exit)) {
-      return yield* refused(
-        which,
-        `is ${exit === undefined ? "running" : "finished"}: only a suspended one can be resumed`
+/** The newest first. While a runner has layout 1, all runs are read, in the order of their names and ids. */
+export const list = Effect.fnUntraced(
+  function*(store: Store, filter: Filter, paging: Pages.Paging): Effect.fn.Return<Pages.Page<Workflow>, Failure> {
+    if (!(yield* Listing.isComplete(store))) {
+      return yield* Pages.list(
+        Pages.range(store, Keys.requests(store.layout) + Keys.startOfWorkflows(filter.name)),
+        paging,
+        Effect.fnUntraced(function*(key) {
+          const start = key.endsWith("/run/=") ? yield* requestAt(store, key) : undefined
+          return start && Format.isStart(start.envelope)
+            ? yield* select(store, filter, start.envelope.address)
+            : undefined
+        })
       )
     }
-    if (yield* change(store, (commits) => Stored.reset(store, commits, exit.requestId, exit.id))) return
+    const [since, until] = boundsOf(filter).map((time) => Buffer.from(time))
+    const source = Pages.merged(store, (yield* groupsOf(store, filter)).map(({ prefix }) => prefix), true, since)
+    // A run that changes its status between two reads is in both.
+    const seen = new Set<string>()
+    return yield* Pages.list((after, limit) => source(after ?? until, limit), paging, (key) => {
+      const entity = Listing.entityAt(store, key)
+      return seen.size === seen.add(JSON.stringify(entity)).size ? Effect.undefined : select(store, filter, entity)
+    })
   }
-})
+)
 
-/** Does what `Workflow.interrupt` does. The workflow ends at its next step, and runs its compensations. This does not wait for that. */
-export const interrupt = Effect.fnUntraced(function*(store: Store, which: Execution) {
-  const run = yield* runOf(store, which)
-  const exit = yield* exitOf(store, run)
-  if (exit !== undefined && !Workflows.isSuspended(exit)) return yield* refused(which, "has finished already")
-  // The id of a request must be unique, so this process takes a machine id as any caller does.
-  const generator = yield* Snowflake.makeGenerator
-  yield* Effect.catchTag(
-    Session.make(store, Limits.leaseMillis, generator),
-    "ActorsError",
-    ({ message }) => AdminError.of("Refused", message)
-  )
-  const record: Records.Request = {
-    envelope: {
-      _tag: "Request",
-      requestId: String(generator.nextUnsafe()),
-      address: run.envelope.address,
-      tag: "deferred",
-      payload: { name: Workflows.interruptSignal, exit: { _tag: "Success", value: null } },
-      headers: {}
-    },
-    key: Workflows.interruptSignal
+/** By name and status, without those that have no run. */
+export const count = Effect.fnUntraced(
+  function*(store: Store, filter: Filter): Effect.fn.Return<Array<Count>, Failure> {
+    const counts = new Map<string, Count>()
+    const add = ({ name, status }: Omit<Count, "count">, more: number): void => {
+      const key = `${name} ${Format.statuses.indexOf(status)}`
+      if (more > 0) counts.set(key, { name, status, count: (counts.get(key)?.count ?? 0) + more })
+    }
+    if (yield* Listing.isComplete(store)) {
+      const [since, until] = boundsOf(filter)
+      yield* Effect.forEach(
+        since < until ? yield* groupsOf(store, filter) : [],
+        (group) =>
+          Effect.map(
+            store.client.count({ from: group.prefix + since, to: group.prefix + until }),
+            (found) => add(group, found)
+          ),
+        { concurrency: Limits.readsMax }
+      )
+    } else {
+      const all = Stream.mapEffect(Listing.starts(store), ({ envelope }) => select(store, filter, envelope.address), {
+        concurrency: Limits.batchMax
+      })
+      yield* Stream.runForEach(all, (view) => Effect.sync(() => view && add(view, 1)))
+    }
+    return [...counts.keys()].sort().map((key) => counts.get(key)!)
   }
-  const [name, value] = [Records.nameOf(record), Records.encode(record)]
-  // At a conflict, the workflow has the signal already.
-  yield* attempt(store, ({ expected, writes }) => {
-    expected.set(store.layout.request(name), 0)
-    writes.set(store.layout.request(name), value).set(store.layout.pending(name), value)
-  })
-}, Effect.scoped)
+)
 
-/** Removes a finished workflow with its steps. After that, the same payload starts a new one. */
-export const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
-  const run = yield* runOf(store, which)
-  const exit = yield* exitOf(store, run)
-  if (exit === undefined || Workflows.isSuspended(exit)) {
-    return yield* refused(which, "has not finished: interrupt it first")
-  }
-  if (yield* Workflows.hasRunningParent(store, run)) {
-    return yield* refused(which, "has a parent that would start it again: wait until that has finished")
-  }
-  yield* change(store, (commits) => Workflows.remove(store, commits, run))
-  yield* store.client.delete(Keys.finished(store.layout, "workflows", exit))
-})
-
-/** A sleep ends by a deferred of its own. */
-const isWakeUp = (tag: string, key = ""): boolean => tag === "deferred" && key.startsWith("DurableClock/")
-
-const runOf = Effect.fnUntraced(function*(store: Store, { id, name }: Execution) {
-  const run = yield* Stored.request(store, { entityType: Workflows.typePrefix + name, entityId: id }, "run", "")
-  return Option.isSome(run)
-    ? run.value
-    : yield* AdminError.of("NotFound", `there is no workflow ${name} "${id}": give an execution id from the list`)
-})
-
-const refused = ({ id, name }: Execution, why: string): AdminError =>
-  AdminError.of("Refused", `the workflow ${name} "${id}" ${why}`)
-
-const exitOf = (store: Store, { envelope }: Records.Request) =>
-  Effect.map(
-    Pages.read(store, store.layout.replies(envelope.requestId)),
-    (stored) => stored && Records.exitOf(Records.decode(stored))
-  )
-
-const viewOf = ({ envelope: { address, payload, requestId } }: Records.Request, progress: Progress): Workflow => ({
-  name: address.entityType.slice(Workflows.typePrefix.length),
-  id: address.entityId,
-  // The engine keeps the parent in the payload.
-  payload: Object.fromEntries(Object.entries(payload as object).filter(([field]) => !field.startsWith("~effect/"))),
-  startedMillis: Keys.millisOf(requestId),
-  ...progress
-})
-
-const stepOf = (store: Store, record: Records.Request): Effect.Effect<Step, ClientError> =>
-  Effect.map(progressOf(store, record), (progress) => ({
-    kind: record.envelope.address.entityType === Workflows.clockType ? "sleep" : record.envelope.tag,
-    name: record.key ?? "",
-    startedMillis: Keys.millisOf(record.envelope.requestId),
-    ...record.deliverAt !== undefined && { dueMillis: record.deliverAt },
-    ...progress
+export const show = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<Details, Failure> {
+  const journal = yield* load(store, which)
+  const [view, entries] = [viewOf({ ...journal, start: journal.start! }), journal.inOrder]
+  const isOpen = (entry: Format.Entry): boolean =>
+    entry.exit === undefined && journal.result?._tag !== "Complete" &&
+    (view.status !== "suspended" || (journal.head?.waits?.length ?? Infinity) >= Limits.batchMax ||
+      journal.head!.waits!.includes(Format.keyOf(entry)))
+  const events = [...journal.events.values()].filter(({ name }) => !name.startsWith(Format.clockPrefix)).map((
+    { exit, name, requestId }
+  ): Step => ({
+    kind: "deferred",
+    name,
+    startedMillis: Format.timeOf(requestId),
+    stoppedMillis: Format.timeOf(requestId),
+    ...progressOf(exit)
   }))
+  const steps = [
+    ...entries.map((entry) => stepOf(entry, isOpen(entry))),
+    ...events,
+    ...yield* formerSleeps(store, journal)
+  ].sort((one, other) => one.startedMillis - other.startedMillis)
+  return {
+    ...view,
+    steps: steps.slice(-Limits.listMax),
+    hasMoreSteps: steps.length > Limits.listMax,
+    waits: steps.filter(({ status }) => status === "running").slice(0, Limits.listMax),
+    parents: distinct([Format.firstParentOf(journal.start!), ...journal.parents]),
+    children: distinct(entries.map(({ child }) => child))
+  }
+})
 
-const progressOf = (store: Store, record: Records.Request): Effect.Effect<Progress, ClientError> =>
-  Effect.map(exitOf(store, record), (reply) => {
-    if (reply === undefined) return { status: "running" }
-    const { envelope } = record
-    const { exit } = reply
-    const isWrapped = Workflows.isRun(envelope) || envelope.tag === "activity" || envelope.tag === "deferred"
-    const outcome = isWrapped && exit._tag === "Success" ? exit.value as Outcome : exit
-    return { ...progressAfter(outcome), stoppedMillis: Keys.millisOf(reply.id) }
+/** Takes the id for an execution id, and then for a key. */
+export const find = Effect.fnUntraced(
+  function*(store: Store, which: Execution): Effect.fn.Return<Requests.Found, Failure> {
+    const at = (executionId: string) => Requests.find(store, Format.entityOf({ workflowName: which.name, executionId }))
+    const found = (yield* at(which.id)) ??
+      (yield* at(yield* Definition.make(which.name, { payload: {}, idempotencyKey: () => which.id }).executionId({})))
+    return found ?? (yield* notFound(which))
+  }
+)
+
+export const load = Effect.fnUntraced(
+  function*(store: Store, which: Execution): Effect.fn.Return<Journal.Journal, Failure> {
+    const { address, requestId } = (yield* find(store, which)).start.envelope
+    const journal = yield* Journal.load(store, address, requestId)
+    return journal.start === undefined ? yield* notFound(which) : journal
+  }
+)
+
+const notFound = ({ id, name }: Execution): AdminError =>
+  AdminError.of("NotFound", `there is no workflow ${name} "${id}": give its key, or an execution id from the list`)
+
+const boundsOf = ({ sinceMillis = 0, untilMillis = Infinity }: Filter): readonly [string, string] => [
+  timePart(sinceMillis),
+  timePart(untilMillis)
+]
+
+/** The ranges below `run/` that a filter covers. Finding a name takes one read. */
+const groupsOf = ({ client, layout }: Store, filter: Filter) =>
+  Effect.map(
+    Effect.forEach(
+      filter.status === undefined ? Format.statuses : [filter.status],
+      Effect.fnUntraced(function*(status) {
+        const start = `${layout.runs}${status}/`
+        const groupOf = (type: string) => ({
+          status,
+          name: textOf(type).slice(workflowTypes.length),
+          prefix: `${start}${type}/`
+        })
+        if (filter.name !== undefined) {
+          return [groupOf(part(workflowTypes + filter.name))]
+        }
+        const endOf = (prefix: string): Uint8Array => KeyBounds.ofPrefix(Buffer.from(prefix)).end
+        for (const groups: Array<ReturnType<typeof groupOf>> = [];;) {
+          const { kvs } = yield* client.page({
+            from: groups.length === 0 ? start : endOf(groups.at(-1)!.prefix),
+            to: endOf(start),
+            limit: 1
+          })
+          if (kvs.length === 0) return groups
+          groups.push(groupOf(Client.keyText(kvs[0]!.key).slice(start.length).split("/")[0]!))
+        }
+      }),
+      { concurrency: "unbounded" }
+    ),
+    (all) => all.flat()
+  )
+
+const select = (
+  store: Store,
+  { name, sinceMillis = -Infinity, status, untilMillis = Infinity }: Filter,
+  entity: Entity
+): Effect.Effect<Workflow | undefined, ClientError> =>
+  Effect.map(Requests.find(store, entity), (found) => {
+    const view = found && viewOf(found)
+    const isWanted = view !== undefined && view.name === (name ?? view.name) &&
+      view.status === (status ?? view.status) &&
+      view.startedMillis >= sinceMillis && view.startedMillis < untilMillis
+    return isWanted ? view : undefined
   })
 
-/** A run and an activity reply with Effect's `Workflow.Result`, and a deferred with an exit. */
-type Outcome =
-  | Exit
-  | { readonly _tag: "Complete"; readonly exit: Exit }
-  | { readonly _tag: "Suspended"; readonly cause?: Cause | null }
-
-const progressAfter = (outcome: Outcome): Progress => {
-  switch (outcome._tag) {
-    case "Complete":
-      return progressAfter(outcome.exit)
-    case "Suspended":
-      return { status: "suspended", ...outcome.cause && { error: errorOf(outcome.cause) } }
-    case "Success":
-      return { status: "completed", result: outcome.value }
-    case "Failure":
-      return { status: "failed", error: errorOf(outcome.cause) }
+const viewOf = (
+  { head, replyId, result, start }: Pick<Requests.Found, "head" | "replyId" | "result" | "start">
+): Workflow => {
+  const [{ address, requestId }, status] = [start.envelope, Format.statusOf(result, head)]
+  return {
+    name: Format.nameOf(address),
+    id: address.entityId,
+    ...start.ownKey !== undefined && { key: start.ownKey },
+    payload: Format.payloadOf(start),
+    startedMillis: Format.timeOf(requestId),
+    ...result?._tag === "Complete" ? progressOf(result.exit) : result?.cause && { error: errorOf(result.cause) },
+    ...replyId !== undefined && { stoppedMillis: Format.timeOf(replyId) },
+    ...(status === "blocked" || status === "paused") && { error: head!.reason, stoppedMillis: head!.since! },
+    status
   }
 }
+
+const stepOf = (
+  { attempts, dueAt, endedAt, exit, kind, name, startedAt, ticket }: Format.Entry,
+  isOpen: boolean
+): Step => ({
+  kind,
+  name,
+  startedMillis: startedAt,
+  ...dueAt !== undefined && { dueMillis: dueAt },
+  ...endedAt !== undefined && { stoppedMillis: endedAt },
+  ...attempts && { failedAttempts: attempts.count },
+  ...ticket && { limit: ticket.key },
+  ...exit !== undefined
+    ? progressOf(exit)
+    : isOpen
+    ? { status: "running", ...attempts && { error: attempts.error } }
+    : { status: "failed", error: attempts?.error ?? "interrupted" }
+})
+
+/** The sleeps that only layout 1 has. */
+const formerSleeps = (
+  { client, layout }: Store,
+  { entries, events, start }: Journal.Journal
+): Effect.Effect<Array<Step>, ClientError> =>
+  Stored.requests({ client, layout }, { ...start!.envelope.address, entityType: Format.clockType }).pipe(
+    Stream.filter(({ key }) => !entries.has(`sleep/${key}`)),
+    Stream.map(({ deliverAt, envelope, key = "" }) =>
+      stepOf({
+        kind: "sleep",
+        name: key,
+        startedAt: Format.timeOf(envelope.requestId),
+        dueAt: deliverAt,
+        exit: events.get(Format.clockPrefix + key)?.exit
+      }, true)
+    ),
+    Stream.runCollect
+  )
+
+const progressOf = (exit: Exit): Progress =>
+  exit._tag === "Success"
+    ? { status: "completed", result: exit.value }
+    : { status: "failed", error: errorOf(exit.cause) }
+
+const distinct = (all: ReadonlyArray<Format.Reference | undefined>): Array<Execution> =>
+  [...new Map(
+    all.filter((one) => one !== undefined).map((
+      one
+    ) => [Format.childNameOf(one), { name: one.workflowName, id: one.executionId }])
+  ).values()].slice(0, Limits.listMax)

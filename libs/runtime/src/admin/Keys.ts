@@ -1,7 +1,6 @@
 /** Ranges that only an operator reads, and the way back from a key to its names. Both are derived from `Layout`. */
 import { Snowflake } from "effect/cluster"
-import * as Workflows from "../messages/Workflows.ts"
-import { type Entity, type Kind, type Layout, part } from "../store/Layout.ts"
+import { type Entity, type Kind, type Layout, part, workflowTypes } from "../store/Layout.ts"
 
 /** All actors, those of a type, or one. An id counts only with its type. */
 export interface Filter {
@@ -15,7 +14,7 @@ export const startOf = ({ entityId, entityType }: Filter): string =>
 
 /** The same for the workflows with a name, or for all. */
 export const startOfWorkflows = (name: string | undefined): string =>
-  name === undefined ? part(Workflows.typePrefix) : startOf({ entityType: Workflows.typePrefix + name })
+  name === undefined ? part(workflowTypes) : startOf({ entityType: workflowTypes + name })
 
 export const requests = (layout: Layout): string => layout.requestsOfType("").slice(0, -1)
 

@@ -35,21 +35,24 @@ export type Source = (
 export const range = (store: Store, prefix: string, reverse = false): Source => (after, limit) =>
   readRange(store, prefix, reverse ? { before: after } : { after }, limit, reverse)
 
-/** The keys of several prefixes, in the order of what follows the prefix. A range is read only as far as it can still count. */
-export const merged = (store: Store, prefixes: ReadonlyArray<string>): Source =>
+/** The keys of several prefixes, in the order of what follows the prefix or against it, up to `end`. A range is read only as far as it can still count. */
+export const merged = (store: Store, prefixes: ReadonlyArray<string>, reverse = false, end?: Uint8Array): Source =>
   Effect.fnUntraced(function*(after, limit) {
     let first: ReadonlyArray<Row> = []
     let isCut = false
     const add = Effect.fnUntraced(function*(prefix: string) {
+      const last = first[limit - 1]?.position ?? end
       const { more, rows } = yield* readRange(
         store,
         prefix,
-        { after, before: first[limit - 1]?.position },
+        reverse ? { after: last, before: after } : { after, before: last },
         limit,
-        false
+        reverse
       )
       isCut ||= more
-      const all = [...first, ...rows].sort((one, other) => KeyBounds.compare(one.position, other.position))
+      const all = [...first, ...rows].sort((one, other) =>
+        (reverse ? -1 : 1) * KeyBounds.compare(one.position, other.position)
+      )
       first = all.slice(0, limit)
     })
     yield* Effect.forEach(prefixes, add, { concurrency: Limits.readsMax, discard: true })

@@ -5,11 +5,11 @@ import { MachineId, type Reply, Snowflake } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import * as Endings from "../messages/Endings.ts"
 import * as Stored from "../messages/Stored.ts"
-import * as Workflows from "../messages/Workflows.ts"
 import { Changes } from "../store/Changes.ts"
 import type { Entity } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import * as Format from "../workflows/journal/Format.ts"
 import { AdminError } from "./AdminError.ts"
 import { attempt, change, decodeOption, type Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
@@ -202,7 +202,7 @@ const checkId = (message: string): Effect.Effect<void, AdminError> =>
 
 /** A workflow depends on each of its steps. */
 export const checkNoWorkflow = (entity: Entity): Effect.Effect<void, AdminError> =>
-  Workflows.isPart(entity)
+  Format.isPart(entity)
     ? Effect.fail(
       AdminError.of("Refused", `${entity.entityType} is part of a workflow: resume, interrupt or purge that workflow`)
     )

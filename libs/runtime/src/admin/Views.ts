@@ -2,6 +2,7 @@
 import type { Reply } from "effect/cluster"
 import * as Calls from "../encoding/Message.ts"
 import type * as Records from "../store/Records.ts"
+import type * as Format from "../workflows/journal/Format.ts"
 import { millisOf } from "./Keys.ts"
 
 export interface Runner {
@@ -46,7 +47,7 @@ export interface Failed extends Message {
   readonly defect: unknown
 }
 
-export type Status = "running" | "suspended" | "completed" | "failed"
+export type Status = Format.Status
 
 /** How far a workflow or a step is. */
 export interface Progress {
@@ -54,7 +55,7 @@ export interface Progress {
   /** The time of its last result or suspension. */
   readonly stoppedMillis?: number
   readonly result?: unknown
-  /** Its error, its defect, or the text "interrupted". A workflow that is suspended after a failure has one too. */
+  /** Its error, its defect, or the text "interrupted". It also says why a run is paused or blocked, or a step is tried again. */
   readonly error?: unknown
 }
 
@@ -62,17 +63,23 @@ export interface Workflow extends Progress {
   readonly name: string
   /** The execution id. */
   readonly id: string
+  /** Its `idempotencyKey`. A caller of layout 1 does not store it. */
+  readonly key?: string
   readonly payload: unknown
   readonly startedMillis: number
 }
 
 export interface Step extends Progress {
-  /** `sleep`, or the tag of Effect's request: `activity`, `deferred`, `parent`, or `resume` when a child has stopped. */
+  /** `step`, `activity`, `call`, `send`, `sleep`, `child`, `marker`, `event` for a wait, or `deferred` for an event that has come. */
   readonly kind: string
   /** That of an activity ends with the number of its attempt. */
   readonly name: string
   readonly startedMillis: number
   readonly dueMillis?: number
+  /** Those that have ended without a result. */
+  readonly failedAttempts?: number
+  /** The key of the limit in which it has a place, or waits for one. */
+  readonly limit?: string
 }
 
 export type Stuck = Records.Notice

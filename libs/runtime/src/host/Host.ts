@@ -1,5 +1,5 @@
 /**
- * Runs the actors of the shards that this runner holds. It gets all messages that are not for an entity of `Sharding`, so one of an
+ * Runs the actors and workflows of the shards that this runner holds. It gets all messages that are not for an entity of `Sharding`, so one of an
  * unknown type waits here.
  *
  * One fiber steps the actors that have had an event, in their order. It pauses after a few milliseconds, so that the process renews
@@ -14,7 +14,11 @@ import type { Session } from "../runners/Session.ts"
 import type { HeldLock } from "../runners/ShardLocks.ts"
 import type { Sender } from "../sending/Sender.ts"
 import type { Commits, Fences } from "../store/Commits.ts"
-import { shardOf } from "../store/Layout.ts"
+import { type Address, shardOf } from "../store/Layout.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import { Runs } from "../workflows/owner/Runs.ts"
+import type { Definition } from "../workflows/replay/Replay.ts"
+import * as Limiter from "../workflows/steps/Limiter.ts"
 import { type Activation, moved, type Shard, type Shared } from "./Activation.ts"
 import * as Gate from "./Gate.ts"
 import * as Handover from "./Handover.ts"
@@ -32,6 +36,12 @@ export interface Host {
     behaviour: Behaviour,
     isStopping: Effect.Effect<boolean>
   ) => Effect.Effect<void, never, Scope.Scope>
+  /** The same for a workflow. */
+  readonly registerWorkflow: (
+    definition: Definition,
+    isStopping: Effect.Effect<boolean>
+  ) => Effect.Effect<void, never, Scope.Scope>
+  readonly runs: Pick<Runs, "blocked" | "counts" | "size">
   /** Whether the messages of a type come here. */
   readonly takes: (type: string) => boolean
   /** Leaves the messages of a type to `Sharding`, unless it is an actor. */
@@ -53,16 +63,17 @@ export interface Parts {
   readonly fences: Fences
   readonly inbox: Inbox
   readonly session: Session
+  readonly addressOf: (run: Format.Reference) => Address
   readonly config: ShardingConfig.ShardingConfig["Service"]
 }
 
 export const make = Effect.fnUntraced(function*(
-  { commits, config, fences, inbox, sender, session }: Parts
+  { addressOf, commits, config, fences, inbox, sender, session }: Parts
 ): Effect.fn.Return<Host, never, Scope.Scope> {
   const { mailboxes } = inbox
   const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
   const [behaviours, entities] = [new Map<string, Behaviour>(), new Set<string>()]
-  const shards = new Map<string, Shard & { closing?: Fiber.Fiber<void> }>()
+  const shards = new Map<string, Shard & { closing?: Fiber.Fiber<boolean> }>()
   const [ready, woken, used] = [new Set<Activation>(), new Signal(), new Signal()]
   const wake = (activation: Activation): void => void (ready.add(activation).size === 1 && woken.raise())
   const gate = yield* Gate.make(sender.store, commits, fences)
@@ -85,17 +96,42 @@ export const make = Effect.fnUntraced(function*(
   const ofType = (type: string): Array<Activation> =>
     [...residents.all].filter(({ address }) => address.entityType === type)
 
+  const access = { store: sender.store, commits, nextId: sender.nextId }
+  let hasRoom = false
+  const runs = new Runs({
+    ...access,
+    sender,
+    gate,
+    mailboxes,
+    addressOf,
+    fork,
+    pacing: scheduler,
+    limiter: yield* Limiter.make(access, (lock) => fences.held(lock.shard) === lock),
+    places: () => limitOf(config.maxResidentEntities),
+    timeout: config.entityTerminationTimeout,
+    onRoom: () => {
+      hasRoom = true
+      woken.raise()
+    }
+  })
+
   const admit = (): void => {
-    for (const { mailbox, record: { envelope: { address } } } of mailboxes.unclaimed) {
-      if (!residents.hasPlace) return
-      const shard = shards.get(mailbox.shard.name)
-      if (shard !== undefined && takes(address.entityType)) residents.attach(residents.use(shard, address), mailbox)
+    for (const lane of mailboxes.unclaimed) {
+      for (const entry of lane) {
+        const { mailbox, record: { envelope: { address } } } = entry
+        const shard = shards.get(mailbox.shard.name)
+        if (shard === undefined || !takes(address.entityType)) continue
+        const isRun = Format.isPart(address) && !behaviours.has(address.entityType)
+        if (isRun ? !runs.admit(entry) : !residents.hasPlace) break
+        if (!isRun) residents.attach(residents.use(shard, address), mailbox)
+      }
     }
   }
 
   const slice = Effect.sync(() => {
     const end = now() + Limits.sliceMillis
     let steps = 0
+    hasRoom = false
     for (const activation of ready) {
       const time = now()
       if (time > end || steps++ === Limits.sliceStepsMax) break
@@ -107,7 +143,7 @@ export const make = Effect.fnUntraced(function*(
     if (mailboxes.size + mailboxes.behind.size > 0) inbox.readOn()
     used.raise()
   })
-  const next = Effect.suspend(() => ready.size === 0 ? woken.wait : Effect.andThen(Effect.yieldNow, slice))
+  const next = Effect.suspend(() => ready.size === 0 && !hasRoom ? woken.wait : Effect.andThen(Effect.yieldNow, slice))
   yield* Effect.forkScoped(Effect.forever(next, { disableYield: true }))
 
   const publishing = yield* FiberHandle.make()
@@ -128,9 +164,27 @@ export const make = Effect.fnUntraced(function*(
   const close: Host["close"] = Effect.fnUntraced(function*(name) {
     const shard = shards.get(name)
     if (shard === undefined) return false
-    yield* Fiber.await(shard.closing ??= fork(Handover.closeShard(shared, shard, config.entityTerminationTimeout)))
-    return ![...shard.activations.values()].some(({ jobs }) => jobs.head?.isSuspect === true)
+    // The actors go on while the steps of workflows end, because those may call them.
+    const closed = yield* Fiber.await(
+      shard.closing ??= fork(
+        Effect.tap(
+          runs.close(name, () => inbox.hasWaitingRuns(name)),
+          Handover.closeShard(shared, shard, config.entityTerminationTimeout)
+        )
+      )
+    )
+    return closed._tag === "Success" && closed.value &&
+      ![...shard.activations.values()].some(({ jobs }) => jobs.head?.isSuspect === true)
   })
+
+  const closeAll = Effect.suspend(() => Effect.forEach([...shards.keys()], close, { concurrency: "unbounded" }))
+
+  const registerWorkflow: Host["registerWorkflow"] = (definition, isStopping) =>
+    Effect.suspend(() =>
+      runs.register(definition)
+        ? Effect.addFinalizer(() => Effect.andThen(Effect.when(closeAll, isStopping), runs.unregister(definition)))
+        : Effect.logWarning(`this runner has two workflows ${definition.workflow._tag}, and runs only the first`)
+    )
 
   const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
     const { name } = behaviour
@@ -138,7 +192,7 @@ export const make = Effect.fnUntraced(function*(
     behaviours.set(name, { ...behaviour, context: Context.add(behaviour.context, Scheduler.Scheduler, scheduler) })
     for (const { jobs } of ofType(name)) jobs.release()
     yield* Effect.addFinalizer(Effect.fnUntraced(function*() {
-      if (yield* isStopping) yield* Effect.forEach([...shards.keys()], close, { concurrency: "unbounded" })
+      yield* Effect.when(closeAll, isStopping)
       behaviours.delete(name)
       yield* Handover.stop(ofType(name).filter(({ shard }) => shard.state === "open"), config.entityTerminationTimeout)
     }))
@@ -149,16 +203,19 @@ export const make = Effect.fnUntraced(function*(
       if (shards.get(lock.shard)?.lock === lock) return Effect.void
       const shard: Shard = { lock, activations: new Map(), state: "open" }
       shards.set(lock.shard, shard)
-      return Scope.addFinalizer(
-        lock.scope,
-        Effect.sync(() => {
-          shard.state = "lost"
-          if (shards.get(lock.shard) === shard) shards.delete(lock.shard)
-          for (const activation of shard.activations.values()) {
-            activation.interrupt()
-            wake(activation)
-          }
-        })
+      return Effect.andThen(
+        runs.open(lock),
+        Scope.addFinalizer(
+          lock.scope,
+          Effect.sync(() => {
+            shard.state = "lost"
+            if (shards.get(lock.shard) === shard) shards.delete(lock.shard)
+            for (const activation of shard.activations.values()) {
+              activation.interrupt()
+              wake(activation)
+            }
+          })
+        )
       )
     })
 
@@ -171,9 +228,10 @@ export const make = Effect.fnUntraced(function*(
   }
 
   const leave: Host["leave"] = (type) =>
-    Effect.sync(() => {
+    Effect.gen(function*() {
       if (behaviours.has(type)) return
       entities.add(type)
+      yield* runs.drop(type)
       for (const activation of ofType(type)) {
         residents.detach(activation)
         wake(activation)
@@ -183,6 +241,8 @@ export const make = Effect.fnUntraced(function*(
 
   return {
     register,
+    registerWorkflow,
+    runs,
     takes,
     leave,
     call,

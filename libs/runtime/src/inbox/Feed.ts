@@ -15,6 +15,16 @@ import { inOrder, type Mailbox, type Mailboxes, type Shard, type Stored } from "
 import { Timers } from "./Timers.ts"
 
 /** Mutable. */
+interface Scan {
+  readonly lane: string
+  readonly bounds: KeyBounds.Bounds
+  /** From this key on, entities without a mailbox may have messages. */
+  cursor: Uint8Array | undefined
+  /** So may those before the cursor. */
+  needsAnother: boolean
+}
+
+/** Mutable. */
 export class Feed implements Shard {
   readonly name: string
   readonly mailboxes: Map<string, Mailbox> = new Map()
@@ -23,12 +33,10 @@ export class Feed implements Shard {
   private readonly store: Store
   private readonly all: Mailboxes
   private readonly prefix: string
-  private readonly bounds: KeyBounds.Bounds
   private readonly turn = Semaphore.makeUnsafe(1)
-  /** From this key on, entities without a mailbox may have messages. */
-  private cursor: Uint8Array | undefined
-  /** So may those before the cursor. */
-  private needsAnotherScan = false
+  /** By lane. The scan of the empty lane also finds the others. */
+  private readonly scans = new Map<string, Scan>()
+  private hasFoundLanes = false
   private isOpen = true
   /** Keys in the inbox that are no requests. */
   private readonly foreign: Array<string> = []
@@ -39,12 +47,19 @@ export class Feed implements Shard {
     this.store = store
     this.all = all
     this.prefix = store.layout.inbox(lock.shard)
-    this.bounds = KeyBounds.ofPrefix(Buffer.from(this.prefix))
-    this.cursor = this.bounds.key
+    this.scanOf("")
   }
 
   get needsScan(): boolean {
-    return this.cursor !== undefined
+    for (const { cursor, lane } of this.scans.values()) if (cursor !== undefined && this.all.mayOpen(lane)) return true
+    return false
+  }
+
+  /** Whether runs have messages that no reader has got. */
+  get hasWaitingRuns(): boolean {
+    return !this.hasFoundLanes ||
+      [...this.scans.values()].some(({ cursor, lane }) => lane !== "" && cursor !== undefined) ||
+      [...this.mailboxes.values()].some(({ prefix, reader }) => reader === undefined && Layout.laneOf(prefix) !== "")
   }
 
   /** Runs `changed` after each batch of events. */
@@ -59,27 +74,42 @@ export class Feed implements Shard {
 
   /** Gives mailboxes to the next entities that have messages. */
   readonly scan: Effect.Effect<void, ClientError> = Effect.suspend(() =>
-    this.inTurn(Effect.gen({ self: this }, function*() {
-      if (this.cursor === undefined || !this.all.mayOpen) return
+    Effect.forEach([...this.scans.values()], (scan) => this.inTurn(this.scanOn(scan)), { discard: true })
+  )
+
+  private scanOn(scan: Scan): Effect.Effect<void, ClientError> {
+    return Effect.gen({ self: this }, function*() {
+      const { bounds, cursor, lane } = scan
+      if (cursor === undefined || !this.all.mayOpen(lane)) return
       const { kvs, more } = yield* this.store.client.page({
-        from: this.cursor,
-        to: this.bounds.end,
+        from: cursor,
+        to: bounds.end,
         limit: this.all.budget.pageMax
       })
-      const isNew = (key: string): boolean => !this.mailboxes.has(Layout.mailboxOf(key))
+      const scanFor = (mailbox: string): Scan => this.scanOf(Layout.laneOf(mailbox))
+      const isNew = (mailbox: string): boolean => scanFor(mailbox) === scan && !this.mailboxes.has(mailbox)
       const cut = more ? Layout.mailboxOf(Client.keyText(kvs.at(-1)!.key)) : undefined
-      const found = yield* this.withChunks(kvs, (key) => isNew(key) && Layout.mailboxOf(key) !== cut)
+      const found = yield* this.withChunks(kvs, (key) => isNew(Layout.mailboxOf(key)) && Layout.mailboxOf(key) !== cut)
       if (!this.isOpen) return
       for (const stored of found) this.all.put(this.mailboxFor(stored.key), stored)
-      if (cut !== undefined && !this.mailboxes.has(cut)) this.all.setBehind(this.all.open(this, cut), 0)
-      this.cursor = cut !== undefined
-        ? KeyBounds.ofPrefix(Buffer.from(cut)).end
-        : this.needsAnotherScan
-        ? this.bounds.key
-        : undefined
-      if (cut === undefined) this.needsAnotherScan = false
-    }))
-  )
+      if (cut === undefined) {
+        scan.cursor = scan.needsAnother ? bounds.key : undefined
+        scan.needsAnother = false
+        this.hasFoundLanes ||= lane === ""
+      } else {
+        if (isNew(cut)) this.all.setBehind(this.all.open(this, cut), 0)
+        scan.cursor = (scanFor(cut) === scan ? KeyBounds.ofPrefix(Buffer.from(cut)) : scanFor(cut).bounds).end
+      }
+    })
+  }
+
+  private scanOf(lane: string): Scan {
+    if (!this.scans.has(lane)) {
+      const bounds = KeyBounds.ofPrefix(Buffer.from(this.prefix + lane))
+      this.scans.set(lane, { lane, bounds, cursor: this.hasFoundLanes ? undefined : bounds.key, needsAnother: false })
+    }
+    return this.scans.get(lane)!
+  }
 
   /** Reads the next messages of a mailbox that is behind. */
   refill(mailbox: Mailbox): Effect.Effect<void, ClientError> {
@@ -130,10 +160,11 @@ export class Feed implements Shard {
   private admits(key: string, { createRevision, key: bytes }: Client.KeyValue): boolean {
     const mailbox = this.mailboxes.get(Layout.mailboxOf(key))
     if (mailbox === undefined) {
-      if (this.cursor !== undefined && KeyBounds.compare(bytes, this.cursor) >= 0) return false
-      if (!this.needsAnotherScan && this.all.mayOpen) return true
-      if (this.cursor === undefined) this.cursor = this.bounds.key
-      else this.needsAnotherScan = true
+      const scan = this.scanOf(Layout.laneOf(Layout.mailboxOf(key)))
+      if (scan.cursor !== undefined && KeyBounds.compare(bytes, scan.cursor) >= 0) return false
+      if (!scan.needsAnother && this.all.mayOpen(scan.lane)) return true
+      if (scan.cursor === undefined) scan.cursor = scan.bounds.key
+      else scan.needsAnother = true
       return false
     }
     if (mailbox.entries.has(key)) return true

@@ -26,6 +26,7 @@ export interface Inbox {
   readonly share: (reader: Reader) => void
   /** Call it after messages were claimed, or a mailbox was unparked. */
   readonly readOn: () => void
+  readonly hasWaitingRuns: (shard: string) => boolean
 }
 
 export interface Reader {
@@ -58,7 +59,7 @@ export const make = Effect.fnUntraced(function*(
   const reads = (): Array<ReturnType<Feed["refill"]>> => {
     const all = [...mailboxes.behind].filter((mailbox) => mailboxes.roomOf(mailbox) >= mailboxes.budget.refillMin)
       .map((mailbox) => feeds.get(mailbox.shard.name)!.refill(mailbox))
-    if (mailboxes.mayOpen) { for (const feed of feeds.values()) if (feed.needsScan) all.push(feed.scan) }
+    for (const feed of feeds.values()) if (feed.needsScan) all.push(feed.scan)
     return all.map(Effect.andThen(changed))
   }
   const readOn = Effect.suspend(() => Effect.all(reads(), { concurrency: Limits.readsMax, discard: true }))
@@ -143,5 +144,13 @@ export const make = Effect.fnUntraced(function*(
       Effect.sync(() => shards.forEach((shard) => feeds.get(shard)?.mailboxes.forEach((one) => mailboxes.unclaim(one))))
   }
 
-  return { mailboxes, open, arrived, claims, share: (given) => reader = given, readOn: () => mayRead.openUnsafe() }
+  return {
+    mailboxes,
+    open,
+    arrived,
+    claims,
+    hasWaitingRuns: (shard) => feeds.get(shard)?.hasWaitingRuns ?? true,
+    share: (given) => reader = given,
+    readOn: () => mayRead.openUnsafe()
+  }
 })

@@ -4,7 +4,7 @@
  * Each entity with messages has a mailbox, in the order of their create revisions. Memory is bounded in two ways. A mailbox that is
  * full stays _behind_, and reads on when it has room. And while too many messages are unclaimed, those for further entities stay in
  * the store, until a _scan_ of their shard finds them. Claimed messages never keep another entity out, because their handlers may
- * be waiting for it.
+ * be waiting for it. For the same reason, each type of workflow is a _lane_ with a limit of its own.
  */
 import { Context, Option } from "effect"
 import type { Envelope, Reply } from "effect/cluster"
@@ -46,6 +46,7 @@ export interface Entry extends Pick<Stored, "key" | "created" | "bytes"> {
 export interface Mailbox {
   readonly shard: Shard
   readonly prefix: string
+  readonly lane: Lane
   readonly entries: Map<string, Entry>
   /** The messages from this create revision on may be only in the store. */
   behindFrom: number | undefined
@@ -55,6 +56,12 @@ export interface Mailbox {
   reader: (() => void) | undefined
   /** It reads nothing, because its first message is held. */
   isParked: boolean
+}
+
+/** The unclaimed messages of a lane. Mutable. */
+interface Lane {
+  readonly waiting: Set<Entry>
+  bytes: number
 }
 
 export interface Shard {
@@ -75,10 +82,10 @@ export class Mailboxes {
   parked = 0
   heldBytes = 0
   private readonly byId = new Map<string, Entry>()
-  private readonly waiting = new Set<Entry>()
+  private readonly lanes = new Map<string, Lane>()
   /** Acknowledgements and interrupts of claimed messages. */
   private signals: Array<{ readonly entry: Entry; readonly delivery: Delivery }> = []
-  private waitingBytes = 0
+  private waitingCount = 0
 
   constructor(budget: Budget) {
     this.budget = budget
@@ -93,17 +100,18 @@ export class Mailboxes {
     return this.byId.values()
   }
 
-  get unclaimed(): Iterable<Entry> {
-    return this.waiting
+  /** By lane. */
+  get unclaimed(): Array<Iterable<Entry>> {
+    return Array.from(this.lanes.values(), ({ waiting }) => waiting)
   }
 
   get hasDeliveries(): boolean {
-    return this.waiting.size + this.signals.length > 0
+    return this.waitingCount + this.signals.length > 0
   }
 
   /** Whether another entity may get a mailbox. */
-  get mayOpen(): boolean {
-    return this.waitingBytes < this.budget.waitingBytesMax
+  mayOpen(lane: string): boolean {
+    return (this.lanes.get(lane)?.bytes ?? 0) < this.budget.waitingBytesMax
   }
 
   /** How many more messages a mailbox may have now. */
@@ -120,7 +128,10 @@ export class Mailboxes {
   }
 
   open(shard: Shard, prefix: string): Mailbox {
+    const lane = Layout.laneOf(prefix)
+    if (!this.lanes.has(lane)) this.lanes.set(lane, { waiting: new Set(), bytes: 0 })
     const mailbox = {
+      lane: this.lanes.get(lane)!,
       shard,
       prefix,
       entries: new Map(),
@@ -207,12 +218,14 @@ export class Mailboxes {
   claim(limit: number, isWanted: (entry: Entry) => boolean): Array<Delivery> {
     const deliveries = this.signals.filter(({ entry }) => isWanted(entry)).map(({ delivery }) => delivery)
     this.signals = this.signals.filter(({ entry }) => !isWanted(entry))
-    for (const entry of this.waiting) {
-      if (deliveries.length >= limit) break
-      if (!isWanted(entry)) continue
-      this.setState(entry, "claimed")
-      deliveries.push(deliveryOf(entry))
-      if (entry.record.interrupt !== undefined) deliveries.push(interruptOf(entry, entry.record.interrupt))
+    for (const { waiting } of this.lanes.values()) {
+      for (const entry of waiting) {
+        if (deliveries.length >= limit) break
+        if (!isWanted(entry)) continue
+        this.setState(entry, "claimed")
+        deliveries.push(deliveryOf(entry))
+        if (entry.record.interrupt !== undefined) deliveries.push(interruptOf(entry, entry.record.interrupt))
+      }
     }
     return deliveries
   }
@@ -255,11 +268,12 @@ export class Mailboxes {
   }
 
   private setState(entry: Entry, state: Entry["state"]): void {
-    if (this.waiting.delete(entry)) this.waitingBytes -= entry.bytes
+    const { lane } = entry.mailbox
+    const change = Number(state === "waiting") - Number(lane.waiting.delete(entry))
     entry.state = state
-    if (state !== "waiting") return
-    this.waiting.add(entry)
-    this.waitingBytes += entry.bytes
+    if (state === "waiting") lane.waiting.add(entry)
+    lane.bytes += change * entry.bytes
+    this.waitingCount += change
   }
 
   private forget(entry: Entry): void {

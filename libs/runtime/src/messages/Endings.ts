@@ -3,7 +3,7 @@ import { type Reply, Snowflake } from "effect/cluster"
 import type { Changes } from "../store/Changes.ts"
 import type { Kind, Layout } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import * as Workflows from "./Workflows.ts"
+import * as Format from "../workflows/journal/Format.ts"
 
 /** Takes the request out of its inbox, stores its replies, and lists it for retention. */
 export const write = (
@@ -37,8 +37,10 @@ export const fail = (layout: Layout, changes: Changes, record: Records.Request, 
 
 /** Which retention applies. The steps of a workflow have none: they are removed with their workflow. */
 const kindOf = ({ envelope, key }: Records.Request, reply: Reply.WithExitEncoded): Kind | undefined => {
-  if (Workflows.isPart(envelope.address)) {
-    return Workflows.isRun(envelope) && !Workflows.isSuspended(reply) ? "workflows" : undefined
+  if (Format.isPart(envelope.address)) {
+    return Format.isStart(envelope) && Format.resultOf({ ...envelope, replies: [reply] })?._tag !== "Suspended"
+      ? "workflows"
+      : undefined
   }
   const { exit } = reply
   if (exit._tag === "Failure" && exit.cause.some(({ _tag }) => _tag === "Die")) return "failed"

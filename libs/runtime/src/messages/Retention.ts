@@ -9,7 +9,7 @@ import { type Commits, make as makeCommits, orPersistenceError } from "../store/
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import * as Workflows from "./Workflows.ts"
+import * as Removal from "../workflows/journal/Removal.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
 
@@ -47,7 +47,7 @@ const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: 
   const dueAt = ({ key }: Client.KeyValue): number => Layout.timeOf(Client.keyText(key)) + keptMillis
   const [due, later] = Arr.span(kvs, (finished) => dueAt(finished) <= now)
   if (kind === "workflows") {
-    const options = { concurrency: Limits.readsMax, discard: true } as const
+    const options = { concurrency: Limits.batchMax, discard: true } as const
     yield* Effect.forEach(due, (finished) => removeWorkflow(store, commits, finished, now), options)
   } else yield* remove(store, due)
   if (due.length === Limits.batchMax) return
@@ -88,9 +88,9 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const [replies, request] = (yield* client.getMany(keys.map((key) => layout.prefix + key))).kvs
   const isCurrent = Option.exists(replies!, ({ modRevision }) => modRevision === revision)
   const run = isCurrent ? Option.getOrUndefined(Option.map(request!, Records.decode<Records.Request>)) : undefined
-  const isNeeded = run !== undefined && (yield* Workflows.hasRunningParent(store, run))
+  const isNeeded = run !== undefined && (yield* Removal.hasRunningParent(store, run))
   if (isNeeded && relistAt === undefined) return 0
-  if (run !== undefined && !isNeeded) yield* Workflows.remove(store, commits, run)
+  if (run !== undefined && !isNeeded) yield* Removal.remove(store, commits, run, revision)
   yield* commits.attempt(({ writes }) => {
     if (isNeeded) {
       writes.set(layout.finished("workflows", relistAt!, run.envelope.requestId), Records.encode({ keys, revision }))

@@ -3,9 +3,8 @@ import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
 import type { Inbox } from "../inbox/Inbox.ts"
 import * as Changes from "../store/Changes.ts"
-import { type Commits, type Fences, orPersistenceError } from "../store/Commits.ts"
+import { type Commits, orPersistenceError } from "../store/Commits.ts"
 import type { Store } from "../store/Store.ts"
-import * as Interrupts from "./Interrupts.ts"
 import * as Replying from "./Replying.ts"
 import * as Retention from "./Retention.ts"
 import * as Sending from "./Sending.ts"
@@ -14,14 +13,10 @@ import * as Stored from "./Stored.ts"
 export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
-  fences: Fences,
   inbox: Inbox
 ): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator> {
-  const interrupts = Interrupts.make(store, fences)
   const storage = yield* MessageStorage.makeEncoded({
     ...inbox.claims,
-    unprocessedMessages: (...wish) =>
-      inbox.claims.unprocessedMessages(...wish).pipe(Effect.map(Interrupts.first), Effect.tap(interrupts.readAhead)),
     ...Replying.make(store, commits, inbox),
     saveEnvelope: Sending.make(store, commits),
     repliesFor: (ids) => orPersistenceError(Stored.unacknowledged(store, ids)),
@@ -45,7 +40,6 @@ export const make = Effect.fnUntraced(function*(
       const key = store.layout.keyed(address, tag, id)
       const own = (yield* Changes.current)?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
       if (own !== undefined) return Option.some(Snowflake.Snowflake(own.requestId))
-      if (yield* interrupts.isMissing(key)) return Option.none()
       const stored = yield* orPersistenceError(Stored.request(store, address, tag, id))
       return Option.map(stored, ({ envelope }) => Snowflake.Snowflake(envelope.requestId))
     })

@@ -66,21 +66,27 @@ export const reset = Effect.fnUntraced(function*(
   }
 }, orPersistenceError)
 
-/**
- * Removes all requests of an entity with their replies, in the order of their tags. `isWanted` is asked after each read of requests.
- * If it is false, those and the rest stay.
- */
+export interface Clearing {
+  /** A key and its mod revision. If it changes, the rest stays. */
+  readonly unchanged?: readonly [key: string, revision: number]
+  /** Keys that go with the last commit. */
+  readonly also?: ReadonlyArray<string>
+}
+
+/** Removes all requests of an entity with their replies, in the order of their tags. */
 export const clear = (
   { client, layout }: Store,
   commits: Commits,
   entity: Entity,
-  isWanted: Effect.Effect<boolean, ClientError> = Effect.succeed(true)
+  { also = [], unchanged }: Clearing = {}
 ): Effect.Effect<void, ClusterError.PersistenceError> =>
   orPersistenceError(Effect.gen(function*() {
     while (true) {
       const { kvs, more } = yield* client.page({ prefix: layout.requests(entity), limit: Limits.batchMax })
-      if (kvs.length === 0 || !(yield* isWanted)) return
+      if (kvs.length === 0) return
       const isRemoved = yield* commits.attempt(({ expected, writes }) => {
+        if (unchanged !== undefined) expected.set(...unchanged)
+        for (const key of more ? [] : also) writes.set(key, undefined)
         for (const stored of kvs) {
           const record = Records.decode<Records.Request>(stored)
           const [key, name] = [Client.keyText(stored.key), Records.nameOf(record)]
@@ -92,5 +98,8 @@ export const clear = (
         }
       })
       if (isRemoved && !more) return
+      if (
+        !isRemoved && unchanged && Option.getOrUndefined(yield* client.get(unchanged[0]))?.modRevision !== unchanged[1]
+      ) return
     }
   }))

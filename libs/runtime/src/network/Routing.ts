@@ -24,6 +24,8 @@ import { isOutage, untilAnswered } from "../Retries.ts"
 import * as Changes from "../store/Changes.ts"
 import { orPersistenceError } from "../store/Commits.ts"
 import * as Warnings from "../Warnings.ts"
+import * as Replay from "../workflows/replay/Replay.ts"
+import { Within } from "../workflows/replay/Step.ts"
 
 type Request = Message.OutgoingRequest<Rpc.Any>
 type Sent = Effect.Effect<void, ClusterError.PersistenceError>
@@ -206,7 +208,7 @@ export const make = Effect.fnUntraced(function*(
 })
 
 const withoutSender = (context: Context.Context<never>): Context.Context<never> =>
-  Context.omit(Entity.CurrentAddress, Changes.Current)(context as Context.Context<unknown>)
+  Context.omit(Entity.CurrentAddress, Changes.Current, Replay.Current, Within)(context as Context.Context<unknown>)
 
 const codecFor = Schema.toCodecJson as RpcSerialization.CodecFor
 

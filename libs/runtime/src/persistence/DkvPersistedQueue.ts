@@ -5,6 +5,7 @@ import type { Scope } from "effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../Limits.ts"
 import { part } from "../store/Layout.ts"
+import * as Body from "../workflows/steps/Body.ts"
 import * as Entries from "./Entries.ts"
 import * as Elements from "./queue/Elements.ts"
 import * as Keys from "./queue/Keys.ts"
@@ -52,7 +53,17 @@ const make = Effect.fnUntraced(function*(
     offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
       Effect.flatMap(Clock.currentTimeMillis, (now) => {
         const place = { dueAt: now + Duration.toMillis(delay), sequence: sequence++, attempts: 0, id: part(id) }
-        return Elements.add(queueOf(name), place, { id, isCustomId, value: element }, deduplicate === "untilExecuted")
+        return Body.offer(
+          name,
+          id,
+          (reopens) =>
+            Elements.add(
+              queueOf(name),
+              place,
+              { id, isCustomId, value: element },
+              reopens || deduplicate === "untilExecuted"
+            )
+        )
       }).pipe(failed(`offer to the queue ${name}`)),
     take: (taking) =>
       Effect.flatMap(RcMap.get(workers, taking.name), (worker) => Taking.take(queueOf(taking.name), worker, taking))

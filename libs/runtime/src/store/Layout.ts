@@ -25,6 +25,9 @@ export type Kind = keyof typeof Limits.retentionMillis
 /** The length of an id, and of a time, in a key. */
 const width = 16
 
+/** The type of the entity of a run is this text and the name of its workflow. */
+export const workflowTypes = "Workflow/"
+
 export class Layout {
   readonly prefix: string
   readonly settings: string
@@ -35,6 +38,9 @@ export class Layout {
   readonly unreachable: string
   readonly shards: string
   readonly states: string
+  readonly runs: string
+  readonly runsAreListed: string
+  readonly requestsOfWorkflows: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -46,6 +52,9 @@ export class Layout {
     this.unreachable = `${prefix}unreachable/`
     this.shards = `${prefix}shard/`
     this.states = `${prefix}state/`
+    this.runs = `${prefix}run/`
+    this.runsAreListed = `${prefix}runs-are-listed`
+    this.requestsOfWorkflows = `${prefix}request/${part(workflowTypes)}`
   }
 
   /** All that the owner of a shard watches. */
@@ -118,6 +127,18 @@ export class Layout {
     return `${this.prefix}timer/${entityPart(entity)}${part(name)}`
   }
 
+  run(status: string, { entityId, entityType }: Entity, startedMillis: number): string {
+    return `${this.runs}${status}/${part(entityType)}/${timePart(startedMillis)}/${part(entityId)}`
+  }
+
+  removed({ entityId, entityType }: Entity): string {
+    return `${this.prefix}removed/${part(entityType)}/${part(entityId)}`
+  }
+
+  limit(key: string): string {
+    return `${this.prefix}limit/${part(key)}`
+  }
+
   pass(lease: number): string {
     return `${this.prefix}caller/${lease}`
   }
@@ -153,6 +174,13 @@ export const shardOf = ({ shardId }: Address): string => `${shardId.group}:${sha
 
 /** The mailbox of a key in an inbox. */
 export const mailboxOf = (key: string): string => key.slice(0, -width)
+
+/** Each type of workflow is a lane of its own in an inbox, named as in the keys. All other types share the empty lane. */
+export const laneOf = (mailbox: string): string => {
+  const end = mailbox.lastIndexOf("/", mailbox.length - 2)
+  const start = mailbox.lastIndexOf("/", end - 1) + 1
+  return mailbox.startsWith("Workflow%2F", start) ? mailbox.slice(start, end + 1) : ""
+}
 
 /** The time in the key of a timer, or of a finished message. */
 export const timeOf = (key: string): number => Number(key.slice(-2 * width - 1, -width - 1))

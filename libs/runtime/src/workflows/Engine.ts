@@ -1,88 +1,264 @@
-/**
- * Effect's workflow engine. It tells a caller that a suspended workflow has ended only on the runner that owns it. Callers
- * elsewhere would ask again, with pauses of up to 30 s. So the engine gets a view in which every caller can wait for the reply.
- *
- * The engine tries some reads only four times, and then stores their failure as the result of the workflow. In its view, the reads of
- * a handler outlast an outage.
- */
-import { Context, Effect, Equal, Fiber, Layer } from "effect"
-import { ClusterWorkflowEngine, Entity, MessageStorage, Sharding } from "effect/cluster"
-import { WorkflowEngine } from "effect/workflow"
+/** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
+import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Schedule, type Scope, Tracer } from "effect"
+import { ClusterSchema, type EntityId } from "effect/cluster"
+import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import { traceOf } from "../encoding/Message.ts"
+import * as Limits from "../Limits.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
 import { persistently } from "../Retries.ts"
-import * as Abandon from "../store/Abandon.ts"
-import type { Commits, Fences } from "../store/Commits.ts"
-import * as Layout from "../store/Layout.ts"
-import * as Workflows from "../messages/Workflows.ts"
-import * as Compensation from "./Compensation.ts"
-import * as Waits from "./Waits.ts"
+import * as Headroom from "../sending/Headroom.ts"
+import * as Changes from "../store/Changes.ts"
+import { orPersistenceError, persistenceError } from "../store/Commits.ts"
+import type { Address } from "../store/Layout.ts"
+import * as Exits from "./journal/Exits.ts"
+import * as Format from "./journal/Format.ts"
+import * as Requests from "./journal/Requests.ts"
+import * as Digests from "./replay/Digests.ts"
+import { Current, type Definition, nothing, type Replay } from "./replay/Replay.ts"
+import * as Activities from "./steps/Activities.ts"
+import * as Body from "./steps/Body.ts"
+import * as Children from "./steps/Children.ts"
+import * as Waits from "./steps/Waits.ts"
 
-export const layer = (
-  sharding: Sharding.Sharding["Service"],
-  storage: MessageStorage.MessageStorage["Service"],
-  subscribe: Subscribe,
-  { whileOwner }: Commits,
-  fences: Fences
-): Layer.Layer<WorkflowEngine.WorkflowEngine> => {
-  const untilEnded = Effect.fnUntraced(
-    function*(requestId: string) {
-      const { next, read } = yield* subscribe(requestId)
-      yield* read
-      yield* Effect.repeat(next, { until: Workflows.hasEnded })
-    },
-    Effect.scoped,
-    persistently("wait for a workflow")
-  )
+type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
-  /**
-   * The engine waits for the reply of its own run where it cannot be interrupted. Without the lock, that reply never comes, and this
-   * runner could never take the shard again.
-   */
-  const abandonWithLock = Effect.fnUntraced(function*(shard: string) {
-    const lock = fences.held(shard)
-    if (lock !== undefined) {
-      yield* Effect.acquireUseRelease(Effect.forkIn(Effect.never, lock.scope), Fiber.await, Fiber.interrupt)
-    }
-    return yield* Abandon.afterLoss
-  })
-
-  const registerReplyHandler: typeof storage.registerReplyHandler = (message) =>
-    Effect.withFiber(({ context }) => {
-      const { address, requestId } = message.envelope
-      const isInside = Equal.equals(Context.getOrUndefined(context, Entity.CurrentAddress), address)
-      return isInside
-        ? Effect.raceFirst(storage.registerReplyHandler(message), abandonWithLock(Layout.shardOf(address)))
-        : untilEnded(String(requestId))
-    })
-
-  /**
-   * `Sharding.reset` also turns the interrupt of a fenced handler into `false`. The engine would repeat the reset for ever, where it
-   * cannot be interrupted, and this runner could never take the shard again.
-   */
-  const reset: typeof sharding.reset = (requestId, options) =>
-    Effect.isSuccess(storage.clearReplies(requestId, options))
-
-  const ownership = Effect.withFiber(({ context }) => {
-    const shard = Layout.shardOf(Context.getUnsafe(context, Entity.CurrentAddress))
-    return Effect.succeed(() => fences.held(shard) !== undefined)
-  })
-
-  const engine = Layer.provide(
-    Layer.effect(
-      WorkflowEngine.WorkflowEngine,
-      Effect.map(WorkflowEngine.WorkflowEngine, (own) => Compensation.ensure(Waits.hideEnded(own), ownership))
-    ),
-    ClusterWorkflowEngine.layer
-  )
-  return Layer.provide(engine, [
-    Layer.succeed(Sharding.Sharding, { ...sharding, hasShardId: () => true, reset }),
-    Layer.succeed(MessageStorage.MessageStorage, {
-      ...storage,
-      registerReplyHandler,
-      requestIdForPrimaryKey: (key) => whileOwner(storage.requestIdForPrimaryKey(key)),
-      requestsForAddress: (options) => whileOwner(storage.requestsForAddress(options)),
-      repliesForUnfiltered: (ids) => whileOwner(storage.repliesForUnfiltered(ids)),
-      unprocessedMessagesById: (ids) => whileOwner(storage.unprocessedMessagesById(ids))
-    })
-  ])
+export interface Parts extends Requests.Access {
+  readonly subscribe: Subscribe
+  readonly headroom: Headroom.Headroom
+  readonly addressOf: (run: Format.Reference) => Address
+  readonly register: (definition: Definition) => Effect.Effect<void, never, Scope.Scope>
 }
+
+type Execution = Parameters<Engine["execute"]>[1]
+
+export const make = (parts: Parts): Engine => {
+  const { commits, store } = parts
+  /** A token does not name the shard group of its run. */
+  const known = new Map<string, Workflow.Any>()
+  const addressOf = (workflowName: string, executionId: string): Address => {
+    const workflow = known.get(workflowName)
+    const shardGroup = workflow &&
+      Context.get(workflow.annotations, ClusterSchema.ShardGroup)(executionId as EntityId.EntityId)
+    return parts.addressOf({ workflowName, executionId, shardGroup: shardGroup ?? null })
+  }
+  const entityOf = ({ _tag }: Workflow.Any, executionId: string) => Format.entityOf({ workflowName: _tag, executionId })
+  const unlessTrial = (effect: Effect.Effect<unknown>): Effect.Effect<void> =>
+    Effect.withFiber((fiber) => fiber.getRef(Current)?.isTrial === true ? Effect.void : Effect.asVoid(effect))
+  const command = (workflow: Workflow.Any, executionId: string, name: string): Effect.Effect<void> =>
+    commits.whileOwner(Requests.command(parts, entityOf(workflow, executionId), name)).pipe(
+      Effect.retry({ times: 3, schedule: Schedule.exponential(Limits.retryMillis) }),
+      Effect.orDie,
+      unlessTrial
+    )
+
+  const execute = Effect.fnUntraced(function*(workflow: Workflow.Any, options: Execution) {
+    const { detached = false, discard = false, executionId, payload } = options
+    if (detached && !discard) return yield* Effect.die(`${workflow._tag}.execute: detached requires discard`)
+    known.set(workflow._tag, workflow)
+    const [fiber, transaction] = [yield* Effect.fiber, yield* Changes.current]
+    const replay = fiber.getRef(Current)?.hasFinished === true ? undefined : fiber.getRef(Current)
+    const parent = replay && Format.referenceOf(replay.journal.start!.envelope.address)
+    if (!discard && parent?.workflowName === workflow._tag && parent.executionId === executionId) {
+      return yield* Effect.die(`${workflow._tag}.execute: execution "${executionId}" cannot await itself`)
+    }
+    const fields = {
+      ...(yield* Exits.codecOf(workflow.payloadSchema).encode(payload)) as object,
+      ...parent && { [Format.parentField]: discard ? { ...parent, detached: true } : parent }
+    }
+    const { envelope } = Format.row(parts.nextId(), addressOf(workflow._tag, executionId), "run", "", fields)
+    const span = Context.getOrUndefined(fiber.context, Tracer.ParentSpan)
+    const ownKey = String(workflow.idempotencyKey(payload)).slice(0, Limits.namePartLengthMax)
+    const start: Format.Row = { envelope: { ...envelope, ...span && traceOf(span) }, key: "", ownKey }
+    if (replay !== undefined && (transaction === undefined || replay.isTrial)) {
+      const result = yield* Children.perform(parts, replay, {
+        schemas: workflow,
+        start,
+        isAwaited: !discard,
+        isLinked: !detached
+      })
+      return discard ? executionId : result
+    }
+    if (discard) {
+      return yield* Effect.as(
+        Effect.orDie<unknown, unknown, never>(
+          transaction === undefined ? begin(parts, start) : Requests.start(parts, start)
+        ),
+        executionId
+      )
+    }
+    if (transaction !== undefined) return yield* Effect.die(waitsInTransaction(workflow))
+    return yield* Effect.flatten(
+      Effect.orDie(Exits.decode(workflow, yield* call(parts, start, options.suspendedRetrySchedule)))
+    )
+  })
+
+  const poll = Effect.fnUntraced(function*(workflow: Workflow.Any, executionId: string) {
+    known.set(workflow._tag, workflow)
+    const result =
+      (yield* orPersistenceError(commits.whileOwner(Requests.find(store, entityOf(workflow, executionId)))))?.result
+    if (result === undefined) return Option.none()
+    if (result._tag === "Complete") {
+      return Option.some(new Workflow.Complete({ exit: yield* Exits.decode(workflow, result.exit) }))
+    }
+    const exit = result.cause ? yield* Exits.decode(nothing, { _tag: "Failure", cause: result.cause }) : Exit.void
+    const cause = Exit.isFailure(exit) ? exit.cause as Cause.Cause<never> : undefined
+    return Option.some(new Workflow.Suspended({ cause, ...result.failed === true && { failed: true } }))
+  }, Effect.orDie)
+
+  const deferredDone = Effect.fnUntraced(
+    function*(deferred: Waits.Event, options: Parameters<Engine["deferredDone"]>[1]) {
+      const { deferredName: name, executionId, workflowName } = options
+      const [address, exit] = [addressOf(workflowName, executionId), yield* Exits.encode(deferred, options.exit)]
+      const sent = Effect.asVoid(
+        persistently("send an event to a workflow")(Requests.signal(parts, address, { name, exit }, address))
+      )
+      yield* Body.match(
+        () => sent,
+        (replay) =>
+          replay.instance.executionId !== executionId || replay.instance.workflow._tag !== workflowName
+            ? Activities.once(replay, { name: `${workflowName}/${executionId}/${name}`, isOptional: true }, sent)
+            : Effect.andThen(
+              Activities.once(replay, { name, isOptional: true }, sent, { always: true }),
+              isRace(name) ? Effect.asVoid(Waits.event(replay, { ...deferred, name }, { isOwn: true })) : Effect.void
+            )
+      )
+    }
+  )
+
+  const engine = {
+    register: (workflow: Workflow.Any, body: Definition["body"]) =>
+      Effect.flatMap(Effect.context(), (services) => {
+        known.set(workflow._tag, workflow)
+        return parts.register({
+          workflow,
+          body,
+          context: Context.add(Digests.inOrder(services), WorkflowEngine.WorkflowEngine, engine)
+        })
+      }),
+    execute,
+    poll,
+    deferredDone,
+    deferredResult,
+    scheduleClock,
+    interrupt: (workflow, executionId) => command(workflow, executionId, Format.control.interrupt),
+    interruptUnsafe: (workflow, executionId) =>
+      Effect.andThen(
+        command(workflow, executionId, Format.control.interrupt),
+        command(workflow, executionId, Format.control.interruptNow)
+      ),
+    resume: (workflow, executionId) =>
+      unlessTrial(persistently("resume a workflow")(Requests.resume(parts, entityOf(workflow, executionId)))),
+    activityExecute: (activity: Activity.Any & Exits.Schemas, attempt: number) =>
+      inRun((replay) =>
+        Effect.map(Activities.perform(replay, activity, attempt), (exit) => new Workflow.Complete({ exit }))
+      )
+  } satisfies
+    & Record<keyof Engine, unknown>
+    & Pick<Engine, "interrupt" | "interruptUnsafe" | "resume"> as unknown as Engine
+  return engine
+}
+
+export const inRun = <A, E, R>(use: (replay: Replay) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiber((fiber) => {
+    const replay = fiber.getRef(Current)
+    return replay === undefined
+      ? Effect.die(new Error("a step needs a workflow: use it in the body of one, on a layer of Actors"))
+      : use(replay)
+  })
+
+/** The sleeps that a run has scheduled, by the names of their deferreds. `DurableClock.sleep` awaits that next. */
+const clocks = new WeakMap<Replay, Map<string, number>>()
+
+const scheduleClock: Engine["scheduleClock"] = (_, { clock }) =>
+  inRun((replay) =>
+    Effect.sync(() =>
+      void clocks.set(
+        replay,
+        (clocks.get(replay) ?? new Map()).set(clock.deferred.name, Duration.toMillis(clock.duration))
+      )
+    )
+  )
+
+const isRace = (name: string): boolean => name.startsWith("raceAll/")
+
+const deferredResult = (
+  deferred: Waits.Event
+): Effect.Effect<Option.Option<Exits.Any>, never, WorkflowEngine.WorkflowInstance> =>
+  inRun(Effect.fnUntraced(function*(replay) {
+    const [{ name }, { activityState, awaitedDeferreds }] = [deferred, yield* WorkflowEngine.WorkflowInstance]
+    const isBody = activityState === replay.instance.activityState
+    const [millis, stored] = [clocks.get(replay)?.get(name), replay.journal.events.get(name)]
+    if (millis !== undefined) {
+      return Option.some(Exit.succeed(yield* sleep(replay, name.slice(Format.clockPrefix.length), millis)))
+    }
+    if (awaitedDeferreds.has(name)) {
+      return yield* Waits.event(
+        replay,
+        deferred,
+        isBody ? { name: replay.numbered("event", name) } : { name: `${name} (inner)` }
+      )
+    }
+    // A race only looks whether it has been decided.
+    if (stored === undefined) return Option.none()
+    return yield* isRace(name)
+      ? Waits.event(replay, deferred, { isOwn: true })
+      : Effect.asSome(replay.decode(deferred, { kind: "event", ...stored }))
+  }))
+
+/** Effect makes an activity of a short sleep. So that is how layout 1 has it, and each attempt of `Activity.retry` sleeps again. */
+const sleep = Effect.fnUntraced(function*(replay: Replay, given: string, millis: number) {
+  const attempt = yield* Activity.CurrentAttempt
+  const name = attempt > 1 && millis <= Limits.briefMillis ? `${given}/${attempt}` : given
+  const former = `activity/${Format.clockPrefix}${given}/${attempt}`
+  if (replay.journal.entries.has(former)) return void replay.steps.taken.add(former)
+  if (replay.steps.taken.has(Format.keyOf({ kind: "sleep", name }))) {
+    yield* Activities.warnOfRepeat(replay, "sleep", given)
+  }
+  yield* Waits.sleep(replay, name, millis)
+})
+
+/** Starts a run. Returns the one that was there before, if any. */
+const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {
+  const hasRoom = yield* parts.headroom.forNewWork(2 * JSON.stringify(start).length)
+  while (!hasRoom || !(yield* Requests.start(parts, start))) {
+    const found = yield* Requests.find(parts.store, start.envelope.address)
+    if (found !== undefined) return found
+    if (!hasRoom) {
+      return yield* persistenceError({ message: `${Format.titleOf(start)} was not started: ${Headroom.refusal}` })
+    }
+  }
+  return undefined
+}, orPersistenceError)
+
+/** Starts a run, and waits for its end. A watch brings that, so the schedule only limits the wait for a suspended run. */
+const call = Effect.fnUntraced(
+  function*(parts: Parts, start: Format.Row, schedule: Execution["suspendedRetrySchedule"]) {
+    let replies = yield* parts.subscribe(start.envelope.requestId)
+    const earlier = yield* begin(parts, start)
+    if (earlier?.result?._tag === "Complete") return earlier.result.exit
+    if (earlier !== undefined) yield* (replies = yield* parts.subscribe(earlier.start.envelope.requestId)).read
+    let exhausted: Fiber.Fiber<never> | undefined
+    while (true) {
+      const result = Format.resultOf(
+        yield* exhausted === undefined ? replies.next : Effect.raceFirst(replies.next, Fiber.join(exhausted))
+      )
+      if (result?._tag === "Complete") return result.exit
+      if (schedule === undefined) continue
+      exhausted ??= yield* Effect.flatMap(Schedule.toStepWithSleep(schedule), (step) => Effect.forever(step(undefined)))
+        .pipe(
+          Pull.catchDone(() =>
+            Effect.die(`${Format.nameOf(start.envelope.address)}.execute: suspendedRetrySchedule exhausted`)
+          ),
+          Effect.forkScoped
+        )
+    }
+  },
+  Effect.scoped,
+  orPersistenceError,
+  Effect.orDie
+)
+
+const waitsInTransaction = ({ _tag }: Workflow.Any): Error =>
+  new Error(
+    `a handler with a transaction waits for the workflow ${_tag}, but that starts only after the handler has ended: start it with { discard: true }`
+  )

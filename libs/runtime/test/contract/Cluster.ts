@@ -1,4 +1,5 @@
 /** The two stores of Effect's cluster, on dkv and on SQLite. */
+import { entityOf } from "../../src/workflows/journal/Format.ts"
 import { Client } from "@dkv/client"
 import { Context, Effect, Layer } from "effect"
 import type { Scope } from "effect"
@@ -42,7 +43,10 @@ export const backends: Record<"dkv" | "SQLite", Backend> = {
   dkv: Effect.map(Layer.build(member), (context) =>
     Effect.fnUntraced(function*(port) {
       const options = yield* Effect.fromResult(Options.check({ address: `localhost:${port}` }, true))
-      const { messages, runners } = yield* Runtime.makeStores(options).pipe(
+      const { messages, runners } = yield* Runtime.makeStores(options, (run) => ({
+        ...entityOf(run),
+        shardId: shard(1)
+      })).pipe(
         Effect.provideService(Client.Client, Context.get(context, Client.Client)),
         Effect.provideServiceEffect(Snowflake.Generator, Snowflake.makeGenerator)
       )

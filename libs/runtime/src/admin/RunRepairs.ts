@@ -1,0 +1,186 @@
+/** What an operator does with a run. Each action is stored, and the owner of the run carries it out. None waits for that. */
+import { Clock, Effect, Option, Stream } from "effect"
+import { Snowflake } from "effect/cluster"
+import * as Limits from "../Limits.ts"
+import * as Stored from "../messages/Stored.ts"
+import * as Session from "../runners/Session.ts"
+import type { Store } from "../store/Store.ts"
+import * as Exits from "../workflows/journal/Exits.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import type { Journal } from "../workflows/journal/Journal.ts"
+import * as Removal from "../workflows/journal/Removal.ts"
+import * as Requests from "../workflows/journal/Requests.ts"
+import { AdminError } from "./AdminError.ts"
+import { change, type Failure } from "./Application.ts"
+import { type Execution, type Filter, find, list, load } from "./Executions.ts"
+import * as Keys from "./Keys.ts"
+
+export type Action =
+  | { readonly action: "resume" | "interrupt" | "kill" | "purge" }
+  /** Without `from`, all steps run again. */
+  | { readonly action: "restart"; readonly from?: string | undefined }
+  | { readonly action: "skip"; readonly step: string }
+  /** The value is JSON, as the schema of the event encodes it. */
+  | { readonly action: "signal"; readonly event: string; readonly value?: unknown }
+
+export interface Repaired {
+  readonly runs: number
+  /** Those for which the action was refused, and the reason for the first. */
+  readonly refused: number
+  readonly reason?: string
+}
+
+/** A store, and unique ids if the process has them. */
+export type Operator = Store & { readonly nextId?: () => string }
+
+export const one = (operator: Operator, which: Execution, action: Action): Effect.Effect<void, Failure> =>
+  action.action === "purge"
+    ? purge(operator, which)
+    : withIds(operator, (nextId) => apply(operator, nextId, which, action))
+
+/** Applies an action to all runs of a filter that have started before now. */
+export const many = (operator: Operator, filter: Filter, action: Action): Effect.Effect<Repaired, Failure> => {
+  const all = Effect.fnUntraced(function*(repair: (which: Execution) => Effect.Effect<void, Failure>) {
+    const untilMillis = filter.untilMillis ?? (yield* Clock.currentTimeMillis) + Limits.tickMillis
+    const runs = Stream.paginate(
+      undefined as string | undefined,
+      (after) =>
+        Effect.map(
+          list(operator, { ...filter, untilMillis }, { after, limit: Limits.batchMax }),
+          ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const
+        )
+    )
+    const reasons = Stream.mapEffect(
+      runs,
+      (run) =>
+        Effect.catch(
+          Effect.as(repair(run), undefined),
+          (error) =>
+            error instanceof AdminError && error.reason !== "Invalid"
+              ? Effect.succeed(error.message)
+              : Effect.fail(error)
+        ),
+      { concurrency: Limits.batchMax }
+    )
+    return yield* Stream.runFold(
+      reasons,
+      (): Repaired => ({ runs: 0, refused: 0 }),
+      (sum, reason) =>
+        reason === undefined ? { ...sum, runs: sum.runs + 1 } : { reason, ...sum, refused: sum.refused + 1 }
+    )
+  })
+  if (filter.name === undefined && filter.status === undefined) {
+    return Effect.fail(AdminError.of("Invalid", "an action on many runs needs the name of a workflow, or a status"))
+  }
+  // A full store refuses the lease for ids, and still takes a purge.
+  return action.action === "purge"
+    ? all((which) => purge(operator, which))
+    : withIds(operator, (nextId) => all((which) => apply(operator, nextId, which, action)))
+}
+
+/** The id of a request must be unique, so a process without one takes a machine id as any caller does. */
+const withIds = Effect.fnUntraced(
+  function*<A>(operator: Operator, use: (nextId: () => string) => Effect.Effect<A, Failure>) {
+    if (operator.nextId !== undefined) return yield* use(operator.nextId)
+    const generator = yield* Snowflake.makeGenerator
+    yield* Effect.catchTag(
+      Session.make(operator, Limits.leaseMillis, generator),
+      "ActorsError",
+      ({ message }) => AdminError.of("Refused", message)
+    )
+    return yield* use(() => String(generator.nextUnsafe()))
+  },
+  Effect.scoped
+)
+
+const apply = Effect.fnUntraced(
+  function*(store: Store, nextId: () => string, which: Execution, action: Action): Effect.fn.Return<void, Failure> {
+    const { head, replyId, result, start: { envelope: { address, requestId } } } = yield* find(store, which)
+    const status = Format.statusOf(result, head)
+    const send = (name: string, value?: unknown) =>
+      change(
+        store,
+        (commits) => Requests.signal({ store, commits, nextId }, address, { name, exit: Exits.success(value) })
+      )
+    if (result?._tag === "Complete" && action.action !== "restart") return yield* refused(which, "has finished already")
+    switch (action.action) {
+      case "interrupt":
+      case "kill":
+        return void (yield* send(Format.control[action.action]))
+      case "resume":
+        if (status === "running") {
+          return yield* refused(which, "is running: only a suspended, paused or blocked one can be resumed")
+        }
+        return void (yield* change(store, (commits) => Requests.resume({ store, commits, nextId }, address)))
+      case "signal": {
+        const bytesMax = Limits.recordBytesMax - 2 * Limits.messageOverheadBytes
+        if (Format.isControl(action.event)) {
+          return yield* AdminError.of("Invalid", `${action.event} is no event of a program`)
+        }
+        if (Buffer.byteLength(JSON.stringify(action) + action.event) > bytesMax) {
+          return yield* AdminError.of(
+            "Invalid",
+            `an event may have ${bytesMax} bytes: store the data elsewhere, and send its name`
+          )
+        }
+        return (yield* send(action.event, action.value))
+          ? undefined
+          : yield* refused(which, `has the event ${action.event} already, and the first one counts`)
+      }
+      case "skip":
+        if (status !== "blocked") return yield* refused(which, `is ${status}: only a blocked one can skip a step`)
+        return (yield* send(Format.control.skip, yield* stepOf(yield* load(store, which), which, action.step)))
+          ? undefined
+          : yield* refused(which, "is skipping another step: try again")
+      case "restart": {
+        if (status === "running") return yield* refused(which, "is running: wait until it stops, or kill it first")
+        const journal = yield* load(store, which)
+        const from = action.from === undefined ? undefined : yield* stepOf(journal, which, action.from)
+        if (journal.isUndoing && result?._tag !== "Complete") {
+          return yield* refused(which, "is undoing its steps: let it end first")
+        }
+        const isFirst = from === undefined || from === Format.keyOf(journal.inOrder[0]!)
+        if (journal.hasUndone && !isFirst) {
+          return yield* refused(
+            which,
+            "has undone its steps, so their results do not hold: restart it from the beginning, without a step"
+          )
+        }
+        if (
+          !(yield* send(
+            Format.control.restart,
+            { from: journal.hasUndone ? undefined : from } satisfies Format.Restart
+          ))
+        ) return yield* refused(which, "is being restarted")
+        // From now on, a caller waits for the new result.
+        if (replyId !== undefined) yield* change(store, (commits) => Stored.reset(store, commits, requestId, replyId))
+      }
+    }
+  }
+)
+
+/** The key of the first step with this name. The attempt of an activity and the id of a child may be left out. */
+const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.Effect<string, AdminError> => {
+  const steps = inOrder.filter(({ kind }) => kind !== "marker")
+  const found = steps.find(({ name }) => name === given) ??
+    steps.find(({ event, name }) => name.startsWith(`${given}/`) || event === given)
+  return found === undefined
+    ? Effect.fail(refused(which, `has no step "${given}": dkvctl workflows show lists its steps`))
+    : Effect.succeed(Format.keyOf(found))
+}
+
+/** Removes a finished run with its steps. After that, the same payload starts a new one. */
+const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
+  const { replied, replyId, result, start } = yield* find(store, which)
+  if (result?._tag !== "Complete") return yield* refused(which, "has not finished: interrupt it first")
+  if (yield* Removal.hasRunningParent(store, start)) {
+    return yield* refused(which, "has a parent that may still need it: wait until that has finished")
+  }
+  yield* change(store, (commits) => Removal.remove(store, commits, start, replied))
+  yield* store.client.delete(
+    Keys.finished(store.layout, "workflows", { id: replyId!, requestId: start.envelope.requestId })
+  )
+})
+
+const refused = ({ id, name }: Execution, why: string): AdminError =>
+  AdminError.of("Refused", `the workflow ${name} "${id}" ${why}`)

@@ -1,0 +1,81 @@
+/**
+ * Drops steps from a journal. That may take many commits. The event that asks for it goes with the last one, so the next owner completes
+ * what this one has begun.
+ */
+import { Effect } from "effect"
+import type { Layout } from "../../store/Layout.ts"
+import * as Records from "../../store/Records.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import type { Rows } from "./Rows.ts"
+import type { Writer } from "./Writer.ts"
+
+const { control } = Format
+
+export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effect<void> => {
+  const { journal } = rows
+  const { from, payload } = valueOf<Format.Restart>(journal, control.restart)
+  const all = journal.inOrder
+  const at = from === undefined ? 0 : all.findIndex((entry) => Format.keyOf(entry) === from)
+  if (at < 0 || (from !== undefined && journal.hasUndone)) {
+    const warning = Effect.logWarning(
+      `${Format.titleOf(journal.start!)} is not restarted, because it has changed meanwhile`
+    )
+    return Effect.andThen(warning, writer.commit((changes) => rows.removeEvent(changes, control.restart)))
+  }
+  // An open step keeps its idempotency key, because one of its attempts may have taken effect. A marker keeps what earlier steps have seen.
+  const isKept = ({ attempts, exit, kind, startedAt }: Format.Entry): boolean =>
+    payload === undefined && exit === undefined
+      ? attempts !== undefined
+      : from !== undefined && kind === "marker" && startedAt <= all[at]!.startedAt
+  const drop = (entry: Format.Entry | undefined): Parameters<Writer["commit"]>[0] => (changes) => {
+    if (entry === undefined) return
+    if (!isKept(entry)) rows.removeEntry(changes, entry)
+    else if (entry.attempts !== undefined) {
+      rows.putEntry(changes, {
+        ...entry,
+        isOptional: true,
+        dueAt: undefined,
+        ticket: undefined,
+        attempts: { ...entry.attempts, series: undefined, late: 0 }
+      })
+    }
+    // An operator's restart keeps the events from outside, because they do not come again.
+    const isTaken = entry.kind === "event" && entry.exit?._tag === "Success" && entry.exit.value === true
+    if (isTaken && (payload !== undefined || Format.keyOf(entry) === from)) {
+      rows.removeEvent(changes, entry.event ?? entry.name)
+    }
+    if (entry.kind === "send") rows.removeEvent(changes, entry.name)
+    if (entry.kind === "sleep") rows.removeEvent(changes, Format.clockPrefix + entry.name)
+  }
+  for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
+  for (const entry of all.slice(0, at).filter(({ isHeld }) => isHeld)) {
+    writer.add({ fill: (changes) => rows.putEntry(changes, { ...entry, isHeld: undefined }) })
+  }
+  return writer.commit((changes) => {
+    drop(all[at])(changes)
+    const askedAt = journal.revisions.get(layout.keyed(journal.start!.envelope.address, "deferred", control.restart))!
+    for (const name of payload === undefined ? Object.values(control) : [control.restart]) {
+      if ((journal.revisions.get(layout.keyed(journal.start!.envelope.address, "deferred", name)) ?? 0) <= askedAt) {
+        rows.removeEvent(changes, name)
+      }
+    }
+    rows.putHead(changes, { generation: (journal.head?.generation ?? 0) + 1, undoing: undefined, waits: undefined })
+    if (payload === undefined) return
+    const start = journal.start!
+    const envelope = { ...start.envelope, payload: { ...payload, [Format.parentField]: Format.firstParentOf(start) } }
+    changes.writes.set(layout.request(Records.nameOf(start)), Records.encode({ ...start, envelope }))
+  })
+}
+
+/** Lets the code pass a recorded step without taking it. */
+export const skip = (writer: Writer, rows: Rows): Effect.Effect<void> =>
+  writer.commit((changes) => {
+    const { entries, head } = rows.journal
+    const key = valueOf<string>(rows.journal, control.skip)
+    if (entries.has(key)) rows.putEntry(changes, { ...entries.get(key)!, isOptional: true })
+    rows.putHead(changes, { waits: head?.waits?.filter((wait) => wait !== key) })
+    rows.removeEvent(changes, control.skip)
+  })
+
+const valueOf = <A>({ events }: Journal, name: string): A => (events.get(name)!.exit as { readonly value: A }).value

@@ -1,0 +1,161 @@
+/** The writes by which an owner changes a run. Each adds to a commit. */
+import type { Entry as Message } from "../../inbox/Mailboxes.ts"
+import type { Sender } from "../../sending/Sender.ts"
+import type { Changes } from "../../store/Changes.ts"
+import type { Address, Layout } from "../../store/Layout.ts"
+import * as Records from "../../store/Records.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import { listingOf } from "../journal/Requests.ts"
+
+/** Mutable, with its journal. */
+export class Rows {
+  readonly journal: Journal
+  private readonly address: Address
+  private readonly sender: Sender
+  private readonly layout: Layout
+
+  constructor(sender: Sender, address: Address, journal: Journal) {
+    this.sender = sender
+    this.layout = sender.store.layout
+    this.address = address
+    this.journal = journal
+  }
+
+  /** A runner of layout 1 may get the run next, and needs its own records beside these. */
+  private get isMixed(): boolean {
+    return this.sender.owners.hasFormerRunner()
+  }
+
+  putEntry(changes: Changes, entry: Format.Entry): void {
+    const { journal, layout } = this
+    const row = this.rowOf(entry)
+    const { address, requestId, tag } = row.envelope
+    const value = Records.encode({ envelope: { requestId, address, tag }, key: row.key, entry })
+    changes.writes.set(layout.request(Records.nameOf(row)), value)
+    changes.onCommit.push(() => {
+      journal.entries.set(Format.keyOf(entry), entry)
+      if (entry.exit !== undefined) journal.bytes += value.length
+    })
+    if (!this.isMixed) return
+    if (entry.kind === "activity") this.reply(changes, row, { _tag: "Complete", exit: entry.exit })
+    if (entry.kind === "sleep") this.putFormerClock(changes, entry)
+  }
+
+  removeEntry({ writes }: Changes, entry: Pick<Format.Entry, "kind" | "name">): void {
+    const name = Records.nameOf(this.rowOf(entry))
+    writes.set(this.layout.request(name), undefined).set(this.layout.replies(name.requestId), undefined)
+  }
+
+  removeEvent({ writes }: Changes, name: string): void {
+    const { address, journal, layout } = this
+    const requestId = journal.events.get(name)?.requestId
+    if (requestId === undefined) return
+    for (const key of [
+      layout.keyed(address, "deferred", name),
+      layout.replies(requestId),
+      layout.pending({ address, requestId })
+    ]) {
+      writes.set(key, undefined)
+    }
+  }
+
+  putHead({ writes }: Changes, fields: Partial<Format.Head>): void {
+    const head = this.journal.head = { status: "running", ...this.journal.head, ...fields }
+    const row = { ...Format.row(this.sender.nextId(), this.address, "head", "", null), head }
+    writes.set(this.layout.keyed(this.address, "head", ""), Records.encode(row))
+  }
+
+  /** Replaces the timer of the run, and returns the `alarm` for its head. */
+  setAlarm({ writes }: Changes, deliverAt: number | undefined): string | undefined {
+    const { journal: { head }, layout } = this
+    if (head?.alarm !== undefined) writes.set(layout.prefix + head.alarm, undefined)
+    if (deliverAt === undefined) return undefined
+    const row = {
+      ...Format.row(this.sender.nextId(), this.address, "resume", undefined, {}),
+      deliverAt,
+      isSingle: true
+    } as const
+    const key = layout.timer(Records.nameOf(row), deliverAt)
+    writes.set(key, Records.encode(row))
+    return key.slice(layout.prefix.length)
+  }
+
+  /** A run without a result has its start in the inbox, where the next owner finds it. */
+  setStatus(changes: Changes, head: Format.Head, result?: Format.Result, wakeAt?: number): void {
+    const { journal, layout } = this
+    const [{ writes }, start] = [changes, journal.start!]
+    const [pending, reply] = [layout.pending(start.envelope), layout.replies(start.envelope.requestId)]
+    // An operator or a runner of layout 1 may have changed the status without the head.
+    const isKnown = journal.head === undefined
+      ? start.isListed === true && journal.result === undefined && !journal.events.has(Format.control.restart)
+      : journal.head.status === Format.statusOf(journal.result, journal.head)
+    for (const status of isKnown ? [journal.head?.status ?? "running"] : Format.statuses) {
+      writes.set(listingOf(layout, start, status), undefined)
+    }
+    writes.set(listingOf(layout, start, head.status), new Uint8Array())
+    if (journal.head !== undefined || result?._tag !== "Complete") {
+      this.putHead(changes, { reason: undefined, ...head, alarm: this.setAlarm(changes, wakeAt) })
+    }
+    if (result !== undefined) {
+      const id = this.reply(changes, start, result)
+      writes.set(pending, undefined)
+      if (result._tag === "Complete") {
+        const keys = [reply, layout.request(Records.nameOf(start))].map((key) => key.slice(layout.prefix.length))
+        writes.set(layout.finished("workflows", Format.timeOf(id), start.envelope.requestId), Records.encode({ keys }))
+      }
+    } else if (journal.result !== undefined) writes.set(reply, undefined).set(pending, Records.encode(start))
+    journal.result = result
+  }
+
+  setUndoing(changes: Changes, hasCompensations: boolean): void {
+    this.putHead(changes, { undoing: { hasCompensations } })
+    const name = Format.control.compensating
+    if (!this.isMixed || !this.journal.isInterrupted) return
+    const row = Format.row(this.sender.nextId(), this.address, "deferred", name, { name, exit: Exits.success() })
+    changes.writes.set(this.layout.request(Records.nameOf(row)), Records.encode(row))
+    this.reply(changes, row, Exits.success())
+  }
+
+  /** Takes a message out of the inbox. A runner of layout 1 reads an event from its reply, and repeats only a suspended activity. */
+  acknowledge(changes: Changes, { key, record }: Message): void {
+    const { payload, tag } = record.envelope
+    changes.writes.set(key, undefined)
+    if (!this.isMixed || record.key === undefined || this.journal.result?._tag === "Complete") return
+    if (tag !== "activity") this.reply(changes, record, tag === "deferred" ? (payload as Format.Event).exit : null)
+    else if (
+      !this.journal.entries.has(`activity/${record.key}`) &&
+      !changes.writes.has(this.layout.replies(record.envelope.requestId))
+    ) {
+      this.reply(changes, record, { _tag: "Suspended" })
+    }
+  }
+
+  private reply({ writes }: Changes, row: Format.Row, value: unknown): string {
+    const id = this.sender.nextId()
+    writes.set(this.layout.replies(row.envelope.requestId), Format.replyTo(row, id, value))
+    return id
+  }
+
+  /** An activity has the key that it has in layout 1, so a runner of that layout never repeats it. */
+  private rowOf(entry: Pick<Format.Entry, "kind" | "name">): Format.Row {
+    const [{ ids }, key] = [this.journal, Format.keyOf(entry)]
+    if (!ids.has(key)) ids.set(key, this.sender.nextId())
+    return entry.kind === "activity"
+      ? Format.row(ids.get(key)!, this.address, "activity", entry.name, null)
+      : Format.row(ids.get(key)!, this.address, "journal", key, null)
+  }
+
+  private putFormerClock({ keyed }: Changes, { dueAt, name }: Format.Entry): void {
+    const { address, layout } = this
+    if (dueAt === undefined) return
+    const payload = { name, workflowName: Format.nameOf(address), wakeUp: dueAt }
+    const row = {
+      ...Format.row(this.sender.nextId(), { ...address, entityType: Format.clockType }, "run", name, payload),
+      deliverAt: dueAt
+    }
+    const keys = [layout.request(Records.nameOf(row)), layout.timer(Records.nameOf(row), dueAt)]
+    keyed.set(keys[0]!, { requestId: row.envelope.requestId, keys, value: Records.encode(row) })
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * The runs in the memory of a runner. Each type of workflow has places of its own, apart from those of actors. So a pile of runs never
+ * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
+ */
+import { type Duration, Effect, type Fiber, Scope } from "effect"
+import type { Entry } from "../../inbox/Mailboxes.ts"
+import * as Limits from "../../Limits.ts"
+import type { HeldLock } from "../../runners/ShardLocks.ts"
+import { workflowTypes } from "../../store/Layout.ts"
+import type { Definition } from "../replay/Replay.ts"
+import { type Place, Run } from "./Run.ts"
+import type { Shared } from "./Shared.ts"
+
+/** Mutable. */
+interface Shard {
+  readonly lock: HeldLock
+  readonly runs: Map<Run, Fiber.Fiber<void>>
+  isOpen: boolean
+}
+
+export interface Setting extends Omit<Shared, "definitions" | "counts"> {
+  /** The places of each type. */
+  readonly places: () => number
+  /** How long a shard that moves waits for the steps that work. */
+  readonly timeout: Duration.Input
+  /** Called when a place has become free. */
+  readonly onRoom: () => void
+}
+
+/** Mutable. */
+export class Runs {
+  readonly counts: Shared["counts"] = { completed: 0, failed: 0, died: 0, paused: 0 }
+  /** The runs in memory, and those of them that are blocked. */
+  size = 0
+  blocked = 0
+  private readonly definitions = new Map<string, Definition>()
+  private readonly shards = new Map<string, Shard>()
+  /** By type: the places in use, and the blocked runs that wait for one. */
+  private readonly types = new Map<string, { used: number; readonly returning: Set<() => void> }>()
+  /** The mailboxes that have a run. One may close and open again before its run has ended. */
+  private readonly busy = new Set<string>()
+  private readonly shared: Shared & Setting
+
+  constructor(setting: Setting) {
+    this.shared = { ...setting, definitions: this.definitions, counts: this.counts }
+  }
+
+  /** Returns false if a workflow with this name is there already. */
+  register(definition: Definition): boolean {
+    const type = workflowTypes + definition.workflow._tag
+    if (this.definitions.has(type)) return false
+    this.definitions.set(type, definition)
+    for (const [run] of this.ofType(type)) run.onDeploy()
+    return true
+  }
+
+  unregister({ workflow }: Definition): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.definitions.delete(workflowTypes + workflow._tag)
+      return this.drop(workflowTypes + workflow._tag)
+    })
+  }
+
+  /** Takes the runs of a type out of the memory. Their messages wait again. */
+  drop(type: string): Effect.Effect<void> {
+    return Effect.suspend(() => this.stop(this.ofType(type)))
+  }
+
+  /** Gives a waiting message to its run. Returns false if its type has no place. */
+  admit({ mailbox, record: { envelope: { address } } }: Entry): boolean {
+    const { fork, mailboxes, onRoom, places } = this.shared
+    const shard = this.shards.get(mailbox.shard.name)
+    if (!this.types.has(address.entityType)) this.types.set(address.entityType, { used: 0, returning: new Set() })
+    const type = this.types.get(address.entityType)!
+    const isCrowded = (): boolean => type.used >= places()
+    if (isCrowded()) return false
+    if (shard?.isOpen !== true || this.busy.has(mailbox.prefix)) return true
+    let hasPlace = false
+    const setPlace = (has: boolean): void => {
+      type.used += Number(has) - Number(hasPlace)
+      hasPlace = has
+      if (!has && !isCrowded()) (type.returning.values().next().value ?? onRoom)()
+    }
+    const takePlace = Effect.callback<void>((resume) => {
+      const take = (): void => {
+        type.returning.delete(take)
+        setPlace(true)
+        resume(Effect.void)
+      }
+      if (hasPlace || !isCrowded()) return take()
+      type.returning.add(take)
+      return Effect.sync(() => void type.returning.delete(take))
+    })
+    const leaveFor: Place["leaveFor"] = (wait) =>
+      Effect.suspend(() => {
+        if (++this.blocked <= Limits.parkedMax && mailboxes.heldBytes <= Limits.parkedBytesMax) setPlace(false)
+        return Effect.ensuring(Effect.andThen(wait(this.blocked), takePlace), Effect.sync(() => this.blocked--))
+      })
+    const run = new Run(this.shared, shard.lock, mailbox, address, { isCrowded, leaveFor })
+    setPlace(true)
+    this.size++
+    this.busy.add(mailbox.prefix)
+    mailboxes.attach(mailbox, () => run.onMessages())
+    const fiber = fork(run.serve())
+    shard.runs.set(run, fiber)
+    fiber.addObserver(() => {
+      this.size--
+      this.busy.delete(mailbox.prefix)
+      shard.runs.delete(run)
+      mailboxes.detach(mailbox)
+      setPlace(false)
+      onRoom()
+    })
+    return true
+  }
+
+  open(lock: HeldLock): Effect.Effect<void> {
+    const shard: Shard = { lock, runs: new Map(), isOpen: true }
+    this.shards.set(lock.shard, shard)
+    return Scope.addFinalizer(
+      lock.scope,
+      Effect.sync(() => {
+        shard.isOpen = false
+        if (this.shards.get(lock.shard) === shard) this.shards.delete(lock.shard)
+        for (const fiber of [...shard.runs.values()]) fiber.interruptUnsafe()
+      })
+    )
+  }
+
+  /** Brings the runs of a shard to rest. Returns whether each step that has begun has its entry. */
+  close(name: string, hasBacklog: () => boolean): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const shard = this.shards.get(name)
+      if (shard === undefined) return Effect.succeed(false)
+      const [all, { followsCrash }] = [[...shard.runs], shard.lock]
+      const hasUnseen = followsCrash && hasBacklog()
+      shard.isOpen = false
+      return Effect.map(
+        this.stop(all),
+        () => !hasUnseen && !all.some(([run]) => run.isBusy || (run.isInDoubt ?? followsCrash))
+      )
+    })
+  }
+
+  private stop(all: ReadonlyArray<readonly [Run, Fiber.Fiber<void>]>): Effect.Effect<void> {
+    for (const [run] of all) run.close()
+    const rest: Effect.Effect<void> = Effect.suspend(() =>
+      all.some(([run]) => run.isBusy) ? Effect.delay(rest, Limits.restMillis) : Effect.void
+    )
+    return Effect.map(
+      Effect.timeoutOption(rest, this.shared.timeout),
+      () => all.forEach(([, fiber]) => fiber.interruptUnsafe())
+    )
+  }
+
+  private ofType(type: string): Array<readonly [Run, Fiber.Fiber<void>]> {
+    return [...this.shards.values()].flatMap(({ runs }) =>
+      [...runs].filter(([{ address }]) => address.entityType === type)
+    )
+  }
+}

@@ -1,0 +1,127 @@
+/** Stores, logs and counts how a pass has ended. */
+import { Cause, Clock, Effect, ErrorReporter, Exit } from "effect"
+import * as Limits from "../../Limits.ts"
+import * as Stored from "../../messages/Stored.ts"
+import { persistently } from "../../Retries.ts"
+import type { Changes } from "../../store/Changes.ts"
+import type { Lock } from "../../store/Commits.ts"
+import * as Warnings from "../../Warnings.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import * as Requests from "../journal/Requests.ts"
+import type { Pass } from "../replay/Pass.ts"
+import type { Rows } from "./Rows.ts"
+import type { Shared } from "./Shared.ts"
+import type { Writer } from "./Writer.ts"
+
+/** A run whose journal is in memory. */
+export interface Loaded {
+  readonly shared: Shared
+  readonly lock: Lock
+  readonly journal: Journal
+  readonly writer: Writer
+  readonly rows: Rows
+}
+
+export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Schemas, given: Exits.Any) {
+  const { journal, rows, shared: { counts, nextId, store }, writer } = run
+  const [title, { address }] = [Format.titleOf(journal.start!), journal.start!.envelope]
+  const encoded = yield* Effect.exit(Exits.encode(schemas, given))
+  const exit = Exits.limited(Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded), title)
+  const [status, since] = [exit._tag === "Success" ? "completed" : "failed", yield* Clock.currentTimeMillis] as const
+  yield* release(run)
+  yield* writer.commit((changes) => {
+    rows.setStatus(changes, { status, since, waits: undefined }, { _tag: "Complete", exit })
+    const parents = parentsOf(journal)
+    // More would not fit into the commit. A finished run that gets a message wakes all its parents.
+    if (parents.length > Limits.batchMax) Requests.wake(store.layout, changes, nextId(), address)
+    else for (const parent of parents) wakeParent(run, changes, parent)
+  })
+  if (exit._tag === "Success") return void counts.completed++
+  const defect = exit.cause.find((reason) => reason._tag === "Die")
+  if (defect === undefined) return void counts.failed++
+  const cause = Exit.isFailure(given) && Cause.hasDies(given.cause) ? given.cause : Cause.die(defect.defect)
+  counts.died++
+  yield* Effect.andThen(Effect.logError(`${title} has died`, cause), ErrorReporter.report(cause))
+})
+
+export const parentsOf = ({ parents, start }: Journal): ReadonlyArray<Format.Reference> => {
+  const first = Format.firstParentOf(start!)
+  return first === undefined || first.detached === true ? parents : [first, ...parents]
+}
+
+export const wakeParent = ({ journal, shared }: Loaded, changes: Changes, parent: Format.Reference): void =>
+  Requests.wake(
+    shared.store.layout,
+    changes,
+    shared.nextId(),
+    shared.addressOf(parent),
+    journal.start!.envelope.address.entityId
+  )
+
+export const suspend = Effect.fnUntraced(
+  function*(run: Loaded, { pause, retried, waits }: Pick<Pass, "pause" | "retried" | "waits">) {
+    const { journal, rows, shared, writer } = run
+    const head = { since: yield* Clock.currentTimeMillis, waits: waits.slice(0, Limits.batchMax).map(({ key }) => key) }
+    for (const { entry, key } of waits) {
+      if (journal.entries.get(key) !== entry) writer.add({ fill: (changes) => rows.putEntry(changes, entry) })
+    }
+    if (pause === undefined) {
+      const first = waits.reduce((time, { wakeAt = Infinity }) => Math.min(time, wakeAt), Infinity)
+      return yield* writer.commit((changes) =>
+        rows.setStatus(
+          changes,
+          { ...head, status: "suspended" },
+          { _tag: "Suspended" },
+          first < Infinity ? first : undefined
+        )
+      )
+    }
+    const [reason, cause] = [Exits.reasonOf(pause.cause), Exits.ofCause(Cause.die(Cause.squash(pause.cause)))]
+    yield* releaseTickets(run)
+    yield* writer.commit((changes) => {
+      if (retried !== undefined) {
+        rows.removeEntry(changes, retried)
+        rows.putHead(changes, { generation: (journal.head?.generation ?? 0) + 1 })
+      }
+      rows.setStatus(changes, { ...head, status: pause.status, reason }, { _tag: "Suspended", cause, failed: true })
+    })
+    shared.counts.paused++
+    yield* Effect.logWarning(
+      `${Format.titleOf(journal.start!)} is ${pause.status}, and waits for dkvctl workflows resume: ${reason}`
+    )
+  }
+)
+
+export const block = Effect.fnUntraced(function*(run: Loaded, why: string) {
+  const [{ journal: { head, start }, rows, writer }, reason] = [run, why.slice(0, Limits.reasonLengthMax)]
+  if (head?.status === "blocked" && head.reason === reason) return
+  const since = head?.status === "blocked" ? head.since! : yield* Clock.currentTimeMillis
+  yield* releaseTickets(run)
+  yield* writer.commit((changes) => rows.setStatus(changes, { status: "blocked", since, reason }))
+  yield* Warnings.warn(
+    `${start!.envelope.address.entityType} ${reason.split(":")[0]}`,
+    `${
+      Format.titleOf(start!)
+    } is blocked, and waits: ${reason}. dkvctl workflows list --status blocked shows all such runs`
+  )
+})
+
+/** Gives up what a run has outside its journal: its places in limits, and its sleeps of layout 1. */
+export const release = Effect.fnUntraced(function*(run: Loaded) {
+  const { journal: { head, start }, shared: { commits, store } } = run
+  yield* releaseTickets(run)
+  if (head === undefined) return
+  yield* persistently("remove the timers of a workflow")(
+    Stored.clear(store, commits, { ...start!.envelope.address, entityType: Format.clockType })
+  )
+})
+
+const releaseTickets = ({ journal, lock, shared }: Loaded): Effect.Effect<void> => {
+  const tickets = [...journal.entries.values()].flatMap(({ ticket }) => ticket ?? [])
+  return Effect.forEach(tickets, (ticket) => shared.limiter.release(lock, ticket), {
+    concurrency: "unbounded",
+    discard: true
+  })
+}

@@ -1,0 +1,46 @@
+/** Messages that have no run to wake. */
+import { Clock, Effect, Option } from "effect"
+import type { Entry } from "../../inbox/Mailboxes.ts"
+import * as Limits from "../../Limits.ts"
+import { persistently } from "../../Retries.ts"
+import type { Address } from "../../store/Layout.ts"
+import * as Records from "../../store/Records.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import * as Requests from "../journal/Requests.ts"
+import type { Shared } from "./Shared.ts"
+import type { Loaded } from "./Stops.ts"
+
+/** An event waits for its run, but not for ever. One that was meant for a removed run goes at once. */
+export const keepEvents = Effect.fnUntraced(function*({ journal, rows, shared, writer }: Loaded, address: Address) {
+  const { client, layout } = shared.store
+  if (journal.events.size === 0 && journal.head === undefined) return
+  const isLate = Option.isSome(yield* persistently("read a workflow")(client.get(layout.removed(address))))
+  const now = yield* Clock.currentTimeMillis
+  let wakeAt: number | undefined
+  for (const { name, requestId } of journal.events.values()) {
+    const end = Format.timeOf(requestId) + Limits.earlyEventMillis
+    if (isLate || end <= now) writer.add({ fill: (changes) => rows.removeEvent(changes, name) })
+    else wakeAt = Math.min(wakeAt ?? end, end)
+  }
+  yield* writer.commit((changes) => {
+    const alarm = rows.setAlarm(changes, wakeAt)
+    if (alarm !== undefined) rows.putHead(changes, { alarm })
+    else changes.writes.set(layout.keyed(address, "head", ""), undefined)
+  })
+})
+
+/** A sleep of layout 1 is a message of its own. It becomes an event for its run. */
+export const endClock = Effect.fnUntraced(function*(shared: Shared, message: Entry) {
+  const { layout } = shared.store
+  const { address, payload } = message.record.envelope
+  const { name, workflowName } = payload as { readonly name: string; readonly workflowName: string }
+  yield* Requests.signal(shared, Format.entityOf({ workflowName, executionId: address.entityId }), {
+    name: Format.clockPrefix + name,
+    exit: Exits.success()
+  })
+  yield* shared.commits.attempt(({ writes }) =>
+    writes.set(message.key, undefined).set(layout.request(Records.nameOf(message.record)), undefined)
+  )
+  shared.mailboxes.finish(message)
+}, persistently("end the sleep of a workflow"))

@@ -1,0 +1,154 @@
+/**
+ * Commits the writes of one run in their order, through the gate of its runner. Each key of the journal is written on the condition that
+ * it is as the run knows it. So a commit takes effect once, and one whose outcome is unknown can be looked up.
+ */
+import { Effect, Option } from "effect"
+import { type Gate, shareMax, type Unit, type Verdict } from "../../host/Gate.ts"
+import * as Limits from "../../Limits.ts"
+import { isFull, isOutage, persistently } from "../../Retries.ts"
+import { Changes } from "../../store/Changes.ts"
+import type { Failure, Lock } from "../../store/Commits.ts"
+import type { Store } from "../../store/Store.ts"
+import * as Warnings from "../../Warnings.ts"
+
+/** A write with the changes of a user can fail: `conflict` if a key has changed since it was read. */
+export type Outcome = "committed" | "conflict" | Failure
+
+export interface Write {
+  /** Called when the commit is made. */
+  readonly fill: (changes: Changes) => void
+  readonly own?: Changes | undefined
+  readonly done?: (outcome: Outcome) => void
+}
+
+export interface Setting {
+  readonly store: Store
+  readonly gate: Gate
+  readonly lock: Lock
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** The mod revisions of the guarded keys. A key without one is missing. */
+  readonly revisions: Map<string, number>
+  readonly isGuarded: (key: string) => boolean
+  /** Another process has changed the run. Nothing more is written. */
+  readonly onStale: () => void
+}
+
+/** Mutable. */
+export class Writer {
+  private readonly setting: Setting
+  private readonly waiting: Array<Write> = []
+  private isBusy = false
+  private isClosed = false
+
+  constructor(setting: Setting) {
+    this.setting = setting
+  }
+
+  add(write: Write): void {
+    this.waiting.push(write)
+    this.next()
+  }
+
+  /** Returns when this write and all before it have committed. */
+  commit(fill: Write["fill"]): Effect.Effect<void> {
+    return Effect.callback((resume) => this.add({ fill, done: () => resume(Effect.void) }))
+  }
+
+  flush(): Effect.Effect<void> {
+    return Effect.suspend(() => this.isBusy ? this.commit(() => {}) : Effect.void)
+  }
+
+  close(): void {
+    this.isClosed = true
+  }
+
+  private next(): void {
+    if (this.isBusy || this.isClosed || this.waiting.length === 0) return
+    this.isBusy = true
+    this.setting.gate.add(() => this.take())
+  }
+
+  private take(): Unit {
+    const { isGuarded, lock, revisions } = this.setting
+    const [changes, isAlone] = [new Changes(), this.waiting[0]!.own !== undefined]
+    let [count, bytes] = [0, 0]
+    for (const { fill, own } of this.waiting) {
+      const isLarge = changes.writes.size >= Limits.batchMax || bytes >= shareMax.bytes / 2
+      if (count > 0 && (isAlone || own !== undefined || isLarge)) break
+      if (own !== undefined) changes.absorb(own)
+      fill(changes)
+      bytes = 0
+      for (const value of changes.writes.values()) bytes += value?.length ?? 0
+      count++
+    }
+    const writes = this.waiting.splice(0, count)
+    const guarded = [...changes.writes.keys()].filter((key) =>
+      isGuarded(key) && writes[0]!.own?.writes.has(key) !== true
+    )
+    for (const key of guarded) changes.expected.set(key, revisions.get(key) ?? 0)
+    changes.onCommit.push((revision) => {
+      for (const key of guarded) revisions.set(key, changes.writes.get(key) === undefined ? 0 : revision)
+    })
+    const { parts, ...size } = changes.size
+    const unit: Unit = {
+      ...size,
+      parts: parts + 1,
+      lock,
+      changes,
+      results: [],
+      isAlone,
+      settle: (verdict) => this.settle(unit, writes, guarded, verdict)
+    }
+    return unit
+  }
+
+  private settle(unit: Unit, writes: ReadonlyArray<Write>, guarded: ReadonlyArray<string>, verdict: Verdict): void {
+    const { fork, gate, onStale } = this.setting
+    if (this.isClosed) return
+    const end = (outcome: Outcome): void => {
+      this.isBusy = false
+      for (const { done } of writes) done?.(outcome)
+      this.next()
+    }
+    const again = (millis: number) =>
+      Effect.map(Effect.sleep(millis), () => this.isClosed ? undefined : gate.add(() => unit))
+    if (verdict === "committed" || (verdict !== "again" && unit.isAlone && !isFull(verdict) && !isOutage(verdict))) {
+      return end(verdict)
+    }
+    if (verdict !== "again") {
+      return fork(
+        Effect.andThen(
+          Warnings.warn(verdict, `could not commit, and tries again: ${verdict.message}`),
+          again(Limits.fullRetryMillis)
+        )
+      )
+    }
+    fork(
+      Effect.flatMap(this.lookUp(unit.changes, guarded), (found) =>
+        found === "unchanged"
+          ? again(Limits.repeatMillis)
+          : Effect.sync(() => this.isClosed ? undefined : found === "stale" ? onStale() : end(found)))
+    )
+  }
+
+  /** Finds out what has become of a commit. */
+  private lookUp(
+    { expected, onCommit, writes }: Changes,
+    guarded: ReadonlyArray<string>
+  ): Effect.Effect<"committed" | "conflict" | "stale" | "unchanged"> {
+    const keys = [...expected.keys()]
+    return Effect.map(
+      persistently("read the journal of a workflow")(this.setting.store.client.getMany(keys)),
+      ({ kvs }) => {
+        const found = new Map(keys.map((key, at) => [key, Option.getOrUndefined(kvs[at]!)]))
+        const hasChanged = (key: string): boolean => (found.get(key)?.modRevision ?? 0) !== expected.get(key)
+        if (!guarded.some(hasChanged)) return keys.some(hasChanged) ? "conflict" : "unchanged"
+        const put = guarded.find((key) => writes.get(key) !== undefined && hasChanged(key))
+        const stored = put === undefined ? undefined : found.get(put)
+        if (stored === undefined || Buffer.compare(stored.value, writes.get(put!)!) !== 0) return "stale"
+        for (const committed of onCommit) committed(stored.modRevision)
+        return "committed"
+      }
+    )
+  }
+}

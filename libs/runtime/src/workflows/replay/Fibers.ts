@@ -1,0 +1,93 @@
+/**
+ * The scheduler and the clock of one body. They show when its fibers have gone as far as they can. Only then does the body get its next
+ * result, so its fibers take the same turns in every replay.
+ */
+import { type Clock, Duration, Effect, type Scheduler } from "effect"
+import * as Limits from "../../Limits.ts"
+
+/** Mutable. */
+export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
+  readonly executionMode = "async"
+  /** The short sleeps and timeouts that have not ended. */
+  timers = 0
+  private readonly due: Array<() => void> = []
+  private readonly tasks: Array<() => void> = []
+  private readonly base: Scheduler.Scheduler
+  private readonly turns: Scheduler.SchedulerDispatcher
+  private readonly onRest: () => void
+  private isPlanned = false
+  private isPoked = false
+
+  /** @param onRest is called after each change, when no fiber can run. */
+  constructor(base: Scheduler.Scheduler, turns: Scheduler.SchedulerDispatcher, onRest: () => void) {
+    this.base = base
+    this.turns = turns
+    this.onRest = onRest
+  }
+
+  readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => this.base.shouldYield(fiber)
+
+  makeDispatcher(): Scheduler.SchedulerDispatcher {
+    return this
+  }
+
+  scheduleTask(task: () => void): void {
+    this.tasks.push(task)
+    this.poke()
+  }
+
+  /** Asks for a call of `onRest`. Within one, the next follows at once. */
+  poke(): void {
+    this.isPoked = true
+    this.pokeLater()
+  }
+
+  /** The same after promises have had their turn. */
+  pokeLater(): void {
+    if (this.isPlanned) return
+    this.isPlanned = true
+    this.turns.scheduleTask(() => this.flush(), 0)
+  }
+
+  flush(): void {
+    this.isPlanned = false
+    this.isPoked = true
+    for (let rounds = 0; this.isPoked && rounds < Limits.replayRoundsMax; rounds++) {
+      this.isPoked = this.tasks.length > 0
+      if (this.isPoked) { for (const task of this.tasks.splice(0)) task() }
+      else this.onRest()
+    }
+    if (this.isPoked) this.pokeLater()
+  }
+
+  /** Ends the first timer that is due. Returns false if there is none. */
+  fireTimer(): boolean {
+    const fire = this.due.shift()
+    if (fire === undefined) return false
+    this.pokeLater()
+    fire()
+    return true
+  }
+
+  /** @param long takes the sleeps that should not keep a run in memory. */
+  clock(base: Clock.Clock, long: (millis: number) => Effect.Effect<void>): Clock.Clock {
+    const turn = Effect.callback<void>((resume) => {
+      this.due.push(() => resume(Effect.void))
+      this.poke()
+    })
+    const count = (step: number) => Effect.sync(() => this.timers += step)
+    return {
+      currentTimeMillis: base.currentTimeMillis,
+      currentTimeNanos: base.currentTimeNanos,
+      monotonicTimeNanos: base.monotonicTimeNanos,
+      currentTimeMillisUnsafe: () => base.currentTimeMillisUnsafe(),
+      currentTimeNanosUnsafe: () => base.currentTimeNanosUnsafe(),
+      monotonicTimeNanosUnsafe: () => base.monotonicTimeNanosUnsafe(),
+      sleep: (duration) => {
+        const millis = Duration.toMillis(duration)
+        if (millis > Limits.briefMillis) return long(millis)
+        return Effect.acquireUseRelease(count(1), () => Effect.andThen(base.sleep(duration), turn), () => count(-1))
+      }
+    }
+  }
+}

@@ -1,0 +1,292 @@
+/**
+ * One pass of a run in the memory of its owner: it replays the journal, goes on, and ends with an `Outcome`.
+ *
+ * A run that is interrupted or fails ends in three stages. It starts nothing new, while the steps that have begun end and register their
+ * compensations. Then it stores that it is undoing, so that no later pass can succeed. Then its finalizers run, with steps like any other.
+ */
+import { Cause, Context, Effect, Exit, Fiber, Scope } from "effect"
+import { Workflow } from "effect/workflow"
+import * as Limits from "../../Limits.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Step } from "./Step.ts"
+import * as Trial from "./Trial.ts"
+import { type Outcome, type Setting as WorkSetting, Working } from "./Working.ts"
+
+export interface Setting extends WorkSetting {
+  /** How long it stays in memory when it only waits. */
+  readonly lingerMillis: number
+  /** Whether other runs wait for its place. */
+  readonly isCrowded: () => boolean
+  readonly interruptChildren: Effect.Effect<void>
+}
+
+/** Mutable. */
+export class Pass extends Working {
+  /** The steps that it waited for at its end. */
+  waits: ReadonlyArray<Step> = []
+  /** With `SuspendOnFailure`: a recorded failure, which a `resume` has to try again. */
+  retried: Format.Entry | undefined
+  declare protected readonly setting: Setting
+  /** A trial or a commit that everything else waits for. */
+  private interlude: Fiber.Fiber<void> | undefined
+  /** The keys of the steps that new code has added. Undefined before the trial. */
+  private added: ReadonlySet<string> | undefined
+  /** The size of the journal at the last trial. The real result of an added step may lead to other new steps than its sample. */
+  private triedAt = 0
+  private isJudged = false
+  private nextPayload: object | undefined
+  /** Its waits were suspended, and the body has not ended yet. */
+  private release: { readonly at: number; readonly isWhole: boolean; isFresh: boolean } | undefined
+
+  constructor(setting: Setting) {
+    super(setting)
+    const { entries, isInterrupted, isUndoing } = this.journal
+    this.isStopping = isInterrupted || isUndoing || [...entries.values()].some(({ isHeld }) => isHeld)
+  }
+
+  /** The journal has a new event. */
+  onEvent(name: string): void {
+    if (name === Format.control.interrupt) this.stopWork()
+    else if (name === Format.control.kill) this.end({ _tag: "Again" })
+    else if (name === Format.control.restart || name === Format.control.skip) this.stop({ _tag: "Again" })
+    this.signal(name)
+    this.fibers.poke()
+  }
+
+  continueWith(payload: object): void {
+    this.nextPayload = payload
+    this.fiber?.interruptUnsafe()
+  }
+
+  protected advance(): void {
+    const { exit, steps } = this
+    if (this.interlude !== undefined) return
+    if (this.outcome !== undefined) return steps.isWorking ? undefined : this.end(this.outcome)
+    if (this.followRelease()) return
+    if (exit !== undefined && !this.isJudged && !this.isUndoing) return this.judge(exit)
+    this.cutDropped()
+    // A timeout must not overtake a result that a replay would have at once.
+    if (this.deliverNext() || (this.commits === 0 && this.fibers.fireTimer())) return
+    if (steps.missing(this.isUndoing) !== undefined) return this.catchUp()
+    if (steps.in.new.size > 0) return this.startAll([...steps.in.new])
+    if (!this.isUndoing && this.commits === 0 && this.journal.events.has(Format.control.interruptNow)) {
+      return this.undo()
+    }
+    if (steps.isWorking) return
+    // A step that has paused gets its last attempts in the next pass.
+    if (this.pause?.status === "paused" && this.isStopping && !this.isUndoing) return this.stop({ _tag: "Again" })
+    if (this.needsReplay && exit === undefined) return this.stop({ _tag: "Again" })
+    if (this.isUndoing || !this.isStopping || [...steps.in.waiting].some(mustEnd)) return this.rest()
+    if (exit !== undefined) return this.undo()
+    const { awaited } = steps
+    const held = this.journal.isInterrupted
+      ? undefined
+      : awaited.filter(({ entry }) => entry.isHeld).sort((one, other) => one.entry.position! - other.entry.position!)[0]
+    if (held !== undefined) this.deliver(held)
+    // Another branch may be between a result and its compensation.
+    else if (steps.open.size > 0 && this.isQuiet(Limits.restMillis)) this.undo()
+  }
+
+  private startAll(all: Array<Step>): void {
+    const timeOf = (step: Step): number => step.task.readyAt?.(step) ?? Number.MAX_SAFE_INTEGER
+    for (const step of all.sort((one, other) => timeOf(one) - timeOf(other))) this.start(step)
+  }
+
+  /** The journal has steps that the code has not asked for. Until it does, only added steps may work. */
+  private catchUp(): void {
+    const { added, steps } = this
+    const allowed = [...steps.in.new].filter(({ key }) => added?.has(key))
+    for (const step of allowed) step.isAdded = true
+    if (allowed.length > 0) return this.startAll(allowed)
+    if (steps.isWorking || steps.ready.length > 0 || steps.open.size === 0) return
+    if (steps.in.waiting.size > 0 || this.pause !== undefined) return this.rest()
+    const isTried = added !== undefined && (added.size === 0 || this.triedAt === this.journal.entries.size)
+    if (isTried || this.isUndoing || steps.in.new.size === 0) {
+      if (steps.awaited.length === 0) this.startAll([...steps.in.new])
+      else if (this.isStuck(this.setting.patienceMillis)) this.block(this.mismatch!)
+    } else if (this.isQuiet(Limits.restMillis)) {
+      this.triedAt = this.journal.entries.size
+      this.after(
+        Trial.check(this.setting),
+        ({ added, mismatch }) => this.added = mismatch === undefined ? added : new Set()
+      )
+    }
+  }
+
+  /** No step works. After a while, the run leaves the memory. */
+  private rest(): void {
+    const { instance, journal, setting: { isCrowded, lingerMillis }, steps } = this
+    const { awaited } = steps
+    if (awaited.length === 0 && (this.exit === undefined || this.isUndoing)) return
+    if (this.pause !== undefined && (this.pause.status === "paused" || !this.isStopping)) {
+      return this.stop({ _tag: "Suspended" })
+    }
+    const isCostly = awaited.some(({ parent, task }) =>
+      task.isBrief === true && (this.isUndoing || parent !== undefined)
+    )
+    const usual = isCostly
+      ? Limits.briefMillis
+      : Math.min(journal.entries.size * Limits.lingerPerStepMillis, Limits.briefMillis)
+    if (!this.isStuck(lingerMillis + (isCrowded() ? 0 : usual))) return
+    const open = [...steps.open.values()].filter(({ state, waiters }) => waiters.size > 0 && state !== "active")
+    const inner = open.filter(({ parent }) => parent !== undefined)
+    if (inner.length === 0) {
+      if (this.isStopping) this.pause = undefined
+      if (this.isUndoing || this.isStopping) return this.stop({ _tag: "Suspended" })
+      const isWhole = open.some(({ waiters }) => [...waiters].some((waiter) => waiter.instance === instance))
+      this.release = { at: this.elapsed(), isWhole, isFresh: true }
+    }
+    const released = inner.length > 0 ? inner : open
+    for (const step of released) step.isReleased = true
+    for (const step of released) this.answer(step, (waiter) => Workflow.suspend(waiter.instance))
+    for (const step of released) this.dropped.delete(step)
+    this.progress()
+  }
+
+  /**
+   * A branch of the body may be busy with something that is no step, and only a suspension of its waits shows that. The body may also
+   * catch the suspension. So nothing that it does afterwards counts. Returns false if the pass goes on as usual.
+   */
+  private followRelease(): boolean {
+    const { exit, instance, release, steps } = this
+    const isSuspended = instance.suspended && (exit === undefined || Exit.hasInterrupts(exit))
+    if (release === undefined) {
+      // The program may call `Workflow.suspend` itself.
+      if (!isSuspended || exit === undefined || this.isStopping || this.isUndoing) return false
+      this.stop({ _tag: "Suspended" })
+      return true
+    }
+    const hasGoneOn = exit !== undefined || steps.in.new.size + steps.ready.length > 0
+    const { isFresh } = release
+    release.isFresh = false
+    // A race stores its own result, so its other branches may go on.
+    if (!release.isWhole && !instance.suspended && !(isFresh && hasGoneOn)) {
+      this.release = undefined
+      return false
+    }
+    if (this.needsReplay || this.isStopping) this.stop({ _tag: "Again" })
+    else if (!hasGoneOn) this.fibers.fireTimer()
+    else if (
+      isFresh || (isSuspended && exit !== undefined) ||
+      this.setting.lingerMillis >= Limits.briefMillis + this.elapsed() - release.at
+    ) this.stop({ _tag: "Suspended" })
+    else this.stop({ _tag: "Again", lingerMillis: 8 * this.setting.lingerMillis + 2 * (this.elapsed() - release.at) })
+    return true
+  }
+
+  /** The body has ended. */
+  private judge(exit: Exits.Any): void {
+    const { dropped, instance: { workflow: { annotations } }, last } = this
+    const mismatch = this.mismatchOf(exit)
+    this.isJudged = true
+    this.fibers.poke()
+    if (mismatch !== undefined) return this.block(mismatch)
+    if (Exit.isSuccess(exit) || this.isStopping || this.nextPayload !== undefined) return this.stopWork()
+    const failed = last?.entry.exit?._tag === "Failure" ? last : undefined
+    if (Context.get(annotations, Workflow.SuspendOnFailure)) {
+      this.pause = { status: "suspended", cause: exit.cause }
+      if (failed?.task.kind === "step" || failed?.task.kind === "call") this.retried = failed.entry
+      this.cutDropped()
+      return this.stop({ _tag: "Suspended" })
+    }
+    if (Cause.hasDies(exit.cause) && !Context.get(annotations, Workflow.CaptureDefects)) {
+      return this.block(`it has died: ${Exits.reasonOf(exit.cause)}`)
+    }
+    const beside = [...dropped].filter(({ task: { kind } }) => kind !== "sleep" && kind !== "event")
+    if (failed === undefined || beside.length === 0) return this.stopWork()
+    this.after(
+      Trial.wouldCompensate(this.setting, failed.key, new Set(beside.map(({ key }) => key))),
+      (would) => would ? this.holdFailure(failed, beside) : this.stopWork()
+    )
+  }
+
+  /** A failure has cut off steps that have compensations. They end first, and the next pass gets their results before the failure. */
+  private holdFailure(failed: Step, beside: ReadonlyArray<Step>): void {
+    this.stopWork()
+    for (const { entry } of [failed, ...beside]) {
+      if (entry.exit?._tag === "Failure") this.note({ ...entry, isHeld: true })
+    }
+    this.stop({ _tag: "Again" })
+  }
+
+  private undo(): void {
+    const { instance, journal, rows, scope, writer } = this
+    const isContinued = this.nextPayload !== undefined && !journal.isInterrupted
+    const own = isContinued ? Exit.void : this.exit ?? Exit.interrupt()
+    const exit = journal.isUndoing && Exit.isSuccess(own) ? Exit.interrupt() : own
+    const close = (): void => {
+      this.isUndoing = true
+      this.pause = this.release = undefined
+      this.needsReplay = instance.suspended = false
+      instance.interrupted = journal.isInterrupted && Exit.isFailure(exit)
+      this.interruptBody()
+      const finish = (closed: Exits.Any): void => {
+        if (this.mismatch !== undefined) return this.block(this.mismatch)
+        if (Exit.isSuccess(closed)) {
+          return this.stop(isContinued ? { _tag: "Continued", payload: this.nextPayload! } : { _tag: "Finished", exit })
+        }
+        this.stop({
+          _tag: "Finished",
+          exit: Exit.isFailure(exit) ? Exit.failCause(Cause.combine(exit.cause, closed.cause)) : closed
+        })
+      }
+      if (this.exit !== undefined && scope.state._tag === "Empty") return finish(Exit.void)
+      this.fiber = Effect.runForkWith(this.bodyContext())(
+        Effect.andThen(Fiber.await(this.fiber!), Scope.close(scope, exit)),
+        { uninterruptible: true }
+      )
+      this.fiber.addObserver(finish)
+    }
+    if (Exit.isSuccess(exit) || journal.isUndoing) return close()
+    const hasFinalizers = scope.state._tag !== "Empty" || this.exit === undefined
+    const mark = hasFinalizers
+      ? writer.commit((changes) => rows.setUndoing(changes, scope.state._tag !== "Empty"))
+      : Effect.void
+    this.after(journal.isInterrupted ? Effect.andThen(this.setting.interruptChildren, mark) : mark, close)
+  }
+
+  private after<A>(effect: Effect.Effect<A>, next: (value: A) => void): void {
+    const fiber = this.interlude = Effect.runForkWith(this.setting.context)(
+      Effect.map(effect, (value) => this.isOver ? undefined : next(value))
+    )
+    fiber.addObserver((exit) => {
+      this.interlude = undefined
+      if (Exit.isFailure(exit)) this.block(Exits.reasonOf(exit.cause))
+      this.fibers.poke()
+    })
+  }
+
+  protected override end(outcome: Outcome): void {
+    this.waits = [...this.steps.in.waiting]
+    if (outcome._tag !== "Suspended" || this.pause !== undefined) {
+      this.hasFinished = outcome._tag === "Finished"
+      return super.end(outcome)
+    }
+    const reason = this.ignoredEvent
+    super.end(this.needsReplay ? { _tag: "Again" } : reason === undefined ? outcome : { _tag: "Blocked", reason })
+  }
+
+  /** The event that the run waited for has come, and its code waits for another. Nothing would wake it after a rollback. */
+  private get ignoredEvent(): string | undefined {
+    const { hasRecorded, isStopping, journal: { entries, events, head }, steps, waits } = this
+    if (hasRecorded || isStopping || !waits.some(({ task }) => task.kind === "event")) return undefined
+    const ignored = head?.waits?.flatMap((key) => steps.taken.has(key) ? [] : entries.get(key) ?? [])
+      .find(({ event, exit, kind, name }) => kind === "event" && exit === undefined && events.has(event ?? name))
+    return ignored &&
+      `its code does not take the event "${ignored.name}", which it has waited for: go back to the code before`
+  }
+
+  protected override abandon(): void {
+    if (this.isOver) return
+    const { active, new: unstarted } = this.steps.in
+    this.isInDoubt = active.size > 0 || [...unstarted].some(({ isInDoubt }) => isInDoubt) ||
+      (this.isInDoubt && !this.hasRecorded)
+    this.interlude?.interruptUnsafe()
+    super.abandon()
+  }
+}
+
+/** A run that stops still waits for these. */
+const mustEnd = ({ isAwaited, task }: Step): boolean =>
+  task.outlastsBody === true || (task.kind === "child" && isAwaited)

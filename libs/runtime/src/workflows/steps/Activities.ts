@@ -1,0 +1,81 @@
+/** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. */
+import { Cause, Context, Effect, Exit } from "effect"
+import { ClusterSchema } from "effect/cluster"
+import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import * as Changes from "../../store/Changes.ts"
+import * as Warnings from "../../Warnings.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import { nothing, type Replay } from "../replay/Replay.ts"
+import type { Done, Step, Task } from "../replay/Step.ts"
+import * as Working from "../replay/Working.ts"
+
+type Any = Activity.Any & Exits.Schemas
+
+export const perform = (replay: Replay, activity: Any, attempt: number): Effect.Effect<Exits.Any> => {
+  const { errorSchema, name, successSchema } = activity
+  const isSleep = name.startsWith(Format.clockPrefix)
+  const task: Task = {
+    kind: "activity",
+    name: `${name}/${attempt}`,
+    successSchema,
+    errorSchema,
+    isOptional: isSleep,
+    work: (step) => work(step, activity)
+  }
+  if (!replay.steps.taken.has(Format.keyOf(task))) return replay.perform(task)
+  return Effect.andThen(
+    isSleep
+      ? warnOfRepeat(replay, "sleep", name.slice(Format.clockPrefix.length))
+      : warnOfRepeat(replay, "activity", name),
+    replay.perform(task)
+  )
+}
+
+export const warnOfRepeat = (
+  { instance, isTrial }: Replay,
+  kind: "activity" | "sleep",
+  name: string
+): Effect.Effect<void> => {
+  const repeat = `the workflow ${instance.workflow._tag} repeats the ${kind} "${name}"`
+  const remedy = `use Workflows.${
+    kind === "sleep" ? "sleep" : "step"
+  }, which numbers repeated names, or give each its own name`
+  return isTrial ? Effect.void : Warnings.warn(repeat, `${repeat}, which takes place only once: ${remedy}`)
+}
+
+const work = Effect.fnUntraced(function*(step: Step, activity: Any): Effect.fn.Return<Done> {
+  const pass = Working.of(step)
+  if (pass.isUnwanted(step) && !step.isInDoubt) return yield* step.park()
+  const instance = WorkflowEngine.WorkflowInstance.initial(pass.instance.workflow, pass.instance.executionId)
+  // A failed compensation does not suspend its run.
+  instance.interrupted = pass.isUndoing
+  const changes = Context.get(activity.annotations, ClusterSchema.WithTransaction) ? new Changes.Changes() : undefined
+  const result = yield* Workflow.intoResult(activity.executeEncoded as Effect.Effect<unknown, unknown>).pipe(
+    Effect.provideService(WorkflowEngine.WorkflowInstance, instance),
+    Effect.provideService(Changes.Current, changes)
+  )
+  if (changes !== undefined) changes.isOpen = false
+  if (result._tag === "Complete") return { exit: Exits.ofEncoded(result.exit), changes }
+  if (result.failed === true) pass.pause ??= { status: "suspended", cause: result.cause ?? Cause.empty }
+  return yield* step.park()
+})
+
+/** A step that the engine makes of an effect in the body, so that a replay does not repeat it. */
+export const once = (
+  replay: Replay,
+  task: Pick<Task, "name" | "isOptional">,
+  effect: Effect.Effect<unknown>,
+  { always = false, withTransaction = false } = {}
+): Effect.Effect<void> =>
+  Effect.flatten(replay.perform({
+    ...task,
+    ...nothing,
+    kind: "send",
+    work: Effect.fnUntraced(function*(step) {
+      if (Working.of(step).isUnwanted(step) && !always) return yield* step.park()
+      const changes = withTransaction ? new Changes.Changes() : undefined
+      const exit = yield* Effect.exit(Effect.provideService(effect, Changes.Current, changes))
+      return Exit.isSuccess(exit) ? { exit: Exits.success(), changes } : { exit: Exits.ofEncoded(exit) }
+    })
+  })) as Effect.Effect<void>

@@ -1,0 +1,152 @@
+/** The work of a step that is tried until it has a result. Its failed attempts are stored, so its run can leave the memory between them. */
+import { Cause, Effect, Exit, Random, Scope } from "effect"
+import { WorkflowEngine } from "effect/workflow"
+import * as Limits from "../../Limits.ts"
+import * as Warnings from "../../Warnings.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Done, Step } from "../replay/Step.ts"
+import * as Working from "../replay/Working.ts"
+
+export interface Policy {
+  readonly attemptsMax: number
+  readonly forMillis: number
+  readonly delayMillis: number
+  readonly delayMillisMax: number
+  readonly atEnd: "pause" | "fail"
+  readonly limit?: {
+    readonly key: string
+    readonly concurrent?: number | undefined
+    readonly perMinute?: number | undefined
+  } | undefined
+}
+
+export const defaults: Policy = {
+  attemptsMax: Infinity,
+  forMillis: Limits.stepRetryMillis,
+  delayMillis: Limits.attemptPauseMillis,
+  delayMillisMax: Limits.stepPauseMillisMax,
+  atEnd: "pause"
+}
+
+/** Returns the result of the step. Any failure leads to the next attempt. */
+export type Attempt = (
+  attempt: { readonly key: string; readonly attempt: number }
+) => Effect.Effect<Exits.Json, unknown>
+
+export const work = (policy: Policy, attempt: Attempt) =>
+  Effect.fnUntraced(function*(step: Step): Effect.fn.Return<Done> {
+    const pass = Working.of(step)
+    const title = (): string => `the ${step.task.kind} "${step.task.name}" of ${Format.titleOf(pass.journal.start!)}`
+    const release = Effect.suspend(() =>
+      step.entry.ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, step.entry.ticket)
+    )
+    if (step.isInDoubt && step.entry.attempts === undefined && (pass.isUnwanted(step) || policy.limit !== undefined)) {
+      yield* pass.save(step, {
+        attempts: { count: 0, error: "its runner has ended", generation: pass.journal.head?.generation ?? 0 }
+      })
+    }
+    while (yield* untilTurn(step, policy)) {
+      const before = step.entry.attempts
+      const count = (before?.count ?? 0) + 1
+      // A wait within the work suspends this instance, and the attempt is repeated when that wait is over.
+      const instance = WorkflowEngine.WorkflowInstance.initial(pass.instance.workflow, pass.instance.executionId)
+      const exit = yield* Effect.exit(
+        Effect.provideService(
+          attempt({ key: pass.idempotencyKeyOf(step), attempt: count }),
+          WorkflowEngine.WorkflowInstance,
+          instance
+        )
+      )
+      if (instance.scope.state._tag === "Open") {
+        yield* Scope.close(instance.scope, instance.suspended ? Exit.void : Exit.asVoid(exit))
+      }
+      if (instance.suspended && Exit.isFailure(exit)) break
+      yield* release
+      if (Exit.isSuccess(exit)) return { exit: exit.value }
+      const [now, error, isLate] = [pass.now(), Exits.reasonOf(exit.cause), pass.isUnwanted(step)]
+      const series = before?.series ?? [now, count - 1]
+      const attempts = {
+        count,
+        error,
+        series,
+        generation: before?.generation ?? pass.journal.head?.generation ?? 0,
+        late: (before?.late ?? 0) + Number(isLate)
+      }
+      if (!isLate && (count - series[1] >= policy.attemptsMax || now - series[0] >= policy.forMillis)) {
+        const cause = Cause.die(
+          new Error(`the ${step.task.kind} "${step.task.name}" has failed in attempt ${count}: ${error}`)
+        )
+        yield* pass.save(step, { attempts: { ...attempts, series: undefined }, dueAt: undefined, ticket: undefined })
+        if (policy.atEnd === "fail") return { exit: Exits.ofEncoded(Exit.failCause(cause)) }
+        if (pass.isUnwanted(step)) continue
+        pass.pause ??= { status: "paused", cause }
+        return yield* step.park()
+      }
+      const millis = Math.min(policy.delayMillis * 2 ** Math.min(count - series[1] - 1, 64), policy.delayMillisMax) *
+        (1 + (yield* Random.next) / 4)
+      yield* pass.save(step, {
+        attempts,
+        dueAt: Math.ceil(now + (isLate ? Limits.attemptPauseMillis * 2 ** attempts.late : millis)),
+        ticket: undefined
+      })
+      if (isLate && isGivenUp(step)) {
+        yield* Effect.logError(
+          `${title()} has no result, so it is not undone. Check whether it has taken effect: ${error}`
+        )
+      } else {
+        yield* Warnings.warn(
+          `${pass.instance.workflow._tag} ${step.task.name.replace(/#\d+$/, "")}`,
+          `${title()} has failed, and is tried again: ${error}`
+        )
+      }
+    }
+    yield* release
+    return yield* step.park()
+  }, (effect, step) =>
+    // The body has stopped waiting. At the end of a pass, the ticket stays for the next one.
+    Effect.onInterrupt(effect, () => {
+      const [pass, { ticket }] = [Working.of(step), step.entry]
+      return pass.isOver || ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, ticket)
+    }))
+
+/** An attempt that has failed may have taken effect. So a step that has begun gets a few more, and can be undone if one succeeds. */
+const isGivenUp = (step: Step): boolean => {
+  const { attempts } = step.entry
+  const lateMax = step.task.outlastsBody === true ? Limits.lateAttemptsMax : Number(step.isInDoubt)
+  return Working.of(step).isUnwanted(step) && (attempts === undefined || (attempts.late ?? 0) >= lateMax)
+}
+
+/** Waits for the time of the next attempt, for a place, and for the rate. Returns false if the step is given up. */
+const untilTurn = Effect.fnUntraced(function*(step: Step, { limit }: Policy): Effect.fn.Return<boolean> {
+  const pass = Working.of(step)
+  while (!isGivenUp(step)) {
+    const { attempts, dueAt = 0, isReserved } = step.entry
+    const isHurried = pass.isUnwanted(step) && !attempts?.late && isReserved !== true
+    if (pass.isDraining() || (pass.now() < dueAt && !isHurried)) yield* step.wait(dueAt)
+    else if (limit === undefined) return true
+    else if (limit.concurrent !== undefined && !(yield* hasPlace(step, limit.key, limit.concurrent))) yield* step.wait()
+    // After an outage, all reserved times have passed, and the steps would start together.
+    else if (limit.perMinute === undefined || (isReserved === true && pass.now() - dueAt < Limits.tickMillis)) {
+      step.entry = { ...step.entry, isReserved: undefined }
+      return !isGivenUp(step)
+    } else {
+      const time = yield* pass.limiter.reserve(pass.lock, limit.key, 60_000 / limit.perMinute)
+      if (time <= pass.now()) return !isGivenUp(step)
+      step.entry = { ...step.entry, dueAt: Math.ceil(time), isReserved: true }
+    }
+  }
+  return false
+})
+
+/** The ticket is in the journal before it is in the queue, so the run gives it up however it ends. */
+const hasPlace = Effect.fnUntraced(function*(step: Step, key: string, concurrent: number) {
+  const pass = Working.of(step)
+  if (step.entry.ticket === undefined) {
+    yield* pass.save(step, {
+      ticket: { key, id: `${pass.now().toFixed()}-${pass.idempotencyKeyOf(step).slice(0, 16)}` }
+    })
+  }
+  pass.listen(step, step.entry.ticket!.id)
+  return yield* pass.limiter.acquire(pass.lock, step.entry.ticket!, concurrent, pass.journal.start!.envelope.address)
+})
