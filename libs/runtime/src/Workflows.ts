@@ -71,6 +71,8 @@ export interface StepOptions<Success extends Schema.Top, Error extends Schema.To
   readonly timeout?: Duration.Input | undefined
   readonly retry?: Retry | undefined
   readonly limit?: Limit | undefined
+  /** Other names that this step has had. A run that has recorded one of them keeps it. */
+  readonly formerly?: string | ReadonlyArray<string> | undefined
   /** Runs as a step of its own if this one has succeeded, and the workflow fails or is interrupted. */
   readonly undo?: ((result: Success["Type"], attempt: Attempt) => Effect.Effect<unknown, unknown, R>) | undefined
 }
@@ -96,8 +98,9 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
     name,
     Effect.fnUntraced(function*(replay) {
       const { error = Schema.Never, success = Schema.Void, timeout, undo } = options
+      const names = [...new Set([name, options.formerly ?? []].flat())].map((one) => replay.numbered("step", one))
       const plan: Plan = {
-        name: replay.numbered("step", name),
+        name: names.find((name) => replay.journal.entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!,
         successSchema: success,
         errorSchema: error,
         policy: yield* policyOf(options),

@@ -69,25 +69,24 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     return true
   }
 
-  /** @param long takes the sleeps that should not keep a run in memory. */
-  clock(base: Clock.Clock, long: (millis: number) => Effect.Effect<void>): Clock.Clock {
+  /** A sleep in memory. It ends in a turn of its own. */
+  timer(sleep: Effect.Effect<void>): Effect.Effect<void> {
     const turn = Effect.callback<void>((resume) => {
       this.due.push(() => resume(Effect.void))
       this.poke()
     })
     const count = (step: number) => Effect.sync(() => this.timers += step)
-    return {
-      currentTimeMillis: base.currentTimeMillis,
-      currentTimeNanos: base.currentTimeNanos,
-      monotonicTimeNanos: base.monotonicTimeNanos,
-      currentTimeMillisUnsafe: () => base.currentTimeMillisUnsafe(),
-      currentTimeNanosUnsafe: () => base.currentTimeNanosUnsafe(),
-      monotonicTimeNanosUnsafe: () => base.monotonicTimeNanosUnsafe(),
-      sleep: (duration) => {
-        const millis = Duration.toMillis(duration)
-        if (millis > Limits.briefMillis) return long(millis)
-        return Effect.acquireUseRelease(count(1), () => Effect.andThen(base.sleep(duration), turn), () => count(-1))
-      }
-    }
+    return Effect.acquireUseRelease(count(1), () => Effect.andThen(sleep, turn), () => count(-1))
   }
 }
+
+/** The same clock with another sleep. */
+export const withSleep = (base: Clock.Clock, sleep: (millis: number) => Effect.Effect<void>): Clock.Clock => ({
+  currentTimeMillis: base.currentTimeMillis,
+  currentTimeNanos: base.currentTimeNanos,
+  monotonicTimeNanos: base.monotonicTimeNanos,
+  currentTimeMillisUnsafe: () => base.currentTimeMillisUnsafe(),
+  currentTimeNanosUnsafe: () => base.currentTimeNanosUnsafe(),
+  monotonicTimeNanosUnsafe: () => base.monotonicTimeNanosUnsafe(),
+  sleep: (duration) => Effect.suspend(() => sleep(Duration.toMillis(duration)))
+})

@@ -65,6 +65,7 @@ export class Pass extends Working {
     if (this.outcome !== undefined) return steps.isWorking ? undefined : this.end(this.outcome)
     if (this.followRelease()) return
     if (exit !== undefined && !this.isJudged && !this.isUndoing) return this.judge(exit)
+    this.noteTimeout()
     this.cutDropped()
     // A timeout must not overtake a result that a replay would have at once.
     if (this.deliverNext() || (this.commits === 0 && this.fibers.fireTimer())) return
@@ -86,6 +87,14 @@ export class Pass extends Working {
     if (held !== undefined) this.deliver(held)
     // Another branch may be between a result and its compensation.
     else if (steps.open.size > 0 && this.isQuiet(Limits.restMillis)) this.undo()
+  }
+
+  private noteTimeout(): void {
+    const { dropped, fired, isUndoing, steps } = this
+    if (fired === undefined || dropped.size === 0 || steps.missing(isUndoing) !== undefined) return
+    const position = steps.positionFor({ isAdded: false, parent: undefined })
+    this.fired = undefined
+    this.note({ ...fired, exit: Exits.success(), endedAt: this.now(), position, isUndo: isUndoing || undefined })
   }
 
   private startAll(all: Array<Step>): void {

@@ -8,7 +8,7 @@ import * as Limits from "../../Limits.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import { Fibers } from "./Fibers.ts"
+import { Fibers, withSleep } from "./Fibers.ts"
 import { type Instance, type Owner, type State, Step, type Task, type Waiter } from "./Step.ts"
 import { Steps } from "./Steps.ts"
 
@@ -61,6 +61,8 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   /** The step whose result the body has got last, and those that it has stopped waiting for since. */
   protected last: Step | undefined
   protected readonly dropped: Set<Step> = new Set()
+  /** The short timer that has ended since the last result. */
+  protected fired: Format.Entry | undefined
   /** The code takes its steps in another order than the journal has. */
   private isReordered = false
   private quietSince = 0
@@ -195,6 +197,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   protected deliver(step: Step, result: Effect.Effect<Exits.Any> = this.decode(step.task, step.entry)): void {
     this.steps.move(step, "done")
     if (step.parent === undefined && step.waiters.size > 0) this.last = step
+    this.fired = undefined
     this.quietSince = this.elapsed()
     this.fibers.pokeLater()
     this.answer(step, () => result)
@@ -278,25 +281,33 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   }
 
   protected bodyContext(): Context.Context<never> {
-    const { context, timer } = this.setting
-    const long = (millis: number): Effect.Effect<void> =>
-      Effect.suspend(() =>
-        this.isOver || millis === Infinity ? this.clock.sleep(Duration.millis(millis)) : Effect.asVoid(this.perform({
-          ...nothing,
-          kind: "sleep",
-          name: this.numbered("sleep", `timer of ${millis} ms`),
-          isOptional: true,
-          isTimer: true,
-          readyAt: ({ entry }) => entry.dueAt,
-          work: timer(millis)
-        }))
-      )
+    const { context } = this.setting
     const hasThreshold = context.mapUnsafe.has(DurableClock.InMemoryThreshold.key)
     return (hasThreshold ? context : Context.add(context, DurableClock.InMemoryThreshold, Duration.zero)).pipe(
       Context.add(Current, this as Replay),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
       Context.add(Scheduler.Scheduler, this.fibers),
-      Context.add(Clock.Clock, this.fibers.clock(this.clock, long))
+      Context.add(Clock.Clock, withSleep(this.clock, (millis) => this.sleep(millis)))
+    )
+  }
+
+  /** A plain timer is a step if it is long, or if it has cut off another step. So a replay has the same timeouts. */
+  private sleep(millis: number): Effect.Effect<void> {
+    const plain = this.clock.sleep(Duration.millis(millis))
+    if (this.isOver || millis === Infinity) return plain
+    const timer = { kind: "sleep", name: this.numbered("sleep", `timer of ${millis} ms`), isOptional: true } as const
+    if (millis <= Limits.briefMillis && !this.journal.entries.has(Format.keyOf(timer))) {
+      const startedAt = this.now()
+      return Effect.map(this.fibers.timer(plain), () => void (this.fired = { ...timer, startedAt }))
+    }
+    return Effect.asVoid(
+      this.perform({
+        ...nothing,
+        ...timer,
+        isTimer: true,
+        readyAt: ({ entry }) => entry.dueAt,
+        work: this.setting.timer(millis)
+      })
     )
   }
 

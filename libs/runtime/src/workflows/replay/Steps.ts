@@ -77,7 +77,7 @@ export class Steps {
   }
 
   /** The position of a new result. That of an added step lies before the recorded ones that follow it. */
-  positionFor({ isAdded, parent }: Step): number {
+  positionFor({ isAdded, parent }: Pick<Step, "isAdded" | "parent">): number {
     if (parent === undefined) this.frontier = undefined
     const next = isAdded ? this.missing(false)?.position : undefined
     return next === undefined ? ++this.position : (Math.min(this.delivered, next) + next) / 2

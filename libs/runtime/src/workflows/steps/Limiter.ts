@@ -6,7 +6,7 @@ import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Clock, Effect, FiberSet, Option, type Scope } from "effect"
 import * as Limits from "../../Limits.ts"
 import { persistently, repeatPause } from "../../Retries.ts"
-import { Changes } from "../../store/Changes.ts"
+import { Changes, stepsOf } from "../../store/Changes.ts"
 import type { Lock } from "../../store/Commits.ts"
 import type { Address } from "../../store/Layout.ts"
 import * as Records from "../../store/Records.ts"
@@ -131,7 +131,10 @@ const commit = Effect.fnUntraced(function*(
       ttl: Math.min(Math.ceil(state.freeAt - now) + Limits.leaseMillis, Limits.expiryMillisMax)
     })
     : Transaction.remove(key)
-  const { succeeded } = yield* client.transact({ ...transaction, then: { ...transaction.then, own } })
+  const { succeeded } = yield* client.transact({
+    ...transaction,
+    then: stepsOf([...Object.values(transaction.then!), own])
+  })
   if (succeeded) { for (const answer of answers) answer() }
   return succeeded
 })

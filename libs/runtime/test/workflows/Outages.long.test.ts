@@ -5,9 +5,9 @@ import { Deferred, Effect, Fiber, Layer, Option, Schema } from "effect"
 import { Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
-import { Commit } from "../src/index.ts"
-import * as Runners from "./Runners.ts"
-import { test } from "./Virtual.ts"
+import { Commit } from "../../src/index.ts"
+import * as Runners from "../Runners.ts"
+import { test } from "../Virtual.ts"
 
 const Flow = Workflow.make("Flow", { payload: {}, success: Schema.String, idempotencyKey: () => "one" })
 

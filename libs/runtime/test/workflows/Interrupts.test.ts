@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
-import * as Runners from "./Runners.ts"
-import { millisOf, test } from "./Virtual.ts"
+import * as Runners from "../Runners.ts"
+import { millisOf, test } from "../Virtual.ts"
 
 const Flow = Workflow.make("Flow", { payload: { id: Schema.Int }, idempotencyKey: ({ id }) => String(id) })
 const delayMillis = 20

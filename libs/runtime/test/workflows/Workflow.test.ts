@@ -3,7 +3,7 @@ import { world } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import * as Runners from "./Runners.ts"
+import * as Runners from "../Runners.ts"
 
 const options = {
   payload: { id: Schema.String },

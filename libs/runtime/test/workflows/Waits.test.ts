@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
-import * as Runners from "./Runners.ts"
-import { test } from "./Virtual.ts"
+import * as Runners from "../Runners.ts"
+import { test } from "../Virtual.ts"
 
 const Flow = Workflow.make("Flow", { payload: {}, success: Schema.String, idempotencyKey: () => "one" })
 const Event = DurableDeferred.make("Event")

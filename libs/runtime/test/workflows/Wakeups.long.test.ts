@@ -4,9 +4,9 @@ import { Array as Arr, Effect, Fiber, Layer, Option, Schedule, Schema } from "ef
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import type { Actors } from "../src/index.ts"
-import * as Runners from "./Runners.ts"
-import { millisOf, test } from "./Virtual.ts"
+import type { Actors } from "../../src/index.ts"
+import * as Runners from "../Runners.ts"
+import { millisOf, test } from "../Virtual.ts"
 
 /** A runner and a caller that never poll. The answers of the store take 20 ms to the runner. */
 const open = Effect.fnUntraced(function*(entities: Layer.Layer<never, never, Actors.Services>) {

@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer, Option, type Scope } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
-import * as Runners from "./Runners.ts"
-import { test } from "./Virtual.ts"
+import * as Runners from "../Runners.ts"
+import { test } from "../Virtual.ts"
 
 const options = { payload: {}, idempotencyKey: () => "one" }
 const [Flow, Child] = [Workflow.make("Flow", options), Workflow.make("Child", options)]

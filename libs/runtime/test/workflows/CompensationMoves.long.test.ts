@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Latch, Layer, Option } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import * as Runners from "./Runners.ts"
-import { test } from "./Virtual.ts"
+import * as Runners from "../Runners.ts"
+import { test } from "../Virtual.ts"
 
 const ofWorkflow = { payload: {}, idempotencyKey: () => "one" }
 const [Flow, Child] = [Workflow.make("Flow", ofWorkflow), Workflow.make("Child", ofWorkflow)]

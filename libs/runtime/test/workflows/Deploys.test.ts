@@ -1,0 +1,111 @@
+/** A run that its code cannot replay is blocked, and goes on with code that can. */
+import { assert } from "@effect/vitest"
+import { Effect, Layer, Schema } from "effect"
+import { Workflow } from "effect/workflow"
+import { checkStored } from "../../src/actor/Check.ts"
+import { Workflows } from "../../src/index.ts"
+import { act, bodyOf, go, inOrder, note, options, program, step, test } from "./Flows.ts"
+
+const rest = inOrder(act("pack"), go, step("ship"))
+const good = inOrder(step("pay"), rest)
+
+const careless = {
+  "no such workflow": [Layer.empty, /has no .*workflow .*Flow/],
+  "a new field": [
+    Workflow.make("Flow", { ...options, payload: { ...options.payload, coupon: Schema.String } }).toLayer(bodyOf(good)),
+    /payload .*coupon/s
+  ],
+  "another type of result": [
+    program(inOrder(Workflows.step("pay", Effect.succeed(1), { success: Schema.Int }), rest)),
+    /result of the step "pay"/
+  ],
+  "a defect between recorded steps": [program(inOrder(step("pay"), Effect.die("typo"))), /died .*typo/],
+  "a defect before the wait": [program(inOrder(step("pay"), act("pack"), Effect.die("typo"))), /died .*typo/],
+  "an error between recorded steps": [program(inOrder(step("pay"), Effect.fail("no"))), /"pack/],
+  "a renamed step": [program(inOrder(step("charge"), rest)), /"pay".*"charge"/],
+  "a renamed last activity": [program(inOrder(step("pay"), act("wrap"), go, step("ship"))), /"pack.*"wrap/],
+  "a removed step": [program(rest), /"pay"/]
+} as const
+
+for (const [name, [bad, reason]] of Object.entries(careless)) {
+  test(`code with ${name} is found before its deploy, and blocks a run until the rollback`, function*(flows) {
+    const { deploy, logged, outcome, queues, reaches, run, seen, signal, suspend } = flows
+    yield* Effect.andThen(deploy(program(good)), suspend())
+    const [problem] = yield* run(checkStored(Layer.provide(bad as ReturnType<typeof program>, queues)))
+    assert.match(problem!.reason, reason)
+    yield* Effect.andThen(deploy(bad), signal())
+    assert.match(String((yield* reaches("blocked")).error), reason)
+    yield* Effect.sleep(4000)
+    assert.lengthOf(logged("is blocked"), 1)
+    yield* deploy(program(good))
+    assert.deepStrictEqual([yield* outcome(), seen], ["pay,pack,go,ship", ["pay", "pack", "ship"]])
+  })
+}
+
+test(
+  "a blocked run that is interrupted is undone after the rollback",
+  function*({ deploy, outcome, reaches, repair, seen, suspend }) {
+    yield* Effect.all([deploy(program(good)), suspend(), deploy(careless["a renamed step"][0])])
+    yield* Effect.all([repair({ action: "interrupt" }), reaches("blocked"), deploy(program(good))])
+    assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["pay", "pack", "undo pay"]])
+  }
+)
+
+test(
+  "an added step runs once, and the check of it has no effect",
+  function*({ deploy, outcome, queues, revision, run, seen, signal, suspend }) {
+    const next = program(inOrder(step("first"), step("pay"), act("second"), rest, Workflows.sleep("replay", 1000)))
+    yield* Effect.andThen(deploy(program(good)), suspend())
+    const before = yield* revision
+    assert.isEmpty(yield* run(checkStored(Layer.provide(next, queues))))
+    assert.strictEqual(yield* revision, before)
+    yield* Effect.all([deploy(next), signal(), outcome()])
+    assert.deepStrictEqual(seen, ["pay", "pack", "first", "second", "ship"])
+  }
+)
+
+test("steps that have changed places are not repeated", function*({ deploy, outcome, seen, signal, suspend }) {
+  yield* Effect.all([
+    deploy(program(good)),
+    suspend(),
+    deploy(program(inOrder(act("pack"), step("pay"), go))),
+    signal()
+  ])
+  assert.deepStrictEqual([yield* outcome(), seen], ["pack,pay,go", ["pay", "pack"]])
+})
+
+test(
+  "a marker is false in a run that has passed it, and true in all others",
+  function*({ deploy, outcome, signal, suspend }) {
+    const { since, sleep } = Workflows
+    yield* Effect.andThen(deploy(program(inOrder(step("pay"), go))), suspend("old"))
+    yield* deploy(
+      program(Effect.tap(inOrder(since("a"), step("pay"), since("b"), go, since("c")), sleep("replay", 1000)))
+    )
+    yield* Effect.all([suspend("new"), signal("go", "old"), signal("go", "new")])
+    assert.strictEqual(yield* outcome("old"), "false,pay,false,go,true")
+    assert.strictEqual(yield* outcome("new"), "true,pay,true,go,true")
+  }
+)
+
+test("a step with a former name serves the runs of both names", function*({ deploy, outcome, repair, seen, suspend }) {
+  const both = Workflows.step("charge", Effect.die("it has run again"), {
+    success: Schema.String,
+    formerly: "pay",
+    undo: (name) => note(`undo ${name}`)
+  })
+  for (const name of ["pay", "charge"]) yield* Effect.andThen(deploy(program(inOrder(step(name), go))), suspend(name))
+  yield* deploy(program(inOrder(both, go)))
+  for (const name of ["pay", "charge"]) yield* Effect.andThen(repair({ action: "interrupt" }, name), outcome(name))
+  assert.deepStrictEqual(seen, ["pay", "charge", "undo pay", "undo charge"])
+})
+
+test(
+  "a defect after the end of the journal undoes the run, and is logged",
+  function*({ deploy, logged, outcome, seen, signal, suspend }) {
+    yield* Effect.all([deploy(program(inOrder(step("pay"), go, Effect.die("typo")))), suspend(), signal()])
+    assert.deepStrictEqual([yield* outcome(), seen], ["died: typo", ["pay", "undo pay"]])
+    yield* Effect.sleep(10)
+    assert.lengthOf(logged(`the workflow Flow "one" has died`), 1)
+  }
+)

@@ -1,0 +1,115 @@
+/** What a journal costs, and that a run needs nothing else. */
+import { ClientError } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Array as Arr, Effect, Layer, Stream } from "effect"
+import { DurableQueue } from "effect/workflow"
+import { Workflows } from "../../src/index.ts"
+import * as Runners from "../Runners.ts"
+import { millisOf } from "../Virtual.ts"
+import { act, Child, Counter, event, Flow, go, inOrder, Jobs, program, step, test, worker } from "./Flows.ts"
+
+test("a new step writes one key, and a replayed step none", function*({ client, deploy, outcome, signal, suspend }) {
+  const written: Array<unknown> = []
+  yield* deploy(program(({ id }) => inOrder(...Arr.makeBy(Number(id), (at) => inOrder(step("a"), act(`b${at}`))), go)))
+  yield* Effect.forkScoped(
+    Stream.runForEach(
+      client.watch({ prefix: "actors/" }),
+      ({ changes }) => Effect.sync(() => written.push(...changes))
+    )
+  )
+  const count = <E>(effect: Effect.Effect<unknown, E>) =>
+    Effect.map(Effect.andThen(effect, Effect.sleep(1000)), () => written.splice(0).length)
+  const costs = (id: string) => Effect.all([count(suspend(id)), count(Effect.andThen(signal("go", id), outcome(id)))])
+  yield* costs("2")
+  const [first, replayed] = yield* costs("1")
+  assert.deepStrictEqual(yield* costs("21"), [first + 40, replayed])
+})
+
+test("a step is not repeated if the answer to its commit is lost", function*({ deploy, outcome, run, seen }) {
+  let commits = 0
+  const around: Runners.Faulty["around"] = (commit) =>
+    Effect.tap(
+      commit,
+      () =>
+        seen.length > 0 && commits++ % 3 === 0
+          ? Effect.fail(new ClientError({ reason: "Unknown", message: "no answer" }))
+          : Effect.void
+    )
+  const both = inOrder(step("a"), Effect.orDie(Counter.send("a").Add()))
+  yield* Effect.all([deploy(program(inOrder(both, both, both)), {}, { around }), outcome(), Effect.sleep(3000)])
+  assert.deepStrictEqual([seen.length, yield* run(Counter.state("a"))], [3, 3])
+})
+
+const forgetful = { retention: { workflows: 0 } }
+
+test(
+  "a shared child runs once, although its first parent was removed",
+  function*({ deploy, outcome, seen, signal, suspend }) {
+    yield* deploy(program(inOrder(Child.execute({ id: "shared" }), go)), { retention: { workflows: 1000 } })
+    yield* Effect.all([
+      suspend("a"),
+      Effect.sleep(2000),
+      suspend("b"),
+      signal("go", "a"),
+      Effect.sleep(8000),
+      signal("go", "b")
+    ])
+    assert.deepStrictEqual([yield* outcome("b"), seen], ["child,go", ["child"]])
+  }
+)
+
+test(
+  "a key that is used again gets its own job, and not the late event of the run before",
+  function*({ deploy, keys, outcome, seen, signal }) {
+    yield* deploy(
+      Layer.merge(
+        worker,
+        program(inOrder(DurableQueue.process(Jobs, { id: "a" }), Workflows.wait(event(), { timeout: 500 })))
+      ),
+      forgetful
+    )
+    const first = yield* outcome()
+    yield* Effect.andThen(Runners.until(keys("request/"), Arr.isArrayEmpty), signal())
+    assert.deepStrictEqual([yield* outcome(), seen], [first, ["job a", "job a"]])
+  }
+)
+
+test("a finished run leaves no timer", function*({ deploy, keys, outcome, repair, signal, suspend }) {
+  yield* Effect.all([deploy(program(Effect.race(go, Workflows.sleep("long", "30 days")))), suspend("a"), suspend("b")])
+  assert.lengthOf(yield* keys("shard/"), 2)
+  yield* Effect.all([signal("go", "a"), repair({ action: "interrupt" }, "b"), outcome("a"), outcome("b")])
+  assert.isEmpty(yield* keys("shard/"))
+})
+
+test(
+  "a run goes on with an empty journal, and its caller gets the last result",
+  function*({ deploy, keys, outcome, seen }) {
+    yield* deploy(
+      program(({ id, round = 0 }) =>
+        round === 20 ? Effect.fail("end") : inOrder(step("a"), Workflows.continueWith(Flow, { id, round: round + 1 }))
+      )
+    )
+    assert.deepStrictEqual([yield* outcome(), seen], ["failed: end", Arr.replicate("a", 20)])
+    assert.isBelow((yield* keys("request/")).length, 4)
+  }
+)
+
+test(
+  "more runs than places end, although they need actors and children of their own type",
+  function*({ deploy, outcome, run }) {
+    const call = (id: string) => Effect.orDie(Counter.call(id).Add())
+    yield* deploy(
+      program(({ id, round }) =>
+        round === 1 ? call("all") : inOrder(call(id), Flow.execute({ id: `${id}+`, round: 1 }))
+      ),
+      { sharding: { maxResidentEntities: 4 } }
+    )
+    yield* Effect.forEach(Arr.range(1, 20), (id) => outcome(String(id)), { concurrency: "unbounded" })
+    assert.strictEqual(yield* run(Counter.state("all")), 20)
+  }
+)
+
+test("a sleeping run does not delay the stop of its runner", function*({ deploy, suspend }) {
+  const { stop } = yield* Effect.tap(deploy(program(Workflows.sleep("nap", 30_000))), suspend())
+  assert.isBelow(yield* millisOf(stop), 1000)
+})

@@ -1,0 +1,94 @@
+/** Every step or child that has succeeded is undone, and nothing new begins. */
+import { assert } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { DurableClock, Workflow } from "effect/workflow"
+import { Workflows } from "../../src/index.ts"
+import { act, atOnce, type Body, Child, compensated, go, inOrder, note, program, refusal, step, test } from "./Flows.ts"
+
+const child = Child.execute({ id: "one" })
+
+/** Each takes 2 s, and has the effect "pay". */
+const payments: Record<string, Body> = {
+  step: step("pay", 2000),
+  activity: compensated(act("pay", 2000)),
+  child: compensated(child)
+}
+
+for (const [kind, pay] of Object.entries(payments)) {
+  const next = atOnce(step("next"), act("next"), Child.execute({ id: "next" }))
+
+  test(`the ${kind} that ends during an interrupt is undone`, function*({ deploy, outcome, repair, seen, start }) {
+    yield* Effect.all([
+      deploy(program(inOrder(pay, next), act("pay", 2000))),
+      start(),
+      Effect.sleep(1500),
+      repair({ action: "interrupt" })
+    ])
+    assert.deepStrictEqual(
+      [yield* outcome(), yield* Effect.as(Effect.sleep(3000), seen)],
+      ["interrupted", ["pay", "undo pay"]]
+    )
+  })
+
+  test(`the ${kind} that ends after another branch has failed is undone`, function*({ deploy, outcome, seen }) {
+    yield* deploy(program(atOnce(inOrder(pay, next), refusal(1000)), act("pay", 2000)))
+    assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["pay", "undo pay"]])
+  })
+
+  test(
+    `the ${kind} whose result was lost with its runner is repeated and undone`,
+    function*({ add, outcome, repair, seen, start }) {
+      const layer = program(inOrder(pay, next), act("pay", 2000))
+      const first = yield* add(layer)
+      yield* Effect.all([start(), Effect.sleep(1500), first.setCut(true), repair({ action: "interrupt" }), add(layer)])
+      assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["pay", "pay", "undo pay"]])
+      yield* first.setCut(false)
+    }
+  )
+}
+
+for (const [status, attempts] of [["suspended", 10], ["paused", 1]] as const) {
+  test(
+    `a step whose answer was lost is completed and undone if its ${status} run is interrupted`,
+    function*({ deploy, outcome, reaches, repair, seen, start }) {
+      const pay = Workflows.step(
+        "pay",
+        ({ attempt }) => attempt === 1 ? Effect.die("no answer") : Effect.succeed("receipt"),
+        { success: Schema.String, retry: { attempts, delay: "1 hour" }, undo: note }
+      )
+      yield* Effect.all([deploy(program(inOrder(pay, go))), start(), reaches(status), repair({ action: "interrupt" })])
+      assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["receipt"]])
+    }
+  )
+}
+
+const waits: Record<string, Body> = { sleep: DurableClock.sleep({ name: "nap", duration: 3000 }), event: go, child }
+
+for (const [kind, wait] of Object.entries(waits)) {
+  test(`a compensation waits for its ${kind} across a deploy`, function*({ deploy, outcome, seen, signal, start }) {
+    const slow = Workflow.withCompensation(Effect.void, () => Effect.asVoid(Effect.orDie(wait)))
+    const layer = program(inOrder(step("a"), slow, step("b"), Effect.fail("no")), Workflows.sleep("nap", 3000))
+    yield* Effect.all([deploy(layer), start(), Effect.sleep(1500)])
+    assert.deepStrictEqual(seen, ["a", "b", "undo b"])
+    yield* Effect.andThen(deploy(layer), signal())
+    assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["a", "b", "undo b", "undo a"]])
+  })
+}
+
+test("an undo is tried until it succeeds, and a declined step has none", function*({ deploy, outcome, seen }) {
+  const pay = Workflows.step("pay", Effect.void, {
+    undo: (_, { attempt }) => attempt < 6 ? Effect.fail("down") : note("refund")
+  })
+  const declined = Workflows.step("pay", Effect.fail("no"), { error: Schema.String, undo: () => note("wrong") })
+  yield* deploy(program(inOrder(pay, declined)))
+  assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["refund"]])
+})
+
+test("an interrupt undoes a waiting child before its parent", function*({ deploy, outcome, repair, seen, suspend }) {
+  yield* Effect.all([
+    deploy(program(inOrder(step("a"), child), inOrder(step("b"), go))),
+    suspend(),
+    repair({ action: "interrupt" })
+  ])
+  assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["a", "b", "undo b", "undo a"]])
+})
