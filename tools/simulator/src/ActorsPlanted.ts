@@ -129,8 +129,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "forget the messages that had no room",
     breaks: [rules.lost, rules.order, rules.workflow, rules.drained, hangs],
     file: "libs/runtime/src/inbox/Feed.ts",
-    find: "if (this.cursor === undefined) this.cursor = this.bounds.key\n      else this",
-    replace: "if (this.cursor !== undefined) this"
+    find: "if (scan.cursor === undefined) scan.cursor = scan.bounds.key\n      else scan",
+    replace: "if (scan.cursor !== undefined) scan"
   },
   {
     name: "deliver the messages of one commit in reverse",
@@ -140,24 +140,24 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "one.key < other.key ? 1 : -1"
   },
   {
-    name: "refuse the activities of a compensation",
-    breaks: [rules.workflow, rules.drained, rules.undone],
-    file: "libs/runtime/src/workflows/Compensation.ts",
-    find: "{ ...instance, interrupted: true }",
-    replace: "instance"
+    name: "refuse the steps of a compensation",
+    breaks: [rules.workflow, rules.drained, rules.undone, hangs],
+    file: "libs/runtime/src/workflows/replay/Working.ts",
+    find: "this.isStopping && entry.isUndo !== true",
+    replace: "this.isStopping"
   },
   {
-    name: "store a result for an abandoned run",
+    name: "undo a workflow while its steps still work",
     breaks: [rules.undone],
-    file: "libs/runtime/src/workflows/Compensation.ts",
-    find: "if (abandoned) return Abandon.now",
-    replace: "if (abandoned) return Effect.void"
+    file: "libs/runtime/src/workflows/replay/Pass.ts",
+    find: "if (steps.isWorking) return\n",
+    replace: "if (steps.isWorking) return this.isStopping && !this.isUndoing ? this.undo() : undefined\n"
   },
   {
-    name: "forget that a compensation has begun",
-    breaks: [rules.undone],
-    file: "libs/runtime/src/workflows/Compensation.ts",
-    find: "if (hasFinalizers && ",
-    replace: "if (false && "
+    name: "do not wake the parent of a workflow",
+    breaks: [rules.workflow, hangs],
+    file: "libs/runtime/src/workflows/owner/Stops.ts",
+    find: "else for (const parent of parents) wakeParent(run, changes, parent)",
+    replace: ""
   }
 ]

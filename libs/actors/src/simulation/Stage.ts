@@ -5,6 +5,7 @@ import { type Machine, World } from "@dkv/world/World"
 import { Effect } from "effect"
 import { createHash } from "node:crypto"
 import { setImmediate } from "node:timers/promises"
+import { promiseHooks } from "node:v8"
 
 /** Mutable. */
 export class Stage {
@@ -18,7 +19,6 @@ export class Stage {
   readonly events: Array<string> = []
   /** Nothing is recorded any more. */
   isOver = false
-  private hasResolved = false
   private readonly trace: ((line: string) => void) | undefined
 
   constructor(seed: number, trace: ((line: string) => void) | undefined) {
@@ -63,14 +63,17 @@ export class Stage {
   until(isDone: () => boolean, millis: number): Effect.Effect<boolean> {
     return Effect.gen({ self: this }, function*() {
       const end = this.world.now + millis
+      let hasResolved: boolean
+      // The id of a workflow comes from a promise. Its fiber must go on before the next step.
+      const unhook = promiseHooks.onSettled(() => hasResolved = true)
+      yield* Effect.addFinalizer(() => Effect.sync(() => unhook()))
       while (!isDone()) {
+        hasResolved = false
         if (this.world.now > end || !this.world.step()) return false
-        if (!this.hasResolved) continue
-        this.hasResolved = false
-        yield* Effect.promise(() => setImmediate())
+        if (hasResolved) yield* Effect.promise(() => setImmediate())
       }
       return true
-    })
+    }).pipe(Effect.scoped)
   }
 
   /** Effect makes the ids of workflows with Web Crypto, which answers from another thread. This one answers at a fixed step. */
@@ -78,10 +81,7 @@ export class Stage {
     const digest = (algorithm: string, data: Uint8Array): Promise<ArrayBuffer> => {
       const { buffer } = Uint8Array.from(createHash(algorithm).update(data).digest())
       const { promise, resolve } = Promise.withResolvers<ArrayBuffer>()
-      this.world.after(0, () => {
-        this.hasResolved = true
-        resolve(buffer)
-      }, machine)
+      this.world.after(0, () => resolve(buffer), machine)
       return promise
     }
     const getRandomValues = (array: Uint8Array): Uint8Array => {
