@@ -1,6 +1,7 @@
 /**
  * Upgrades an application of an earlier release runner by runner, under the load of an old caller and of a new one. Each actor counts
- * the messages of one sender, so one that is lost, repeated or early shows in its state.
+ * the messages of one sender, so one that is lost, repeated or early shows in its state. `Orders` adds workflows.
+ * The first new runner is stopped once, so that its shards go back to the old ones.
  */
 import type { ChildProcess } from "node:child_process"
 import { once } from "node:events"
@@ -9,6 +10,7 @@ import { join } from "node:path"
 import { clusterMillisMax } from "./Limits.ts"
 import { until } from "./Load.ts"
 import * as Members from "./Members.ts"
+import * as Orders from "./Orders.ts"
 import * as Ports from "./Ports.ts"
 import * as Project from "./Project.ts"
 import * as Shell from "./Shell.ts"
@@ -25,6 +27,8 @@ export const tryIt = (oldFolder: string, project: Shell.Options): Promise<void> 
   const [old, today] = [join(oldFolder, "application.mjs"), join(options.cwd, "application.mjs")]
   writeFileSync(old, application("@dkv"))
   writeFileSync(today, application("dkv"))
+  writeFileSync(join(oldFolder, "orders.mjs"), Orders.source("@dkv", "old"))
+  writeFileSync(join(options.cwd, "orders.mjs"), Orders.source("dkv", "new"))
   return Members.withMembers(Project.programsOf(project).dkv, options, async (members) => {
     const all: Array<Started> = []
     const start = (file: string, name: string | number): Started => {
@@ -32,7 +36,14 @@ export const tryIt = (oldFolder: string, project: Shell.Options): Promise<void> 
       return all[all.length] = { child, output: Shell.collect(child), ended: once(child, "close") }
     }
     try {
-      await upgrade(start, old, today)
+      const killed = await upgrade(start, old, today, options.cwd)
+      const listed = await Shell.run(
+        process.execPath,
+        ["--input-type=module", "--eval", operator(Members.endpointsOf(members))],
+        options,
+        clusterMillisMax
+      )
+      Orders.check(options.cwd, killed, JSON.parse(listed))
     } catch (error) {
       throw new Error([error, ...all.map(({ output }) => (output.text() + output.error()).slice(-1000))].join("\n"), {
         cause: error
@@ -44,11 +55,13 @@ export const tryIt = (oldFolder: string, project: Shell.Options): Promise<void> 
   }, 1)
 }
 
+/** Returns the process id of the runner that was killed. */
 const upgrade = async (
   start: (file: string, name: string | number) => Started,
   old: string,
-  today: string
-): Promise<void> => {
+  today: string,
+  folder: string
+): Promise<number> => {
   const ports = await Ports.free(4)
   const callers = [start(old, "old"), start(today, "new")]
   const rounds = (): Array<number> =>
@@ -59,16 +72,56 @@ const upgrade = async (
     await until(async () => rounds().every((count, at) => count >= before[at]! + 4))
     return runner
   }
-  const runners = await Promise.all(ports.slice(0, 2).map((port) => goesOn(start(old, port))))
-  for (const [at, signal] of (["SIGTERM", "SIGKILL"] as const).entries()) {
-    const next = await goesOn(start(today, ports[2 + at]!))
-    Shell.signal(runners[at]!.child, signal)
-    await runners[at]!.ended
-    await goesOn(next)
+  let stage = 0
+  const nextStage = async (): Promise<void> => {
+    for (const { child } of callers) child.stdin!.write(`${stage}\n`)
+    await until(async () => Orders.haveToured(folder, stage))
+    stage++
   }
+  const stop = async ({ child, ended }: Started, signal: NodeJS.Signals, remaining: Started): Promise<void> => {
+    Shell.signal(child, signal)
+    await ended
+    await goesOn(remaining)
+    await nextStage()
+  }
+  const [first, second] = await Promise.all([goesOn(start(old, ports[0]!)), goesOn(start(old, ports[1]!))])
+  await nextStage()
+  const trial = await goesOn(start(today, ports[2]!))
+  await nextStage()
+  await stop(trial, "SIGTERM", first)
+  await stop(first, "SIGTERM", await goesOn(start(today, ports[2]!)))
+  await stop(second, "SIGKILL", await goesOn(start(today, ports[3]!)))
   for (const { child } of callers) child.stdin!.end()
   await until(async () => callers.every(({ output }) => output.text().includes("all is exact")))
+  return second.child.pid!
 }
+
+const actorOptions = JSON.stringify({ leaseTtl: "10 seconds", sharding: { shardsPerGroup: 12 } })
+
+/** Prints all runs, once the list comes from the keys that the new runners have rebuilt. */
+const operator = (endpoint: string): string => `
+  import { Actors, Workflows } from "dkv/actors"
+  import { Client } from "dkv/client"
+  import { Effect, Option, Schedule, Stream } from "effect"
+
+  const pageOf = (status) => (after) =>
+    Effect.map(Workflows.list({ status, after }), ({ items, next }) => [items, Option.fromUndefinedOr(next)])
+  await Effect.gen(function*() {
+    const client = yield* Client.Client
+    yield* Effect.repeat(client.get("actors/runs-are-listed"), { until: Option.isSome, schedule: Schedule.spaced(100) })
+    const runs = []
+    for (const { count, status } of yield* Workflows.count()) {
+      const some = yield* Stream.runCollect(Stream.paginate(undefined, pageOf(status)))
+      if (some.length !== count) throw new Error(count + " runs count as " + status + ", and " + some.length + " are listed")
+      runs.push(...some.map(({ id }) => ({ id, status })))
+    }
+    console.log(JSON.stringify(runs))
+  }).pipe(
+    Effect.provide(Actors.layerCaller(${actorOptions})),
+    Effect.provide(Client.layer({ endpoints: ["${endpoint}"] })),
+    Effect.runPromise
+  )
+`
 
 const application = (scope: string): string => `
   import { Actor, Actors } from "${scope}/actors"
@@ -76,13 +129,16 @@ const application = (scope: string): string => `
   import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
   import { Effect, Layer, Schedule, Schema } from "effect"
   import { Rpc } from "effect/rpc"
+  import { createInterface } from "node:readline"
+  import * as Orders from "./orders.mjs"
 
   const [endpoint, name] = process.argv.slice(2)
-  const options = { leaseTtl: "10 seconds", sharding: { shardsPerGroup: 12 } }
+  const options = ${actorOptions}
   const Next = Rpc.make("Next", { payload: { number: Schema.Int }, success: Schema.Int })
   const [Lane, Copy] = ["Lane", "Copy"].map((type) => Actor.make(type, { state: Schema.Int, initial: 0, calls: [Next] }))
   const count = (self, number) => Effect.map(self.set(number === self.state + 1 ? number : -1), () => self.state)
-  const runner = Layer.merge(
+  const runner = Layer.mergeAll(
+    Orders.Live,
     Lane.toLayer((self) => {
       console.log("at work")
       return { Next: ({ number }) => Effect.andThen(Copy.send("of " + self.id).Next({ number }), count(self, number)) }
@@ -106,8 +162,11 @@ const application = (scope: string): string => `
     }
     yield* Effect.repeat(Copy.state("of " + id), { until: (state) => state === number, schedule: Schedule.spaced(100) })
   })
-  const caller = Effect.sync(() => process.stdin.resume().on("end", () => isOver = true)).pipe(
-    Effect.andThen(Effect.forEach(Array(12).keys(), lane, { concurrency: "unbounded" })),
+  const stages = Array.from({ length: ${Orders.stageCount + 1} }, () => Promise.withResolvers())
+  const stage = (at) => Effect.promise(() => (stages[at] ?? stages.at(-1)).promise)
+  createInterface(process.stdin).on("line", (at) => stages[at].resolve()).on("close", () => stages.at(-1).resolve(isOver = true))
+  const loads = [Orders.load(stage, () => isOver), ...Array(12).keys().map(lane)]
+  const caller = Effect.all(loads, { concurrency: "unbounded" }).pipe(
     Effect.andThen(Effect.log("all is exact")),
     Effect.provide(Actors.layerCaller(options))
   )
