@@ -37,6 +37,7 @@ import * as SeriesTable from "./rows/SeriesTable.ts"
 import * as SmallIndexRow from "./rows/SmallIndexRow.ts"
 import * as TransactionsRow from "./rows/TransactionsRow.ts"
 import * as WatchesRow from "./rows/WatchesRow.ts"
+import * as WorkflowsRow from "./rows/WorkflowsRow.ts"
 
 type Requirements = Progress | FileSystem.FileSystem | ChildProcessSpawner.ChildProcessSpawner
 
@@ -82,6 +83,10 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return ActorsRow.failover(options)
     case "actor-memory":
       return ActorsRow.memory(options)
+    case "workflows":
+      return WorkflowsRow.run(options)
+    case "workflow-memory":
+      return WorkflowsRow.memory(options)
     case "console":
       return ConsoleRow.run(options)
     case "leased-puts":

@@ -194,3 +194,6 @@ export const sleepMillis = 1000
 
 /** The actors in the store, each with a timer, in the row actor-memory. */
 export const storedActors = 1_000_000
+
+/** The runs that sleep or wait for an event in the row workflow-memory. */
+export const waitingRuns = 100_000

@@ -52,6 +52,8 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `actor-calls`: calls and messages of actors, beside Restate and the baseline.
  * - `actor-failover`: the time until the entities of a killed runner answer, for both.
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
+ * - `workflows`: short and long workflows, beside Restate.
+ * - `workflow-memory`: the memory of a runner with 100 000 waiting runs.
  * - `console`: its size, the time to open a folder among a million keys, and puts while it is open.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
@@ -86,6 +88,8 @@ export const rowNames = [
   "actor-calls",
   "actor-failover",
   "actor-memory",
+  "workflows",
+  "workflow-memory",
   "console",
   "security",
   "grpc",

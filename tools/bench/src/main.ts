@@ -92,7 +92,7 @@ const bench = Command.make(
     scale: positive(
       Flag.Finite("scale").pipe(
         Flag.withDescription(
-          "Factor for the sizes of the rows transactions, pages, keys, lock-queue, leased-puts, kubernetes and actor-memory, such as 0.01 for a quick trial"
+          "Factor for the sizes of the rows transactions, pages, keys, lock-queue, leased-puts, kubernetes, actor-memory and workflow-memory, such as 0.01 for a quick trial"
         ),
         Flag.withDefault(1)
       ),

@@ -4,6 +4,7 @@ import { Client } from "@dkv/client"
 import { DkvNode } from "@dkv/member/node"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Layer } from "effect"
+import * as Flows from "../calls/Flows.ts"
 import * as Program from "./Program.ts"
 
 export type Settings =
@@ -25,5 +26,5 @@ if ("database" in settings) {
     ? Layer.orDie(DkvNode.layer(settings.member))
     : Layer.orDie(Client.layer(settings))
   const below = Layer.provide(Actors.layer({ address }), client)
-  NodeRuntime.runMain(Layer.launch(Layer.provide(Layer.merge(Program.common, Program.counters), below)))
+  NodeRuntime.runMain(Layer.launch(Layer.provide(Layer.mergeAll(Program.common, Program.counters, Flows.layer), below)))
 }

@@ -1,9 +1,19 @@
-/** The load of the row actor-calls. It is the same code for all systems. */
+/** The load of the rows actor-calls and workflows. It is the same code for all systems. */
 export interface Load {
-  readonly kind: "call" | "keyed" | "hot" | "send"
+  readonly kind: "call" | "keyed" | "hot" | "send" | "workflow"
+  /** The steps of a workflow. */
+  readonly steps?: number
   readonly actors: number
   readonly callers: number
   readonly millis: number
+}
+
+/** A longer workflow has a durable sleep of 1 ms after so many steps. */
+export const stepsBetweenSleeps = 10
+
+/** A workflow returns the number of its steps. */
+export const expectSteps = (steps: number) => (result: unknown): void => {
+  if (Number(result) !== steps) throw new Error(`a workflow of ${steps} steps has returned ${String(result)}`)
 }
 
 let turn = 0

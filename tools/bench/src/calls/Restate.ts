@@ -1,20 +1,21 @@
-/** Three nodes of Restate with two copies, and a process with a counter. The packages of its makers are installed for the run. */
+/** Three nodes of Restate with two copies, and a process with a counter and a workflow. The packages of its makers are installed for the run. */
 import { Effect, FileSystem } from "effect"
 import { execFile } from "node:child_process"
+import { randomUUID } from "node:crypto"
 import { promisify } from "node:util"
 import { BenchError } from "../BenchError.ts"
 import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
 import type { Options } from "../Options.ts"
 import * as Ports from "../Ports.ts"
 import * as Http from "./Http.ts"
-import { type Load, rate } from "./Load.ts"
+import { expectSteps, type Load, rate, stepsBetweenSleeps } from "./Load.ts"
 
 export const version = "1.8.1"
 
 const packages = [`@restatedev/restate-server@${version}`, "@restatedev/restate-sdk@1.17.2"]
 
 const service = (port: string): string => `
-  import { createEndpointHandler, object } from "@restatedev/restate-sdk"
+  import { createEndpointHandler, object, workflow } from "@restatedev/restate-sdk"
   import { createServer } from "node:http2"
 
   const add = async (context) => {
@@ -22,7 +23,15 @@ const service = (port: string): string => `
     context.set("count", count)
     return count
   }
-  const services = [object({ name: "Counter", handlers: { add } })]
+  const run = async (context, { steps }) => {
+    let sum = 0
+    for (let step = 1; step <= steps; step++) {
+      sum += await context.run("one", () => 1)
+      if (step % ${stepsBetweenSleeps} === 0 && step < steps) await context.sleep(1)
+    }
+    return sum
+  }
+  const services = [object({ name: "Counter", handlers: { add } }), workflow({ name: "Steps", handlers: { run } })]
   createServer({ maxSessionMemory: 200 }, createEndpointHandler({ services })).listen(${port}, "127.0.0.1")
 `
 
@@ -80,8 +89,12 @@ export const start = Effect.fnUntraced(function*(options: Options) {
   }
 
   let turn = 0
-  const measure = (load: Load) =>
-    Http.attempt(() => rate(load, (id) => Http.post(`http://${ingresses[turn++ % 3]}/Counter/${id}/add`)))
+  const post = (path: string, body?: object) => Http.post(`http://${ingresses[turn++ % 3]}/${path}`, body)
+  const operation = ({ kind, steps = 1 }: Load) => (id: string) =>
+    kind === "workflow"
+      ? post(`Steps/${randomUUID()}/run`, { steps }).then(expectSteps(steps))
+      : post(`Counter/${id}/add`)
+  const measure = (load: Load) => Http.attempt(() => rate(load, operation(load)))
   yield* Http.whenUp(
     Http.attempt(() => Http.post(`http://${admins[0]}/deployments`, { uri: `http://${own}` })),
     processes

@@ -7,7 +7,8 @@ import { Rpc } from "effect/rpc"
 import { randomUUID } from "node:crypto"
 import { createServer } from "node:http"
 import { json } from "node:stream/consumers"
-import { type Load, rate } from "./Load.ts"
+import * as Flows from "./Flows.ts"
+import { expectSteps, type Load, rate } from "./Load.ts"
 
 export type Settings =
   & { readonly address: string }
@@ -27,7 +28,7 @@ if ("member" in settings) {
       runAhead: actor === Hot
     })
   const below = Layer.provide(Actors.layer({ address, leaseTtl }), DkvNode.layer(settings.member))
-  await Effect.runPromise(Layer.launch(Layer.provide(Layer.merge(live(Counter), live(Hot)), below)))
+  await Effect.runPromise(Layer.launch(Layer.provide(Layer.mergeAll(live(Counter), live(Hot), Flows.layer), below)))
 } else {
   const { endpoints } = settings
   const runtime = ManagedRuntime.make(
@@ -41,18 +42,19 @@ if ("member" in settings) {
     until: ({ kvs }) =>
       kvs.length === 300 && Object.values(Object.groupBy(kvs, ({ lease }) => lease)).every((own) => own!.length < 120)
   }))
-  const operations: Record<Load["kind"], (id: string) => Promise<unknown>> = {
+  const operations: Record<Load["kind"], (id: string, load: Load) => Promise<unknown>> = {
     call: (id) => run(Counter.call(id).Add()),
     keyed: (id) => run(Counter.call(id).Add(undefined, { idempotencyKey: randomUUID() })),
     hot: (id) => run(Hot.call(id).Add()),
-    send: (id) => run(Counter.send(`sent ${id}`).Add())
+    send: (id) => run(Counter.send(`sent ${id}`).Add()),
+    workflow: (_, { steps = 1 }) => run(Flows.Steps.execute({ id: randomUUID(), steps })).then(expectSteps(steps))
   }
   const handled = () =>
     run(Effect.repeat(client.count({ prefix: "actors/shard/" }), { schedule, until: (count) => count === 0 }))
   const { hostname, port } = new URL(`http://${address}`)
   createServer((request, response) =>
     void (json(request) as Promise<Load>)
-      .then((load) => rate(load, operations[load.kind], load.kind === "send" ? handled : undefined))
+      .then((load) => rate(load, (id) => operations[load.kind](id, load), load.kind === "send" ? handled : undefined))
       .then((perSecond) => response.end(String(perSecond)), (error) => response.writeHead(500).end(String(error)))
   ).listen(Number(port), hostname)
 }

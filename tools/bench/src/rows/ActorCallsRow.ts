@@ -1,15 +1,11 @@
 /** Measures calls of actors on three nodes: beside Restate, beside the baseline, and spread over many actors. */
 import { Effect } from "effect"
-import { fileURLToPath } from "node:url"
 import type { BenchError } from "../BenchError.ts"
-import type { Settings } from "../calls/counters.ts"
-import * as Http from "../calls/Http.ts"
 import type { Load } from "../calls/Load.ts"
 import * as Restate from "../calls/Restate.ts"
-import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
+import * as Runners from "../calls/Runners.ts"
 import * as Limits from "../Limits.ts"
 import { type Options, scaled } from "../Options.ts"
-import * as Ports from "../Ports.ts"
 import * as Processes from "../Processes.ts"
 import type { Row, Series } from "../Report.ts"
 import * as Rounds from "./Rounds.ts"
@@ -42,9 +38,9 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     )
   })
   const [cold, warm] = [Limits.actorWarmupMillis, Limits.actorWarmupMillis / 6]
-  const { measure, runners } = yield* start(options, pathOf("../../../.."))
+  const { measure, runners } = yield* Runners.start(options)
   yield* Effect.scoped(Effect.gen(function*() {
-    const baseline = options.baseline === undefined ? [] : [yield* start(options, options.baseline)]
+    const baseline = options.baseline === undefined ? [] : [yield* Runners.start(options, options.baseline)]
     for (const [name, load] of Object.entries(loads)) {
       yield* compare(
         series.length === 0 ? cold : warm,
@@ -73,38 +69,3 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   )
   return { _tag: "Series", row: "actor-calls", series } satisfies Row
 }, Effect.scoped)
-
-const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
-
-/** Three runners that each hold a member, and a caller, all from one checkout. */
-const start = Effect.fnUntraced(function*(options: Options, checkout: string) {
-  const directory = yield* temporaryDirectory(options.dataDirectory, "calls")
-  const launch = (name: string, settings: Settings) =>
-    spawn({
-      name,
-      command: process.execPath,
-      args: [pathOf("../calls/inCheckout.ts"), checkout, JSON.stringify(settings)],
-      logFile: `${directory}/${name}.log`
-    })
-  const [addresses, peers, endpoints] = yield* Effect.all([
-    Ports.freeAddresses(4),
-    Ports.freeAddresses(3),
-    Ports.freeAddresses(3)
-  ])
-  const initialCluster = peers.map((peerAddress, at) => ({ name: `dkv-${at}`, peerAddress }))
-  const runners = yield* Effect.forEach(initialCluster, ({ name, peerAddress }, at) =>
-    launch(name, {
-      address: addresses[at]!,
-      member: {
-        name,
-        initialCluster,
-        dataDirectory: `${directory}/${name}`,
-        listenPeerAddress: peerAddress,
-        listenClientAddress: endpoints[at]!
-      }
-    }))
-  const caller = yield* launch("caller", { address: addresses[3]!, endpoints })
-  const measure = (load: Load) => Http.attempt(() => Http.post(`http://${addresses[3]}`, load).then(Number))
-  yield* Http.whenUp(measure({ ...usual, millis: 100 }), [...runners, caller])
-  return { measure, runners }
-})
