@@ -1,7 +1,7 @@
 /** What a journal costs, and that a run needs nothing else. */
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Array as Arr, Effect, Layer, Stream } from "effect"
+import { Array as Arr, Effect, Layer, Queue, Stream } from "effect"
 import { DurableQueue } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import * as Runners from "../Runners.ts"
@@ -113,3 +113,25 @@ test("a sleeping run does not delay the stop of its runner", function*({ deploy,
   const { stop } = yield* Effect.tap(deploy(program(Workflows.sleep("nap", 30_000))), suspend())
   assert.isBelow(yield* millisOf(stop), 1000)
 })
+
+test(
+  "a run whose step ends its process is paused, and the runs beside it end",
+  function*({ add, outcome, reaches, repair, start }) {
+    const crashes = yield* Queue.unbounded<void>()
+    let isMended = false
+    const deadly = Effect.suspend(() =>
+      isMended ? Effect.void : Effect.andThen(Queue.offer(crashes, undefined), Effect.never)
+    )
+    const layer = program(({ id }) => id === "one" ? Workflows.step("deadly", deadly) : step("slow", 500))
+    yield* Effect.andThen(start(), start("other"))
+    for (let deaths = 0; deaths < 5; deaths++) {
+      const { setCut } = yield* add(layer)
+      yield* Effect.andThen(Queue.take(crashes), Effect.acquireRelease(setCut(true), () => setCut(false)))
+    }
+    yield* add(layer)
+    assert.include((yield* reaches("paused")).error, "seems to end the process")
+    assert.strictEqual(yield* outcome("other"), "slow")
+    isMended = true
+    yield* Effect.andThen(repair({ action: "resume" }), reaches("completed"))
+  }
+)

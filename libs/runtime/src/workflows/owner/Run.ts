@@ -3,7 +3,7 @@
  * is stored. The start of a run stays in the mailbox until the run is suspended or finished.
  */
 import { Signal } from "@dkv/protocol"
-import { Clock, Context, Effect, Exit, Fiber, Tracer } from "effect"
+import { Cause, Clock, Context, Deferred, Effect, Exit, Fiber, Tracer } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
 import { traceOf } from "../../encoding/Message.ts"
 import type { Entry, Mailbox } from "../../inbox/Mailboxes.ts"
@@ -49,6 +49,8 @@ export class Run {
   private readonly place: Place
   private readonly changed = new Signal()
   private live: { readonly loaded: Stops.Loaded; readonly pass: Pass } | undefined
+  /** Open while the run may be the cause of a crash. */
+  private suspected: Deferred.Deferred<boolean> | undefined
   private isClosing = false
   private lingerMillis: number = Limits.lingerMillis
   /** The rounds in a row that have ended blocked. */
@@ -123,6 +125,15 @@ export class Run {
       )
       this.isInDoubt ??= lock.followsCrash && journal.start !== undefined && journal.result === undefined &&
         (hint?.created ?? 0) < lock.revision
+      const left = this.suspected = this.isInDoubt && this.blocks === 0 && journal.start !== undefined
+        ? Deferred.makeUnsafe<boolean>()
+        : undefined
+      const verdict = left &&
+        (yield* shared.admitSuspect({
+          requestId: journal.start!.envelope.requestId,
+          title: Format.titleOf(journal.start!),
+          left
+        }))
       const [fiber, prefix, reply] = [
         yield* Effect.fiber,
         layout.requests(address),
@@ -141,7 +152,7 @@ export class Run {
       const loaded = { shared, lock, journal, writer, rows: new Rows(shared.sender, address, journal) }
       this.isBusy = true
       return yield* Effect.ensuring(
-        Effect.tap(this.act(loaded), writer.flush()),
+        Effect.tap(this.act(loaded, verdict), writer.flush()),
         Effect.sync(() => {
           writer.close()
           this.isBusy = false
@@ -150,10 +161,14 @@ export class Run {
           }
         })
       )
-    })
+    }).pipe(Effect.onExit((exit) => Effect.sync(() => this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing))))
   }
 
-  private act(loaded: Stops.Loaded): Effect.Effect<"blocked" | void> {
+  private endSuspicion(isCleared: boolean): void {
+    if (this.suspected !== undefined) Deferred.doneUnsafe(this.suspected, Effect.succeed(isCleared))
+  }
+
+  private act(loaded: Stops.Loaded, verdict: string | undefined): Effect.Effect<"blocked" | void> {
     return Effect.gen({ self: this }, function*() {
       const { journal, journal: { events, head, result, start }, rows, shared, writer } = loaded
       const known = this.messages.filter(({ created }) => created <= journal.revision)
@@ -176,6 +191,13 @@ export class Run {
           loaded,
           Stops.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))
         )
+      }
+      if (verdict !== undefined) {
+        const pause = {
+          status: "paused",
+          cause: Cause.die(new Error(`${verdict}: its code seems to end the process`))
+        } as const
+        return yield* this.leave(loaded, Stops.suspend(loaded, { pause, retried: undefined, waits: [] }))
       }
       const definition = shared.definitions.get(this.address.entityType)
       if (this.isClosing) return
@@ -228,6 +250,7 @@ export class Run {
         patienceMillis: Math.min(Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
         isCrowded: this.place.isCrowded,
         interruptChildren: Children.interruptAll(shared, journal),
+        onResult: () => this.endSuspicion(true),
         onWork: () =>
           journal.head?.status === "blocked" &&
           writer.add({ fill: (changes) => rows.setStatus(changes, { status: "running", since: pass.now() }) })

@@ -1,4 +1,5 @@
 /** What all runs of a runner share. */
+import type { Suspects } from "../../host/Suspects.ts"
 import type { Effect, Fiber, Scheduler } from "effect"
 import type { Gate } from "../../host/Gate.ts"
 import type { Mailboxes } from "../../inbox/Mailboxes.ts"
@@ -13,6 +14,7 @@ export interface Shared extends Access {
   readonly sender: Sender
   readonly gate: Gate
   readonly mailboxes: Mailboxes
+  readonly admitSuspect: Suspects<unknown>["admitOther"]
   readonly limiter: Limiter
   readonly pacing: Scheduler.Scheduler
   /** By the type of their entities. */

@@ -21,6 +21,8 @@ export interface Setting extends ReplaySetting {
   readonly limiter: Limiter
   /** Called when the first step begins that is no wait. */
   readonly onWork: () => void
+  /** Called when a step has got a new result. */
+  readonly onResult: () => void
   /** The steps after the end of the journal may have begun in a pass that was cut off. */
   readonly isInDoubt: boolean
 }
@@ -60,6 +62,7 @@ export abstract class Working extends Replay<Outcome> {
   protected needsReplay = false
   /** The results that are not committed yet. */
   protected commits = 0
+  declare protected readonly setting: Setting
   protected readonly writer: Writer
   protected readonly rows: Rows
   private readonly topics = new Map<string, Set<Step>>()
@@ -217,6 +220,7 @@ export abstract class Working extends Replay<Outcome> {
           this.commits--
           if (written !== "committed") step.entry = { ...entry, exit: undefined }
           else if (!this.isOver && step.state !== "done") {
+            this.setting.onResult()
             this.hasRecorded ||= !step.isAdded
             this.needsReplay ||= step.isReleased && step.waiters.size === 0
             this.offer(step)
