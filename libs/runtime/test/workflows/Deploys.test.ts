@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actor/Check.ts"
 import { Workflows } from "../../src/index.ts"
-import { act, bodyOf, go, inOrder, note, options, program, step, test } from "./Flows.ts"
+import { act, bodyOf, go, inOrder, note, options, program, refusal, step, test } from "./Flows.ts"
 
 const rest = inOrder(act("pack"), go, step("ship"))
 const good = inOrder(step("pay"), rest)
@@ -107,5 +107,15 @@ test(
     assert.deepStrictEqual([yield* outcome(), seen], ["died: typo", ["pay", "undo pay"]])
     yield* Effect.sleep(10)
     assert.lengthOf(logged(`the workflow Flow "one" has died`), 1)
+  }
+)
+
+test(
+  "a step that is added to a run in the middle of its undoing is undone too",
+  function*({ deploy, outcome, seen, signal, suspend }) {
+    const paid = Workflow.withCompensation(act("pay"), () => Effect.asVoid(Effect.andThen(act("refund"), go)))
+    yield* Effect.andThen(deploy(program(inOrder(paid, refusal(0)))), suspend())
+    yield* Effect.andThen(deploy(program(inOrder(paid, step("tax"), refusal(0)))), signal())
+    assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["pay", "refund", "tax", "undo tax"]])
   }
 )

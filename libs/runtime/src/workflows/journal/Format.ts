@@ -23,6 +23,8 @@ export interface Entry {
   readonly isOptional?: true | undefined
   /** It belongs to a compensation, or to another finalizer. */
   readonly isUndo?: true | undefined
+  /** New code has added it after the undoing had begun. So its compensation may come before recorded ones. */
+  readonly isAddedLate?: true | undefined
   /** The body had stopped waiting for it, so a replay does not get its result either. */
   readonly isLate?: true | undefined
   /** The body gets this failure only after the steps beside it have ended. */

@@ -92,7 +92,7 @@ export class Pass extends Working {
   private noteTimeout(): void {
     const { dropped, fired, isUndoing, steps } = this
     if (fired === undefined || dropped.size === 0 || steps.missing(isUndoing) !== undefined) return
-    const position = steps.positionFor({ isAdded: false, parent: undefined })
+    const position = steps.positionFor({ entry: fired, isAdded: false, parent: undefined })
     this.fired = undefined
     this.note({ ...fired, exit: Exits.success(), endedAt: this.now(), position, isUndo: isUndoing || undefined })
   }
@@ -105,7 +105,8 @@ export class Pass extends Working {
   /** The journal has steps that the code has not asked for. Until it does, only added steps may work. */
   private catchUp(): void {
     const { added, steps } = this
-    const allowed = [...steps.in.new].filter(({ key }) => added?.has(key))
+    const mayUndoMore = this.isUndoing && [...this.journal.entries.values()].some(({ isAddedLate }) => isAddedLate)
+    const allowed = [...steps.in.new].filter(({ key }) => mayUndoMore || added?.has(key))
     for (const step of allowed) step.isAdded = true
     if (allowed.length > 0) return this.startAll(allowed)
     if (steps.isWorking || steps.ready.length > 0 || steps.open.size === 0) return

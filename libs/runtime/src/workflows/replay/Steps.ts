@@ -77,9 +77,9 @@ export class Steps {
   }
 
   /** The position of a new result. That of an added step lies before the recorded ones that follow it. */
-  positionFor({ isAdded, parent }: Pick<Step, "isAdded" | "parent">): number {
+  positionFor({ entry, isAdded, parent }: Pick<Step, "entry" | "isAdded" | "parent">): number {
     if (parent === undefined) this.frontier = undefined
-    const next = isAdded ? this.missing(false)?.position : undefined
+    const next = isAdded ? this.missing(entry.isUndo === true)?.position : undefined
     return next === undefined ? ++this.position : (Math.min(this.delivered, next) + next) / 2
   }
 

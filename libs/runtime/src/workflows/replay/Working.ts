@@ -208,6 +208,7 @@ export abstract class Working extends Replay<Outcome> {
         position: this.steps.positionFor(step),
         ticket: undefined,
         isLate: !step.isAwaited && !this.dropped.has(step) || undefined,
+        isAddedLate: step.isAdded && this.journal.isUndoing || undefined,
         isHeld: isHeld || undefined
       }
       step.isCommitting = true
