@@ -283,6 +283,9 @@ export const concurrentMax = 10_000
 export const earlyEventMillis: number = 30 * 24 * 3_600_000
 export const lateEventMillis: number = 7 * 24 * 3_600_000
 
+/** For this time after an upgrade from layout 1, runs get the records of that layout too. */
+export const rollbackMillis: number = 30 * 24 * 3_600_000
+
 /** `checkStored` ends when it has found so many problems. */
 export const problemsMax = 1000
 

@@ -1,6 +1,6 @@
 /** Which runner has which shard, and which layout each process knows. Watches keep this up to date. */
 import { Client } from "@dkv/client"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import type { Scope } from "effect"
 import { textOf } from "../store/Layout.ts"
 import type { Store } from "../store/Store.ts"
@@ -21,6 +21,8 @@ export interface Owners {
   readonly isListed: (lease: number) => boolean
   readonly isFormerProcess: (machine: number) => boolean
   readonly hasFormerRunner: () => boolean
+  /** Also true for a while after the last one has gone, because the upgrade may be rolled back. */
+  readonly mayGetFormerRunner: () => boolean
   /** False also without any runner, because the next one may be of layout 1. */
   readonly areAllCurrent: () => boolean
   readonly listen: (changed: () => void) => void
@@ -28,11 +30,13 @@ export interface Owners {
 
 export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Owners, never, Scope.Scope> {
   const { layout } = store
-  const [machines, locks, runners] = yield* Effect.all([
+  const [machines, locks, runners, upgrade] = yield* Effect.all([
     View.make(store, layout.machines),
     View.make(store, layout.locks),
-    View.make(store, layout.runners)
+    View.make(store, layout.runners),
+    View.make(store, layout.runsAreListed)
   ])
+  const clock = yield* Clock.Clock
   const listeners: Array<() => void> = []
 
   const derive = () => {
@@ -66,6 +70,11 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     isListed: (lease) => known().listed.has(lease),
     isFormerProcess: (machine) => machines.now().get(layout.machines + machine)?.value.length === 0,
     hasFormerRunner: () => known().hasFormer,
+    mayGetFormerRunner: () => {
+      const until = upgrade.now().get(layout.runsAreListed)
+      return known().hasFormer || until === undefined ||
+        clock.currentTimeMillisUnsafe() < Number(Client.text(until.value))
+    },
     areAllCurrent: () => known().areAllCurrent,
     listen: (changed) => void listeners.push(changed)
   }

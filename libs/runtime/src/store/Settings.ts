@@ -30,7 +30,10 @@ export const agree = Effect.fnUntraced(function*(
   const own: Settings = { layout: layoutVersion, shardsPerGroup, secret: randomBytes(32).toString("hex") }
   const outcome = yield* client.transact({
     if: [Transaction.isMissing(layout.settings)],
-    then: { put: Transaction.put(layout.settings, Records.encode(own)) },
+    then: {
+      put: Transaction.put(layout.settings, Records.encode(own)),
+      listed: Transaction.put(layout.runsAreListed, "0")
+    },
     else: { stored: Transaction.get(layout.settings) }
   })
   if (outcome.succeeded) return own

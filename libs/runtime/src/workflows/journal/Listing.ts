@@ -1,10 +1,11 @@
 /**
  * Each run has one key below `run/`, by its status, its name and the time of its start. Runners of layout 1 do not write these. So they
- * are rebuilt when the last such runner has gone, and `Layout.runsAreListed` marks that.
+ * are rebuilt when the last such runner has gone, and `Layout.runsAreListed` marks that. Its value is the time until which
+ * runners also write the records of layout 1.
  */
 import { Client, type ClientError } from "@dkv/client"
 import { Signal } from "@dkv/protocol"
-import { Effect, Option, Stream } from "effect"
+import { Clock, Effect, Option, Stream } from "effect"
 import * as Limits from "../../Limits.ts"
 import { persistently } from "../../Retries.ts"
 import type { Owners } from "../../runners/Owners.ts"
@@ -39,7 +40,9 @@ export const maintain = Effect.fnUntraced(function*(access: Requests.Access, own
         concurrency: Limits.batchMax
       })
     )
-    if (!owners.hasFormerRunner()) yield* client.put(layout.runsAreListed, "")
+    if (!owners.hasFormerRunner()) {
+      yield* client.put(layout.runsAreListed, String((yield* Clock.currentTimeMillis) + Limits.rollbackMillis))
+    }
   })
   return { singleton: repeated(rebuild, mayBeStale) }
 })

@@ -24,8 +24,8 @@ export class Rows {
   }
 
   /** A runner of layout 1 may get the run next, and needs its own records beside these. */
-  private get isMixed(): boolean {
-    return this.sender.owners.hasFormerRunner()
+  get isMixed(): boolean {
+    return this.sender.owners.mayGetFormerRunner()
   }
 
   putEntry(changes: Changes, entry: Format.Entry): void {

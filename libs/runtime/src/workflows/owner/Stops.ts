@@ -110,9 +110,9 @@ export const block = Effect.fnUntraced(function*(run: Loaded, why: string) {
 
 /** Gives up what a run has outside its journal: its places in limits, and its sleeps of layout 1. */
 export const release = Effect.fnUntraced(function*(run: Loaded) {
-  const { journal: { head, start }, shared: { commits, store } } = run
+  const { journal: { entries, head, start }, rows, shared: { commits, store } } = run
   yield* releaseTickets(run)
-  if (head === undefined) return
+  if (head === undefined && !(rows.isMixed && [...entries.values()].some(({ kind }) => kind === "sleep"))) return
   yield* persistently("remove the timers of a workflow")(
     Stored.clear(store, commits, { ...start!.envelope.address, entityType: Format.clockType })
   )

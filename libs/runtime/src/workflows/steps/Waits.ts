@@ -64,6 +64,8 @@ export const event = (
 
 const sentAt = ({ journal }: Replay, name: string | undefined): number | undefined => {
   const stored = name === undefined ? undefined : journal.events.get(name)
+  // After a restart, the end of a sleep of layout 1 belongs to an earlier sleep with that name.
+  if (journal.head?.generation !== undefined && name?.startsWith(Format.clockPrefix)) return undefined
   return stored && Format.timeOf(stored.requestId)
 }
 
