@@ -1,7 +1,7 @@
 /**
  * Upgrades an application of an earlier release runner by runner, under the load of an old caller and of a new one. Each actor counts
  * the messages of one sender, so one that is lost, repeated or early shows in its state. `Orders` adds workflows.
- * The first new runner is stopped once, so that its shards go back to the old ones.
+ * Shards move both ways while both versions run. The finished upgrade is then rolled back, and made again.
  */
 import type { ChildProcess } from "node:child_process"
 import { once } from "node:events"
@@ -62,7 +62,7 @@ const upgrade = async (
   today: string,
   folder: string
 ): Promise<number> => {
-  const ports = await Ports.free(4)
+  const ports = [...await Ports.free(5)]
   const callers = [start(old, "old"), start(today, "new")]
   const rounds = (): Array<number> =>
     callers.map(({ output }) => Number(output.text().match(/(?<=round )\d+/g)?.at(-1) ?? 0))
@@ -78,19 +78,25 @@ const upgrade = async (
     await until(async () => Orders.haveToured(folder, stage))
     stage++
   }
-  const stop = async ({ child, ended }: Started, signal: NodeJS.Signals, remaining: Started): Promise<void> => {
+  const add = (file: string): Promise<Started> => goesOn(start(file, ports.pop()!))
+  const stop = async ({ child, ended }: Started, signal: NodeJS.Signals, remaining: Started): Promise<Started> => {
     Shell.signal(child, signal)
     await ended
-    await goesOn(remaining)
-    await nextStage()
+    return goesOn(remaining)
   }
-  const [first, second] = await Promise.all([goesOn(start(old, ports[0]!)), goesOn(start(old, ports[1]!))])
+  const first = await add(old)
   await nextStage()
-  const trial = await goesOn(start(today, ports[2]!))
+  const upgraded = await add(today)
   await nextStage()
-  await stop(trial, "SIGTERM", first)
-  await stop(first, "SIGTERM", await goesOn(start(today, ports[2]!)))
-  await stop(second, "SIGKILL", await goesOn(start(today, ports[3]!)))
+  const second = await add(old)
+  await nextStage()
+  await stop(first, "SIGTERM", upgraded)
+  await stop(second, "SIGKILL", upgraded)
+  await nextStage()
+  const rolledBack = await stop(upgraded, "SIGTERM", await add(old))
+  await nextStage()
+  await stop(rolledBack, "SIGTERM", await add(today))
+  await nextStage()
   for (const { child } of callers) child.stdin!.end()
   await until(async () => callers.every(({ output }) => output.text().includes("all is exact")))
   return second.child.pid!

@@ -9,7 +9,7 @@ import { expect } from "./Load.ts"
 const file = "steps.txt"
 
 /** The stages that a run of the kind `tour` goes through, with one step in each. */
-export const stageCount = 5
+export const stageCount = 6
 const tourCount = 12
 
 const [shipped, undone] = ["reserve pay ship", "reserve pay refund release"]
