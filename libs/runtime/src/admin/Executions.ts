@@ -16,23 +16,16 @@ import type { Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
 import { requestAt } from "./Messages.ts"
 import * as Pages from "./Pages.ts"
+import { check, type Filter } from "./RunFilters.ts"
 import { errorOf, type Exit, type Progress, type Status, type Step, type Workflow } from "./Views.ts"
 
 export { statuses } from "../workflows/journal/Format.ts"
+export { type Filter, filterOf, type TextFilter } from "./RunFilters.ts"
 
 export interface Execution {
   readonly name: string
   /** The execution id, or the `idempotencyKey` of the run. */
   readonly id: string
-}
-
-export interface Filter {
-  readonly name?: string | undefined
-  readonly status?: Status | undefined
-  /** Runs that have started at or after this time, in milliseconds since 1970. */
-  readonly sinceMillis?: number | undefined
-  /** Runs that have started before this time. */
-  readonly untilMillis?: number | undefined
 }
 
 export interface Count {
@@ -55,6 +48,7 @@ export interface Details extends Workflow {
 /** The newest first. While a runner has layout 1, all runs are read, in the order of their names and ids. */
 export const list = Effect.fnUntraced(
   function*(store: Store, filter: Filter, paging: Pages.Paging): Effect.fn.Return<Pages.Page<Workflow>, Failure> {
+    yield* check(filter)
     if (!(yield* Listing.isComplete(store))) {
       return yield* Pages.list(
         Pages.range(store, Keys.requests(store.layout) + Keys.startOfWorkflows(filter.name)),
@@ -81,6 +75,7 @@ export const list = Effect.fnUntraced(
 /** By name and status, without those that have no run. */
 export const count = Effect.fnUntraced(
   function*(store: Store, filter: Filter): Effect.fn.Return<Array<Count>, Failure> {
+    yield* check(filter)
     const counts = new Map<string, Count>()
     const add = ({ name, status }: Omit<Count, "count">, more: number): void => {
       const key = `${name} ${Format.statuses.indexOf(status)}`
@@ -240,7 +235,9 @@ const stepOf = (
     ? progressOf(exit)
     : isOpen
     ? { status: "running", ...attempts && { error: attempts.error } }
-    : { status: "failed", error: attempts?.error ?? "interrupted" }
+    : { status: "failed", error: attempts?.error ?? "interrupted" },
+  // The stored `true` or `false` would look like the value of the event.
+  ...kind === "event" && exit?._tag === "Success" && { result: exit.value === false ? "timed out" : "received" }
 })
 
 /** The sleeps that only layout 1 has. */

@@ -34,7 +34,7 @@ export const show = (workflow: Named, id: string): Operation<Executions.Details>
 export const repair = (workflow: Named, id: string, action: RunRepairs.Action): Operation<void> =>
   Effect.flatMap(operator, (given) => RunRepairs.one(given, { name: nameOf(workflow), id }, action))
 
-/** The same for all runs of a filter, which needs a name or a status. */
+/** The same for all runs of a filter, which needs a name or a status. A restart needs the status. */
 export const repairAll = (filter: Executions.Filter, action: RunRepairs.Action): Operation<RunRepairs.Repaired> =>
   Effect.flatMap(operator, (given) => RunRepairs.many(given, filter, action))
 

@@ -4,6 +4,7 @@ import { Effect, Option } from "effect"
 import type { NoticeKind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import type { Row } from "../workflows/journal/Format.ts"
 import { decodeOption, type Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
 import * as Pages from "./Pages.ts"
@@ -40,7 +41,8 @@ export const timers = Effect.fnUntraced(function*(
     return yield* Pages.list(Pages.merged(store, prefixes), paging, (key) => viewAt(store, key))
   }
   const timerOf = Effect.fnUntraced(function*(key: string) {
-    const record = yield* requestAt(store, key)
+    const record: Row | undefined = yield* requestAt(store, key)
+    if (record?.head?.alarm !== undefined) return yield* viewAt(store, layout.prefix + record.head.alarm)
     if (record?.deliverAt === undefined) return undefined
     return yield* viewAt(store, layout.timer(Records.nameOf(record), record.deliverAt))
   })

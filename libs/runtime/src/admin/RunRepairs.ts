@@ -72,6 +72,11 @@ export const many = (operator: Operator, filter: Filter, action: Action): Effect
   if (filter.name === undefined && filter.status === undefined) {
     return Effect.fail(AdminError.of("Invalid", "an action on many runs needs the name of a workflow, or a status"))
   }
+  if (action.action === "restart" && filter.status === undefined) {
+    return Effect.fail(
+      AdminError.of("Invalid", "a restart of many runs needs a status, because it would also repeat the completed ones")
+    )
+  }
   // A full store refuses the lease for ids, and still takes a purge.
   return action.action === "purge"
     ? all((which) => purge(operator, which))
@@ -154,7 +159,13 @@ const apply = Effect.fnUntraced(
         ) return yield* refused(which, "is being restarted")
         // From now on, a caller waits for the new result.
         if (replyId !== undefined) yield* change(store, (commits) => Stored.reset(store, commits, requestId, replyId))
+        return
       }
+      default:
+        return yield* AdminError.of(
+          "Invalid",
+          `${JSON.stringify(action)} is no action: give one such as { action: "resume" }`
+        )
     }
   }
 )
@@ -182,5 +193,5 @@ const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effec
   )
 })
 
-const refused = ({ id, name }: Execution, why: string): AdminError =>
-  AdminError.of("Refused", `the workflow ${name} "${id}" ${why}`)
+const refused = ({ id, key = id, name }: Execution & { readonly key?: string }, why: string): AdminError =>
+  AdminError.of("Refused", `the workflow ${name} "${key}" ${why}`)

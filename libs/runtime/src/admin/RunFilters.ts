@@ -1,0 +1,52 @@
+/** Which runs a list, a count or an action covers. */
+import { TimeText } from "@dkv/protocol"
+import { Clock, DateTime, Effect } from "effect"
+import { type Status, statuses } from "../workflows/journal/Format.ts"
+import { AdminError } from "./AdminError.ts"
+
+export interface Filter {
+  readonly name?: string | undefined
+  readonly status?: Status | undefined
+  /** Runs that have started at or after this time, in milliseconds since 1970. */
+  readonly sinceMillis?: number | undefined
+  /** Runs that have started before this time. */
+  readonly untilMillis?: number | undefined
+}
+
+/** A filter whose times are text: an age such as `1h`, or a date of ISO 8601. A date without a zone is in UTC, as in the lists. */
+export interface TextFilter extends Pick<Filter, "name" | "status"> {
+  readonly since?: string | undefined
+  readonly until?: string | undefined
+}
+
+export const filterOf = Effect.fnUntraced(
+  function*({ name, since, status, until }: TextFilter): Effect.fn.Return<Filter, AdminError> {
+    return { name, status, sinceMillis: yield* millisOf("since", since), untilMillis: yield* millisOf("until", until) }
+  }
+)
+
+/** A program without types can give anything, and must not get an empty list for it. */
+export const check = ({ sinceMillis = 0, status, untilMillis = 0 }: Filter): Effect.Effect<void, AdminError> => {
+  if (status !== undefined && !statuses.includes(status)) {
+    return invalid(`${status} is no status: give one of ${statuses.join(", ")}`)
+  }
+  return Number.isNaN(Number(sinceMillis)) || Number.isNaN(Number(untilMillis))
+    ? invalid("sinceMillis and untilMillis must be milliseconds since 1970")
+    : Effect.void
+}
+
+const datePattern = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?)?$/
+
+const millisOf = (field: string, text: string | undefined): Effect.Effect<number | undefined, AdminError> => {
+  if (text === undefined) return Effect.undefined
+  const age = TimeText.parse(text)
+  if (age?.hasUnit === true) return Effect.map(Clock.currentTimeMillis, (now) => now - age.millis)
+  const [, day = "", time = "00:00", zone = "Z"] = datePattern.exec(text) ?? []
+  const millis = Date.parse(`${day}T${time}${zone}`)
+  // `Date` takes February 30 for a day in March.
+  return Number.isNaN(millis) || DateTime.formatIsoDateUtc(DateTime.makeUnsafe(Date.parse(day))) !== day
+    ? invalid(`${field} must be an age such as 1h, or a date such as 2026-03-01 or 2026-03-01T14:30Z, not "${text}"`)
+    : Effect.succeed(millis)
+}
+
+const invalid = (message: string): Effect.Effect<never, AdminError> => Effect.fail(AdminError.of("Invalid", message))
