@@ -1,5 +1,6 @@
 /** The endpoints for actors and workflows. `admin/Views.ts` explains the fields. Names and ids are in the query, because they may be any text. */
 import { Limits } from "@dkv/runtime"
+import { Executions } from "@dkv/runtime/internal/admin"
 import { RestSchemas } from "@dkv/server/internal"
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
@@ -15,7 +16,11 @@ const paging = {
 }
 const type = optional(Text, "The name of the actor or entity")
 const filtered = { ...paging, type, id: optional(Text, "Only with a type") }
-const execution = { prefix, name: Text, id: Text }
+const execution = {
+  prefix,
+  name: Text,
+  id: Text.annotate({ description: "The idempotency key of the run, or its execution id" })
+}
 
 const pageOf = <Item extends Schema.Top>(item: Item) =>
   Struct({ items: List(item), next: optional(String, "There may be more, also after a short page") })
@@ -47,7 +52,7 @@ const Stuck = Struct({
   timer: optionalKey(String)
 }).annotate({ identifier: "StuckMessage" })
 
-const Status = Schema.Literals(["running", "suspended", "paused", "blocked", "completed", "failed"])
+const Status = Schema.Literals(Executions.statuses)
 
 const progress = {
   status: Status,
@@ -57,13 +62,56 @@ const progress = {
   error: optionalKey(Unknown)
 }
 
-const Workflow = Struct({ name: String, id: String, payload: Unknown, ...progress }).annotate({
-  identifier: "Workflow"
-})
+const Workflow = Struct({ name: String, id: String, key: optionalKey(String), payload: Unknown, ...progress }).annotate(
+  {
+    identifier: "Workflow"
+  }
+)
 
-const Step = Struct({ kind: String, name: String, dueMillis: optionalKey(Finite), ...progress })
+const Step = Struct({
+  kind: String,
+  name: String,
+  dueMillis: optionalKey(Finite),
+  failedAttempts: optionalKey(Int),
+  limit: optionalKey(String),
+  ...progress
+}).annotate({ identifier: "WorkflowStep" })
 
-const Execution = Struct(execution).annotate({ examples: [{ name: "Order", id: "5f3a" }] })
+const Relatives = List(Struct({ name: String, id: String }))
+
+const runs = {
+  prefix,
+  name: optionalKey(Text),
+  status: optionalKey(Status),
+  since: optional(String, "Runs started since then: an age such as 1h, or a date such as 2026-03-01T14:30Z"),
+  until: optional(String, "Runs started before then")
+}
+
+const Repaired = Struct({ runs: Int, refused: Int, reason: optional(String, "That of the first refusal") })
+  .annotate({ identifier: "RepairedRuns" })
+
+/** The endpoints of an action: for one run, and for all runs of a filter. */
+const action = <const Name extends string, const Fields extends Schema.Struct.Fields>(
+  name: Name,
+  [summary, description]: readonly [string, string?],
+  fields: Fields,
+  example?: Schema.Struct<Fields>["Type"]
+) => {
+  const examples = (target: object) => ({ examples: [{ name: "Order", ...target, ...example } as never] })
+  return [
+    HttpApiEndpoint.post(name, `/actors/workflow/${name}`, {
+      payload: Struct({ ...execution, ...fields }).annotate(examples({ id: "order-17" })),
+      error
+    }).annotateMerge(about(summary, description)),
+    HttpApiEndpoint.post(`${name}All`, `/actors/workflow/${name}-all`, {
+      payload: Struct({ ...runs, ...fields }).annotate(examples({ status: "blocked" })),
+      success: Repaired,
+      error
+    }).annotateMerge(
+      about(`Apply ${name} to all runs of a filter`, "It needs a name or a status. A restart needs the status.")
+    )
+  ] as const
+}
 
 export const group = HttpApiGroup.make("actors").add(
   HttpApiEndpoint.get("applications", "/actors", { success: Struct({ prefixes: List(String) }), error }).annotateMerge(
@@ -110,17 +158,34 @@ export const group = HttpApiGroup.make("actors").add(
     error
   }).annotateMerge(about("Cancel a message, a timer or a slow call")),
   HttpApiEndpoint.get("workflows", "/actors/workflows", {
-    query: { ...paging, name: optionalKey(Text), status: optionalKey(Status) },
+    query: { ...paging, ...runs },
     success: pageOf(Workflow),
     error
-  }).annotateMerge(about("List workflows")),
+  }).annotateMerge(about("List the runs of workflows, the newest first")),
+  HttpApiEndpoint.get("workflowCounts", "/actors/workflow-counts", {
+    query: runs,
+    success: Struct({ counts: List(Struct({ name: String, status: Status, count: Int })) }),
+    error
+  }).annotateMerge(about("Count the runs by name and status")),
   HttpApiEndpoint.get("workflow", "/actors/workflow", {
     query: execution,
-    success: Struct({ ...Workflow.fields, steps: List(Step), hasMoreSteps: Boolean }),
+    success: Struct({
+      ...Workflow.fields,
+      steps: List(Step),
+      hasMoreSteps: Boolean,
+      waits: List(Step),
+      parents: Relatives,
+      children: Relatives
+    }),
     error
-  }).annotateMerge(about("Show a workflow and its steps")),
-  HttpApiEndpoint.post("resume", "/actors/workflow/resume", { payload: Execution, error })
-    .annotateMerge(about("Run a suspended workflow again", "Finished steps keep their results.")),
-  HttpApiEndpoint.post("interrupt", "/actors/workflow/interrupt", { payload: Execution, error })
-    .annotateMerge(about("Stop a workflow, and run its compensation"))
+  }).annotateMerge(about("Show a run, its steps, and what it waits for")),
+  ...action("signal", ["Send an event to a run"], { event: Text, value: optionalKey(Unknown) }, { event: "Approved" }),
+  ...action("resume", ["Let a suspended, paused or blocked run try again", "Finished steps keep their results."], {}),
+  ...action("restart", ["Do the steps of a run again", "They are not undone first, so they take effect again."], {
+    from: optional(Text, "The first step that runs again. By default all do")
+  }),
+  ...action("skip", ["Let a blocked run pass a recorded step"], { step: Text }, { step: "notify" }),
+  ...action("interrupt", ["Stop a run, and undo its steps"], {}),
+  ...action("kill", ["End a run without undoing its steps"], {}),
+  ...action("purge", ["Remove a finished run with its steps"], {})
 )

@@ -21,6 +21,8 @@ import { group } from "./ActorsApi.ts"
 import * as Discovery from "./Discovery.ts"
 
 type Handled<A> = Effect.Effect<A, Status.Status, Scope.Scope>
+type Prefixed<A> = A & { readonly prefix?: string }
+type Posted<A> = RestRequest & { readonly payload: Prefixed<A> }
 
 export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Section => {
   /** Without a session, because that would cost a write for each request. */
@@ -52,6 +54,19 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         request.query,
         (store, query) => list(store, { entityType: query.type, entityId: query.id }, query)
       )
+
+  const withFilter = <A>(
+    request: RestRequest,
+    given: Prefixed<Executions.TextFilter>,
+    use: (store: Store, filter: Executions.Filter) => Effect.Effect<A, Application.Failure>
+  ): Handled<A> =>
+    inApplication(request, given, (store) => Effect.flatMap(Executions.filterOf(given), (filter) => use(store, filter)))
+
+  const one = (request: Posted<Executions.Execution>, action: RunRepairs.Action) =>
+    inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, action))
+
+  const many = (request: Posted<Executions.TextFilter>, action: RunRepairs.Action) =>
+    withFilter(request, request.payload, (store, filter) => RunRepairs.many(store, filter, action))
 
   return RestSection.make(group)({
     applications: (request) =>
@@ -93,12 +108,24 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         (store, { id, message, type }) => Repairs.cancel(store, { entityType: type, entityId: id }, message)
       ),
     workflows: (request) =>
-      inApplication(request, request.query, (store, query) => Executions.list(store, query, query)),
+      withFilter(request, request.query, (store, filter) => Executions.list(store, filter, request.query)),
+    workflowCounts: (request) =>
+      Effect.map(withFilter(request, request.query, Executions.count), (counts) => ({ counts })),
     workflow: (request) => inApplication(request, request.query, Executions.show),
-    resume: (request) =>
-      inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, { action: "resume" })),
-    interrupt: (request) =>
-      inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, { action: "interrupt" }))
+    signal: (request) => one(request, { ...request.payload, action: "signal" }),
+    signalAll: (request) => many(request, { ...request.payload, action: "signal" }),
+    resume: (request) => one(request, { action: "resume" }),
+    resumeAll: (request) => many(request, { action: "resume" }),
+    restart: (request) => one(request, { ...request.payload, action: "restart" }),
+    restartAll: (request) => many(request, { ...request.payload, action: "restart" }),
+    skip: (request) => one(request, { ...request.payload, action: "skip" }),
+    skipAll: (request) => many(request, { ...request.payload, action: "skip" }),
+    interrupt: (request) => one(request, { action: "interrupt" }),
+    interruptAll: (request) => many(request, { action: "interrupt" }),
+    kill: (request) => one(request, { action: "kill" }),
+    killAll: (request) => many(request, { action: "kill" }),
+    purge: (request) => one(request, { action: "purge" }),
+    purgeAll: (request) => many(request, { action: "purge" })
   })
 }
 

@@ -20,9 +20,14 @@ type Progress = Pick<Details, "status" | "startedMillis" | "stoppedMillis">
 const statuses: Readonly<Record<Status, readonly [title: string, tone: Tone]>> = {
   running: ["Running", "accent"],
   suspended: ["Suspended", "warning"],
+  paused: ["Paused", "bad"],
+  blocked: ["Blocked", "bad"],
   completed: ["Completed", "good"],
   failed: ["Failed", "bad"]
 }
+
+/** An event has two steps with the same name. */
+const kinds: Readonly<Record<string, string>> = { event: "wait for event", deferred: "received event" }
 
 const StatusBadge = ({ status }: { readonly status: Status }): JSX.Element => (
   <Badge tone={statuses[status][1]}>{statuses[status][0]}</Badge>
@@ -59,9 +64,9 @@ export const Workflows = ({ params, prefix }: ViewProps): JSX.Element => {
           keyOf={({ id, name }) => JSON.stringify([name, id])}
           empty="There are no such workflows."
           columns={{
-            Workflow: ({ id, name }) => (
+            Workflow: ({ id, key, name }) => (
               <a href={Address.href("actors", { prefix, view: "workflows", name, id })}>
-                <Name text={name} /> · <Name text={id.slice(0, 8)} />
+                <Name text={name} /> · <Name text={key ?? id.slice(0, 8)} />
               </a>
             ),
             Status: ({ status }) => <StatusBadge status={status} />,
@@ -89,7 +94,7 @@ const Workflow = (execution: Record<"prefix" | "name" | "id", string>): JSX.Elem
             }
             actions={!isOver(workflow) && (
               <>
-                {workflow.status === "suspended" && (
+                {workflow.status !== "running" && (
                   <Action label="Resume" title="Resume this workflow" run={change("resume")}>
                     <p>It runs again from its start. Finished steps keep their results.</p>
                   </Action>
@@ -102,7 +107,8 @@ const Workflow = (execution: Record<"prefix" | "name" | "id", string>): JSX.Elem
           >
             <Facts
               facts={{
-                Id: <Name text={id} />,
+                Key: workflow.key !== undefined && <Name text={workflow.key} />,
+                Id: <Name text={workflow.id} />,
                 Started: <Moment millis={workflow.startedMillis} />,
                 Duration: durationOf(workflow)
               }}
@@ -138,7 +144,7 @@ const Timeline = ({ workflow }: { readonly workflow: Details }): JSX.Element => 
       {steps.map((step) => (
         <li key={`${step.kind} ${step.name} ${step.startedMillis}`}>
           <div>
-            <Name text={step.name} /> <small>{step.kind}</small>
+            <Name text={step.name} /> <small>{kinds[step.kind] ?? step.kind}</small>
           </div>
           <div class="track" aria-hidden="true">
             <i
