@@ -1,11 +1,11 @@
 /** The commands below `dkvctl actors`. */
 import { type Entity, Messages, Purging, Repairs, Shards, States } from "@dkv/runtime/internal/admin"
-import { Effect, Option } from "effect"
+import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
 import { UsageError } from "../Settings.ts"
 import * as Answers from "./Answers.ts"
-import { argument, flags, handlers, help, optional, paging } from "./Group.ts"
+import { argument, flags, handlers, help, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("actors").pipe(Command.withSharedFlags(flags))
 const { change, list, read } = handlers(group)
@@ -84,14 +84,6 @@ const slow = stuck("slow").pipe(help(
   "cancel ends one. Runners make this list."
 ))
 
-const text = (name: string, description: string) =>
-  Flag.String(name).pipe(
-    Flag.withMetavar("TEXT"),
-    Flag.withDescription(description),
-    Flag.optional,
-    Flag.map(Option.getOrUndefined)
-  )
-
 const retry = Command.make(
   "retry",
   {
@@ -119,7 +111,7 @@ const cancel = Command.make(
   "cancel",
   { type, id, message },
   ({ message, ...names }) =>
-    change(names, (store, names) => Repairs.cancel(store, entityOf(names), message), Answers.done)
+    Effect.asVoid(change(names, (store, names) => Repairs.cancel(store, entityOf(names), message), Answers.done))
 ).pipe(help(
   "Cancel a message, a timer or a slow call",
   "Its caller gets a defect, and a message is listed as failed. A handler that runs is interrupted, and its transaction does not commit. Exit code 1 if the message has finished, or 3 if it is not stored any more."
@@ -128,7 +120,7 @@ const cancel = Command.make(
 const purge = Command.make(
   "purge",
   { type, id },
-  (names) => change(names, (store, names) => Purging.actor(store, entityOf(names)), Answers.purged)
+  (names) => Effect.asVoid(change(names, (store, names) => Purging.actor(store, entityOf(names)), Answers.purged))
 ).pipe(help(
   "Remove all that an actor has",
   "That is its state, its messages and timers, and its idempotency keys. Waiting messages are cancelled first. The next message finds the initial state. This cannot be undone."

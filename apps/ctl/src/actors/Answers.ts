@@ -1,5 +1,5 @@
 /** What the commands about actors and workflows print. */
-import type { Executions, Page, Purging, Views } from "@dkv/runtime/internal/admin"
+import type { Executions, Page, Purging, RunRepairs, Views } from "@dkv/runtime/internal/admin"
 import type { Answer } from "../Answer.ts"
 import * as Cells from "./Cells.ts"
 
@@ -88,8 +88,16 @@ export const workflows = paged<Views.Workflow>("workflows", {
   status: ({ status }) => status,
   started: ({ startedMillis }) => Cells.time(startedMillis),
   payload,
-  outcome
+  outcome,
+  key: ({ key = "" }) => Cells.text(key)
 })
+
+export const counts = (items: ReadonlyArray<Executions.Count>): Answer =>
+  paged<Executions.Count>("counts", {
+    name: ({ name }) => Cells.text(name),
+    status: ({ status }) => status,
+    count: ({ count }) => String(count)
+  })({ items })
 
 /** The workflow is the first row, and its steps follow. */
 export const workflow = (details: Executions.Details): Answer => ({
@@ -99,10 +107,40 @@ export const workflow = (details: Executions.Details): Answer => ({
     status: ({ status }) => status,
     started: ({ startedMillis }) => Cells.time(startedMillis),
     stopped: ({ stoppedMillis }) => Cells.time(stoppedMillis),
+    // The reason for a stop names its remedy, so it is not shortened.
     outcome: (step) =>
-      step.status === "running" && step.dueMillis !== undefined ? `due ${Cells.time(step.dueMillis)}` : outcome(step)
+      isDue(step)
+        ? `due ${Cells.time(step.dueMillis)}`
+        : step.status === "blocked" || step.status === "paused"
+        ? Cells.error(step.error)
+        : outcome(step),
+    notes: (step) => (step.kind === "workflow" ? notesOfRun(details) : notesOfStep(step)).filter(Boolean).join("; ")
   }),
   json: details
+})
+
+const isDue = ({ dueMillis, status }: Views.Step): boolean => status === "running" && dueMillis !== undefined
+
+const notesOfRun = ({ key, parents, waits }: Executions.Details) => [
+  key !== undefined && `key ${Cells.text(key)}`,
+  firstOf(waits, ({ kind, name, startedMillis }) => `waits for ${kind} ${name} since ${Cells.time(startedMillis)}`),
+  firstOf(parents, ({ id, name }) => `parent ${name}/${id}`)
+]
+
+const notesOfStep = (step: Views.Step) => [
+  step.failedAttempts && `${step.failedAttempts} failed attempt${step.failedAttempts === 1 ? "" : "s"}`,
+  isDue(step) && outcome(step),
+  step.limit !== undefined && `limit ${Cells.text(step.limit)}`
+]
+
+const firstOf = <A>([first, ...others]: ReadonlyArray<A>, textOf: (item: A) => string): string =>
+  first === undefined ? "" : Cells.text(textOf(first)) + (others.length > 0 ? `, and ${others.length} more` : "")
+
+export const repaired = (json: RunRepairs.Repaired): Answer => ({
+  simple: `${json.runs}\n`,
+  json,
+  head: ["runs", "refused"],
+  rows: [[String(json.runs), String(json.refused)]]
 })
 
 export const done = (): Answer => ({ simple: "OK\n", json: { done: true }, head: ["result"], rows: [["OK"]] })

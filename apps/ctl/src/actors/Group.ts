@@ -28,18 +28,21 @@ export const flags = {
   )
 }
 
+export const text = (name: string, description: string, metavar = "TEXT"): Flag.Flag<string | undefined> =>
+  Flag.String(name).pipe(
+    Flag.withMetavar(metavar),
+    Flag.withDescription(description),
+    Flag.optional,
+    Flag.map(Option.getOrUndefined)
+  )
+
 export const paging = {
   limit: Flag.Int("limit").pipe(
     Flag.withMetavar("N"),
     Flag.withDescription(`At most so many rows, up to ${listMax} (default: ${listDefault})`),
     Flag.withDefault(listDefault)
   ),
-  after: Flag.String("after").pipe(
-    Flag.withMetavar("POSITION"),
-    Flag.withDescription("Go on where the page before has ended"),
-    Flag.optional,
-    Flag.map(Option.getOrUndefined)
-  )
+  after: text("after", "Go on where the page before has ended", "POSITION")
 }
 
 export const argument = (name: string, description: string): Argument.Argument<string> =>
@@ -54,7 +57,7 @@ export const help =
   <Name extends string, Input, Shared, E, R>(command: Command.Command<Name, Input, Shared, E, R>) =>
     command.pipe(Command.withShortDescription(summary), Command.withDescription(`${summary}. ${details}`.trim()))
 
-type Names = Readonly<Record<string, string | undefined>>
+export type Names = Readonly<Record<string, string | undefined>>
 
 type Operation<Given, A> = (store: Store, names: Given) => Effect.Effect<A, Application.Failure>
 
@@ -100,7 +103,11 @@ export const handlers = <R>(
     names: Given,
     operation: Operation<Given, A>,
     answer: (result: A) => Answer.Answer
-  ) => Effect.flatMap(run(names, operation, true), ({ format, result }) => Answer.printChange(format, answer(result)))
+  ) =>
+    Effect.flatMap(
+      run(names, operation, true),
+      ({ format, result }) => Effect.as(Answer.printChange(format, answer(result)), result)
+    )
 
   return { read, list, change }
 }

@@ -3,78 +3,174 @@ import { Executions, listMax, RunRepairs } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
+import { ExitCode } from "../ExitCode.ts"
+import { Failure } from "../Failure.ts"
 import { warn } from "../Log.ts"
+import { UsageError } from "../Settings.ts"
 import * as Answers from "./Answers.ts"
-import { argument, flags, handlers, help, optional, paging } from "./Group.ts"
+import * as Cells from "./Cells.ts"
+import { argument, flags, handlers, help, type Names, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("workflows").pipe(Command.withSharedFlags(flags))
 const { change, list, read } = handlers(group)
 
-const execution = {
-  name: argument("name", "The name of the workflow, such as Order"),
-  id: argument("id", "Its execution id, as the list shows it")
+const name = argument("name", "The name of the workflow, such as Order")
+const id = argument("key", "The idempotency key of the run, or its execution id")
+
+const filter = {
+  name: optional(name),
+  status: Flag.Literals("status", Executions.statuses).pipe(
+    Flag.withDescription("Only those with this status"),
+    Flag.optional,
+    Flag.map(Option.getOrUndefined)
+  ),
+  since: text("since", "Only those started since then: an age such as 1h, or a date such as 2026-03-01T14:30Z", "TIME"),
+  until: text("until", "Only those started before then", "TIME")
 }
 
-const executions = Command.make(
-  "list",
-  {
-    name: optional(execution.name),
-    status: Flag.Literals("status", ["running", "suspended", "completed", "failed"]).pipe(
-      Flag.withDescription("Only those with this status"),
-      Flag.optional,
-      Flag.map(Option.getOrUndefined)
-    ),
-    ...paging
-  },
-  ({ name, status, ...page }) =>
-    list({ name }, (store, { name }) => Executions.list(store, { name, status }, page), Answers.workflows)
-).pipe(help(
-  "List the workflows",
-  "One that waits for a sleep, a deferred or a child is suspended. One that was interrupted counts as failed."
-))
+const executions = Command.make("list", { ...filter, ...paging }, (given) =>
+  list(
+    { name: given.name },
+    (store, names) =>
+      Effect.flatMap(Executions.filterOf({ ...given, ...names }), (filter) => Executions.list(store, filter, given)),
+    Answers.workflows
+  )).pipe(help(
+    "List the runs, the newest first",
+    "One that waits is suspended. It is paused after the last attempt of a step, and blocked if the code cannot replay it. One that was interrupted or killed counts as failed."
+  ))
+
+const count = Command.make("count", filter, (given) =>
+  Effect.asVoid(read(
+    { name: given.name },
+    (store, names) =>
+      Effect.flatMap(Executions.filterOf({ ...given, ...names }), (filter) => Executions.count(store, filter)),
+    Answers.counts
+  ))).pipe(help("Count the runs by name and status"))
 
 const show = Command.make(
   "show",
-  execution,
+  { name, id },
   (names) =>
     Effect.flatMap(
       read(names, Executions.show, Answers.workflow),
       ({ hasMoreSteps }) => hasMoreSteps ? warn(`these are only ${listMax} of its steps`) : Effect.void
     )
-).pipe(help("Show a workflow and its steps", "Exit code 3 if there is no such workflow."))
+).pipe(help("Show a run, its steps, and what it waits for", "Exit code 3 if there is no such run."))
 
-const resume = Command.make(
-  "resume",
-  execution,
-  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "resume" }), Answers.done)
-).pipe(
-  help("Run a suspended workflow again", "Finished steps keep their results. Exit code 1 if it is not suspended.")
-)
+/** One run, or all of a filter. */
+const target = {
+  ...filter,
+  id: optional(id),
+  all: Flag.Boolean("all").pipe(
+    Flag.withDescription("In place of the key: all runs that list shows with the same name and flags"),
+    Flag.withDefault(false)
+  )
+}
 
-const interrupt = Command.make(
-  "interrupt",
-  execution,
-  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "interrupt" }), Answers.done)
-)
-  .pipe(help(
-    "Stop a workflow, and run its compensation",
-    "An activity that runs ends first. The command does not wait. Exit code 1 if the workflow has finished."
-  ))
+interface Target extends Executions.TextFilter {
+  readonly id: string | undefined
+  readonly all: boolean
+}
 
-const purge = Command.make(
-  "purge",
-  execution,
-  (names) => change(names, (store, run) => RunRepairs.one(store, run, { action: "purge" }), Answers.done)
-).pipe(help(
-  "Remove a finished workflow with its steps",
+const usage = (message: string): UsageError => new UsageError({ message })
+
+/** `names` are those of the action, which may have escapes. */
+const repair = Effect.fnUntraced(function*<Given extends Names>(
+  { all, id, name, since, status, until }: Target,
+  names: Given,
+  actionOf: (names: Given) => RunRepairs.Action
+) {
+  if (all === (id !== undefined)) return yield* usage("give either the name and the key of a run, or --all")
+  if (name !== undefined && id !== undefined) {
+    if ((status ?? since ?? until) !== undefined) return yield* usage("--status, --since and --until need --all")
+    yield* change({ ...names, name, id }, (store, plain) => RunRepairs.one(store, plain, actionOf(plain)), Answers.done)
+    return
+  }
+  const { reason, refused, runs } = yield* change({ ...names, name }, (store, plain) =>
+    Effect.flatMap(
+      Executions.filterOf({ name: plain.name, status, since, until }),
+      (filter) => RunRepairs.many(store, filter, actionOf(plain))
+    ), Answers.repaired)
+  if (reason === undefined) return
+  const message = `refused for ${refused} of ${runs + refused} runs. The first reason: ${Cells.text(reason)}`
+  if (runs === 0) return yield* Failure.of(ExitCode.failed, message)
+  yield* warn(message)
+})
+
+const plain = <Action extends "resume" | "interrupt" | "kill" | "purge">(action: Action) =>
+  Command.make(action, target, (given) => repair(given, {}, () => ({ action })))
+
+const resume = plain("resume").pipe(help(
+  "Let a suspended, paused or blocked run try again",
+  "Finished steps keep their results. Exit code 1 if it has another status."
+))
+
+const interrupt = plain("interrupt").pipe(help(
+  "Stop a run, and undo its steps",
+  "A step that works ends first. The command does not wait. Exit code 1 if the run has finished."
+))
+
+const kill = plain("kill").pipe(help(
+  "End a run without undoing its steps",
+  "It also ends a blocked run. Its children are interrupted. Exit code 1 if the run has finished."
+))
+
+const purge = plain("purge").pipe(help(
+  "Remove a finished run with its steps",
   "After that, the same payload starts it again. Exit code 1 if it has not finished, or if its parent has not."
 ))
 
+const restart = Command.make(
+  "restart",
+  { ...target, from: text("from", "The first step that runs again. Earlier ones keep their results", "STEP") },
+  (given) => repair(given, { from: given.from }, ({ from }) => ({ action: "restart", from }))
+).pipe(help(
+  "Do the steps of a run again",
+  "They are not undone first, so they take effect again. --all needs --status. Exit code 1 if the run is running."
+))
+
+/** `--all` takes the place of the key, so the later arguments come one place earlier. One too many is taken for a key. */
+const afterKey = ({ all, id }: Target, ...later: ReadonlyArray<string | undefined>) =>
+  all && later.at(-1) === undefined ? [undefined, id, ...later] : [id, ...later]
+
+const skip = Command.make(
+  "skip",
+  { ...target, step: optional(argument("step", "The name of the step, as show prints it")) },
+  Effect.fnUntraced(function*(given) {
+    const [id, step] = afterKey(given, given.step)
+    if (step === undefined) return yield* usage("give the name of the workflow, a key or --all, and a step")
+    yield* repair({ ...given, id }, { step }, ({ step }) => ({ action: "skip", step }))
+  })
+).pipe(help(
+  "Let a blocked run pass a recorded step that the code no longer has",
+  "That step is never undone. Exit code 1 if the run is not blocked."
+))
+
+const signal = Command.make(
+  "signal",
+  {
+    ...target,
+    event: optional(argument("event", "The name of the DurableDeferred, such as Approved")),
+    json: optional(argument("json", "Its value, if it has one"))
+  },
+  Effect.fnUntraced(function*(given) {
+    const [id, event, json = "null"] = afterKey(given, given.event, given.json)
+    if (event === undefined) return yield* usage("give the name of the workflow, a key or --all, and an event")
+    const value = yield* Effect.try({
+      try: (): unknown => JSON.parse(json),
+      catch: () => usage(`the value ${Cells.text(json)} is not JSON: a text needs quotes, such as '"yes"'`)
+    })
+    yield* repair({ ...given, id }, { event }, ({ event }) => ({ action: "signal", event, value }))
+  })
+).pipe(help("Send an event to a run", "Exit code 1 if the run has this event already, or has finished."))
+
 export const workflows = group.pipe(
-  Command.withSubcommands([executions, show, resume, interrupt, purge]),
+  Command.withSubcommands([executions, count, show, signal, resume, restart, skip, interrupt, kill, purge]),
   help(groupSummaries.workflows),
   Command.withExamples([
-    { command: "dkvctl workflows list Order --status failed -w table", description: "The orders that have failed" },
-    { command: "dkvctl workflows show Order \"$id\"", description: "The steps of one" }
+    { command: "dkvctl workflows list Order --status failed --since 1h", description: "New orders that have failed" },
+    { command: "dkvctl workflows show Order order-17 -w table", description: "The steps of one" },
+    { command: "dkvctl workflows signal Order order-17 Approved true", description: "Send it an event" },
+    { command: "dkvctl workflows resume Order --all --status paused", description: "Go on after an outage" }
   ])
 )

@@ -1,9 +1,10 @@
 /** They run in real time, because the ids of workflows come from an asynchronous digest. */
+import { Workflows } from "@dkv/actors"
 import type { Executions, Views } from "@dkv/runtime/internal/admin"
 import { world } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
-import { Activity, DurableClock, Workflow } from "effect/workflow"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import * as Application from "./Application.ts"
 
 const options = {
@@ -14,16 +15,22 @@ const options = {
 }
 const Order = Workflow.make("Order", options)
 const Parcel = Workflow.make("Parcel", options).annotate(Workflow.SuspendOnFailure, true)
+const Approved = DurableDeferred.make("Approved", { success: Schema.String })
 
 const setUp = Effect.gen(function*() {
   const application = yield* Application.make
-  const control = { isBroken: false, gate: Latch.makeUnsafe(false), seen: [] as Array<string> }
+  const control = { isBroken: false, hasMail: true, gate: Latch.makeUnsafe(false), seen: [] as Array<string> }
   const step = (name: string) =>
     Activity.make({ name, success: Schema.Int, execute: Effect.sync(() => control.seen.push(name)) })
   const { run } = yield* application.runner(Layer.merge(
     Order.toLayer(Effect.fnUntraced(function*({ plan }) {
       if (plan === "fail") return yield* Effect.fail("no stock")
       if (plan === "run") return yield* Effect.as(control.gate.await, "late")
+      if (plan === "retry") yield* Workflows.step("charge", Effect.fail("no bank"), { retry: { delay: "1 hour" } })
+      if (plan.startsWith("ask")) {
+        if (control.hasMail) yield* step("mail")
+        return yield* Effect.tap(DurableDeferred.await(Approved), step("ship"))
+      }
       yield* Order.withCompensation(step("pay"), () => Effect.asVoid(step("refund")))
       yield* Parcel.execute({ plan })
       if (plan === "sleep") yield* DurableClock.sleep({ name: "delivery", duration: "1 day" })
@@ -53,11 +60,12 @@ it.live("workflows are listed by name and status, and an interrupt runs the comp
     assert.deepInclude(yield* reaches("Order", failing, ({ status }) => status === "failed"), { error: "no stock" })
     const [parcel] = yield* list("--status=completed")
     assert.deepInclude(parcel, { name: "Parcel", payload: { plan: "sleep" }, result: "packed" })
+    assert.include((yield* dkvctl("workflows", "show", "Parcel", "sleep")).text, `\tkey sleep; parent Order/${id}\n`)
     assert.lengthOf(yield* list(), 3)
     assert.sameMembers((yield* list("Order")).map(({ id }) => id), [id, failing])
     assert.deepStrictEqual((yield* list("Order", "--status=failed")).map(({ id }) => id), [failing])
 
-    const [timer] = (yield* json("actors", "timers", "Workflow/-/DurableClock")).timers
+    const [timer] = (yield* json("actors", "timers", "Workflow/Order")).timers
     assert.strictEqual(yield* exitCode("actors", "cancel", timer.type, timer.id, timer.message), 1)
     assert.strictEqual(yield* exitCode("workflows", "purge", "Order", id), 1)
     assert.include((yield* dkvctl("workflows", "purge", "Parcel", parcel!.id)).error, "has a parent")
@@ -98,4 +106,55 @@ it.live("a running workflow is listed, and cannot be resumed", () =>
     assert.isEmpty(yield* list("Parcel", "--status=running"))
     assert.strictEqual(yield* exitCode("workflows", "resume", "Order", id), 1)
     control.gate.openUnsafe()
+  }).pipe(Effect.provide(world)))
+
+it.live("runs are found by key and time, and repaired one by one or all at once", () =>
+  Effect.gen(function*() {
+    const { control, dkvctl, list, reaches, start } = yield* setUp
+    const typed = (line: string) => dkvctl("workflows", ...line.split(" "))
+    const printed = (line: string) => Effect.map(typed(line), ({ error, text }) => text + error)
+    const becomes = (key: string, wanted: Views.Status) => reaches("Order", key, ({ status }) => status === wanted)
+    for (const key of ["ask\t1", "ask2", "retry"]) yield* Effect.andThen(start(key), becomes(key, "suspended"))
+    assert.match(yield* printed("list --since 1d"), /\task\\t1\n/)
+    assert.isEmpty(yield* list("--until=2020-01-01"))
+    assert.strictEqual(yield* printed("count"), "Order\tsuspended\t3\n")
+    assert.include(yield* printed("show Order ask2"), "\tkey ask2; waits for event Approved since 2")
+    assert.match(yield* printed("show Order retry"), /\tdue 2.*\t1 failed attempt; no bank\n/)
+    assert.strictEqual(yield* printed("kill Order retry"), "OK\n")
+    yield* becomes("retry", "failed")
+
+    control.hasMail = false
+    assert.strictEqual(yield* printed(`signal --escaped Order ask\\t1 Approved "ann"`), "OK\n")
+    assert.match(yield* printed(`signal Order --all Approved "bob"`), /^1\n.*refused for 2 of 3 runs/)
+    for (const key of ["ask\t1", "ask2"]) yield* becomes(key, "blocked")
+    assert.strictEqual((yield* typed("skip Order --all typo --status blocked")).exitCode, 1)
+    assert.strictEqual(yield* printed("skip Order --all mail --status blocked"), "2\n")
+    assert.strictEqual((yield* becomes("ask\t1", "completed")).result, "ann")
+    assert.strictEqual((yield* becomes("ask2", "completed")).result, "bob")
+    assert.strictEqual(yield* printed("restart Order ask2 --from ship"), "OK\n")
+    yield* becomes("ask2", "completed")
+    assert.deepStrictEqual(control.seen, ["mail", "mail", "ship", "ship", "ship"])
+  }).pipe(Effect.provide(world)))
+
+it.live("a command that could reach more runs than were meant is refused", () =>
+  Effect.gen(function*() {
+    const { dkvctl } = yield* setUp
+    for (const [line, why] of Object.entries({
+      "kill Order": "or --all",
+      "kill Order --status blocked": "or --all",
+      "kill Order a --all": "or --all",
+      "kill Order a --status blocked": "need --all",
+      "kill --all": "needs the name of a workflow, or a status",
+      "kill Order --all --since 5": "since must be an age",
+      "restart Order --all": "needs a status",
+      "skip Order a": "and a step",
+      "skip Order a mail --all": "or --all",
+      "signal Order a": "and an event",
+      "signal Order a Approved --all": "is not JSON",
+      "signal Order a Approved true --all": "or --all"
+    })) {
+      const { error, exitCode } = yield* dkvctl("workflows", ...line.split(" "))
+      assert.include(error, why, line)
+      assert.strictEqual(exitCode, 2, line)
+    }
   }).pipe(Effect.provide(world)))
