@@ -8,6 +8,9 @@ import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"
 import * as Abandon from "./store/Abandon.ts"
 import type { Commits, Failure } from "./store/Commits.ts"
+import type { Store } from "./store/Store.ts"
+
+const countIntervalMillis = 30_000
 
 const results = ["committed", "conflict", "fenced", "failed"] as const
 type Result = (typeof results)[number]
@@ -77,6 +80,21 @@ export const ofHost = (host: Host): Effect.Effect<void, never, Scope.Scope> =>
       )
     }
   })
+
+/** Counts the work that waits for an operator, and is in the memory of no runner. It is a task for a singleton. */
+export const ofStore = ({ client, layout }: Store): Effect.Effect<never> =>
+  Effect.scoped(Effect.flatMap(Metrics.publisher, (publish) => {
+    const counts = new Map<string, number>()
+    const gauge = (name: string, help: string, prefix: string) =>
+      Effect.map(client.count({ prefix }), (count) => {
+        if (!counts.has(name)) publish.gauge(name, help, () => counts.get(name)!)
+        counts.set(name, count)
+      })
+    return Effect.all([
+      gauge("dkv_workflows_paused", "Paused runs of the application.", `${layout.runs}paused/`),
+      gauge("dkv_actors_failed_messages", "Failed messages of the application.", layout.allFinished("failed"))
+    ]).pipe(Effect.ignore, Effect.andThen(Effect.sleep(countIntervalMillis)), Effect.forever)
+  }))
 
 export const ofSession = Effect.fnUntraced(function*(session: Session): Effect.fn.Return<void, never, Scope.Scope> {
   let lost = 0

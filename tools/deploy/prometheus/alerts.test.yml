@@ -30,6 +30,13 @@ tests:
       - { series: 'dkv_backup_consecutive_failures{job="dkv", instance="db1"}', values: 0x9 1 0x60 }
       - { series: 'dkv_logins_refused_total{job="dkv", instance="db1"}', values: 0+1x70 }
       - { series: 'dkv_cluster_level_held_back{job="dkv", instance="db1"}', values: 1x20 0x50 }
+      - { series: 'dkv_workflows_total{job="shop", outcome="died"}', values: 0x70 }
+      - { series: 'dkv_workflows_total{job="shop", outcome="failed"}', values: 0+5x70 }
+      - { series: 'dkv_workflows_paused{job="shop"}', values: 0x70 }
+      - { series: 'dkv_workflows_blocked{job="shop"}', values: 0x9 30x5 0x55 }
+      - { series: 'dkv_actors_stuck{job="shop", status="blocked"}', values: 0x9 30x5 0x55 }
+      - { series: 'dkv_actors_stuck{job="shop", status="running"}', values: 1x70 }
+      - { series: 'dkv_actors_failed_messages{job="shop"}', values: 0x70 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: [] }
       # At the end, no alert waits for its time either.
@@ -293,3 +300,79 @@ tests:
             exp_annotations:
               summary: Members have kept the cluster from its next level for a day.
               runbook_url: docs/alerts.md#dkvupgradeunfinished
+
+  - name: DkvWorkflowsDied fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_workflows_total{job="shop", outcome="died"}', values: 2x55 3x30 }
+      - { series: 'dkv_workflows_total{job="new", outcome="died"}', values: _x55 3x30 }
+    alert_rule_test:
+      - alertname: DkvWorkflowsDied
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Workflows of shop have ended with a defect.
+              runbook_url: docs/alerts.md#dkvworkflowsdied
+          - exp_labels: { job: new, severity: warning }
+            exp_annotations:
+              summary: Workflows of new have ended with a defect.
+              runbook_url: docs/alerts.md#dkvworkflowsdied
+      - { alertname: DkvWorkflowsDied, eval_time: 80m, exp_alerts: [] }
+
+  - name: DkvWorkflowsPaused fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_workflows_paused{job="shop"}', values: 2x90 }
+      - { series: 'dkv_workflows_total{job="post", outcome="paused"}', values: 0x55 1x30 }
+    alert_rule_test:
+      - alertname: DkvWorkflowsPaused
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Workflows of shop wait for an operator.
+              runbook_url: docs/alerts.md#dkvworkflowspaused
+          - exp_labels: { job: post, severity: warning }
+            exp_annotations:
+              summary: Workflows of post wait for an operator.
+              runbook_url: docs/alerts.md#dkvworkflowspaused
+
+  - name: DkvWorkflowsBlocked fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_workflows_blocked{job="shop"}', values: 2x90 }
+    alert_rule_test:
+      - alertname: DkvWorkflowsBlocked
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: The code of shop cannot replay some workflows.
+              runbook_url: docs/alerts.md#dkvworkflowsblocked
+
+  - name: DkvActorsBlocked fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_actors_stuck{job="shop", status="blocked"}', values: 2x90 }
+    alert_rule_test:
+      - alertname: DkvActorsBlocked
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: The code of shop cannot handle some messages.
+              runbook_url: docs/alerts.md#dkvactorsblocked
+
+  - name: DkvActorMessagesFailed fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_actors_failed_messages{job="shop"}', values: 2x90 }
+    alert_rule_test:
+      - alertname: DkvActorMessagesFailed
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Messages of shop have been set aside.
+              runbook_url: docs/alerts.md#dkvactormessagesfailed

@@ -1,4 +1,4 @@
-# Alert rules for dkv. They select each job with "dkv" in its name, and take one job for one cluster.
+# Alert rules for dkv. Those for members select each job with "dkv" in its name, and take one job for one cluster.
 # `runbook_url` is a path in the package. Put the address of your copy of the manual before it.
 groups:
   - name: dkv
@@ -163,3 +163,51 @@ groups:
         annotations:
           summary: "Members have kept the cluster from its next level for a day."
           runbook_url: docs/alerts.md#dkvupgradeunfinished
+
+  # These series come from your programs with actors or workflows. The rules select any job, and take one job for one application.
+  - name: dkv-runners
+    rules:
+      # The second line is for a new runner whose runs have died before its first scrape.
+      - alert: DkvWorkflowsDied
+        expr: >-
+          sum by (job) (increase(dkv_workflows_total{outcome="died"}[15m])) > 0
+          or sum by (job) (dkv_workflows_total{outcome="died"} unless dkv_workflows_total{outcome="died"} offset 15m) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Workflows of {{ $labels.job }} have ended with a defect."
+          runbook_url: docs/alerts.md#dkvworkflowsdied
+
+      - alert: DkvWorkflowsPaused
+        expr: >-
+          max by (job) (dkv_workflows_paused) > 0
+          or sum by (job) (increase(dkv_workflows_total{outcome="paused"}[15m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Workflows of {{ $labels.job }} wait for an operator."
+          runbook_url: docs/alerts.md#dkvworkflowspaused
+
+      # A blocked run does not count while it is tried again.
+      - alert: DkvWorkflowsBlocked
+        expr: sum by (job) (max_over_time(dkv_workflows_blocked[2m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The code of {{ $labels.job }} cannot replay some workflows."
+          runbook_url: docs/alerts.md#dkvworkflowsblocked
+
+      - alert: DkvActorsBlocked
+        expr: sum by (job) (dkv_actors_stuck{status="blocked"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The code of {{ $labels.job }} cannot handle some messages."
+          runbook_url: docs/alerts.md#dkvactorsblocked
+
+      - alert: DkvActorMessagesFailed
+        expr: max by (job) (dkv_actors_failed_messages) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages of {{ $labels.job }} have been set aside."
+          runbook_url: docs/alerts.md#dkvactormessagesfailed

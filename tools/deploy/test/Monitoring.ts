@@ -34,5 +34,5 @@ export const seriesOf = (texts: ReadonlyArray<string>): ReadonlyArray<string> =>
   const words = texts.join(" ")
     .replaceAll(/\{[^}]*\}|\[[^\]]*\]|\b(?:by|without) \([^)]*\)|, job\)/g, " ")
     .match(/\b[a-z]\w*\b(?! *\()/g)!
-  return [...new Set(words)].filter((word) => !["up", "and", "prometheus"].includes(word))
+  return [...new Set(words)].filter((word) => !["up", "and", "or", "unless", "offset", "prometheus"].includes(word))
 }

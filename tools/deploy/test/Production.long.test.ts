@@ -76,7 +76,11 @@ describe.skipIf(process.platform !== "linux")("the commands of docs/production.m
     await expect(machines.run(Machines.own, "dkvctl --certs-dir certs/shop set other 1")).rejects.toThrow()
     await eventually(async () => {
       const exported = (await query(`count by (__name__) ({job="dkv"})`)).map(({ __name__ }) => __name__)
-      const missing = Monitoring.seriesOf(Monitoring.expressions).filter((name) => !exported.includes(name))
+      // The tests of the runtime check the series of runners.
+      const ofMembers = Monitoring.seriesOf(Monitoring.expressions).filter((name) =>
+        !/^dkv_(actors|workflows)_/.test(name)
+      )
+      const missing = ofMembers.filter((name) => !exported.includes(name))
       assert.strictEqual(missing.join(" "), "")
     })
     for (const { expr, legendFormat = "" } of Monitoring.queries) {
