@@ -255,8 +255,11 @@ export const journalBytesMax: number = 128 * 1024 * 1024
 export const lingerMillis = 200
 export const lingerPerStepMillis = 5
 
-/** A plain timer up to this time keeps its run in memory. A longer one is stored. A trial of new code ends after this time too. */
+/** A plain timer up to this time keeps its run in memory. A longer one does not. A trial of new code ends after this time too. */
 export const briefMillis = 60_000
+
+/** So many short timers between two steps are stored. A replay waits again for further ones. */
+export const timersInRowMax = 1000
 
 /** A replay gives the event loop a turn after so many results. */
 export const replayRoundsMax = 64

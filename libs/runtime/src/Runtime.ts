@@ -147,6 +147,7 @@ export const make = Effect.fnUntraced(function*(
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
       Retention.run(store, commits, options.runner.retention),
+      Metrics.ofStore(store),
       (yield* Listing.maintain(access, sender.owners)).singleton
     ]
     yield* sharding.registerSingleton("dkv/retention", Effect.all(tasks, { concurrency: "unbounded", discard: true }), {

@@ -71,9 +71,9 @@ export interface StepOptions<Success extends Schema.Top, Error extends Schema.To
   readonly timeout?: Duration.Input | undefined
   readonly retry?: Retry | undefined
   readonly limit?: Limit | undefined
-  /** Other names that this step has had. A run that has recorded one of them keeps it. */
+  /** Other names that this step has had, the oldest first. A run that has recorded one of them keeps it. */
   readonly formerly?: string | ReadonlyArray<string> | undefined
-  /** Runs as a step of its own if this one has succeeded, and the workflow fails or is interrupted. */
+  /** Runs as a step of its own if this one has succeeded, and the workflow fails, is interrupted, or has stopped waiting for it. */
   readonly undo?: ((result: Success["Type"], attempt: Attempt) => Effect.Effect<unknown, unknown, R>) | undefined
 }
 
@@ -96,20 +96,7 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
   inBody(
     "step",
     name,
-    Effect.fnUntraced(function*(replay) {
-      const { error = Schema.Never, success = Schema.Void, timeout, undo } = options
-      const names = [...new Set([name, options.formerly ?? []].flat())].map((one) => replay.numbered("step", one))
-      const plan: Plan = {
-        name: names.find((name) => replay.journal.entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!,
-        successSchema: success,
-        errorSchema: error,
-        policy: yield* policyOf(options),
-        timeoutMillis: timeout === undefined ? Limits.stepMillis : yield* millis("timeout", timeout, 1),
-        hasUndo: undo !== undefined
-      }
-      if (undo !== undefined && !replay.isUndoing) yield* addUndo(replay, plan, undo)
-      return yield* perform(replay, plan, Effect.isEffect(work) ? () => work : work)
-    })
+    (replay) => planned(replay, name, Effect.isEffect(work) ? () => work : work, { ...options })
   )
 
 /** Sleeps without taking memory. A repeated name is a new sleep. */
@@ -201,12 +188,34 @@ const inBody = <A, E, R>(
 
 interface Plan extends Exits.Schemas {
   readonly name: string
+  readonly firstName: string | undefined
   readonly policy: Attempts.Policy
   readonly timeoutMillis: number
   readonly hasUndo: boolean
 }
 
 type Work = (attempt: Attempt) => Effect.Effect<unknown, unknown, unknown>
+
+const planned = Effect.fnUntraced(
+  function*(replay: Replay, name: string, work: Work, options: StepOptions<Schema.Top, Schema.Top, unknown>) {
+    const { error = Schema.Never, success = Schema.Void, timeout, undo } = options
+    const names = [...new Set([name, options.formerly ?? []].flat())].map((one) => replay.numbered("step", one))
+    const plan: Plan = {
+      name: names.find((name) => replay.journal.entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!,
+      firstName: names[1],
+      successSchema: success,
+      errorSchema: error,
+      policy: yield* policyOf(options),
+      timeoutMillis: timeout === undefined ? Limits.stepMillis : yield* millis("timeout", timeout, 1),
+      hasUndo: undo !== undefined
+    }
+    let hasReturned = false
+    if (undo !== undefined && !replay.isUndoing) yield* addUndo(replay, plan, undo, () => hasReturned)
+    const result = yield* perform(replay, plan, work)
+    hasReturned = true
+    return result
+  }
+)
 
 const perform = (replay: Replay, plan: Plan, work: Work): Effect.Effect<unknown, unknown> => {
   const { errorSchema, name, successSchema, timeoutMillis } = plan
@@ -233,15 +242,21 @@ const perform = (replay: Replay, plan: Plan, work: Work): Effect.Effect<unknown,
       name,
       successSchema,
       errorSchema,
+      firstName: plan.firstName,
       outlastsBody: plan.hasUndo,
-      work: Attempts.work(plan.policy, attempt)
+      work: (step) => Attempts.work(step, plan.policy, attempt)
     })
   )
 }
 
 /** The undo is registered before its step, and looks into the journal. So it also runs if the body never gets the result. */
 const addUndo = Effect.fnUntraced(
-  function*(replay: Replay, plan: Plan, undo: (result: unknown, attempt: Attempt) => ReturnType<Work>) {
+  function*(
+    replay: Replay,
+    plan: Plan,
+    undo: (result: unknown, attempt: Attempt) => ReturnType<Work>,
+    hasReturned: () => boolean
+  ) {
     const context = yield* Effect.context<InWorkflow>()
     if (Context.get(context, WorkflowEngine.WorkflowInstance).activityState !== replay.instance.activityState) {
       return yield* mistake(
@@ -252,12 +267,15 @@ const addUndo = Effect.fnUntraced(
       ...plan,
       ...nothing,
       name: `undo ${plan.name}`,
+      firstName: undefined,
       hasUndo: false,
       policy: { ...Attempts.defaults, limit: plan.policy.limit }
     }
     yield* Scope.addFinalizerExit(replay.scope, (exit) => {
       const entry = replay.journal.entries.get(Format.keyOf({ kind: "step", name: plan.name }))
-      if (Exit.isSuccess(exit) || replay.instance.abandoned || entry?.exit?._tag !== "Success") return Effect.void
+      if ((Exit.isSuccess(exit) && hasReturned()) || replay.instance.abandoned || entry?.exit?._tag !== "Success") {
+        return Effect.void
+      }
       return Effect.flatten(replay.decode(plan, entry)).pipe(
         Effect.flatMap((result) => perform(replay, undoing, (attempt) => undo(result, attempt))),
         Effect.orDie,

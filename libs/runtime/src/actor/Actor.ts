@@ -24,6 +24,7 @@
  * )
  * ```
  */
+import * as Body from "../workflows/steps/Body.ts"
 import { Client, type ClientError } from "@dkv/client"
 import { DateTime, Duration, Effect, Layer, Option, Schedule, Stream } from "effect"
 import type { Schema, Scope } from "effect"
@@ -279,9 +280,10 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     send: (id) => methods(id, Calling.send),
     state: (id) =>
       Actors.use((actors) =>
-        Effect.flatMap(
-          actors.store.client.get(keyOf(actors, id)),
-          (found) => state.decode(Option.getOrUndefined(found))
+        Body.read(
+          `${name}/${id}`,
+          Effect.map(actors.store.client.getString(keyOf(actors, id)), Option.getOrNull),
+          (text) => state.decode(text === null ? undefined : { value: Buffer.from(text) })
         )
       ),
     changes: (id) =>

@@ -151,6 +151,15 @@ const apply = Effect.fnUntraced(
             "has undone its steps, so their results do not hold: restart it from the beginning, without a step"
           )
         }
+        for (const { child, exit } of journal.hasUndone ? journal.inOrder : []) {
+          if (child === undefined || exit?._tag !== "Success") continue
+          const found = yield* Requests.find(store, Format.entityOf(child))
+          if (found?.result?._tag !== "Complete" || Format.timeOf(found.replyId!) > Format.timeOf(replyId!)) continue
+          return yield* refused(
+            which,
+            `has undone its steps, but would get the old result of its child ${child.workflowName} ${child.executionId}: purge that first`
+          )
+        }
         if (
           !(yield* send(
             Format.control.restart,

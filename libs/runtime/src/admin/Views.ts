@@ -70,7 +70,7 @@ export interface Workflow extends Progress {
 }
 
 export interface Step extends Progress {
-  /** `step`, `activity`, `call`, `send`, `sleep`, `child`, `marker`, `event` for a wait, or `deferred` for an event that has come. */
+  /** `step`, `activity`, `call`, `send`, `read`, `sleep`, `child`, `marker`, `event` for a wait, or `deferred` for an event that has come. */
   readonly kind: string
   /** That of an activity ends with the number of its attempt. */
   readonly name: string

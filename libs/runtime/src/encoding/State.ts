@@ -36,7 +36,7 @@ export interface State<A> {
   /** A copy of a state that is the `initial` of the definition, or has an object of it as a field. Any other is returned as it is. */
   readonly unshared: (state: A) => A
   /** For a reader. A state that cannot be read is a defect. */
-  readonly decode: (stored: Client.KeyValue | undefined) => Effect.Effect<A>
+  readonly decode: (stored: Pick<Client.KeyValue, "value"> | undefined) => Effect.Effect<A>
   /** For the actor, which will write it again. */
   readonly open: (text: string | undefined) => Effect.Effect<Opened<A>, Blocked>
   /** A state that is too large is a defect. */

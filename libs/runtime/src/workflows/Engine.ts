@@ -1,7 +1,8 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
+import { Within } from "./replay/Step.ts"
 import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Schedule, type Scope, Tracer } from "effect"
 import { ClusterSchema, type EntityId } from "effect/cluster"
-import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { traceOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
 import type { Subscribe } from "../messages/Waiting.ts"
@@ -56,7 +57,10 @@ export const make = (parts: Parts): Engine => {
     if (detached && !discard) return yield* Effect.die(`${workflow._tag}.execute: detached requires discard`)
     known.set(workflow._tag, workflow)
     const [fiber, transaction] = [yield* Effect.fiber, yield* Changes.current]
-    const replay = fiber.getRef(Current)?.hasFinished === true ? undefined : fiber.getRef(Current)
+    // A fiber that has outlasted its run or its step starts no child.
+    const replay = fiber.getRef(Current)?.hasFinished === true || fiber.getRef(Within)?.entry.exit !== undefined
+      ? undefined
+      : fiber.getRef(Current)
     const parent = replay && Format.referenceOf(replay.journal.start!.envelope.address)
     if (!discard && parent?.workflowName === workflow._tag && parent.executionId === executionId) {
       return yield* Effect.die(`${workflow._tag}.execute: execution "${executionId}" cannot await itself`)
@@ -189,7 +193,7 @@ const deferredResult = (
     const isBody = activityState === replay.instance.activityState
     const [millis, stored] = [clocks.get(replay)?.get(name), replay.journal.events.get(name)]
     if (millis !== undefined) {
-      return Option.some(Exit.succeed(yield* sleep(replay, name.slice(Format.clockPrefix.length), millis)))
+      return Option.some(Exit.succeed(yield* Activities.sleep(replay, name.slice(Format.clockPrefix.length), millis)))
     }
     if (awaitedDeferreds.has(name)) {
       return yield* Waits.event(
@@ -204,18 +208,6 @@ const deferredResult = (
       ? Waits.event(replay, deferred, { isOwn: true })
       : Effect.asSome(replay.decode(deferred, { kind: "event", ...stored }))
   }))
-
-/** Effect makes an activity of a short sleep. So that is how layout 1 has it, and each attempt of `Activity.retry` sleeps again. */
-const sleep = Effect.fnUntraced(function*(replay: Replay, given: string, millis: number) {
-  const attempt = yield* Activity.CurrentAttempt
-  const name = attempt > 1 && millis <= Limits.briefMillis ? `${given}/${attempt}` : given
-  const former = `activity/${Format.clockPrefix}${given}/${attempt}`
-  if (replay.journal.entries.has(former)) return void replay.steps.taken.add(former)
-  if (replay.steps.taken.has(Format.keyOf({ kind: "sleep", name }))) {
-    yield* Activities.warnOfRepeat(replay, "sleep", given)
-  }
-  yield* Waits.sleep(replay, name, millis)
-})
 
 /** Starts a run. Returns the one that was there before, if any. */
 const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {

@@ -1,4 +1,5 @@
 /** A workflow whose body each test gives, with a child, an actor and a queue. */
+import { assert } from "@effect/vitest"
 import { Client } from "@dkv/client"
 import { Cause, Context, Effect, Exit, Layer, Schema, type Scope } from "effect"
 import type { PersistedQueue } from "effect/persistence"
@@ -110,3 +111,16 @@ export const test = (
   name: string,
   body: (flows: Effect.Success<typeof open>) => Effect.fn.Return<void, unknown, Effect.Services<typeof open>>
 ): void => Virtual.test(name, () => Effect.provideService(Effect.flatMap(open, Effect.fnUntraced(body)), Seen, []))
+
+/** The outcome, or where the run is stuck, and then its effects. */
+export const ends = Effect.fnUntraced(function*({ outcome, run, seen }: Effect.Success<typeof open>, expected: string) {
+  const stuck = Effect.map(run(Workflows.show(Flow, "one")), ({ error, status }) => `still ${status} ${error ?? ""}`)
+  const found = yield* Effect.timeoutOrElse(outcome(), { duration: 30_000, orElse: () => stuck })
+  yield* Effect.sleep(4000)
+  assert.strictEqual(`${found}; ${seen}`, expected)
+})
+export const replay = Workflows.sleep("replay", 1000)
+export const ok = (...all: ReadonlyArray<Body>) => Effect.as(inOrder(...all), "ok")
+export const child = Child.execute({ id: "one" })
+export const interrupt = { action: "interrupt" } as const
+export const no = Effect.fail("no")

@@ -290,6 +290,8 @@ test("the series of the alerts count dead, blocked and paused runs, and failed m
     yield* repair("b", approve)
     yield* start("c", "paused")
     yield* run(Bell.send("a").Ring())
-    yield* isOne("dkv_workflows_blocked")
+    for (const name of ["dkv_workflows_blocked", "dkv_workflows_paused", "dkv_actors_failed_messages"]) {
+      yield* isOne(name)
+    }
     for (const outcome of ["died", "paused"]) yield* isOne("dkv_workflows_total", outcome)
   }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))

@@ -4,9 +4,7 @@ import { Array as Arr, Clock, Effect, Option, Schema } from "effect"
 import { DurableClock } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import { millisOf } from "../Virtual.ts"
-import { act, atOnce, type Body, Counter, event, go, inOrder, note, program, step, test } from "./Flows.ts"
-
-const replay = Workflows.sleep("replay", 1000)
+import { act, atOnce, type Body, Counter, event, go, inOrder, note, program, replay, step, test } from "./Flows.ts"
 
 test("each step of a loop runs, with one key of its own for all its attempts", function*({ deploy, outcome, seen }) {
   const pay = Workflows.step(

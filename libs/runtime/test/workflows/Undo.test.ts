@@ -3,9 +3,21 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { DurableClock, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, type Body, Child, compensated, go, inOrder, note, program, refusal, step, test } from "./Flows.ts"
-
-const child = Child.execute({ id: "one" })
+import {
+  act,
+  atOnce,
+  type Body,
+  Child,
+  child,
+  compensated,
+  go,
+  inOrder,
+  note,
+  program,
+  refusal,
+  step,
+  test
+} from "./Flows.ts"
 
 /** Each takes 2 s, and has the effect "pay". */
 const payments: Record<string, Body> = {

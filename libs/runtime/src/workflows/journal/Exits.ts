@@ -30,11 +30,6 @@ export const ofCause = ({ reasons }: Cause.Cause<unknown>): CauseJson => {
   return (failures.length > 0 ? failures : [{ _tag: "Interrupt", fiberId: null }]) as CauseJson
 }
 
-export const interrupted: Json = ofEncoded(Exit.interrupt())
-
-export const isInterrupted = (exit: Json): boolean =>
-  exit._tag === "Failure" && exit.cause.every(({ _tag }) => _tag === "Interrupt")
-
 /** A value that does not fit its schema is a defect. */
 export const encode = ({ errorSchema, successSchema }: Schemas, exit: Any): Effect.Effect<Json> =>
   Exit.isSuccess(exit) ? Effect.map(codecOf(successSchema).encode(exit.value), success) : Effect.map(

@@ -7,7 +7,7 @@ import { type Address, type Entity, workflowTypes } from "../../store/Layout.ts"
 import * as Records from "../../store/Records.ts"
 import type * as Exits from "./Exits.ts"
 
-export type Kind = "activity" | "step" | "call" | "send" | "sleep" | "event" | "child" | "marker"
+export type Kind = "activity" | "step" | "call" | "send" | "read" | "sleep" | "event" | "child" | "marker"
 
 /** One step in the journal. */
 export interface Entry {
@@ -27,12 +27,14 @@ export interface Entry {
   readonly isAddedLate?: true | undefined
   /** The body had stopped waiting for it, so a replay does not get its result either. */
   readonly isLate?: true | undefined
-  /** The body gets this failure only after the steps beside it have ended. */
+  /** The body gets this result only after the steps beside it have ended. */
   readonly isHeld?: true | undefined
+  /** How the body has failed when it got this result first. */
+  readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */
   readonly dueAt?: number | undefined
-  /** `dueAt` is its turn in a limit of rate. */
-  readonly isReserved?: true | undefined
+  /** `dueAt` is its first or second turn in a limit of rate. */
+  readonly turns?: number | undefined
   /** The event that it waits for, if that has another name. */
   readonly event?: string
   readonly attempts?: Attempts | undefined
@@ -45,8 +47,8 @@ export interface Entry {
 export interface Attempts {
   readonly count: number
   readonly error: string
-  /** That of the head at the first attempt. */
-  readonly generation: number
+  /** The idempotency key of the first attempt. */
+  readonly key: string
   /** The time and the count at which the present series began. A pause ends a series. */
   readonly series?: readonly [since: number, count: number] | undefined
   /** Those that were made after the run had stopped waiting for the step. */

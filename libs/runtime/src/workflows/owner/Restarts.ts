@@ -24,12 +24,16 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     return Effect.andThen(warning, writer.commit((changes) => rows.removeEvent(changes, control.restart)))
   }
   // An open step keeps its idempotency key, because one of its attempts may have taken effect. A marker keeps what earlier steps have seen.
-  const isKept = ({ attempts, exit, kind, startedAt }: Format.Entry): boolean =>
+  // A step that has succeeded beside the first dropped one does not depend on it.
+  const isKept = ({ attempts, exit, kind, name, startedAt }: Format.Entry): boolean =>
     payload === undefined && exit === undefined
       ? attempts !== undefined
-      : from !== undefined && kind === "marker" && startedAt <= all[at]!.startedAt
+      : from !== undefined &&
+        (kind === "marker"
+          ? startedAt <= all[at]!.startedAt
+          : Format.keyOf({ kind, name }) !== from && exit?._tag === "Success" && startedAt < all[at]!.endedAt!)
   const drop = (entry: Format.Entry | undefined): Parameters<Writer["commit"]>[0] => (changes) => {
-    if (entry === undefined) return
+    if (entry === undefined || (isKept(entry) && entry.exit !== undefined)) return
     if (!isKept(entry)) rows.removeEntry(changes, entry)
     else if (entry.attempts !== undefined) {
       rows.putEntry(changes, {
@@ -49,8 +53,8 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     if (entry.kind === "sleep") rows.removeEvent(changes, Format.clockPrefix + entry.name)
   }
   for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
-  for (const entry of all.slice(0, at).filter(({ isHeld }) => isHeld)) {
-    writer.add({ fill: (changes) => rows.putEntry(changes, { ...entry, isHeld: undefined }) })
+  for (const entry of all.filter((entry, index) => entry.isHeld && (index < at || isKept(entry)))) {
+    writer.add({ fill: (changes) => rows.putEntry(changes, { ...entry, isHeld: undefined, failure: undefined }) })
   }
   return writer.commit((changes) => {
     drop(all[at])(changes)

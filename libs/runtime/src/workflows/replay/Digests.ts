@@ -1,15 +1,18 @@
 /** Effect makes the ids of children in another thread, so they would start in an order that differs between replays. */
-import { Context } from "effect"
+import { Context, Fiber, Scheduler } from "effect"
 import { WebCrypto } from "effect/crypto"
 import { createHash } from "node:crypto"
+import { Fibers } from "./Fibers.ts"
 
 /** The same services, but SHA-256 is computed at once. */
 export const inOrder = (context: Context.Context<never>): Context.Context<never> => {
   const crypto = Context.get(context, WebCrypto.WebCrypto)
-  const digest: typeof crypto.subtle.digest = (algorithm, data) =>
-    algorithm === "SHA-256" && data instanceof Uint8Array
-      ? Promise.resolve(Uint8Array.from(createHash("sha256").update(data).digest()).buffer)
-      : crypto.subtle.digest(algorithm, data)
+  const digest: typeof crypto.subtle.digest = (algorithm, data) => {
+    if (algorithm !== "SHA-256" || !(data instanceof Uint8Array)) return crypto.subtle.digest(algorithm, data)
+    const scheduler = Fiber.getCurrent()?.getRef(Scheduler.Scheduler)
+    if (scheduler instanceof Fibers) scheduler.expectPromise()
+    return Promise.resolve(Uint8Array.from(createHash("sha256").update(data).digest()).buffer)
+  }
   return Context.add(
     context,
     WebCrypto.WebCrypto,

@@ -17,6 +17,7 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   private readonly onRest: () => void
   private isPlanned = false
   private isPoked = false
+  private hasPromise = false
 
   /** @param onRest is called after each change, when no fiber can run. */
   constructor(base: Scheduler.Scheduler, turns: Scheduler.SchedulerDispatcher, onRest: () => void) {
@@ -49,13 +50,19 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     this.turns.scheduleTask(() => this.flush(), 0)
   }
 
+  /** A fiber waits for a promise that is resolved already. The body is not at rest before the next turn. */
+  expectPromise(): void {
+    this.hasPromise = true
+    this.pokeLater()
+  }
+
   flush(): void {
-    this.isPlanned = false
+    this.isPlanned = this.hasPromise = false
     this.isPoked = true
     for (let rounds = 0; this.isPoked && rounds < Limits.replayRoundsMax; rounds++) {
       this.isPoked = this.tasks.length > 0
       if (this.isPoked) { for (const task of this.tasks.splice(0)) task() }
-      else this.onRest()
+      else if (!this.hasPromise) this.onRest()
     }
     if (this.isPoked) this.pokeLater()
   }

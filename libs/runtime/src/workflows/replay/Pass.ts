@@ -29,7 +29,7 @@ export class Pass extends Working {
   retried: Format.Entry | undefined
   declare protected readonly setting: Setting
   /** A trial or a commit that everything else waits for. */
-  private interlude: Fiber.Fiber<void> | undefined
+  private interlude: Fiber.Fiber<unknown> | undefined
   /** The keys of the steps that new code has added. Undefined before the trial. */
   private added: ReadonlySet<string> | undefined
   /** The size of the journal at the last trial. The real result of an added step may lead to other new steps than its sample. */
@@ -62,10 +62,10 @@ export class Pass extends Working {
   protected advance(): void {
     const { exit, steps } = this
     if (this.interlude !== undefined) return
-    if (this.outcome !== undefined) return steps.isWorking ? undefined : this.end(this.outcome)
+    if (this.outcome !== undefined) return this.drain(this.outcome)
     if (this.followRelease()) return
     if (exit !== undefined && !this.isJudged && !this.isUndoing) return this.judge(exit)
-    this.noteTimeout()
+    this.noteTimer()
     this.cutDropped()
     // A timeout must not overtake a result that a replay would have at once.
     if (this.deliverNext() || (this.commits === 0 && this.fibers.fireTimer())) return
@@ -74,27 +74,57 @@ export class Pass extends Working {
     if (!this.isUndoing && this.commits === 0 && this.journal.events.has(Format.control.interruptNow)) {
       return this.undo()
     }
-    if (steps.isWorking) return
+    if (!steps.isWorking) this.settle()
+  }
+
+  /** The pass is ending. Plain code between two steps would run again in the next pass, so that may end too, unless the body sleeps. */
+  private drain(outcome: Outcome): void {
+    const { exit, fibers, steps } = this
+    if (outcome._tag === "Again" && steps.open.size === 0 && this.release === undefined) {
+      if (this.isUndoing) return void fibers.fireTimer()
+      if (exit === undefined && fibers.timers === 0) return
+      if (exit?._tag === "Success" && !this.isJudged) {
+        this.outcome = undefined
+        return fibers.poke()
+      }
+    }
+    if (!steps.isWorking) this.end(outcome)
+  }
+
+  /** The body has all its results, and no step works. The run rests, or goes on to its finalizers. */
+  private settle(): void {
+    const { exit, steps } = this
     // A step that has paused gets its last attempts in the next pass.
-    if (this.pause?.status === "paused" && this.isStopping && !this.isUndoing) return this.stop({ _tag: "Again" })
+    if (this.pause?.step !== undefined) {
+      return this.isUnwanted(this.pause.step) ? this.stop({ _tag: "Again" }) : this.rest()
+    }
+    if (this.isStopping && this.pause?.status === "paused") return this.stop({ _tag: "Again" })
     if (this.needsReplay && exit === undefined) return this.stop({ _tag: "Again" })
     if (this.isUndoing || !this.isStopping || [...steps.in.waiting].some(mustEnd)) return this.rest()
     if (exit !== undefined) return this.undo()
-    const { awaited } = steps
-    const held = this.journal.isInterrupted
-      ? undefined
-      : awaited.filter(({ entry }) => entry.isHeld).sort((one, other) => one.entry.position! - other.entry.position!)[0]
+    // A held success may have a compensation of its own.
+    const held = steps.awaited.find(({ entry }) =>
+      entry.isHeld && (entry.exit?._tag === "Success" || !this.journal.isInterrupted)
+    )
     if (held !== undefined) this.deliver(held)
     // Another branch may be between a result and its compensation.
     else if (steps.open.size > 0 && this.isQuiet(Limits.restMillis)) this.undo()
   }
 
-  private noteTimeout(): void {
+  private noteTimer(fields?: Partial<Format.Entry>): void {
     const { dropped, fired, isUndoing, steps } = this
-    if (fired === undefined || dropped.size === 0 || steps.missing(isUndoing) !== undefined) return
-    const position = steps.positionFor({ entry: fired, isAdded: false, parent: undefined })
     this.fired = undefined
-    this.note({ ...fired, exit: Exits.success(), endedAt: this.now(), position, isUndo: isUndoing || undefined })
+    if (fired === undefined || steps.missing(isUndoing) !== undefined) return
+    if (this.timersInRow++ >= Limits.timersInRowMax && dropped.size === 0) return
+    const position = steps.positionFor({ entry: fired, isAdded: false, parent: undefined })
+    this.note({
+      ...fired,
+      exit: Exits.success(),
+      endedAt: this.now(),
+      position,
+      isUndo: isUndoing || undefined,
+      ...fields
+    })
   }
 
   private startAll(all: Array<Step>): void {
@@ -124,7 +154,7 @@ export class Pass extends Working {
     }
   }
 
-  /** No step works. After a while, the run leaves the memory. */
+  /** After a while, the run leaves the memory. */
   private rest(): void {
     const { instance, journal, setting: { isCrowded, lingerMillis }, steps } = this
     const { awaited } = steps
@@ -133,7 +163,7 @@ export class Pass extends Working {
       return this.stop({ _tag: "Suspended" })
     }
     const isCostly = awaited.some(({ parent, task }) =>
-      task.isBrief === true && (this.isUndoing || parent !== undefined)
+      task.isResident === true || (task.isBrief === true && (this.isUndoing || parent !== undefined))
     )
     const usual = isCostly
       ? Limits.briefMillis
@@ -192,39 +222,53 @@ export class Pass extends Working {
     this.isJudged = true
     this.fibers.poke()
     if (mismatch !== undefined) return this.block(mismatch)
-    if (Exit.isSuccess(exit) || this.isStopping || this.nextPayload !== undefined) return this.stopWork()
+    if (Exit.isSuccess(exit) || this.journal.isUndoing || last?.entry.isHeld || this.nextPayload !== undefined) {
+      return this.stopWork()
+    }
     const failed = last?.entry.exit?._tag === "Failure" ? last : undefined
-    if (Context.get(annotations, Workflow.SuspendOnFailure)) {
+    if (!this.isStopping && Context.get(annotations, Workflow.SuspendOnFailure)) {
       this.pause = { status: "suspended", cause: exit.cause }
       if (failed?.task.kind === "step" || failed?.task.kind === "call") this.retried = failed.entry
       this.cutDropped()
       return this.stop({ _tag: "Suspended" })
     }
-    if (Cause.hasDies(exit.cause) && !Context.get(annotations, Workflow.CaptureDefects)) {
+    if (!this.isStopping && Cause.hasDies(exit.cause) && !Context.get(annotations, Workflow.CaptureDefects)) {
       return this.block(`it has died: ${Exits.reasonOf(exit.cause)}`)
     }
-    const beside = [...dropped].filter(({ task: { kind } }) => kind !== "sleep" && kind !== "event")
-    if (failed === undefined || beside.length === 0) return this.stopWork()
+    const isTimeout = this.fired !== undefined || last?.task.isTimer === true
+    const beside = [...dropped].filter(({ task: { kind } }) =>
+      kind !== "sleep" && kind !== "event" && !(kind === "activity" && isTimeout)
+    )
+    const cause = this.fired ?? last?.entry
+    if (cause === undefined || beside.length === 0) return this.stopWork()
+    const would = Trial.wouldCompensate(this.setting, Format.keyOf(cause), new Set(beside.map(({ key }) => key)))
     this.after(
-      Trial.wouldCompensate(this.setting, failed.key, new Set(beside.map(({ key }) => key))),
-      (would) => would ? this.holdFailure(failed, beside) : this.stopWork()
+      Effect.zip(would, Exits.encode(this.instance.workflow, exit)),
+      ([would, failure]) => would ? this.holdFailure(cause, failure, beside) : this.stopWork()
     )
   }
 
-  /** A failure has cut off steps that have compensations. They end first, and the next pass gets their results before the failure. */
-  private holdFailure(failed: Step, beside: ReadonlyArray<Step>): void {
+  /** A failure has cut off steps that have compensations. They end first, and the next pass gets their results before its cause. */
+  private holdFailure(cause: Format.Entry, failure: Exits.Json, beside: ReadonlyArray<Step>): void {
     this.stopWork()
-    for (const { entry } of [failed, ...beside]) {
-      if (entry.exit?._tag === "Failure") this.note({ ...entry, isHeld: true })
-    }
+    if (cause === this.fired) this.noteTimer({ isHeld: true, failure })
+    else this.note({ ...cause, isHeld: true, failure })
+    for (const { entry } of beside) if (entry.exit?._tag === "Failure") this.note({ ...entry, isHeld: true })
     this.stop({ _tag: "Again" })
   }
 
   private undo(): void {
-    const { instance, journal, rows, scope, writer } = this
+    const { instance, journal } = this
     const isContinued = this.nextPayload !== undefined && !journal.isInterrupted
     const own = isContinued ? Exit.void : this.exit ?? Exit.interrupt()
-    const exit = journal.isUndoing && Exit.isSuccess(own) ? Exit.interrupt() : own
+    const failure = [...journal.entries.values()].find(({ failure }) => failure !== undefined)?.failure
+    if (failure === undefined) {
+      this.finalize(journal.isUndoing && Exit.isSuccess(own) ? Exit.interrupt() : own, isContinued)
+    } else this.after(Effect.orDie(Exits.decode(instance.workflow, failure)), (exit) => this.finalize(exit, false))
+  }
+
+  private finalize(exit: Exits.Any, isContinued: boolean): void {
+    const { instance, journal, rows, scope, writer } = this
     const close = (): void => {
       this.isUndoing = true
       this.pause = this.release = undefined
@@ -232,6 +276,7 @@ export class Pass extends Working {
       instance.interrupted = journal.isInterrupted && Exit.isFailure(exit)
       this.interruptBody()
       const finish = (closed: Exits.Any): void => {
+        if (this.outcome?._tag === "Again" && !this.isOver) this.outcome = undefined
         if (this.mismatch !== undefined) return this.block(this.mismatch)
         if (Exit.isSuccess(closed)) {
           return this.stop(isContinued ? { _tag: "Continued", payload: this.nextPayload! } : { _tag: "Finished", exit })
@@ -258,11 +303,12 @@ export class Pass extends Working {
 
   private after<A>(effect: Effect.Effect<A>, next: (value: A) => void): void {
     const fiber = this.interlude = Effect.runForkWith(this.setting.context)(
-      Effect.map(effect, (value) => this.isOver ? undefined : next(value))
+      effect
     )
     fiber.addObserver((exit) => {
       this.interlude = undefined
       if (Exit.isFailure(exit)) this.block(Exits.reasonOf(exit.cause))
+      else if (!this.isOver) next(exit.value)
       this.fibers.poke()
     })
   }
@@ -277,9 +323,13 @@ export class Pass extends Working {
     super.end(this.needsReplay ? { _tag: "Again" } : reason === undefined ? outcome : { _tag: "Blocked", reason })
   }
 
-  /** The event that the run waited for has come, and its code waits for another. Nothing would wake it after a rollback. */
+  /** New code waits for another event than the run did. Nothing would wake it after a rollback. */
   private get ignoredEvent(): string | undefined {
     const { hasRecorded, isStopping, journal: { entries, events, head }, steps, waits } = this
+    const added = waits.find(({ isAdded, task }) => isAdded && task.kind === "event")
+    if (added !== undefined) {
+      return `its code waits for the event "${added.task.name}" before recorded steps: send it, or guard the wait with Workflows.since`
+    }
     if (hasRecorded || isStopping || !waits.some(({ task }) => task.kind === "event")) return undefined
     const ignored = head?.waits?.flatMap((key) => steps.taken.has(key) ? [] : entries.get(key) ?? [])
       .find(({ event, exit, kind, name }) => kind === "event" && exit === undefined && events.has(event ?? name))
@@ -298,5 +348,6 @@ export class Pass extends Working {
 }
 
 /** A run that stops still waits for these. */
-const mustEnd = ({ isAwaited, task }: Step): boolean =>
+const mustEnd = ({ isAwaited, isProtected, task }: Step): boolean =>
+  isProtected ||
   task.outlastsBody === true || (task.kind === "child" && isAwaited)

@@ -2,8 +2,8 @@
  * Runs a body against its journal. The body gets the recorded results one at a time, in the order in which it got them first. So races
  * have the same winners, and repeated names the same numbers. `Pass` adds the work of new steps, and `Trial` only pretends it.
  */
-import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
-import { DurableClock, type Workflow, WorkflowEngine } from "effect/workflow"
+import { Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
+import { type Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
@@ -118,17 +118,18 @@ export abstract class Replay<Outcome = unknown> implements Owner {
 
   /** Waits for the result of a step. */
   perform(task: Task): Effect.Effect<Exits.Any> {
-    return Effect.withFiber(({ context }) => {
+    return Effect.uninterruptibleMask((restore) => restore(Effect.withFiber(({ context }) => {
       const instance = Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
       return this.isOver ? halt : Effect.callback<Exits.Any>((resume) => {
-        const waiter: Waiter = { instance, resume }
+        // In an uninterruptible region there is nothing to restore.
+        const waiter: Waiter = { instance, resume, isInterruptible: restore(halt) !== halt }
         const step = this.ask(task, waiter, context)
         return Effect.sync(() => {
           if (step.waiters.delete(waiter) && step.waiters.size === 0) this.dropped.add(step)
           this.fibers.poke()
         })
       })
-    })
+    })))
   }
 
   /** Decodes a recorded result. If it does not fit, the run is blocked. */
@@ -209,8 +210,11 @@ export abstract class Replay<Outcome = unknown> implements Owner {
 
   /** Why a body that has ended like this does not fit its journal, if it does not. */
   protected mismatchOf(exit: Exits.Any): string | undefined {
-    const isOwnDefect = Exit.isFailure(exit) && Cause.hasDies(exit.cause) && this.last?.entry.exit?._tag !== "Failure"
-    if (isOwnDefect && this.steps.isReplaying) {
+    const [{ hasFormerSteps, isUndoing }, last] = [this.journal, this.last?.entry.exit]
+    // Layout 1 does not show which steps belong to the compensations after a failure.
+    const isRecorded = isUndoing ||
+      (last?._tag === "Failure" && (hasFormerSteps || last.cause.some(({ _tag }) => _tag === "Die")))
+    if (Exit.isFailure(exit) && Exit.hasDies(exit) && !isRecorded && this.steps.isReplaying) {
       return `its code has died before the end of its journal: ${Exits.reasonOf(exit.cause)}`
     }
     return this.mismatch
@@ -220,7 +224,8 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     const [missing, [other]] = [this.steps.missing(this.isUndoing), this.steps.in.new]
     return missing && `its code does not take the recorded ${missing.kind} "${missing.name}"` +
         (other === undefined ? "" : `, and asks for the ${other.task.kind} "${other.task.name}"`) +
-        ": go back to the code before, or guard the change with Workflows.since"
+        ": go back to the code before, or guard the change with Workflows.since. " +
+        "If the code is the same, its body depends on the time, on chance or on a cache: move that into a step"
   }
 
   /** Whether the body has waited this long, and no short timer may move it on. */
@@ -281,9 +286,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   }
 
   protected bodyContext(): Context.Context<never> {
-    const { context } = this.setting
-    const hasThreshold = context.mapUnsafe.has(DurableClock.InMemoryThreshold.key)
-    return (hasThreshold ? context : Context.add(context, DurableClock.InMemoryThreshold, Duration.zero)).pipe(
+    return this.setting.context.pipe(
       Context.add(Current, this as Replay),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
       Context.add(Scheduler.Scheduler, this.fibers),
@@ -291,7 +294,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     )
   }
 
-  /** A plain timer is a step if it is long, or if it has cut off another step. So a replay has the same timeouts. */
+  /** A long plain timer is a step. A short one becomes one when it ends. So a replay has the same timeouts, in the same order. */
   private sleep(millis: number): Effect.Effect<void> {
     const plain = this.clock.sleep(Duration.millis(millis))
     if (this.isOver || millis === Infinity) return plain
@@ -300,14 +303,16 @@ export abstract class Replay<Outcome = unknown> implements Owner {
       const startedAt = this.now()
       return Effect.map(this.fibers.timer(plain), () => void (this.fired = { ...timer, startedAt }))
     }
-    return Effect.asVoid(
-      this.perform({
-        ...nothing,
-        ...timer,
-        isTimer: true,
-        readyAt: ({ entry }) => entry.dueAt,
-        work: this.setting.timer(millis)
-      })
+    return Effect.withFiber((fiber) =>
+      Effect.asVoid(
+        this.perform({
+          ...nothing,
+          ...timer,
+          isTimer: fiber !== this.fiber,
+          readyAt: ({ entry }) => entry.dueAt,
+          work: this.setting.timer(millis)
+        })
+      )
     )
   }
 
@@ -322,7 +327,10 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     )
     this.progress()
     this.fiber = Effect.runForkWith(this.bodyContext())(
-      Effect.scoped(Effect.flatMap(decoded, (payload) => body(payload, this.instance.executionId)))
+      Effect.withFiber((fiber) => {
+        this.fiber = fiber
+        return Effect.scoped(Effect.flatMap(decoded, (payload) => body(payload, this.instance.executionId)))
+      })
     )
     this.fiber.addObserver((exit) => {
       this.exit = exit

@@ -11,6 +11,8 @@ export type Instance = WorkflowEngine.WorkflowInstance["Service"]
 export interface Task extends Exits.Schemas {
   readonly kind: Format.Kind
   readonly name: string
+  /** Its idempotency key comes from this name, because a crash may have hidden an attempt under it. */
+  readonly firstName?: string | undefined
   readonly work: (step: Step) => Effect.Effect<Done>
   /** A replay need not take it. */
   readonly isOptional?: boolean
@@ -18,7 +20,9 @@ export interface Task extends Exits.Schemas {
   readonly outlastsBody?: boolean
   /** It usually ends soon. So it stays in memory where a replay would repeat effects. */
   readonly isBrief?: boolean
-  /** A plain timer. It is no reason to leave the memory. */
+  /** Effect keeps such a sleep in memory, so its program may not expect a replay. It leaves only to make room. */
+  readonly isResident?: boolean
+  /** A plain timer that may be the timeout of other work. It is no reason to leave the memory. */
   readonly isTimer?: boolean
   /** A message with this topic ends its `wait`. */
   readonly topic?: string
@@ -35,6 +39,7 @@ export interface Done {
 /** A fiber of the body that waits for a step. */
 export interface Waiter {
   readonly instance: Instance
+  readonly isInterruptible: boolean
   readonly resume: (result: Effect.Effect<Exits.Any>) => void
 }
 
@@ -90,6 +95,12 @@ export class Step {
 
   get isAwaited(): boolean {
     return this.waiters.size > 0 || this.isReleased
+  }
+
+  /** A finalizer, or another uninterruptible part of the body, waits for its work. So it runs also while its run stops. */
+  get isProtected(): boolean {
+    return this.task.kind !== "event" && this.task.kind !== "sleep" &&
+      [...this.waiters].some(({ isInterruptible }) => !isInterruptible)
   }
 
   /** An activity that only waits for steps within it does not count as working. */

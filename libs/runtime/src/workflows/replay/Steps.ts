@@ -37,9 +37,13 @@ export class Steps {
       undo: required.filter(({ isUndo }) => isUndo)
     }
     this.position = all.find(({ position }) => position !== undefined)?.position ?? 0
+    // Once one of the waits has ended, a replay may skip the others.
+    const waits = journal.head?.waits?.some((key) => journal.entries.get(key)?.exit !== undefined)
+      ? []
+      : journal.head?.waits
     const last = all.find((entry) =>
       entry.isUndo !== true && entry.kind !== "marker" &&
-      (entry.exit !== undefined || journal.head?.waits?.includes(Format.keyOf(entry)))
+      (entry.exit !== undefined || waits?.includes(Format.keyOf(entry)))
     )
     this.frontier = last && Format.keyOf(last)
   }

@@ -1,7 +1,6 @@
 /** A replay whose new steps do their work, and are recorded. `Pass` decides when they start, and how the run stops. */
 import { Cause, Clock, Context, Effect, Exit, Scheduler } from "effect"
-import { DurableClock } from "effect/workflow"
-import { createHash } from "node:crypto"
+import { hash } from "node:crypto"
 import * as Limits from "../../Limits.ts"
 import { repeatPause } from "../../Retries.ts"
 import type { Lock } from "../../store/Commits.ts"
@@ -31,6 +30,8 @@ export interface Setting extends ReplaySetting {
 export interface Pause {
   readonly status: "paused" | "suspended"
   readonly cause: Cause.Cause<unknown>
+  /** The step that has used up its attempts. */
+  readonly step?: Step
 }
 
 export type Outcome =
@@ -62,6 +63,7 @@ export abstract class Working extends Replay<Outcome> {
   protected needsReplay = false
   /** The results that are not committed yet. */
   protected commits = 0
+  protected timersInRow = 0
   declare protected readonly setting: Setting
   protected readonly writer: Writer
   protected readonly rows: Rows
@@ -98,18 +100,20 @@ export abstract class Working extends Replay<Outcome> {
   }
 
   /** Whether the run has no use for a step. An added one leads to recorded steps and their compensations, so it always runs. */
-  isUnwanted({ entry, isAdded, isAwaited, parent }: Step): boolean {
-    return !isAwaited || (this.isStopping && entry.isUndo !== true && !isAdded && parent === undefined)
+  isUnwanted(step: Step): boolean {
+    return !step.isAwaited || (step.parent === undefined && this.stops(step))
+  }
+
+  stops(step: Step): boolean {
+    return this.isStopping && step.entry.isUndo !== true && !step.isAdded && !step.isProtected
   }
 
   /** The same for all attempts of a step, and for no other step. */
-  idempotencyKeyOf({ entry, key }: Step): string {
-    const { address, requestId } = this.journal.start!.envelope
-    const generation = entry.attempts?.generation ?? this.journal.head?.generation ?? 0
-    return createHash("sha256").update(`${address.entityId}/${requestId}/${generation}/${key}`).digest("hex").slice(
-      0,
-      32
-    )
+  idempotencyKeyOf({ entry, task: { kind, name, firstName = name } }: Step): string {
+    const { head, start } = this.journal
+    const { address, requestId } = start!.envelope
+    return entry.attempts?.key ??
+      hash("sha256", `${address.entityId}/${requestId}/${head?.generation ?? 0}/${kind}/${firstName}`).slice(0, 32)
   }
 
   /** Stores the progress of an open step. */
@@ -160,8 +164,7 @@ export abstract class Working extends Replay<Outcome> {
     const context = step.context.pipe(
       Context.add(Within, step),
       Context.add(Clock.Clock, this.clock),
-      Context.add(Scheduler.Scheduler, this.setting.pacing),
-      Context.add(DurableClock.InMemoryThreshold, Context.get(this.setting.context, DurableClock.InMemoryThreshold))
+      Context.add(Scheduler.Scheduler, this.setting.pacing)
     )
     const work = this.work(step, 0)
     step.fiber = Effect.runForkWith(context)(this.unflushed === 0 ? work : Effect.andThen(this.writer.flush(), work))
@@ -206,6 +209,8 @@ export abstract class Working extends Replay<Outcome> {
         exit,
         endedAt: this.now(),
         position: this.steps.positionFor(step),
+        // The code before can go on without an added step that has failed.
+        isOptional: step.isAdded && exit._tag === "Failure" || step.entry.isOptional,
         ticket: undefined,
         isLate: !step.isAwaited && !this.dropped.has(step) || undefined,
         isAddedLate: step.isAdded && this.journal.isUndoing || undefined,
@@ -221,6 +226,7 @@ export abstract class Working extends Replay<Outcome> {
           this.commits--
           if (written !== "committed") step.entry = { ...entry, exit: undefined }
           else if (!this.isOver && step.state !== "done") {
+            this.timersInRow = 0
             this.setting.onResult()
             this.hasRecorded ||= !step.isAdded
             this.needsReplay ||= step.isReleased && step.waiters.size === 0

@@ -1,5 +1,7 @@
 /** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. */
-import { Cause, Context, Effect, Exit } from "effect"
+import { withSleep } from "../replay/Fibers.ts"
+import * as Waits from "./Waits.ts"
+import { Cause, Clock, Context, Effect, Exit } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Changes from "../../store/Changes.ts"
@@ -14,25 +16,38 @@ type Any = Activity.Any & Exits.Schemas
 
 export const perform = (replay: Replay, activity: Any, attempt: number): Effect.Effect<Exits.Any> => {
   const { errorSchema, name, successSchema } = activity
-  const isSleep = name.startsWith(Format.clockPrefix)
+  if (name.startsWith(Format.clockPrefix)) return briefSleep(replay, activity, attempt)
   const task: Task = {
     kind: "activity",
     name: `${name}/${attempt}`,
     successSchema,
     errorSchema,
-    isOptional: isSleep,
     work: (step) => work(step, activity)
   }
   if (!replay.steps.taken.has(Format.keyOf(task))) return replay.perform(task)
   return Effect.andThen(
-    isSleep
-      ? warnOfRepeat(replay, "sleep", name.slice(Format.clockPrefix.length))
-      : warnOfRepeat(replay, "activity", name),
+    warnOfRepeat(replay, "activity", name),
     replay.perform(task)
   )
 }
 
-export const warnOfRepeat = (
+/** Effect makes an activity of a short sleep. Here it becomes a stored sleep, so that it does not delay a handover. */
+const briefSleep = Effect.fnUntraced(function*(replay: Replay, activity: Any, attempt: number) {
+  const [name, former] = [activity.name.slice(Format.clockPrefix.length), `activity/${activity.name}/${attempt}`]
+  if (replay.journal.entries.has(former)) return void replay.steps.taken.add(former)
+  let millis = 0
+  const measuring = withSleep(yield* Clock.Clock, (given) => Effect.sync(() => void (millis = given)))
+  yield* Effect.provideService(activity.executeEncoded as Effect.Effect<void>, Clock.Clock, measuring)
+  yield* sleep(replay, attempt > 1 ? `${name}/${attempt}` : name, millis, true)
+}, Effect.as(Exit.void))
+
+/** A sleep of `DurableClock`. */
+export const sleep = Effect.fnUntraced(function*(replay: Replay, name: string, millis: number, isResident = false) {
+  if (replay.steps.taken.has(Format.keyOf({ kind: "sleep", name }))) yield* warnOfRepeat(replay, "sleep", name)
+  yield* Waits.sleep(replay, name, millis, isResident)
+})
+
+const warnOfRepeat = (
   { instance, isTrial }: Replay,
   kind: "activity" | "sleep",
   name: string

@@ -34,81 +34,81 @@ export type Attempt = (
   attempt: { readonly key: string; readonly attempt: number }
 ) => Effect.Effect<Exits.Json, unknown>
 
-export const work = (policy: Policy, attempt: Attempt) =>
-  Effect.fnUntraced(function*(step: Step): Effect.fn.Return<Done> {
-    const pass = Working.of(step)
-    const title = (): string => `the ${step.task.kind} "${step.task.name}" of ${Format.titleOf(pass.journal.start!)}`
-    const release = Effect.suspend(() =>
-      step.entry.ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, step.entry.ticket)
-    )
-    if (step.isInDoubt && step.entry.attempts === undefined && (pass.isUnwanted(step) || policy.limit !== undefined)) {
-      yield* pass.save(step, {
-        attempts: { count: 0, error: "its runner has ended", generation: pass.journal.head?.generation ?? 0 }
-      })
-    }
-    while (yield* untilTurn(step, policy)) {
-      const before = step.entry.attempts
-      const count = (before?.count ?? 0) + 1
-      // A wait within the work suspends this instance, and the attempt is repeated when that wait is over.
-      const instance = WorkflowEngine.WorkflowInstance.initial(pass.instance.workflow, pass.instance.executionId)
-      const exit = yield* Effect.exit(
-        Effect.provideService(
-          attempt({ key: pass.idempotencyKeyOf(step), attempt: count }),
-          WorkflowEngine.WorkflowInstance,
-          instance
-        )
+export const work = Effect.fnUntraced(function*(step: Step, policy: Policy, attempt: Attempt): Effect.fn.Return<Done> {
+  const pass = Working.of(step)
+  const release = Effect.suspend(() =>
+    step.entry.ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, step.entry.ticket)
+  )
+  if (step.isInDoubt && step.entry.attempts === undefined && (pass.isUnwanted(step) || policy.limit !== undefined)) {
+    yield* pass.save(step, {
+      attempts: { count: 0, error: "its runner has ended", key: pass.idempotencyKeyOf(step) }
+    })
+  }
+  while (yield* untilTurn(step, policy)) {
+    const before = step.entry.attempts
+    const count = (before?.count ?? 0) + 1
+    // A wait within the work suspends this instance, and the attempt is repeated when that wait is over.
+    const instance = WorkflowEngine.WorkflowInstance.initial(pass.instance.workflow, pass.instance.executionId)
+    const exit = yield* Effect.exit(
+      Effect.provideService(
+        attempt({ key: pass.idempotencyKeyOf(step), attempt: count }),
+        WorkflowEngine.WorkflowInstance,
+        instance
       )
-      if (instance.scope.state._tag === "Open") {
-        yield* Scope.close(instance.scope, instance.suspended ? Exit.void : Exit.asVoid(exit))
-      }
-      if (instance.suspended && Exit.isFailure(exit)) break
-      yield* release
-      if (Exit.isSuccess(exit)) return { exit: exit.value }
-      const [now, error, isLate] = [pass.now(), Exits.reasonOf(exit.cause), pass.isUnwanted(step)]
-      const series = before?.series ?? [now, count - 1]
-      const attempts = {
-        count,
-        error,
-        series,
-        generation: before?.generation ?? pass.journal.head?.generation ?? 0,
-        late: (before?.late ?? 0) + Number(isLate)
-      }
-      if (!isLate && (count - series[1] >= policy.attemptsMax || now - series[0] >= policy.forMillis)) {
-        const cause = Cause.die(
-          new Error(`the ${step.task.kind} "${step.task.name}" has failed in attempt ${count}: ${error}`)
-        )
-        yield* pass.save(step, { attempts: { ...attempts, series: undefined }, dueAt: undefined, ticket: undefined })
-        if (policy.atEnd === "fail") return { exit: Exits.ofEncoded(Exit.failCause(cause)) }
-        if (pass.isUnwanted(step)) continue
-        pass.pause ??= { status: "paused", cause }
-        return yield* step.park()
-      }
-      const millis = Math.min(policy.delayMillis * 2 ** Math.min(count - series[1] - 1, 64), policy.delayMillisMax) *
-        (1 + (yield* Random.next) / 4)
-      yield* pass.save(step, {
-        attempts,
-        dueAt: Math.ceil(now + (isLate ? Limits.attemptPauseMillis * 2 ** attempts.late : millis)),
-        ticket: undefined
-      })
-      if (isLate && isGivenUp(step)) {
-        yield* Effect.logError(
-          `${title()} has no result, so it is not undone. Check whether it has taken effect: ${error}`
-        )
-      } else {
-        yield* Warnings.warn(
-          `${pass.instance.workflow._tag} ${step.task.name.replace(/#\d+$/, "")}`,
-          `${title()} has failed, and is tried again: ${error}`
-        )
-      }
+    )
+    if (instance.scope.state._tag === "Open") {
+      yield* Scope.close(instance.scope, instance.suspended ? Exit.void : Exit.asVoid(exit))
     }
+    if (instance.suspended && Exit.isFailure(exit)) break
     yield* release
-    return yield* step.park()
-  }, (effect, step) =>
-    // The body has stopped waiting. At the end of a pass, the ticket stays for the next one.
-    Effect.onInterrupt(effect, () => {
-      const [pass, { ticket }] = [Working.of(step), step.entry]
-      return pass.isOver || ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, ticket)
-    }))
+    if (Exit.isSuccess(exit)) return { exit: exit.value }
+    const [now, error, isLate] = [pass.now(), Exits.reasonOf(exit.cause), pass.isUnwanted(step)]
+    const series = before?.series ?? [now, count - 1]
+    const attempts = {
+      count,
+      error,
+      series,
+      key: pass.idempotencyKeyOf(step),
+      late: (before?.late ?? 0) + Number(isLate)
+    }
+    if (!isLate && (count - series[1] >= policy.attemptsMax || now - series[0] >= policy.forMillis)) {
+      const cause = Cause.die(
+        new Error(`the ${step.task.kind} "${step.task.name}" has failed in attempt ${count}: ${error}`)
+      )
+      yield* pass.save(step, { attempts: { ...attempts, series: undefined }, dueAt: undefined, ticket: undefined })
+      if (policy.atEnd === "fail") {
+        if (step.task.outlastsBody === true) yield* logLeft(step, error)
+        return { exit: Exits.ofEncoded(Exit.failCause(cause)) }
+      }
+      if (pass.isUnwanted(step)) continue
+      pass.pause ??= { status: "paused", cause, step }
+      return yield* step.park()
+    }
+    const millis = Math.min(policy.delayMillis * 2 ** Math.min(count - series[1] - 1, 64), policy.delayMillisMax) *
+      (1 + (yield* Random.next) / 4)
+    yield* pass.save(step, {
+      attempts,
+      turns: undefined,
+      dueAt: Math.ceil(now + (isLate ? Limits.attemptPauseMillis * 2 ** attempts.late : millis)),
+      ticket: undefined
+    })
+    if (isLate && isGivenUp(step)) {
+      yield* logLeft(step, error)
+    } else {
+      yield* Warnings.warn(
+        `${pass.instance.workflow._tag} ${step.task.name.replace(/#\d+$/, "")}`,
+        `${titleOf(step)} has failed, and is tried again: ${error}`
+      )
+    }
+  }
+  yield* release
+  return yield* step.park()
+}, (effect, step) =>
+  // The body has stopped waiting. At the end of a pass, the ticket stays for the next one.
+  Effect.onInterrupt(effect, () => {
+    const [pass, { ticket }] = [Working.of(step), step.entry]
+    return pass.isOver || ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, ticket)
+  }))
 
 /** An attempt that has failed may have taken effect. So a step that has begun gets a few more, and can be undone if one succeeds. */
 const isGivenUp = (step: Step): boolean => {
@@ -121,19 +121,19 @@ const isGivenUp = (step: Step): boolean => {
 const untilTurn = Effect.fnUntraced(function*(step: Step, { limit }: Policy): Effect.fn.Return<boolean> {
   const pass = Working.of(step)
   while (!isGivenUp(step)) {
-    const { attempts, dueAt = 0, isReserved } = step.entry
-    const isHurried = pass.isUnwanted(step) && !attempts?.late && isReserved !== true
+    const { attempts, dueAt = 0, turns = 0 } = step.entry
+    const isHurried = pass.isUnwanted(step) && !attempts?.late && turns === 0
     if (pass.isDraining() || (pass.now() < dueAt && !isHurried)) yield* step.wait(dueAt)
     else if (limit === undefined) return true
     else if (limit.concurrent !== undefined && !(yield* hasPlace(step, limit.key, limit.concurrent))) yield* step.wait()
-    // After an outage, all reserved times have passed, and the steps would start together.
-    else if (limit.perMinute === undefined || (isReserved === true && pass.now() - dueAt < Limits.tickMillis)) {
-      step.entry = { ...step.entry, isReserved: undefined }
+    // After an outage, all reserved times have passed, and the steps would start together. So they take a second turn.
+    else if (limit.perMinute === undefined || turns > 1 || (turns === 1 && pass.now() - dueAt < Limits.tickMillis)) {
+      step.entry = { ...step.entry, turns: undefined }
       return !isGivenUp(step)
     } else {
       const time = yield* pass.limiter.reserve(pass.lock, limit.key, 60_000 / limit.perMinute)
       if (time <= pass.now()) return !isGivenUp(step)
-      step.entry = { ...step.entry, dueAt: Math.ceil(time), isReserved: true }
+      step.entry = { ...step.entry, dueAt: Math.ceil(time), turns: turns + 1 }
     }
   }
   return false
@@ -150,3 +150,9 @@ const hasPlace = Effect.fnUntraced(function*(step: Step, key: string, concurrent
   pass.listen(step, step.entry.ticket!.id)
   return yield* pass.limiter.acquire(pass.lock, step.entry.ticket!, concurrent, pass.journal.start!.envelope.address)
 })
+
+const titleOf = (step: Step): string =>
+  `the ${step.task.kind} "${step.task.name}" of ${Format.titleOf(Working.of(step).journal.start!)}`
+
+const logLeft = (step: Step, error: string): Effect.Effect<void> =>
+  Effect.logError(`${titleOf(step)} has no result, so it is not undone. Check whether it has taken effect: ${error}`)

@@ -3,7 +3,7 @@ import { Effect, Exit, Schema } from "effect"
 import { ActorError } from "../../ActorError.ts"
 import { persistently } from "../../Retries.ts"
 import * as Exits from "../journal/Exits.ts"
-import { Current, type Replay } from "../replay/Replay.ts"
+import { Current, halt, nothing, type Replay } from "../replay/Replay.ts"
 import { Within } from "../replay/Step.ts"
 import * as Activities from "./Activities.ts"
 import * as Attempts from "./Attempts.ts"
@@ -44,9 +44,39 @@ export const call = <R>(
     kind: "call",
     name: replay.numbered("call", name),
     outlastsBody: true,
-    work: Attempts.work(Attempts.defaults, attempt)
+    work: (step) => Attempts.work(step, Attempts.defaults, attempt)
   }))
 }
+
+const Text = Schema.NullOr(Schema.String)
+
+/** The journal has the state of an actor as it was stored, so a newer program migrates it. */
+export const read = <A, E extends { readonly message: string }>(
+  given: string,
+  stored: Effect.Effect<string | null, E>,
+  decode: (text: string | null) => Effect.Effect<A>
+): Effect.Effect<A, E> =>
+  match(
+    () => Effect.flatMap(stored, decode),
+    Effect.fnUntraced(function*(replay) {
+      const name = replay.numbered("read", given)
+      const work = () => Effect.map(persistently("read a state")(stored), (text) => ({ exit: Exits.success(text) }))
+      const exit = yield* replay.perform({
+        ...nothing,
+        successSchema: Text,
+        kind: "read",
+        name,
+        isOptional: true,
+        work
+      })
+      // The journal has no state that is too large for it, and none that a trial has made up.
+      const isRecorded = Exit.isSuccess(exit) && replay.journal.entries.has(`read/${name}`)
+      return yield* Effect.catchDefect(decode(isRecorded ? exit.value as string | null : yield* stored), (defect) => {
+        replay.block(`it cannot read ${given}: ${String(defect)}`)
+        return halt
+      })
+    })
+  )
 
 /** The message commits with its entry. */
 export const send = <E, R>(

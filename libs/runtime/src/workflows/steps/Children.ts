@@ -65,7 +65,7 @@ const work = Effect.fnUntraced(function*(access: Requests.Access, step: Step, ch
   const pass = Working.of(step)
   const { address } = child.start.envelope
   const parent = Format.referenceOf(pass.journal.start!.envelope.address)
-  const isStopping = (): boolean => pass.isStopping && step.entry.isUndo !== true && !step.isAdded
+  const isStopping = (): boolean => pass.stops(step)
   for (let isNew = step.entry.child === undefined;; isNew = false) {
     // The journal of a run of layout 1 lacks its children, so a run that stops has to look.
     const found = isNew && !isStopping() ? undefined : yield* repeated(Requests.find(access.store, address))

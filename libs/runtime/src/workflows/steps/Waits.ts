@@ -8,12 +8,13 @@ import type { Done, Step, Task } from "../replay/Step.ts"
 import * as Working from "../replay/Working.ts"
 
 /** A replay need not take a sleep: a program that computes the time until a date skips it once that date has passed. */
-export const sleep = (replay: Replay, name: string, millis: number): Effect.Effect<void> =>
+export const sleep = (replay: Replay, name: string, millis: number, isResident = false): Effect.Effect<void> =>
   Effect.asVoid(replay.perform({
     ...nothing,
     kind: "sleep",
     name,
     isOptional: true,
+    isResident,
     isBrief: millis <= Limits.briefMillis,
     topic: Format.clockPrefix + name,
     readyAt: ({ entry }) => sentAt(replay, Format.clockPrefix + name) ?? entry.dueAt,
