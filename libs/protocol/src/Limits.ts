@@ -77,7 +77,7 @@ export const sortedOverheadBytes = 128
 
 /**
  * Keys that a search in the queue of a lock reads first: a place and the one before it. If other keys are below the name, it goes on
- * with pages of the second size.
+ * with a page of the second size, and then with ever larger ones.
  */
 export const lockFirstKeys = 2
 export const lockPageKeys = 16

@@ -69,14 +69,19 @@ export const find = Effect.fnUntraced(function*<E, R>(
   const token = typeof wanted === "string" ? undefined : wanted.before
   let bound = token
   let revision: number | undefined
-  for (let limit = Limits.lockFirstKeys;; limit = Limits.lockPageKeys) {
+  for (let limit = Limits.lockFirstKeys;; limit = limitAfter(limit)) {
     const part = reverse ? { maxCreateRevision: bound } : { minCreateRevision: bound }
     const page: Operation.RangeResult = yield* read({ ...last, ...part, reverse, limit, revision })
     const isGone = token !== undefined && revision === undefined && page.kvs[0]?.createRevision !== token
     revision ??= page.revision
     const place = placeIn(prefixBytes, page, token)
     if (isGone || place !== undefined || !page.more) return { place, revision, isGone }
-    // The short first page may end among the keys of one revision, so they are read again.
-    if (limit === Limits.lockPageKeys) bound = page.kvs.at(-1)!.createRevision + (reverse ? -1 : 1)
+    // A page may end among the keys of one revision. So they are read again, unless they fill the largest page.
+    bound = page.kvs.at(-1)!.createRevision
+    if (limit === Limits.pieceKeysMax && page.kvs[0]!.createRevision === bound) bound += reverse ? -1 : 1
   }
 })
+
+/** The store passes all keys below the name for each page. So pages grow fast, and a long search takes few. */
+const limitAfter = (limit: number): number =>
+  Math.min(Limits.pieceKeysMax, limit * Limits.lockPageKeys / Limits.lockFirstKeys)

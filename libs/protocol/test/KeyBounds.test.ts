@@ -60,6 +60,35 @@ it.effect("the queue of a lock has only keys that are named after their lease", 
     assert.deepStrictEqual(yield* Effect.forEach(wanted, find), [2, 4, 2, undefined, "gone"])
   }))
 
+describe.each(["first", "last"] as const)("the %s place of a lock", (wanted) => {
+  const others = (count: number, revisionOf: (at: number) => number) =>
+    Array.from({ length: count }, (_, at) => kvOf(`l/-${at}`, revisionOf(at)))
+
+  const find = Effect.fnUntraced(function*(all: ReadonlyArray<Operation.KeyValue>) {
+    let pages = 0
+    const { place } = yield* LockKeys.find(2, wanted, (search) => {
+      const { limit, maxCreateRevision = Infinity, minCreateRevision = 0, reverse } = search
+      const kvs = all.filter((kv) => kv.createRevision >= minCreateRevision && kv.createRevision <= maxCreateRevision)
+      pages++
+      return Effect.succeed(
+        pageOf(kvs.sort((a, b) => (reverse ? -1 : 1) * (a.createRevision - b.createRevision)), limit)
+      )
+    })
+    return { pages, token: place?.createRevision }
+  })
+
+  it.effect("is found in few pages behind 20 000 other keys", () =>
+    Effect.gen(function*() {
+      const all = others(40_000, (at) => at + 2).with(20_000, kvOf("l/a", 20_002, 10))
+      assert.deepStrictEqual(yield* find(all), { pages: 7, token: 20_002 })
+    }))
+
+  it.effect("is found among many keys of its own revision", () =>
+    Effect.gen(function*() {
+      assert.deepInclude(yield* find([...others(100, () => 5), kvOf("l/a", 5, 10)]), { token: 5 })
+    }))
+})
+
 it("a put with any option is not plain", () => {
   const put = { _tag: "Put", key: bytes("k"), value: bytes("v") } as const
   const puts = [put, { ...put, lease: undefined }, { ...put, lease: 1 }, { ...put, ttl: 1 }, { ...put, previous: true }]
