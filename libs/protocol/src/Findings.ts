@@ -8,6 +8,7 @@ import * as Limits from "./Limits.ts"
 import * as MemberStates from "./MemberStates.ts"
 import type { Answers, MemberState } from "./MemberStates.ts"
 import * as Phrases from "./Phrases.ts"
+import * as SpaceLimit from "./SpaceLimit.ts"
 
 export type { Answers, MemberState }
 
@@ -324,12 +325,14 @@ const ofAlarms = (members: ReadonlyArray<MemberState>, statuses: ReadonlyArray<S
 /** All members have the same store, so the fullest one counts. */
 const ofSpace = (statuses: ReadonlyArray<StatusView>): Findings => {
   const [fullest] = statuses
-    .flatMap(({ spaceBytes = 0, spaceBytesMax: max = 0 }) => max === 0 ? [] : [{ share: spaceBytes / max, max }])
+    .flatMap(({ spaceBytes: bytes = 0, spaceBytesMax: max = 0 }) =>
+      max === 0 ? [] : [{ share: bytes / max, bytes, max }]
+    )
     .sort((left, right) => right.share - left.share)
   if (fullest === undefined || fullest.share < Limits.spaceWarningShare) return []
   const use = `${Math.floor(100 * fullest.share)} % of ${Phrases.size(fullest.max)}`
   const advice = "Delete keys and run dkvctl compact, or raise the limit with dkvctl cluster-settings --space-limit."
-  return fullest.share < 1
+  return !SpaceLimit.isReached(fullest.bytes, fullest.max)
     ? found("StoreNearlyFull", [], `The store is nearly full: it uses ${use}.`, advice)
     : found("StoreFull", [], `The store is full, and refuses writes that add data: it uses ${use}.`, advice)
 }

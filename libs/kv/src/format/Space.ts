@@ -3,6 +3,7 @@
  * compute the same number, because it depends only on the commands in the log. The size on disk does not: it depends on
  * how each member groups and compacts its rows.
  */
+import { SpaceLimit } from "@dkv/protocol/internal"
 import type { Alarm } from "./Alarm.ts"
 import { type CurrentRow, exists } from "./CurrentRow.ts"
 import * as Limits from "../Limits.ts"
@@ -51,7 +52,7 @@ export const count = (space: Draft, keyBytes: number, before: CurrentRow, after:
 export const used = ({ compacted, isCounted, live, written }: Space): number =>
   isCounted ? live + written - compacted : 0
 
-export const isAtLimit = (space: Space): boolean => space.bytesMax > 0 && used(space) >= space.bytesMax
+export const isAtLimit = (space: Space): boolean => SpaceLimit.isReached(used(space), space.bytesMax)
 
 export const alarmsOf = ({ alarms = [] }: Space): ReadonlyArray<Alarm> => alarms
 

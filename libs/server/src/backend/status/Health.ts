@@ -1,5 +1,6 @@
 /** What probes can ask without a login. Each check returns what is wrong, or none. */
 import type { Admin } from "@dkv/protocol"
+import { SpaceLimit } from "@dkv/protocol/internal"
 import { Effect, Option } from "effect"
 import type { Failure } from "../../BackendError.ts"
 import * as Limits from "../../Limits.ts"
@@ -43,9 +44,8 @@ export const make = ({ info, node, store }: Parts): Health => {
       Effect.map(node.status, ({ role }) => role === "Learner" ? "this member is a learner" : undefined)
     ),
     alarms: Effect.map(store.space, (space) => {
-      const { alarms = [], bytes = 0, bytesMax = 0 } = space ?? {}
-      const raised = alarms.map(({ kind }) => kind)
-      return bytesMax > 0 && bytes >= bytesMax ? [...raised, "NoSpace"] : raised
+      const raised = space?.alarms?.map(({ kind }) => kind) ?? []
+      return SpaceLimit.isReached(space?.bytes, space?.bytesMax) ? [...raised, "NoSpace"] : raised
     })
   }
 }

@@ -1,5 +1,6 @@
 /** The service `Maintenance`, without `Downgrade`. */
 import { Admin, BackupFile } from "@dkv/protocol"
+import { SpaceLimit } from "@dkv/protocol/internal"
 import { type AlarmRequest, AlarmRequest_AlarmAction, AlarmType, Maintenance } from "@dkv/protocol/internal/etcd"
 import { Message, Status } from "@dkv/http2"
 import { Effect, Option, Stream } from "effect"
@@ -50,7 +51,7 @@ const shortHash = ({ hash }: Admin.HashView): number => Number.parseInt(hash.sli
 
 const statusOf = (view: Admin.StatusView): Fields<typeof status.output> => {
   const { alarms = [], spaceBytes = 0, spaceBytesMax = 0 } = view
-  const isFull = spaceBytesMax > 0 && spaceBytes >= spaceBytesMax
+  const isFull = SpaceLimit.isReached(spaceBytes, spaceBytesMax)
   const raised: ReadonlyArray<Admin.Alarm> = isFull ? [...alarms, { kind: "NoSpace", member: Admin.noMember }] : alarms
   return {
     version: EtcdVersion.server,
