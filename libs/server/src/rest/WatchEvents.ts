@@ -8,7 +8,7 @@ import type { KeyBounds, Operation, Watch } from "@dkv/protocol"
 import { Array as Arr, Cause, Effect, Stream } from "effect"
 import type { Pull, Scope } from "effect"
 import * as Demand from "../backend/memory/Demand.ts"
-import { Encodings, sliceBytes, slices } from "../backend/memory/EventBytes.ts"
+import { Encodings, slices } from "../backend/memory/EventBytes.ts"
 import type { Keys } from "../backend/keys/Keys.ts"
 import type { Watches } from "../backend/keys/Watches.ts"
 import { invalid, statusOf } from "../http/Failures.ts"
@@ -84,10 +84,7 @@ export const open = Effect.fnUntraced(function*(
   const pull: Pull.Pull<readonly [Uint8Array]> = Effect.suspend(() => {
     const slice = waiting.next().value
     if (slice === undefined) return isOver ? Cause.done() : Effect.andThen(refill, pull)
-    const room = answers.room(
-      slice.length < sliceBytes ? Demand.smallEvents : Demand.largeEvents,
-      call.exchange.account
-    )
+    const room = answers.room(Demand.events(slice.length), call.exchange.account)
     return Effect.as(room, [slice] as const)
   })
   return new Ready({ status: 200, type: "text/event-stream", body: Stream.fromPull(Effect.succeed(pull)) })

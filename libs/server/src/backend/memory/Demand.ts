@@ -2,6 +2,7 @@
 import { type BatchRequest, Limits as WireLimits, Operation } from "@dkv/protocol"
 import { Limits as KvLimits } from "@dkv/kv"
 import * as Limits from "../../Limits.ts"
+import { sliceBytes } from "./EventBytes.ts"
 
 /** The connection that a call came on. */
 export interface Connection {
@@ -72,8 +73,10 @@ const largeChanges: Class = { bytesMax: heavyBytesMax, ownBytesMax: 24 * mebibyt
 export const changes = (answerBytes: number): Class =>
   answerBytes === 0 ? bareChanges : answerBytes > Limits.smallAnswerBytesMax ? largeChanges : smallChanges
 
-export const smallEvents: Class = { bytesMax: lightBytesMax }
-export const largeEvents: Class = { bytesMax: (mediumBytesMax + heavyBytesMax) / 2 }
+const smallEvents: Class = { bytesMax: lightBytesMax }
+const largeEvents: Class = { bytesMax: (mediumBytesMax + heavyBytesMax) / 2 }
+
+export const events = (bytes: number): Class => bytes < sliceBytes ? smallEvents : largeEvents
 
 export interface Demand {
   readonly class: Class

@@ -185,7 +185,7 @@ export class Watchers {
     const { call, gateway: { backend: { budget: { answers, pace } }, sender } } = this
     const size = sizeOf(events)
     const responseOf = (some: typeof events) => Responses.events(sender, revision, watchId, some, isFragment)
-    const room = answers.room(size > sliceBytes ? Demand.largeEvents : Demand.smallEvents, call.exchange.account)
+    const room = answers.room(Demand.events(size), call.exchange.account)
     if (size <= sliceBytes) return Effect.flatMap(room, () => call.send(responseOf(events)))
     const head = responseOf([])
     const parts = Stream.fromIterable(slices([head, ...events]), { chunkSize: 1 })
