@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { AnswerQueue, waitingMax } from "../../src/backend/memory/AnswerQueue.ts"
+import { AnswerQueue, connectionShare, waitingMax } from "../../src/backend/memory/AnswerQueue.ts"
 import * as Demand from "../../src/backend/memory/Demand.ts"
 
 const { scan, short } = Demand.reads
@@ -46,6 +46,40 @@ describe("work without room for its answer", () => {
       slow.unsentBytes = 0
       yield* TestClock.adjust(100)
       assert.deepStrictEqual(started, ["other", "slow"])
+    }))
+
+  it.effect("is not passed by newer work of its class when room becomes free", () =>
+    Effect.gen(function*() {
+      const { ask, started } = yield* open
+      const connection = { unsentBytes: all }
+      yield* ask("older", scan.stale, 1, connection)
+      connection.unsentBytes = 0
+      yield* ask("newer", scan.stale, 1, connection)
+      yield* TestClock.adjust(100)
+      assert.deepStrictEqual(started, ["older", "newer"])
+    }))
+
+  it.effect("waits while running work has the share of its connection", () =>
+    Effect.gen(function*() {
+      const { ask, started } = yield* open
+      const connection = { unsentBytes: 0 }
+      yield* ask("first", scan.stale, all * connectionShare, connection)
+      yield* ask("second", scan.stale, 1, connection)
+      yield* ask("other", scan.stale, 1, { unsentBytes: 0 })
+      assert.deepStrictEqual(started, ["first", "other"])
+    }))
+
+  it.effect("waits if it is a large event, and small events pass it", () =>
+    Effect.gen(function*() {
+      const { queue } = yield* open
+      const connection = { unsentBytes: 0, serverUnsentBytes: Demand.mediumBytesMax }
+      const large = yield* Effect.forkChild(queue.room(Demand.events(1_000_000), connection))
+      yield* TestClock.adjust(100)
+      yield* queue.room(Demand.events(100), connection)
+      assert.isUndefined(large.pollUnsafe())
+      connection.serverUnsentBytes = 0
+      yield* TestClock.adjust(100)
+      yield* Fiber.join(large)
     }))
 
   it.effect("is refused at its deadline, and at once if the queue is full", () =>

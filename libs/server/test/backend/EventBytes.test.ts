@@ -23,6 +23,22 @@ it("an event is encoded once for all streams, with its previous key and without"
   }
 })
 
+it("a stream whose previous key is compacted shares no event with one that has it", () => {
+  const encodings = new Encodings(Responses.event)
+  const bare = { ids: [1], kv: keyOf(10) }
+  for (const change of [bare, { ...bare, previous: keyOf(20) }]) {
+    assert.deepStrictEqual(encodings.of(change, true), Responses.event(change, true))
+  }
+})
+
+it("old encodings are dropped, even while their changes wait for a client", () => {
+  const bytes = new Uint8Array(1024 * 1024)
+  const encodings = new Encodings(() => bytes.subarray())
+  const changes = Array.from({ length: 40 }, () => ({ ids: [1], kv: keyOf(0) }))
+  const made = changes.map((change) => encodings.of(change, false))
+  assert.deepStrictEqual([0, 30].map((at) => encodings.of(changes[at]!, false) === made[at]), [false, true])
+})
+
 it("the slices of native frames have the same bytes, and copy only the ends of large values", () => {
   const [kv, previous] = [keyOf(5 * sliceBytes), keyOf(sliceBytes + 1)]
   const changes = [{ ids: [1], kv: keyOf(0), previous }, { ids: [1, 2], kv }, { ids: [1], kv: keyOf(9) }]

@@ -120,6 +120,30 @@ describe("an answer in pieces", () => {
       assert.deepStrictEqual(yield* keysOf(answer), old)
     }).pipe(Effect.provide(world)))
 
+  it.live("holds the oldest revision that one of its steps names", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* filled
+      const held: Array<number> = []
+      const { as } = yield* backendOver({ ...kv, hold: (oldest) => (held.push(oldest), kv.hold!(oldest)) }, raft)
+      const at = (revision: number) => ({ ...all, details: { revision } })
+      yield* answerOf(as(Caller.program).keys, transactionOf({ success: [all, at(5)], failure: [at(4)] }))
+      assert.deepStrictEqual(held, [4])
+    }).pipe(Effect.provide(world)))
+
+  it.live("needs a leader only if the member has not applied its revision", () =>
+    Effect.gen(function*() {
+      const { kv } = yield* filled
+      const asked = new Set<unknown>()
+      const read: typeof kv.read = (ranges, options) => (asked.add(options.consistency), kv.read(ranges, options))
+      for (const [revision, expected] of [[kv.revision!, "stale"], [Effect.succeed(1), "linearizable"]] as const) {
+        const { as } = yield* backendOver({ ...kv, read, revision }, raft)
+        const answer = yield* answerOf(as(Caller.program).keys, all)
+        asked.clear()
+        yield* keysOf(answer)
+        assert.deepStrictEqual([...asked], [expected])
+      }
+    }).pipe(Effect.provide(world)))
+
   it.live("of a put with five large gets takes two entries", () =>
     Effect.gen(function*() {
       const { kv } = yield* filled
