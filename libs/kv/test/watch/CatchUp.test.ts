@@ -16,7 +16,7 @@ import { MapStorage } from "../MapStorage.ts"
 import { Dice } from "../Model.ts"
 
 const counting = Effect.gen(function*() {
-  const { service } = new MapStorage()
+  const { gate, service } = new MapStorage()
   const read = { bytes: 0, rows: 0 }
   const scan: Storage.Reader["scan"] = (options) =>
     Effect.map(service.scan(options), (rows) => {
@@ -24,7 +24,7 @@ const counting = Effect.gen(function*() {
       return rows
     })
   const getMany: Storage.Reader["getMany"] = (keys) => (read.rows += keys.length, service.getMany(keys))
-  return { kv: yield* open({ ...service, scan, getMany }, { level: 3 }), read }
+  return { gate, kv: yield* open({ ...service, scan, getMany }, { level: 3 }), read }
 })
 
 const watch = (kv: Machine, key: string, end: string, from: number, previous = false): StateWatchStream => {
@@ -77,6 +77,59 @@ describe("watches from an old revision", () => {
         }
       })
   )
+
+  it.effect("wait for a change that is not stored yet, and do not scan for it", () =>
+    Effect.gen(function*() {
+      const { gate, kv, read } = yield* counting
+      yield* gate.close
+      yield* kv.apply([put("quiet", "")])
+      const changes = yield* Effect.forkChild(changesOf(watch(kv, "quiet", "", 2)))
+      yield* Effect.andThen(turns(20), gate.open)
+      assert.lengthOf(yield* Fiber.join(changes), 1)
+      assert.strictEqual(read.bytes, 0)
+    }))
+
+  it.effect("of one stream and one key each begin at their own revision", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply([put("a", "2"), put("a", "3"), put("a", "4")])
+      const stream = watch(kv, "a", "", 2)
+      stream.begin({ id: 2, key: bytes("a"), end: bytes(""), from: 4, previous: false, puts: true, deletes: true })
+      assert.deepStrictEqual((yield* changesOf(stream)).map(({ ids }) => ids.toSorted()), [[1], [1], [1, 2]])
+    }))
+
+  it.effect("do not take a shared page that begins after their revision", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply(busy(500, 1))
+      assert.lengthOf(yield* changesOf(watch(kv, "b", "c", 202)), 300)
+      assert.lengthOf(yield* changesOf(watch(kv, "b", "c", 2)), 500)
+    }))
+
+  it.effect("give the memory of a page back when it is delivered, or when their stream closes", () =>
+    Effect.gen(function*() {
+      const kv = yield* open(new MapStorage())
+      yield* kv.apply(busy(1, 100_000))
+      const [reading, closing] = [watch(kv, "b", "c", 2), watch(kv, "b", "c", 2)]
+      const { loans } = (reading as WatchStream).store.watches
+      loans.take({ changes: [new Change(1, 0, "", bytes(""), 0, Limits.streamsBytesMax - 50_000)], next: 2 })
+      yield* changesOf(reading)
+      assert.isFalse(loans.isFull)
+      yield* closing.next
+      assert.isTrue(loans.isFull)
+      closing.close()
+      assert.isFalse(loans.isFull)
+    }))
+
+  it.effect("get their turn although others are farther behind", () =>
+    Effect.gen(function*() {
+      const scans = new ScanTurns()
+      const order: Array<number> = []
+      const page = (first: number) =>
+        scans.page(first, Effect.sync(() => (order.push(first), { changes: [], first, next: first + 1 })))
+      yield* Effect.forEach(Array.from({ length: 30 }, (_, at) => at === 1 ? 1000 : at), page, { concurrency: 30 })
+      assert.isBelow(order.indexOf(1000), 10)
+    }))
 
   it.effect("are not held up by hundreds of clients that do not take the same large value", () =>
     Effect.gen(function*() {
