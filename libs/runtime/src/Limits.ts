@@ -247,6 +247,9 @@ export const reserveBytesMax: number = 256 * 1024 * 1024
 export const probeMillis = 2500
 export const probesMax = 2
 
+/** A larger start of a run has a commit of its own. */
+export const sharedStartBytesMax = 4096
+
 /** The journal of a run. At either limit the run pauses before its next step. It can still be interrupted and undone. */
 export const journalStepsMax = 100_000
 export const journalBytesMax: number = 128 * 1024 * 1024

@@ -1,4 +1,5 @@
 /** Puts a runner, or a process that only calls, together from its parts. */
+import * as Starts from "./workflows/journal/Starts.ts"
 import { Client } from "@dkv/client"
 import { Address, Loopback } from "@dkv/protocol"
 import { Context, Effect, Layer, Option, References, type Scope } from "effect"
@@ -172,7 +173,14 @@ export const make = Effect.fnUntraced(function*(
     // `Sharding` begins to hand its shards over when the scope of an entity closes.
     yield* own.registerEntity(Entity.make(`dkv/Workflow/${definition.workflow._tag}`, []), Effect.succeed({}))
   })
-  const engine = Engine.make({ ...access, addressOf, subscribe, headroom: sender.headroom, register: registerWorkflow })
+  const engine = Engine.make({
+    ...access,
+    addressOf,
+    subscribe,
+    start: yield* Starts.make(store),
+    headroom: sender.headroom,
+    register: registerWorkflow
+  })
   return shared.pipe(
     Context.add(WorkflowEngine.WorkflowEngine, engine),
     Context.add(Sharding.Sharding, sharding),

@@ -1,7 +1,8 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
+import type { Start } from "./journal/Starts.ts"
 import { Within } from "./replay/Step.ts"
 import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Schedule, type Scope, Tracer } from "effect"
-import { ClusterSchema, type EntityId } from "effect/cluster"
+import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { traceOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
@@ -24,6 +25,7 @@ import * as Waits from "./steps/Waits.ts"
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
 export interface Parts extends Requests.Access {
+  readonly start: Start
   readonly subscribe: Subscribe
   readonly headroom: Headroom.Headroom
   readonly addressOf: (run: Format.Reference) => Address
@@ -212,6 +214,13 @@ const deferredResult = (
 /** Starts a run. Returns the one that was there before, if any. */
 const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {
   const hasRoom = yield* parts.headroom.forNewWork(2 * JSON.stringify(start).length)
+  // The commit of a handler needs the fence of its shard.
+  const isInHandler = Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
+  if (hasRoom && !isInHandler) {
+    if (yield* parts.start(start)) return undefined
+    const found = yield* Requests.find(parts.store, start.envelope.address)
+    if (found !== undefined) return found
+  }
   while (!hasRoom || !(yield* Requests.start(parts, start))) {
     const found = yield* Requests.find(parts.store, start.envelope.address)
     if (found !== undefined) return found

@@ -9,13 +9,14 @@ const Flow = Workflow.make("Flow", { payload: { id: Schema.Int }, idempotencyKey
 const delayMillis = 20
 
 test(
-  "200 workflows start within a few round trips",
+  "200 workflows start within a few round trips and commits",
   Effect.fnUntraced(function*() {
-    const { owners, process } = yield* Runners.make
+    const { client, owners, process } = yield* Runners.make
     const { run } = yield* process(Flow.toLayer(() => Effect.void))
     yield* Effect.andThen(owners, run(Flow.execute({ id: -1 })))
     const all = Array.from({ length: 200 }, (_, id) => Flow.execute({ id }))
     assert.isBelow(yield* millisOf(run(Effect.all(all, { concurrency: "unbounded" }))), 20 * delayMillis)
+    assert.isBelow((yield* client.put("revision", "")).revision, 50)
   }, Runners.withDelay(delayMillis))
 )
 

@@ -153,3 +153,19 @@ test(
     assert.lengthOf(kvs.filter(({ value }) => Buffer.from(value).includes(`"activity"`)), 1)
   }
 )
+
+test(
+  "of runs that start together, a repeated key starts one, and an early event is found",
+  function*({ deploy, outcome, seen, signal }) {
+    yield* Effect.all([
+      deploy(program(({ id }) => id === "early" ? go : step("a"))),
+      outcome(),
+      signal("go", "early"),
+      Effect.sleep(1000)
+    ])
+    yield* Effect.forEach(["early", "1", ...Arr.range(1, 100).map(String)], (id) => outcome(id), {
+      concurrency: "unbounded"
+    })
+    assert.lengthOf(seen, 101)
+  }
+)

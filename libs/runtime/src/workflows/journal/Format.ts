@@ -87,6 +87,8 @@ export interface Row extends Records.Request {
   readonly ownKey?: string
   /** In the start: its caller has listed it as running. */
   readonly isListed?: true
+  /** In the first message of a start: the run had no other key then. */
+  readonly isFirstKey?: true | undefined
 }
 
 /** The payload of an event. */

@@ -2,6 +2,7 @@
  * One run at its owner, while its mailbox has messages. A message is only a reason to look: each round loads the journal, and acts on what
  * is stored. The start of a run stays in the mailbox until the run is suspended or finished.
  */
+import type { Unseen } from "../journal/Starts.ts"
 import { Signal } from "@dkv/protocol"
 import { Cause, Clock, Context, Deferred, Effect, Exit, Fiber, Tracer } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
@@ -45,6 +46,7 @@ export class Run {
   isBusy = false
   private readonly shared: Shared
   private readonly lock: HeldLock
+  private readonly unseen: Unseen
   private readonly mailbox: Mailbox
   private readonly place: Place
   private readonly changed = new Signal()
@@ -56,9 +58,16 @@ export class Run {
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
 
-  constructor(shared: Shared, lock: HeldLock, mailbox: Mailbox, address: Address, place: Place) {
+  constructor(
+    shared: Shared,
+    { lock, unseen }: { readonly lock: HeldLock; readonly unseen: Unseen },
+    mailbox: Mailbox,
+    address: Address,
+    place: Place
+  ) {
     this.shared = shared
     this.lock = lock
+    this.unseen = unseen
     this.mailbox = mailbox
     this.address = address
     this.place = place
@@ -120,9 +129,7 @@ export class Run {
       const { address, lock, shared } = this
       const { fork, gate, store, store: { layout } } = shared
       const hint = this.messages.find(isStart)
-      const journal = yield* persistently("read a workflow")(
-        Journal.load(store, address, hint?.record.envelope.requestId)
-      )
+      const journal = yield* this.load(hint)
       this.isInDoubt ??= lock.followsCrash && journal.start !== undefined && journal.result === undefined &&
         (hint?.created ?? 0) < lock.revision
       const left = this.suspected = this.isInDoubt && this.blocks === 0 && journal.start !== undefined
@@ -162,6 +169,23 @@ export class Run {
         })
       )
     }).pipe(Effect.onExit((exit) => Effect.sync(() => this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing))))
+  }
+
+  private load(hint: Entry | undefined): Effect.Effect<Journal.Journal> {
+    const { address, shared: { store }, unseen } = this
+    if (hint !== undefined && unseen.take(hint.record, hint.created)) {
+      const journal = new Journal.Journal(hint.created)
+      journal.add(store.layout.keyed(address, "run", ""), { ...hint.record, isFirstKey: undefined }, hint.created)
+      return Effect.succeed(journal)
+    }
+    return Effect.map(
+      persistently("read a workflow")(Journal.load(store, address, hint?.record.envelope.requestId)),
+      (journal) => {
+        // A read can overtake the message of the start.
+        unseen.skipTo((journal.revisions.get(store.layout.keyed(address, "run", "")) ?? 0) + 1)
+        return journal
+      }
+    )
   }
 
   private endSuspicion(isCleared: boolean): void {

@@ -2,6 +2,7 @@
  * The runs in the memory of a runner. Each type of workflow has places of its own, apart from those of actors. So a pile of runs never
  * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
  */
+import { Unseen } from "../journal/Starts.ts"
 import { type Duration, Effect, type Fiber, Scope } from "effect"
 import type { Entry } from "../../inbox/Mailboxes.ts"
 import * as Limits from "../../Limits.ts"
@@ -14,6 +15,7 @@ import type { Shared } from "./Shared.ts"
 /** Mutable. */
 interface Shard {
   readonly lock: HeldLock
+  readonly unseen: Unseen
   readonly runs: Map<Run, Fiber.Fiber<void>>
   isOpen: boolean
 }
@@ -96,7 +98,7 @@ export class Runs {
         if (++this.blocked <= Limits.parkedMax && mailboxes.heldBytes <= Limits.parkedBytesMax) setPlace(false)
         return Effect.ensuring(Effect.andThen(wait(this.blocked), takePlace), Effect.sync(() => this.blocked--))
       })
-    const run = new Run(this.shared, shard.lock, mailbox, address, { isCrowded, leaveFor })
+    const run = new Run(this.shared, shard, mailbox, address, { isCrowded, leaveFor })
     setPlace(true)
     this.size++
     this.busy.add(mailbox.prefix)
@@ -115,7 +117,7 @@ export class Runs {
   }
 
   open(lock: HeldLock): Effect.Effect<void> {
-    const shard: Shard = { lock, runs: new Map(), isOpen: true }
+    const shard: Shard = { lock, unseen: new Unseen(lock.revision), runs: new Map(), isOpen: true }
     this.shards.set(lock.shard, shard)
     return Scope.addFinalizer(
       lock.scope,
