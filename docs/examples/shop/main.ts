@@ -3,10 +3,11 @@ import { NodeFileSystem, NodeRuntime } from "@effect/platform-node"
 import { Actors } from "dkv/actors"
 import { Client } from "dkv/client"
 import { Console, Effect, Fiber, FileSystem, Layer, Stream } from "effect"
+import { DurableDeferred } from "effect/workflow"
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { servers } from "./addresses.ts"
-import { Account, Order } from "./shop.ts"
+import { Account, Cancel, Order } from "./shop.ts"
 
 const savings = { ann: 100, bob: 100, eve: 5 }
 
@@ -15,7 +16,7 @@ const orders = [
   { id: 2, customer: "ann", item: "cake", amount: 25 },
   { id: 3, customer: "ann", item: "coffee", amount: 15 },
   { id: 4, customer: "bob", item: "coffee", amount: 15 },
-  { id: 5, customer: "bob", item: "cake", amount: 25 },
+  { id: 5, customer: "bob", item: "wine", amount: 25 },
   { id: 6, customer: "bob", item: "honey", amount: 20 },
   { id: 7, customer: "eve", item: "tea", amount: 10 }
 ]
@@ -43,6 +44,10 @@ const untilBalance = (id: string, isMet: (balance: number) => boolean) =>
 const trade = Effect.fnUntraced(function*(kill: Effect.Effect<unknown>) {
   for (const [id, amount] of Object.entries(savings)) yield* Account.call(id).Deposit({ amount })
   yield* Console.log("ann has 100, bob has 100, eve has 5: 205 in all")
+
+  // An event may come before its run, and then waits for it.
+  const token = yield* DurableDeferred.tokenFromPayload(Cancel, { workflow: Order, payload: orders[4]! })
+  yield* DurableDeferred.succeed(Cancel, { token, value: undefined })
 
   const placed = yield* Effect.forkChild(Effect.forEach(orders, place, { concurrency: "unbounded" }))
   yield* untilBalance("ann", (balance) => balance < savings.ann)

@@ -1,9 +1,9 @@
 /** The shop: accounts, orders and a nightly job. Nothing here knows on which process it runs. */
-import { Actor, ActorError } from "dkv/actors"
-import { Config, Cron, Effect, Layer, Schema } from "effect"
+import { Actor, Workflows } from "dkv/actors"
+import { Config, Cron, Effect, Layer, Option, Schema } from "effect"
 import { ClusterCron } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { Activity, DurableClock, Workflow } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 
 export class Refused extends Schema.TaggedError<Refused>()("Refused", { reason: Schema.String }) {}
 
@@ -31,28 +31,23 @@ export const Order = Workflow.make("Order", {
   idempotencyKey: ({ id }) => String(id)
 })
 
-const OrderLive = Order.toLayer(Effect.fnUntraced(function*({ amount, customer, item }) {
-  yield* Order.withCompensation(
-    step("pay", (once) => Account.call(customer).Withdraw({ amount }, once)),
-    // runs if the order fails later
-    () => Effect.orDie(step("refund", (once) => Account.call(customer).Deposit({ amount }, once)))
-  )
-  // The timer is in the store, so it could also be a month.
-  yield* DurableClock.sleep({ name: "packing", duration: "3 seconds", inMemoryThreshold: 0 })
-  if (item === "cake") return yield* new Refused({ reason: "sold out" })
-  yield* step("book", (once) => Account.call("till").Deposit({ amount }, once))
-}))
+/** A customer can cancel an order for a short time. */
+export const Cancel = DurableDeferred.make("Cancel")
 
-/** An activity runs again if its process dies before the result is stored. With the key, its call still takes effect once. */
-const step = <R>(name: string, call: (once: Actor.CallOptions) => Effect.Effect<void, Refused | ActorError, R>) =>
-  Activity.make({
-    name,
+const OrderLive = Order.toLayer(Effect.fnUntraced(function*({ amount, customer, item }) {
+  const account = Account.call(customer)
+  // A step runs again if its process dies before the result is stored. With the key, the payment still takes effect once.
+  yield* Workflows.step("pay", ({ key }) => account.Withdraw({ amount }, { idempotencyKey: key }), {
     error: Refused,
-    execute: Activity.idempotencyKey(name).pipe(
-      Effect.flatMap((idempotencyKey) => call({ idempotencyKey })),
-      Effect.retry({ while: Schema.is(ActorError) }) // the call had no answer in time
-    )
+    undo: (_, { key }) => account.Deposit({ amount }, { idempotencyKey: key }) // if the order fails later
   })
+  // The timer is in the store, so it could also be a month.
+  const cancelled = yield* Workflows.wait(Cancel, { timeout: "3 seconds" })
+  if (Option.isSome(cancelled)) return yield* new Refused({ reason: "cancelled" })
+  if (item === "cake") return yield* new Refused({ reason: "sold out" })
+  // In the body, a call or a message takes effect once, and needs no key.
+  yield* Effect.orDie(Account.call("till").Deposit({ amount }))
+}))
 
 /** One of the processes takes the money to the bank each night. */
 const NightlyLive = Layer.unwrap(Effect.gen(function*() {
