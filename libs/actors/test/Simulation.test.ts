@@ -47,6 +47,15 @@ it.live("a killed runner runs no finalizer during its seed, and its actors go on
     assert.deepStrictEqual([counts.endsAtLast, counts.ends], [0, 1 + report!.faults["kill runner"]!])
   }))
 
+it.live("a faulty release is rolled back before the next one comes", () =>
+  Effect.gen(function*() {
+    const starts: Array<string> = []
+    const release = (name: string) => Layer.merge(actors, Layer.effectDiscard(Effect.sync(() => starts.push(name))))
+    const releases = { actors: release("first"), rolledBack: release("faulty"), next: release("next") }
+    yield* Simulation.run({ ...releases, load }, { ...small, duration: 3000, faults: [] })
+    assert.match(starts.join(), /^first,faulty,first,(next,first,)?next$/)
+  }))
+
 it.live("a load that only fails proves nothing, and fails the seed", () =>
   Effect.gen(function*() {
     const { message } = yield* Effect.flip(Simulation.run({ actors, load: () => Effect.fail("no") }, small))

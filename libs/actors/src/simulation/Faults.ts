@@ -54,12 +54,16 @@ export class Faults {
     }
   }
 
-  /** Plans a rolling deploy that begins within `millis`. It may be rolled back, also halfway, and is then made again. */
-  planDeploy(first: Scenario["actors"], next: Scenario["actors"], millis: number): void {
+  /** Plans the rolling deploys, which begin within `millis`. That of `next` may be rolled back, also halfway, and is then made again. */
+  planDeploys({ actors: first, next, rolledBack }: Scenario, millis: number): void {
     const { prng, stage, targets: { runners } } = this
-    const tried = runners.slice(0, prng.below(runners.length + 1))
     const to = (actors: Scenario["actors"], some: ReadonlyArray<Process>) => some.map((runner) => ({ runner, actors }))
-    const steps = [...to(next, tried), ...to(first, tried), ...to(next, runners)]
+    const andBack = (actors: Scenario["actors"], count: number) =>
+      [actors, first].flatMap((release) => to(release, runners.slice(0, count)))
+    const steps = [
+      ...rolledBack === undefined ? [] : andBack(rolledBack, 1 + prng.below(runners.length)),
+      ...next === undefined ? [] : [...andBack(next, prng.below(runners.length + 1)), ...to(next, runners)]
+    ]
     const gapMillis = millis / steps.length
     const later = (): void => {
       this.isDeploying = steps.length > 0 && !stage.isOver
@@ -70,7 +74,7 @@ export class Faults {
       if (!this.isFree(runner)) return later()
       steps.shift()
       this.affected.add(runner)
-      stage.say(`${actors === next ? "deploy" : "rollback"}: ${runner.place}`)
+      stage.say(`${actors === next || actors === rolledBack ? "deploy" : "rollback"}: ${runner.place}`)
       this.stopInOrder(runner, () => {
         runner.actors = actors
         this.affected.delete(runner)

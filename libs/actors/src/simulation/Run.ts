@@ -129,7 +129,7 @@ export class Run {
         )
       )
       faults.plan(plan.faults, plan.durationMillis)
-      if (scenario.next !== undefined) faults.planDeploy(scenario.actors, scenario.next, plan.durationMillis)
+      faults.planDeploys(scenario, plan.durationMillis)
       yield* stage.until(() => stage.isOver || (stage.world.now >= end && faults.areOver), Infinity)
       const stuck = () => callers.filter((_, at) => !hasEnded(loops[at]!)).map(({ place }) => place)
       yield* this.expect(

@@ -17,6 +17,8 @@ export interface Scenario {
    * runners have it in the end.
    */
   readonly next?: Layer.Layer<never, unknown, Services> | undefined
+  /** A faulty release. During the load, and before `next`, some or all runners get it, and then go back to `actors`. */
+  readonly rolledBack?: Layer.Layer<never, unknown, Services> | undefined
   /** Runs once, before the load and the faults. It must succeed. */
   readonly setup?: Effect.Effect<unknown, unknown, Services | Scope.Scope> | undefined
   /**

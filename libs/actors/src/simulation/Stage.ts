@@ -64,12 +64,15 @@ export class Stage {
     return Effect.gen({ self: this }, function*() {
       const end = this.world.now + millis
       let hasResolved: boolean
-      // The id of a workflow comes from a promise. Its fiber must go on before the next step.
+      // The id of a workflow comes from a promise. Its fiber must go on before the next turn, as in Node.
       const unhook = promiseHooks.onSettled(() => hasResolved = true)
-      yield* Effect.addFinalizer(() => Effect.sync(() => unhook()))
+      // The time also ends in a world that has nothing to do.
+      const cancel = this.world.after(millis + 1, () => {})
+      yield* Effect.addFinalizer(() => Effect.sync(() => [unhook, cancel].forEach((stop) => stop())))
       while (!isDone()) {
         hasResolved = false
-        if (this.world.now > end || !this.world.step()) return false
+        if (this.world.now > end) return false
+        this.world.turn()
         if (hasResolved) yield* Effect.promise(() => setImmediate())
       }
       return true
