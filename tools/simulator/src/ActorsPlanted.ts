@@ -143,15 +143,15 @@ export const planted: ReadonlyArray<Planted> = [
     name: "refuse the steps of a compensation",
     breaks: [rules.workflow, rules.drained, rules.undone, hangs],
     file: "libs/runtime/src/workflows/replay/Working.ts",
-    find: "this.isStopping && entry.isUndo !== true",
+    find: "this.isStopping && step.entry.isUndo !== true",
     replace: "this.isStopping"
   },
   {
     name: "undo a workflow while its steps still work",
-    breaks: [rules.undone],
+    breaks: [rules.undone, rules.money],
     file: "libs/runtime/src/workflows/replay/Pass.ts",
-    find: "if (steps.isWorking) return\n",
-    replace: "if (steps.isWorking) return this.isStopping && !this.isUndoing ? this.undo() : undefined\n"
+    find: "if (!steps.isWorking) this.settle()",
+    replace: "if (!steps.isWorking || (this.isStopping && !this.isUndoing)) this.settle()"
   },
   {
     name: "do not wake the parent of a workflow",
@@ -159,5 +159,75 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/runtime/src/workflows/owner/Stops.ts",
     find: "else for (const parent of parents) wakeParent(run, changes, parent)",
     replace: ""
+  },
+  {
+    name: "give each attempt of a step a new key",
+    breaks: [rules.money],
+    file: "libs/runtime/src/workflows/steps/Attempts.ts",
+    find: "key: pass.idempotencyKeyOf(step), attempt",
+    replace: "key: pass.idempotencyKeyOf(step) + count, attempt"
+  },
+  {
+    name: "keep the keys of steps when a workflow continues",
+    breaks: [rules.money, rules.lost],
+    file: "libs/runtime/src/workflows/replay/Working.ts",
+    find: "/${head?.generation ?? 0}/",
+    replace: "/"
+  },
+  {
+    name: "give up a step that may have taken effect",
+    breaks: [rules.money, rules.undone],
+    file: "libs/runtime/src/workflows/steps/Attempts.ts",
+    find: "? Limits.lateAttemptsMax :",
+    replace: "? 0 :"
+  },
+  {
+    name: "forget the steps that a crashed runner had begun",
+    breaks: [rules.money, rules.undone],
+    file: "libs/runtime/src/workflows/owner/Run.ts",
+    find: "isInDoubt: this.isInDoubt === true",
+    replace: "isInDoubt: false"
+  },
+  {
+    name: "take a renamed step for an added one",
+    breaks: [rules.money, rules.workflow],
+    file: "libs/runtime/src/workflows/replay/Pass.ts",
+    find: "mismatch === undefined ? added : new Set()",
+    replace: "added"
+  },
+  {
+    name: "fail a workflow whose code does not fit its journal",
+    breaks: [rules.survives, rules.money, rules.undone],
+    file: "libs/runtime/src/workflows/owner/Run.ts",
+    find: "Effect.as(Stops.block(loaded, outcome.reason), \"blocked\" as const)",
+    replace: "this.leave(loaded, Stops.finish(loaded, nothing, Exit.die(outcome.reason)))"
+  },
+  {
+    name: "send from a workflow apart from its journal",
+    breaks: [rules.twice],
+    file: "libs/runtime/src/workflows/steps/Body.ts",
+    find: "withTransaction: true",
+    replace: "withTransaction: false"
+  },
+  {
+    name: "do not wake the step that gets a place in a limit",
+    breaks: [rules.workflow],
+    file: "libs/runtime/src/workflows/steps/Limiter.ts",
+    find: "if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, id)",
+    replace: ""
+  },
+  {
+    name: "keep the timer of a finished workflow",
+    breaks: [rules.drained],
+    file: "libs/runtime/src/workflows/owner/Rows.ts",
+    find: "writes.set(layout.prefix + head.alarm, undefined)",
+    replace: "void 0"
+  },
+  {
+    name: "list a workflow under its former status too",
+    breaks: [rules.listed],
+    file: "libs/runtime/src/workflows/owner/Rows.ts",
+    find: "[journal.head?.status ?? \"running\"]",
+    replace: "[\"running\" as const]"
   }
 ]

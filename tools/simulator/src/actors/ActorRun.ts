@@ -1,21 +1,28 @@
 /** One seed of dkv's own actors in the simulation that users have. The seed also chooses the load and the limits. */
 import { Budget } from "@dkv/runtime/internal"
 import { Simulation } from "@dkv/actors/simulation"
-import { Client } from "@dkv/client"
 import { Prng } from "@dkv/world/Prng"
-import { Effect, Option, Random } from "effect"
+import { Effect, Layer, Option, Random } from "effect"
 import * as Protocol from "../Protocol.ts"
+import { Bank } from "./Bank.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Program from "./Program.ts"
+import { Purchases } from "./Purchases.ts"
+import * as Remains from "./Remains.ts"
+import * as Shop from "./Shop.ts"
 
 export const events = [
   "runs with tiny mailboxes",
   "runs until all is removed",
   "runs with a deploy",
   "runs with a message that ends its process",
-  "runs ahead"
+  "runs ahead",
+  "runs of the shop",
+  "runs with a careless deploy"
 ] as const
+
+type Kind = Load.Kind | "purchase"
 
 /** With these, a few messages make a runner read its inboxes in pages. */
 const tiny: Budget = {
@@ -33,32 +40,45 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
   Effect.suspend(() => {
     const prng = new Prng(seed)
     const [isTiny, isRemoved, shardsPerGroup] = [seed % 3 === 0, seed % 10 === 0, prng.pick([2, 6, 12])]
-    const hasOnlyActors = prng.chance(0.35)
-    const kinds = prng.shuffled(hasOnlyActors ? Load.ofActors : Load.kinds).slice(
+    const isShop = seed % 5 === 1 || seed % 5 === 2 || seed % 20 === 0
+    const hasOnlyActors = prng.chance(0.35) && !isShop
+    const some = prng.shuffled(hasOnlyActors ? Load.ofActors : Load.kinds).slice(
       0,
       prng.pick([2, 4, Load.kinds.length])
     )
     const [isDeployed, hasBomb, runsAhead] = [prng.chance(0.3), prng.chance(0.2), prng.chance(0.5)]
+    const kinds: ReadonlyArray<Kind> = isShop ? ["purchase"] : isDeployed ? [...some, "visit", "visit"] : some
+    const parts = prng.shuffled(Shop.parts).slice(0, prng.pick([3, 4, Shop.parts.length]))
+    const mistake = isShop && prng.chance(0.6) ? prng.pick(Shop.mistakes) : undefined
+    if (mistake !== undefined) trace?.(`the release that is rolled back has ${mistake}`)
     const { first, next } = Program.releases(runsAhead)
     let ledger: Ledger
     const scenario = (): Simulation.Scenario => {
+      // A seed that fails runs again, without a trace.
+      const bank = new Bank(ledger === undefined ? trace : undefined)
       ledger = new Ledger(shardsPerGroup)
+      const purchases = new Purchases(ledger, bank, parts)
+      const release = (name: Shop.Release) =>
+        Layer.merge(isDeployed && name !== "next" ? first : next, Shop.layer(purchases, name))
       return {
-        ...scenarioOf(ledger, isDeployed ? [...kinds, "visit", "visit"] : kinds, isRemoved, hasOnlyActors ? 100 : 2000),
-        ...isDeployed ? { actors: first, next } : { actors: next },
+        ...scenarioOf(ledger, purchases, kinds, isRemoved, hasOnlyActors ? 100 : 2000),
+        actors: release("first"),
+        rolledBack: mistake && release(mistake),
+        next: isDeployed ? release("next") : undefined,
         setup: hasBomb ? Program.Bomb.send("one").Explode(undefined, { delay: 4000 }) : undefined
       }
     }
-    // Entities and workflows that wait for each other need more places.
+    // Entities that wait for each other need more places.
+    const hasFewPlaces = isTiny && (hasOnlyActors || isShop)
     const runner = {
-      sharding: { shardsPerGroup, ...isTiny && hasOnlyActors && { maxResidentEntities: 2, entityMailboxCapacity: 4 } },
+      sharding: { shardsPerGroup, ...hasFewPlaces && { maxResidentEntities: 2, entityMailboxCapacity: 4 } },
       ...isRemoved && { retention: shortRetention }
     }
     const simulation = Simulation.run(scenario, {
       seed,
       runners: prng.pick([1, 2, 3, 3]),
       callers: 2,
-      concurrency: 6,
+      concurrency: isShop ? 2 : 6,
       duration: hasOnlyActors ? 8000 : 12_000,
       faults: hasOnlyActors ? Simulation.faults.filter((fault) => /^(cut|pause|firewall) /.test(fault)) : undefined,
       runner,
@@ -75,7 +95,10 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
           commits: report!.commits
         },
         events: Object.fromEntries(
-          [isTiny, isRemoved, isDeployed, hasBomb, runsAhead].map((is, at) => [events[at], Number(is)])
+          [isTiny, isRemoved, isDeployed, hasBomb, runsAhead, isShop, mistake !== undefined].map((
+            is,
+            at
+          ) => [events[at], Number(is)])
         ),
         proven: "nothing"
       })),
@@ -91,16 +114,13 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
 
 const scenarioOf = (
   ledger: Ledger,
-  kinds: ReadonlyArray<Load.Kind>,
+  purchases: Purchases,
+  kinds: ReadonlyArray<Kind>,
   isRemoved: boolean,
   pauseMillisMax: number
 ): Omit<Simulation.Scenario, "actors"> => {
-  const steps = Load.steps(ledger)
+  const steps = { ...Load.steps(ledger), purchase: (id: string) => purchases.step(id) }
   let lanes = 0
-  const isEmpty = Effect.fnUntraced(function*(rule: "drained" | "removed", folder: string) {
-    const { kvs } = yield* (yield* Client.Client).page({ prefix: `actors/${folder}/`, limit: 1, keysOnly: true })
-    ledger.check(rule, kvs.length === 0, () => Client.text(kvs[0]!.key))
-  })
   return {
     load: Effect.fnUntraced(function*() {
       yield* Effect.sleep(yield* Random.nextBetween(0, pauseMillisMax))
@@ -110,6 +130,8 @@ const scenarioOf = (
     always: ledger.always,
     eventually: Effect.gen(function*() {
       yield* ledger.pollTrips
+      yield* purchases.poll
+      purchases.check()
       for (const id of [...ledger.orders]) {
         const result = Option.getOrUndefined(yield* Program.Order.poll(yield* Program.Order.executionId({ id })))
         const exit = result?._tag === "Complete" ? result.exit : undefined
@@ -118,11 +140,13 @@ const scenarioOf = (
         ledger.orders.delete(id)
       }
       yield* ledger.isComplete
-      yield* isEmpty("drained", "shard")
+      yield* Remains.isEmpty(ledger, "drained", "shard")
       ledger.checkTrips()
+      yield* Remains.isEmpty(ledger, "tickets", "limit")
+      yield* Remains.areListed(ledger)
       if (isRemoved) {
-        for (const folder of ["request", "reply", "result", "finished", "timer", "notice"]) {
-          yield* isEmpty("removed", folder)
+        for (const folder of ["request", "reply", "result", "finished", "timer", "notice", "run"]) {
+          yield* Remains.isEmpty(ledger, "removed", folder)
         }
       }
     })

@@ -17,6 +17,11 @@ export const rules = {
   leak: "a call shows no state before its commit",
   workflow: "every workflow ends",
   undone: "a workflow undoes all its steps if it fails, and none if it succeeds",
+  money: "a payment is kept by a successful purchase, or refunded once",
+  survives: "no deploy or fault makes a workflow fail",
+  marker: "an old run skips a step behind a marker",
+  listed: "a finished workflow is listed once",
+  tickets: "a finished workflow has no place in a limit",
   drained: "no message stays in an inbox",
   removed: "finished work is removed"
 } as const
@@ -56,6 +61,10 @@ export class Ledger {
     if (!holds) throw new Error(`${rules[rule]}: ${complaint()}`)
   }
 
+  entriesOf(lane: string): number {
+    return this.applied.get(lane) ?? 0
+  }
+
   readonly always: Effect.Effect<void, unknown, Actors.Actors> = Effect.gen({ self: this }, function*() {
     const { client, layout } = (yield* Actors.Actors).store
     for (const shard of this.shards) {
@@ -84,7 +93,7 @@ export class Ledger {
   /** All that was promised is there. */
   readonly isComplete: Effect.Effect<void, unknown, Actors.Actors> = Effect.gen({ self: this }, function*() {
     for (const [lane, count] of this.promised) {
-      const applied = this.applied.get(lane) ?? 0
+      const applied = this.entriesOf(lane)
       this.check("lost", applied >= count, () => `${lane} has ${applied} of ${count} entries`)
     }
     for (const lane of this.refused) this.check("refused", !this.applied.has(lane), () => `${lane} has an entry`)
@@ -111,7 +120,7 @@ export class Ledger {
       const outcome = () => `${id} ${exit === undefined ? "has no result" : `has ended with ${exit}`}`
       this.check("workflow", exit === undefined ? !isStarted : hasSucceeded || mayFail, outcome)
       for (const lane of Program.bookingsOf(id)) {
-        const entries = this.applied.get(lane) ?? 0
+        const entries = this.entriesOf(lane)
         this.check("undone", (entries === 1) === hasSucceeded, () => `${outcome()}, and ${lane} has ${entries} entries`)
       }
     }
@@ -119,7 +128,7 @@ export class Ledger {
 
   private apply(entry: string): void {
     const [lane, number] = entry.split("=") as [string, string]
-    const last = this.applied.get(lane) ?? 0
+    const last = this.entriesOf(lane)
     this.check("twice", Number(number) > last, () => `${entry} comes after ${last}`)
     this.check("order", Number(number) === last + 1, () => `${entry} comes after ${last}`)
     this.applied.set(lane, last + 1)

@@ -17,11 +17,11 @@ import {
   Trip
 } from "./Program.ts"
 
-const below = (count: number) => Random.nextIntBetween(0, count - 1)
+export const below = (count: number) => Random.nextIntBetween(0, count - 1)
 const clerk = Effect.zipWith(Clerk.client, below(4), (make, at) => make(`clerk${at}`))
 
 /** Repeats a step that has a key, also after a defect: that is how workflows report an outage. */
-const insist = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+export const insist = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   effect.pipe(
     Effect.sandbox,
     Effect.retry({ schedule: Schedule.spaced(500), times: 30 }),

@@ -1,0 +1,31 @@
+/** The rules for the keys that are left when all work has ended. */
+import { Client } from "@dkv/client"
+import { Effect, Stream } from "effect"
+import type { Ledger, rules } from "./Ledger.ts"
+
+export const isEmpty = Effect.fnUntraced(function*(ledger: Ledger, rule: keyof typeof rules, folder: string) {
+  const { kvs } = yield* (yield* Client.Client).page({ prefix: `actors/${folder}/`, limit: 1, keysOnly: true })
+  ledger.check(rule, kvs.length === 0, () => Client.text(kvs[0]!.key))
+})
+
+/** Each run has one key in the listing, which shows it as finished. */
+export const areListed = Effect.fnUntraced(function*(ledger: Ledger) {
+  const statuses = new Map<string, Array<string>>()
+  for (const [type, id, tag] of yield* keysBelow("request/Workflow%2F")) {
+    if (tag === "run") statuses.set(`Workflow%2F${type}/${id}`, [])
+  }
+  for (const [status, type, , id] of yield* keysBelow("run/")) {
+    ledger.check("listed", statuses.has(`${type}/${id}`), () => `${type}/${id} is listed, and does not exist`)
+    statuses.get(`${type}/${id}`)!.push(status!)
+  }
+  for (const [run, all] of statuses) {
+    ledger.check("listed", ["completed", "failed"].includes(all.join()), () => `${run} is listed as [${all.join()}]`)
+  }
+})
+
+/** The parts of each key after the prefix. */
+const keysBelow = Effect.fnUntraced(function*(start: string) {
+  const prefix = `actors/${start}`
+  const all = yield* Stream.runCollect((yield* Client.Client).stream({ prefix, keysOnly: true }))
+  return all.map(({ key }) => Client.keyText(key).slice(prefix.length).split("/"))
+})
