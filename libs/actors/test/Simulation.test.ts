@@ -14,7 +14,7 @@ it.live("an invariant sees each commit, and its failure names the seed and repla
   Effect.gen(function*() {
     const seen: Array<number> = []
     const always = Effect.map(Counter.state("one"), (count) => seen.push(count) > 0 && count < 2)
-    const error = yield* Effect.flip(Simulation.run({ actors, load, always }, { ...small, concurrency: 4 }))
+    const error = yield* Effect.flip(Simulation.run({ actors, load, always }, { ...small, duration: 3000, faults: [] }))
     assert.match(error.message, /^seed 3: always is broken: at revision \d+, it is false/)
     assert.include(error.message, "{ seed: 3, seeds: 1, trace: console.log }")
     assert.deepStrictEqual([...new Set(seen)], [0, 1, 2])

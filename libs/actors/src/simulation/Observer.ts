@@ -25,7 +25,9 @@ export class Observer {
       const { client, layout } = actors.store
       const get: typeof client.get = (key) =>
         Effect.sync(() => Option.fromUndefinedOr(this.keys.get(typeof key === "string" ? key : Client.keyText(key))))
-      const copy = { ...actors, store: { ...actors.store, client: { ...client, get } } }
+      const getString: typeof client.getString = (key) =>
+        Effect.map(get(key), Option.map(({ value }) => Client.text(value)))
+      const copy = { ...actors, store: { ...actors.store, client: { ...client, get, getString } } }
       const check = Effect.map(Effect.provideService(breach(always), Actors, copy), (why) => {
         if (why !== undefined) stage.fail(`always is broken: at revision ${this.revision}, ${why}`)
       })
