@@ -203,11 +203,11 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "this.leave(loaded, Stops.finish(loaded, nothing, Exit.die(outcome.reason)))"
   },
   {
-    name: "send from a workflow apart from its journal",
+    name: "call an actor at each replay of a workflow",
     breaks: [rules.twice],
     file: "libs/runtime/src/workflows/steps/Body.ts",
-    find: "withTransaction: true",
-    replace: "withTransaction: false"
+    find: ": inBody(replay)",
+    replace: ": outside()"
   },
   {
     name: "do not wake the step that gets a place in a limit",

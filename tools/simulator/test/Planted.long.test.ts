@@ -14,13 +14,14 @@ const soonFound = [
   "count the leader before its own sync",
   "apply twice",
   "truncate an acknowledged entry",
-  "send an entry to a witness before a disk has its data"
+  "send an entry to a witness before a disk has its data",
+  "call an actor at each replay of a workflow"
 ]
 
 const bugs = [
   ...bugsOf(undefined).filter(({ name }) => soonFound.includes(name)),
   ...bugsOf("gossip").slice(0, 3),
-  ...bugsOf("actors").slice(0, 1)
+  ...bugsOf("actors").filter(({ name }) => soonFound.includes(name))
 ]
 
 for (const { subject, ...bug } of bugs) {
