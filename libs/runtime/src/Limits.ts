@@ -237,6 +237,9 @@ export const restMillis = 20
 export const aloneMillis = 5000
 export const suspectMillis = 60_000
 
+/** A workflow that has run this long after a crash does not count as its cause. */
+export const suspectRunMillis = 2000
+
 /** The count of the runners that have died with a message is kept this long. */
 export const markMillis: number = 24 * 3_600_000
 

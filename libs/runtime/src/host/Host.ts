@@ -106,7 +106,7 @@ export const make = Effect.fnUntraced(function*(
     addressOf,
     fork,
     pacing: scheduler,
-    admitSuspect: shared.suspects.admitOther,
+    admitSuspect: shared.suspects.admitRun,
     limiter: yield* Limiter.make(access, (lock) => fences.held(lock.shard) === lock),
     places: () => limitOf(config.maxResidentEntities),
     timeout: config.entityTerminationTimeout,

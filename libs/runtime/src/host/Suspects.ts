@@ -5,7 +5,8 @@
  *
  * Other handlers can be held back only for a few seconds. A later death may be theirs, so it counts less.
  *
- * A workflow that was running is a suspect too, until its next step ends. It holds back only other suspects.
+ * A workflow that was running is a suspect too, until its next step ends. Steps are often slow, so it is also cleared after a short
+ * time. It holds back only other suspects.
  */
 import { Deferred, Effect, Fiber, Option, Semaphore } from "effect"
 import { titleOf } from "../encoding/Message.ts"
@@ -17,8 +18,8 @@ import type { Job, Sent } from "./Job.ts"
 export interface Suspects<Actor> {
   /** Waits until a suspect may run, and sets its `leave`. Or it sets its `verdict`. */
   readonly admit: (job: Sent) => Effect.Effect<void>
-  /** Waits until any other suspect may run. Returns the reason if it must not. */
-  readonly admitOther: (suspect: Suspect) => Effect.Effect<string | undefined>
+  /** Waits until a suspected workflow may run. Returns the reason if it must not. */
+  readonly admitRun: (suspect: Suspect) => Effect.Effect<string | undefined>
   /** Whether another message runs alone. The actor is then woken later. */
   readonly holdsBack: (job: Job, actor: Actor) => boolean
   /** A message that calls another actor cannot stay alone. */
@@ -40,6 +41,7 @@ export interface Surroundings<Actor> {
 
 /** How many suspects run together, by the deaths in their marks. */
 const together = [16_384, 32, 1, 1]
+const runsTogether = [16_384, 512, 16, 1, 1]
 const permits = together[0]!
 const lateDeath = 0.25
 
@@ -68,7 +70,7 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
           : repeated(client.put(key, String(count), { ttl: Limits.markMillis }))
       const unmark = Effect.flatMap(left, (hasCommitted) => mark(hasCommitted ? 0 : deaths))
       const leavesWithin = (millis: number) => Effect.map(Effect.timeoutOption(left, millis), Option.isSome)
-      const others = together[Math.floor(deaths)]
+      const others = (job === undefined ? runsTogether : together)[Math.floor(deaths)]
       if (others === undefined) {
         const why = `runners have died again and again while they handled ${title}, also when it ran alone`
         return yield* Effect.andThen(Deferred.succeed(verdict, why), unmark)
@@ -80,7 +82,9 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
           yield* Effect.logWarning(`several runners have died while they handled ${title}, so it runs alone now`)
         }
         yield* Effect.andThen(mark(deaths + 1), Deferred.succeed(verdict, undefined))
-        if (others === 1) {
+        if (job === undefined) {
+          yield* Effect.andThen(leavesWithin(Limits.suspectRunMillis), Deferred.succeed(suspect.left, true))
+        } else if (others === 1) {
           yield* Effect.andThen(
             (yield* leavesWithin(Limits.aloneMillis)) ? unmark : mark(deaths + lateDeath),
             Effect.sync(() => letOthersRun(job))
@@ -121,7 +125,7 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
 
   return {
     admit,
-    admitOther: enter,
+    admitRun: enter,
     letOthersRun,
     holdsBack: (job, actor) => alone !== undefined && alone !== job && held.add(actor).size > 0
   }

@@ -14,7 +14,7 @@ export interface Shared extends Access {
   readonly sender: Sender
   readonly gate: Gate
   readonly mailboxes: Mailboxes
-  readonly admitSuspect: Suspects<unknown>["admitOther"]
+  readonly admitSuspect: Suspects<unknown>["admitRun"]
   readonly limiter: Limiter
   readonly pacing: Scheduler.Scheduler
   /** By the type of their entities. */

@@ -6,7 +6,7 @@ import { DurableQueue } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
-import { act, Child, Counter, event, Flow, go, inOrder, Jobs, program, step, test, worker } from "./Flows.ts"
+import { act, Child, Counter, event, Flow, go, inOrder, Jobs, note, program, step, test, worker } from "./Flows.ts"
 
 test("a new step writes one key, and a replayed step none", function*({ client, deploy, outcome, signal, suspend }) {
   const written: Array<unknown> = []
@@ -124,7 +124,7 @@ test(
     )
     const layer = program(({ id }) => id === "one" ? Workflows.step("deadly", deadly) : step("slow", 500))
     yield* Effect.andThen(start(), start("other"))
-    for (let deaths = 0; deaths < 5; deaths++) {
+    for (let deaths = 0; deaths < 6; deaths++) {
       const { setCut } = yield* add(layer)
       yield* Effect.andThen(Queue.take(crashes), Effect.acquireRelease(setCut(true), () => setCut(false)))
     }
@@ -169,3 +169,13 @@ test(
     assert.lengthOf(seen, 101)
   }
 )
+
+test("slow steps start together again after several crashes", function*({ add, seen, start }) {
+  const layer = program(Workflows.step("slow", Effect.andThen(note("begun"), Effect.sleep(8000))))
+  yield* Effect.forEach(Arr.range(1, 30), (id) => start(String(id)))
+  for (let round = 1; round <= 5; round++) {
+    const { setCut } = yield* add(layer)
+    yield* Runners.until(Effect.sync(() => seen.length), (count) => count === 30 * round)
+    yield* Effect.delay(Effect.acquireRelease(setCut(true), () => setCut(false)), 3000)
+  }
+})
