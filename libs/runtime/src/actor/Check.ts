@@ -1,4 +1,5 @@
 /** Finds what a program could not read of the stored states, messages and runs. */
+import { isTemporary } from "../Retries.ts"
 import { Client, type ClientError } from "@dkv/client"
 import { Context, Effect, Layer, Scheduler, Stream } from "effect"
 import { Sharding } from "effect/cluster"
@@ -96,7 +97,7 @@ export const checkStored = <A, E, R>(
       return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
     })
     const runs = Stream.mapEffect(Listing.unfinished(actors.store), (run) => checkRun(actors.store, definitions, run), {
-      concurrency: Limits.batchMax
+      concurrency: Limits.readsMax
     })
     return yield* Stream.concat(states, messages).pipe(
       Stream.concat(runs),
@@ -112,7 +113,10 @@ const checkRun = Effect.fnUntraced(
     definitions: ReadonlyMap<string, Definition>,
     run: Entity
   ): Effect.fn.Return<Array<Problem>, ClientError> {
-    const [journal, definition] = [yield* Journal.load(store, run), definitions.get(Format.nameOf(run))]
+    const [journal, definition] = [
+      yield* Effect.retry(Journal.load(store, run), { while: isTemporary, times: Limits.attemptsMax }),
+      definitions.get(Format.nameOf(run))
+    ]
     if (journal.start === undefined || journal.result?._tag === "Complete") return []
     const setting = {
       journal,
