@@ -205,7 +205,7 @@ const planned = Effect.fnUntraced(
       firstName: names[1],
       successSchema: success,
       errorSchema: error,
-      policy: yield* policyOf(options),
+      policy: { ...yield* policyOf(options), isStoredFirst: undo !== undefined },
       timeoutMillis: timeout === undefined ? Limits.stepMillis : yield* millis("timeout", timeout, 1),
       hasUndo: undo !== undefined
     }

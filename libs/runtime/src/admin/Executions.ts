@@ -229,12 +229,12 @@ const stepOf = (
   startedMillis: startedAt,
   ...dueAt !== undefined && { dueMillis: dueAt },
   ...endedAt !== undefined && { stoppedMillis: endedAt },
-  ...attempts && { failedAttempts: attempts.count },
+  ...attempts?.error !== undefined && { failedAttempts: attempts.count },
   ...ticket && { limit: ticket.key },
   ...exit !== undefined
     ? progressOf(exit)
     : isOpen
-    ? { status: "running", ...attempts && { error: attempts.error } }
+    ? { status: "running", ...attempts?.error !== undefined && { error: attempts.error } }
     : { status: "failed", error: attempts?.error ?? "interrupted" },
   // The stored `true` or `false` would look like the value of the event.
   ...kind === "event" && exit?._tag === "Success" && { result: exit.value === false ? "timed out" : "received" }

@@ -10,7 +10,11 @@ import { act, Child, Counter, event, Flow, go, inOrder, Jobs, note, program, ste
 
 test("a new step writes one key, and a replayed step none", function*({ client, deploy, outcome, signal, suspend }) {
   const written: Array<unknown> = []
-  yield* deploy(program(({ id }) => inOrder(...Arr.makeBy(Number(id), (at) => inOrder(step("a"), act(`b${at}`))), go)))
+  yield* deploy(
+    program(({ id }) =>
+      inOrder(...Arr.makeBy(Number(id), (at) => inOrder(Workflows.step("a", Effect.void), act(`b${at}`))), go)
+    )
+  )
   yield* Effect.forkScoped(
     Stream.runForEach(
       client.watch({ prefix: "actors/" }),

@@ -71,3 +71,19 @@ test("a defect after a caught failure blocks the run", function*(flows) {
   ])
   yield* ends(flows, "ok; pay")
 })
+
+test(
+  "a step with an undo that was cut off by a crash does not run under another name",
+  function*({ add, reaches, seen, start }) {
+    const first = yield* add(program(step("pay", 2000)))
+    yield* Effect.all([
+      start(),
+      Effect.sleep(1500),
+      first.setCut(true),
+      add(program(step("charge"))),
+      reaches("blocked"),
+      first.setCut(false)
+    ])
+    assert.deepStrictEqual(seen, ["pay"])
+  }
+)

@@ -85,7 +85,7 @@ export class Purchases implements Shop.Outside {
 
   private checkRound(payload: Shop.Payload, isKept: boolean, outcome: () => string): void {
     const [{ bank: { payments }, ledger }, name] = [this, Shop.nameOf(payload)]
-    const { hasTip = false, orphans, wasConfirmed } = this.rounds.get(name)!
+    const { hasTip = false, wasConfirmed } = this.rounds.get(name)!
     if (wasConfirmed.next === true) ledger.check("marker", !payments.has(`${name}.fee`), outcome)
     const made = [...payments.keys()].filter((purpose) => purpose.startsWith(`${name}.`))
     for (const purpose of new Set([...made, ...isKept ? Shop.purposesOf(payload) : []])) {
@@ -93,7 +93,7 @@ export class Purchases implements Shop.Outside {
       const isOwed = isKept && (hasTip || purpose !== `${name}.race`)
       ledger.check(
         "money",
-        charges === 1 && (refunds === Number(!isOwed) || (refunds === 0 && orphans.has(purpose))),
+        charges === 1 && refunds === Number(!isOwed),
         () => `${purpose} has ${charges} charges and ${refunds} refunds, and ${outcome()}`
       )
     }

@@ -41,10 +41,6 @@ export interface Round {
   mayDie: boolean
   /** A payment has won its race. One that loses is refunded. */
   hasTip?: boolean
-  /** By the purpose of an added payment, whether a body has got its result. */
-  readonly added: Map<string, boolean>
-  /** The added payments that had no result when a release without them took over. No code can undo those. */
-  readonly orphans: Set<string>
 }
 
 export interface Outside {
@@ -81,16 +77,10 @@ const append = (how: "call" | "send", lane: string, number: number): Effect.Effe
 const purchase = Effect.fnUntraced(function*({ bank, rounds }: Outside, release: Release, payload: Payload) {
   const name = nameOf(payload)
   const round: Round = rounds.get(name) ??
-    { isConfirmed: false, wasConfirmed: {}, mayDie: false, added: new Map(), orphans: new Set() }
+    { isConfirmed: false, wasConfirmed: {}, mayDie: false }
   rounds.set(name, round)
   const isOld = round.wasConfirmed[release] ??= round.isConfirmed
-  for (const [purpose, hasResult] of round.added) if (release !== "next" && !hasResult) round.orphans.add(purpose)
-  const addPayment = Effect.fnUntraced(function*(step: string) {
-    const purpose = `${name}.${step}`
-    if (!round.added.has(purpose)) round.added.set(purpose, false)
-    // A trial makes up another receipt.
-    if ((yield* charge(bank, step, purpose)) === purpose) round.added.set(purpose, true)
-  })
+  const addPayment = (step: string) => charge(bank, step, `${name}.${step}`)
 
   // A run that recorded the new name would need this release for ever.
   yield* charge(bank, release === "a renamed step" && isOld ? "advance" : "deposit", `${name}.deposit`)

@@ -46,7 +46,7 @@ export interface Entry {
 /** The attempts that have ended without a result. */
 export interface Attempts {
   readonly count: number
-  readonly error: string
+  readonly error?: string
   /** The idempotency key of the first attempt. */
   readonly key: string
   /** The time and the count at which the present series began. A pause ends a series. */

@@ -224,7 +224,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     const [missing, [other]] = [this.steps.missing(this.isUndoing), this.steps.in.new]
     return missing && `its code does not take the recorded ${missing.kind} "${missing.name}"` +
         (other === undefined ? "" : `, and asks for the ${other.task.kind} "${other.task.name}"`) +
-        ": go back to the code before, or guard the change with Workflows.since. " +
+        ": deploy code that has it, behind Workflows.since or with the option formerly. " +
         "If the code is the same, its body depends on the time, on chance or on a cache: move that into a step"
   }
 

@@ -13,6 +13,8 @@ export interface Policy {
   readonly forMillis: number
   readonly delayMillis: number
   readonly delayMillisMax: number
+  /** The step is stored before its first attempt. So other code cannot pass it after a crash, and lose its undo. */
+  readonly isStoredFirst?: boolean
   readonly atEnd: "pause" | "fail"
   readonly limit?: {
     readonly key: string
@@ -39,12 +41,14 @@ export const work = Effect.fnUntraced(function*(step: Step, policy: Policy, atte
   const release = Effect.suspend(() =>
     step.entry.ticket === undefined ? Effect.void : pass.limiter.release(pass.lock, step.entry.ticket)
   )
-  if (step.isInDoubt && step.entry.attempts === undefined && (pass.isUnwanted(step) || policy.limit !== undefined)) {
-    yield* pass.save(step, {
-      attempts: { count: 0, error: "its runner has ended", key: pass.idempotencyKeyOf(step) }
-    })
-  }
+  const noteBegin = Effect.suspend(() =>
+    step.entry.attempts === undefined
+      ? pass.save(step, { attempts: { count: 0, key: pass.idempotencyKeyOf(step) } })
+      : Effect.void
+  )
+  if (step.isInDoubt && !policy.isStoredFirst && (pass.isUnwanted(step) || policy.limit !== undefined)) yield* noteBegin
   while (yield* untilTurn(step, policy)) {
+    if (policy.isStoredFirst) yield* noteBegin
     const before = step.entry.attempts
     const count = (before?.count ?? 0) + 1
     // A wait within the work suspends this instance, and the attempt is repeated when that wait is over.
