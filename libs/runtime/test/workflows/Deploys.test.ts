@@ -15,8 +15,8 @@ const careless = {
     Workflow.make("Flow", { ...options, payload: { ...options.payload, coupon: Schema.String } }).toLayer(bodyOf(good)),
     /payload .*coupon/s
   ],
-  "another type of result": [
-    program(inOrder(Workflows.step("pay", Effect.succeed(1), { success: Schema.Int }), rest)),
+  "an added step and another type of result": [
+    program(inOrder(step("tax"), Workflows.step("pay", Effect.succeed(1), { success: Schema.Int }), rest)),
     /result of the step "pay"/
   ],
   "a defect between recorded steps": [program(inOrder(step("pay"), Effect.die("typo"))), /died .*typo/],

@@ -30,8 +30,7 @@ export class Pass extends Working {
   declare protected readonly setting: Setting
   /** A trial or a commit that everything else waits for. */
   private interlude: Fiber.Fiber<unknown> | undefined
-  /** The keys of the steps that new code has added. Undefined before the trial. */
-  private added: ReadonlySet<string> | undefined
+  private finding: Trial.Finding | undefined
   /** The size of the journal at the last trial. The real result of an added step may lead to other new steps than its sample. */
   private triedAt = 0
   private isJudged = false
@@ -134,7 +133,8 @@ export class Pass extends Working {
 
   /** The journal has steps that the code has not asked for. Until it does, only added steps may work. */
   private catchUp(): void {
-    const { added, steps } = this
+    const { finding, steps } = this
+    const added = finding?.mismatch === undefined ? finding?.added : new Set<string>()
     const mayUndoMore = this.isUndoing && [...this.journal.entries.values()].some(({ isAddedLate }) => isAddedLate)
     const allowed = [...steps.in.new].filter(({ key }) => mayUndoMore || added?.has(key))
     for (const step of allowed) step.isAdded = true
@@ -144,12 +144,12 @@ export class Pass extends Working {
     const isTried = added !== undefined && (added.size === 0 || this.triedAt === this.journal.entries.size)
     if (isTried || this.isUndoing || steps.in.new.size === 0) {
       if (steps.awaited.length === 0) this.startAll([...steps.in.new])
-      else if (this.isStuck(this.setting.patienceMillis)) this.block(this.mismatch!)
+      else if (this.isStuck(this.setting.patienceMillis)) this.block(finding?.mismatch ?? this.mismatch!)
     } else if (this.isQuiet(Limits.restMillis)) {
       this.triedAt = this.journal.entries.size
       this.after(
         Trial.check(this.setting),
-        ({ added, mismatch }) => this.added = mismatch === undefined ? added : new Set()
+        (found) => this.finding = found
       )
     }
   }

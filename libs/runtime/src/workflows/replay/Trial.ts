@@ -94,7 +94,7 @@ class Fitting extends Trial<string | undefined> {
   private first: string | undefined
 
   block(reason: string): void {
-    this.end(this.first ?? reason)
+    this.end(reason)
   }
 
   protected advance(): void {
