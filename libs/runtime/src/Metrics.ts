@@ -2,7 +2,7 @@
 import { Monotonic } from "@dkv/protocol"
 import { Durations, Metrics } from "@dkv/telemetry"
 import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
-import type { Host } from "./host/Host.ts"
+import type { Host } from "./Host.ts"
 import type { Mailboxes } from "./inbox/Mailboxes.ts"
 import * as Limits from "./Limits.ts"
 import type { Session } from "./runners/Session.ts"

@@ -1,5 +1,5 @@
 /** Puts a runner, or a process that only calls, together from its parts. */
-import * as Starts from "./workflows/journal/Starts.ts"
+import * as Starts from "./journal/Starts.ts"
 import { Client } from "@dkv/client"
 import { Address, Loopback } from "@dkv/protocol"
 import { Context, Effect, Layer, Option, References, type Scope } from "effect"
@@ -21,7 +21,7 @@ import * as Router from "./calls/Router.ts"
 import * as Serving from "./calls/Serving.ts"
 import * as Evictions from "./failover/Evictions.ts"
 import * as Singletons from "./failover/Singletons.ts"
-import * as Host from "./host/Host.ts"
+import * as Host from "./Host.ts"
 import * as Inbox from "./inbox/Inbox.ts"
 import * as FullStore from "./messages/FullStore.ts"
 import * as Retention from "./messages/Retention.ts"
@@ -48,8 +48,8 @@ import * as Settings from "./store/Settings.ts"
 import type { Store } from "./store/Store.ts"
 import * as Warnings from "./Warnings.ts"
 import * as Engine from "./workflows/Engine.ts"
-import * as Format from "./workflows/journal/Format.ts"
-import * as Listing from "./workflows/journal/Listing.ts"
+import * as Format from "./journal/Format.ts"
+import * as Listing from "./journal/Listing.ts"
 
 export { Actors }
 

@@ -21,8 +21,8 @@ import { type DurableDeferred, type Workflow, WorkflowEngine } from "effect/work
 import { delayOf, millis } from "./actor/Calling.ts"
 import * as Limits from "./Limits.ts"
 import { inRun } from "./workflows/Engine.ts"
-import * as Exits from "./workflows/journal/Exits.ts"
-import * as Format from "./workflows/journal/Format.ts"
+import * as Exits from "./journal/Exits.ts"
+import * as Format from "./journal/Format.ts"
 import { halt, nothing, type Replay } from "./workflows/replay/Replay.ts"
 import { Within } from "./workflows/replay/Step.ts"
 import { Working } from "./workflows/replay/Working.ts"
@@ -231,7 +231,9 @@ const perform = (replay: Replay, plan: Plan, work: Work): Effect.Effect<unknown,
       }),
       Effect.matchEffect({
         onSuccess: (value) =>
-          successSchema === Schema.Void ? Effect.succeed(Exits.success()) : Exits.encode(plan, Exit.succeed(value)),
+          successSchema === Schema.Void
+            ? Effect.succeed(Exits.success())
+            : Exits.storable(plan, Exit.succeed(value), "the step"),
         onFailure: (error) => Schema.is(errorSchema)(error) ? Exits.encode(plan, Exit.fail(error)) : Effect.fail(error)
       }),
       Effect.withSpan(name, { captureStackTrace: false })

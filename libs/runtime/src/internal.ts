@@ -1,7 +1,6 @@
 /** For the other projects of the workspace. Nothing here is a promise to users. */
 export { Budget } from "./inbox/Mailboxes.ts"
 export * as Retention from "./messages/Retention.ts"
-export * as Stored from "./messages/Stored.ts"
 export * as Transport from "./network/Transport.ts"
 export * as Options from "./Options.ts"
 export { check, type Checked, defaultPrefix, millisOf } from "./Options.ts"
@@ -11,3 +10,4 @@ export { Actors } from "./Runtime.ts"
 export * as Commits from "./store/Commits.ts"
 export * as Layout from "./store/Layout.ts"
 export * as Records from "./store/Records.ts"
+export * as Stored from "./store/Stored.ts"

@@ -1,5 +1,5 @@
 /** The locks, the inboxes and the retention of an owner, without `Sharding`. */
-import * as Removal from "../src/workflows/journal/Removal.ts"
+import * as Removal from "../src/journal/Removal.ts"
 import { Transaction } from "@dkv/client"
 import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
 import { assert, it } from "@effect/vitest"

@@ -192,8 +192,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "take a renamed step for an added one",
     breaks: [rules.money, rules.workflow],
     file: "libs/runtime/src/workflows/replay/Pass.ts",
-    find: "mismatch === undefined ? added : new Set()",
-    replace: "added"
+    find: "finding?.mismatch === undefined ?",
+    replace: "true ?"
   },
   {
     name: "fail a workflow whose code does not fit its journal",
@@ -212,21 +212,21 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "do not wake the step that gets a place in a limit",
     breaks: [rules.workflow],
-    file: "libs/runtime/src/workflows/steps/Limiter.ts",
+    file: "libs/runtime/src/journal/Limiter.ts",
     find: "if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, id)",
     replace: ""
   },
   {
     name: "keep the timer of a finished workflow",
     breaks: [rules.drained],
-    file: "libs/runtime/src/workflows/owner/Rows.ts",
+    file: "libs/runtime/src/workflows/replay/Rows.ts",
     find: "writes.set(layout.prefix + head.alarm, undefined)",
     replace: "void 0"
   },
   {
     name: "list a workflow under its former status too",
     breaks: [rules.listed],
-    file: "libs/runtime/src/workflows/owner/Rows.ts",
+    file: "libs/runtime/src/workflows/replay/Rows.ts",
     find: "[journal.head?.status ?? \"running\"]",
     replace: "[\"running\" as const]"
   }

@@ -2,7 +2,7 @@
 import type { Reply } from "effect/cluster"
 import * as Calls from "../encoding/Message.ts"
 import type * as Records from "../store/Records.ts"
-import type * as Format from "../workflows/journal/Format.ts"
+import type * as Format from "../journal/Format.ts"
 import { millisOf } from "./Keys.ts"
 
 export interface Runner {

@@ -3,7 +3,7 @@ import { type Reply, Snowflake } from "effect/cluster"
 import type { Changes } from "../store/Changes.ts"
 import type { Kind, Layout } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
-import * as Format from "../workflows/journal/Format.ts"
+import * as Format from "../journal/Format.ts"
 
 /** Takes the request out of its inbox, stores its replies, and lists it for retention. */
 export const write = (

@@ -9,7 +9,7 @@ import { type Commits, make as makeCommits, orPersistenceError } from "../store/
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import * as Removal from "../workflows/journal/Removal.ts"
+import * as Removal from "../journal/Removal.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
 

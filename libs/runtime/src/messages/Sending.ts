@@ -1,6 +1,6 @@
 /** Saves requests, and the acknowledgements and interrupts that their callers send. */
 import { Clock, Effect, Option } from "effect"
-import { ClusterError, type Envelope, MessageStorage, Snowflake } from "effect/cluster"
+import { type Envelope, MessageStorage, Snowflake } from "effect/cluster"
 import * as Limits from "../Limits.ts"
 import { patiently } from "../Retries.ts"
 import * as Changes from "../store/Changes.ts"
@@ -28,7 +28,7 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
   const saveRequest = Effect.fnUntraced(function*(record: Records.Request) {
     const name = Records.nameOf(record)
     const value = Records.encode(record)
-    if (value.length > Limits.recordBytesMax) return yield* Effect.die(tooLarge(record, value.length))
+    if (value.length > Limits.recordBytesMax) return yield* Effect.die(Records.tooLarge(record, value.length))
     const key = layout.request(name)
     const keys = [key, record.deliverAt === undefined ? layout.pending(name) : layout.timer(name, record.deliverAt)]
     const write = (changes: Changes.Changes): void => keys.forEach((each) => changes.writes.set(each, value))
@@ -81,13 +81,4 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
       (now) => saveRequest({ envelope, key, deliverAt: deliverAt !== null && deliverAt > now ? deliverAt : undefined })
     )
   }
-}
-
-export const tooLarge = (
-  { envelope: { address, tag } }: Records.Request,
-  bytes: number
-): ClusterError.MalformedMessage => {
-  const message = `the message ${tag} for ${address.entityType} has ${bytes} bytes, and the limit is ` +
-    `${Limits.recordBytesMax}: store the data elsewhere, and send its name`
-  return Object.assign(new ClusterError.MalformedMessage({ cause: new Error(message) }), { message })
 }

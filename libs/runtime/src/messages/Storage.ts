@@ -8,7 +8,7 @@ import type { Store } from "../store/Store.ts"
 import * as Replying from "./Replying.ts"
 import * as Retention from "./Retention.ts"
 import * as Sending from "./Sending.ts"
-import * as Stored from "./Stored.ts"
+import * as Stored from "../store/Stored.ts"
 
 export const make = Effect.fnUntraced(function*(
   store: Store,

@@ -2,7 +2,6 @@
 import type { Snowflake } from "effect/cluster"
 import { type Message, tag, type Trace } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
-import { tooLarge } from "../messages/Sending.ts"
 import type { Owners } from "../runners/Owners.ts"
 import type { Changes } from "../store/Changes.ts"
 import type { Address } from "../store/Layout.ts"
@@ -47,7 +46,7 @@ export const make = (
       isSingle
     }
     const value = Records.encode(record)
-    if (value.length > Limits.recordBytesMax) throw tooLarge(record, value.length)
+    if (value.length > Limits.recordBytesMax) throw Records.tooLarge(record, value.length)
     const key = deliverAt === undefined ? layout.pending(name) : layout.timer(name, deliverAt)
     writes.set(key, value)
     if (isSingle === undefined) writes.set(layout.request(name), value)

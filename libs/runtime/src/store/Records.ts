@@ -1,6 +1,7 @@
 /** The values of the keys in `Layout`. All are JSON. */
+import * as Limits from "../Limits.ts"
 import { Client } from "@dkv/client"
-import type { Envelope, Reply } from "effect/cluster"
+import { ClusterError, type Envelope, type Reply } from "effect/cluster"
 import type { Name } from "./Layout.ts"
 
 /** The value of `request/`, and of a timer. */
@@ -83,3 +84,12 @@ export const unacknowledged = <A extends Reply.Encoded>(
   replies: ReadonlyArray<A>,
   pending: Pending | undefined
 ): ReadonlyArray<A> => replies.slice(replies.findIndex(({ id }) => id === pending?.ack?.replyId) + 1)
+
+export const tooLarge = (
+  { envelope: { address, tag } }: Request,
+  bytes: number
+): ClusterError.MalformedMessage => {
+  const message = `the message ${tag} for ${address.entityType} has ${bytes} bytes, and the limit is ` +
+    `${Limits.recordBytesMax}: store the data elsewhere, and send its name`
+  return Object.assign(new ClusterError.MalformedMessage({ cause: new Error(message) }), { message })
+}

@@ -162,3 +162,20 @@ test("an interrupt waits for uninterruptible steps", function*(flows) {
   ])
   yield* ends(flows, "interrupted; debit,credit")
 })
+
+test(
+  "a result that is too large undoes its run, and pauses its step",
+  function*({ deploy, outcome, reaches, seen, start }) {
+    const large = Effect.succeed("x".repeat(2 ** 20))
+    yield* deploy(
+      program(({ id }) =>
+        id === "run"
+          ? inOrder(step("pay"), large)
+          : Workflows.step("a", large, { success: Schema.String, retry: { attempts: 1 } })
+      )
+    )
+    assert.include(yield* outcome("run"), "the limit is")
+    assert.deepStrictEqual(seen, ["pay", "undo pay"])
+    assert.include((yield* Effect.andThen(start(), reaches("paused"))).error, "the limit is")
+  }
+)

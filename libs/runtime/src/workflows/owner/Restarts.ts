@@ -5,10 +5,10 @@
 import { Effect } from "effect"
 import type { Layout } from "../../store/Layout.ts"
 import * as Records from "../../store/Records.ts"
-import * as Format from "../journal/Format.ts"
-import type { Journal } from "../journal/Journal.ts"
-import type { Rows } from "./Rows.ts"
-import type { Writer } from "./Writer.ts"
+import * as Format from "../../journal/Format.ts"
+import type { Journal } from "../../journal/Journal.ts"
+import type { Rows } from "../replay/Rows.ts"
+import type { Writer } from "../replay/Writer.ts"
 
 const { control } = Format
 

@@ -2,7 +2,7 @@
  * One run at its owner, while its mailbox has messages. A message is only a reason to look: each round loads the journal, and acts on what
  * is stored. The start of a run stays in the mailbox until the run is suspended or finished.
  */
-import type { Unseen } from "../journal/Starts.ts"
+import type { Unseen } from "../../journal/Starts.ts"
 import { Signal } from "@dkv/protocol"
 import { Cause, Clock, Context, Deferred, Effect, Exit, Fiber, Tracer } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
@@ -13,20 +13,20 @@ import { persistently } from "../../Retries.ts"
 import type { HeldLock } from "../../runners/ShardLocks.ts"
 import type { Address } from "../../store/Layout.ts"
 import * as Records from "../../store/Records.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
-import * as Journal from "../journal/Journal.ts"
-import * as Requests from "../journal/Requests.ts"
+import * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
+import * as Journal from "../../journal/Journal.ts"
+import * as Requests from "../../journal/Requests.ts"
 import { Pass } from "../replay/Pass.ts"
 import { type Definition, nothing } from "../replay/Replay.ts"
 import * as Children from "../steps/Children.ts"
 import * as Waits from "../steps/Waits.ts"
 import * as Restarts from "./Restarts.ts"
-import { Rows } from "./Rows.ts"
+import { Rows } from "../replay/Rows.ts"
 import type { Shared } from "./Shared.ts"
 import * as Stops from "./Stops.ts"
 import * as Strays from "./Strays.ts"
-import { Writer } from "./Writer.ts"
+import { Writer } from "../replay/Writer.ts"
 
 /** The place of a run among those of its type. */
 export interface Place {

@@ -2,7 +2,7 @@
  * The runs in the memory of a runner. Each type of workflow has places of its own, apart from those of actors. So a pile of runs never
  * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
  */
-import { Unseen } from "../journal/Starts.ts"
+import { Unseen } from "../../journal/Starts.ts"
 import { type Duration, Effect, type Fiber, Scope } from "effect"
 import type { Entry } from "../../inbox/Mailboxes.ts"
 import * as Limits from "../../Limits.ts"

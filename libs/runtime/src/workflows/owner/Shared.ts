@@ -5,10 +5,10 @@ import type { Gate } from "../../host/Gate.ts"
 import type { Mailboxes } from "../../inbox/Mailboxes.ts"
 import type { Sender } from "../../sending/Sender.ts"
 import type { Address } from "../../store/Layout.ts"
-import type { Reference, Status } from "../journal/Format.ts"
-import type { Access } from "../journal/Requests.ts"
+import type { Reference, Status } from "../../journal/Format.ts"
+import type { Access } from "../../journal/Requests.ts"
 import type { Definition } from "../replay/Replay.ts"
-import type { Limiter } from "../steps/Limiter.ts"
+import type { Limiter } from "../../journal/Limiter.ts"
 
 export interface Shared extends Access {
   readonly sender: Sender

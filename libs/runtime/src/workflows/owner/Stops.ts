@@ -1,19 +1,19 @@
 /** Stores, logs and counts how a pass has ended. */
 import { Cause, Clock, Effect, ErrorReporter, Exit } from "effect"
 import * as Limits from "../../Limits.ts"
-import * as Stored from "../../messages/Stored.ts"
+import * as Stored from "../../store/Stored.ts"
 import { persistently } from "../../Retries.ts"
 import type { Changes } from "../../store/Changes.ts"
 import type { Lock } from "../../store/Commits.ts"
 import * as Warnings from "../../Warnings.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
-import type { Journal } from "../journal/Journal.ts"
-import * as Requests from "../journal/Requests.ts"
+import * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
+import type { Journal } from "../../journal/Journal.ts"
+import * as Requests from "../../journal/Requests.ts"
 import type { Pass } from "../replay/Pass.ts"
-import type { Rows } from "./Rows.ts"
+import type { Rows } from "../replay/Rows.ts"
 import type { Shared } from "./Shared.ts"
-import type { Writer } from "./Writer.ts"
+import type { Writer } from "../replay/Writer.ts"
 
 /** A run whose journal is in memory. */
 export interface Loaded {

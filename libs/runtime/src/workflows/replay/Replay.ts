@@ -5,9 +5,9 @@
 import { Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
-import type { Journal } from "../journal/Journal.ts"
+import * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
+import type { Journal } from "../../journal/Journal.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { type Instance, type Owner, type State, Step, type Task, type Waiter } from "./Step.ts"
 import { Steps } from "./Steps.ts"
@@ -325,11 +325,17 @@ export abstract class Replay<Outcome = unknown> implements Owner {
         return halt
       }
     )
+    // A result that cannot be stored fails the run, so its steps must be undone.
+    const check = (value: unknown): Effect.Effect<unknown> =>
+      this.scope.state._tag === "Empty" ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
     this.progress()
     this.fiber = Effect.runForkWith(this.bodyContext())(
       Effect.withFiber((fiber) => {
         this.fiber = fiber
-        return Effect.scoped(Effect.flatMap(decoded, (payload) => body(payload, this.instance.executionId)))
+        return Effect.tap(
+          Effect.scoped(Effect.flatMap(decoded, (payload) => body(payload, this.instance.executionId))),
+          check
+        )
       })
     )
     this.fiber.addObserver((exit) => {

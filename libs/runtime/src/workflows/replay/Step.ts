@@ -3,8 +3,8 @@ import { Context, Effect, type Fiber } from "effect"
 import type { WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
 import type { Changes } from "../../store/Changes.ts"
-import type * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
+import type * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
 
 export type Instance = WorkflowEngine.WorkflowInstance["Service"]
 

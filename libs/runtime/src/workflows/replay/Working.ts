@@ -5,11 +5,11 @@ import * as Limits from "../../Limits.ts"
 import { repeatPause } from "../../Retries.ts"
 import type { Lock } from "../../store/Commits.ts"
 import * as Warnings from "../../Warnings.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
-import type { Rows } from "../owner/Rows.ts"
-import type { Outcome as Written, Writer } from "../owner/Writer.ts"
-import type { Limiter } from "../steps/Limiter.ts"
+import * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
+import type { Rows } from "./Rows.ts"
+import type { Outcome as Written, Writer } from "./Writer.ts"
+import type { Limiter } from "../../journal/Limiter.ts"
 import { Current, Replay, type Setting as ReplaySetting } from "./Replay.ts"
 import { type Done, type Step, Within } from "./Step.ts"
 
@@ -241,4 +241,4 @@ export abstract class Working extends Replay<Outcome> {
 
 const tooLong =
   `its journal has reached the limit of ${Limits.journalStepsMax} steps or ${Limits.journalBytesMax} bytes: ` +
-  "let it go on with Workflows.continueWith, or divide its work among children"
+  "interrupt it, or deploy code that calls Workflows.continueWith here"

@@ -2,7 +2,7 @@
 import { Effect, Exit, Schema } from "effect"
 import { ActorError } from "../../ActorError.ts"
 import { persistently } from "../../Retries.ts"
-import * as Exits from "../journal/Exits.ts"
+import * as Exits from "../../journal/Exits.ts"
 import { Current, halt, nothing, type Replay } from "../replay/Replay.ts"
 import { Within } from "../replay/Step.ts"
 import * as Activities from "./Activities.ts"

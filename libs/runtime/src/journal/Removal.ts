@@ -1,11 +1,11 @@
 /** Removes a finished run. */
 import type { ClientError } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
-import * as Limits from "../../Limits.ts"
-import * as Stored from "../../messages/Stored.ts"
-import { isFull } from "../../Retries.ts"
-import { type Commits, orPersistenceError } from "../../store/Commits.ts"
-import type { Store } from "../../store/Store.ts"
+import * as Limits from "../Limits.ts"
+import * as Stored from "../store/Stored.ts"
+import { isFull } from "../Retries.ts"
+import { type Commits, orPersistenceError } from "../store/Commits.ts"
+import type { Store } from "../store/Store.ts"
 import * as Format from "./Format.ts"
 import * as Requests from "./Requests.ts"
 

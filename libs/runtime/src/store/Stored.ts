@@ -3,10 +3,10 @@ import { Client, type ClientError } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
 import type { ClusterError } from "effect/cluster"
 import * as Limits from "../Limits.ts"
-import { type Commits, orPersistenceError } from "../store/Commits.ts"
-import type { Entity } from "../store/Layout.ts"
-import * as Records from "../store/Records.ts"
-import type { Store } from "../store/Store.ts"
+import { type Commits, orPersistenceError } from "./Commits.ts"
+import type { Entity } from "./Layout.ts"
+import * as Records from "./Records.ts"
+import type { Store } from "./Store.ts"
 
 export const request = (
   { client, layout }: Store,

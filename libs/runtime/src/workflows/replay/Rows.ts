@@ -4,10 +4,10 @@ import type { Sender } from "../../sending/Sender.ts"
 import type { Changes } from "../../store/Changes.ts"
 import type { Address, Layout } from "../../store/Layout.ts"
 import * as Records from "../../store/Records.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
-import type { Journal } from "../journal/Journal.ts"
-import { listingOf } from "../journal/Requests.ts"
+import * as Exits from "../../journal/Exits.ts"
+import * as Format from "../../journal/Format.ts"
+import type { Journal } from "../../journal/Journal.ts"
+import { listingOf } from "../../journal/Requests.ts"
 
 /** Mutable, with its journal. */
 export class Rows {

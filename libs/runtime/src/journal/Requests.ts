@@ -2,14 +2,13 @@
 import type { Client, ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
 import type { ClusterError } from "effect/cluster"
-import * as Limits from "../../Limits.ts"
-import { tooLarge } from "../../messages/Sending.ts"
-import * as Stored from "../../messages/Stored.ts"
-import * as Changes from "../../store/Changes.ts"
-import { type Commits, orPersistenceError } from "../../store/Commits.ts"
-import type { Address, Entity, Layout } from "../../store/Layout.ts"
-import * as Records from "../../store/Records.ts"
-import type { Store } from "../../store/Store.ts"
+import * as Limits from "../Limits.ts"
+import * as Stored from "../store/Stored.ts"
+import * as Changes from "../store/Changes.ts"
+import { type Commits, orPersistenceError } from "../store/Commits.ts"
+import type { Address, Entity, Layout } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
 import * as Format from "./Format.ts"
 
 export interface Access {
@@ -145,7 +144,7 @@ export const send = (
     const bytes = value.length > Limits.recordBytesMax
       ? Records.encode({ envelope: row.envelope, key: row.key }).length
       : 0
-    if (bytes > Limits.recordBytesMax) return Effect.die(tooLarge(row, bytes))
+    if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
     if (transaction !== undefined) {
       const isFirst = !transaction.chain.some(({ keyed }) => keyed.has(keys[0]))
       if (isFirst) transaction.keyed.set(keys[0], { requestId: name.requestId, keys, value })

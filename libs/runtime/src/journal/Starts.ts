@@ -1,10 +1,10 @@
 /** The usual way of a new run. The starts of a process share their commits, and the owner need not read a journal that is empty. */
 import { type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Effect, Exit, Queue, type Scope } from "effect"
-import * as Limits from "../../Limits.ts"
-import { stepsOf } from "../../store/Changes.ts"
-import * as Records from "../../store/Records.ts"
-import type { Store } from "../../store/Store.ts"
+import * as Limits from "../Limits.ts"
+import { stepsOf } from "../store/Changes.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
 import type * as Format from "./Format.ts"
 import { listingOf } from "./Requests.ts"
 

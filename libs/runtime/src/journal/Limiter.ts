@@ -4,14 +4,14 @@
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Clock, Effect, FiberSet, Option, type Scope } from "effect"
-import * as Limits from "../../Limits.ts"
-import { persistently, repeatPause } from "../../Retries.ts"
-import { Changes, stepsOf } from "../../store/Changes.ts"
-import type { Lock } from "../../store/Commits.ts"
-import type { Address } from "../../store/Layout.ts"
-import * as Records from "../../store/Records.ts"
-import type { Ticket } from "../journal/Format.ts"
-import * as Requests from "../journal/Requests.ts"
+import * as Limits from "../Limits.ts"
+import { persistently, repeatPause } from "../Retries.ts"
+import { Changes, stepsOf } from "../store/Changes.ts"
+import type { Lock } from "../store/Commits.ts"
+import type { Address } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Ticket } from "./Format.ts"
+import * as Requests from "./Requests.ts"
 
 export interface Limiter {
   /** Returns whether the ticket has a place. If not, it is in the queue. */

@@ -3,8 +3,8 @@
  * writes them. So processes of layout 1 can start and await any run. All keys of a run share one prefix, and one read loads them.
  */
 import { Snowflake } from "effect/cluster"
-import { type Address, type Entity, workflowTypes } from "../../store/Layout.ts"
-import * as Records from "../../store/Records.ts"
+import { type Address, type Entity, workflowTypes } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
 import type * as Exits from "./Exits.ts"
 
 export type Kind = "activity" | "step" | "call" | "send" | "read" | "sleep" | "event" | "child" | "marker"

@@ -1,8 +1,8 @@
 /** The result of a run, a step or an event as JSON, in the form of Effect's RPC. */
 import { Cause, Effect, Exit, type Schema } from "effect"
 import type { Reply } from "effect/cluster"
-import * as Codecs from "../../encoding/Codecs.ts"
-import * as Limits from "../../Limits.ts"
+import * as Codecs from "../encoding/Codecs.ts"
+import * as Limits from "../Limits.ts"
 
 export type Json = Reply.WithExitEncoded["exit"]
 export type CauseJson = Extract<Json, { readonly _tag: "Failure" }>["cause"]
@@ -61,11 +61,23 @@ export const decode = ({ errorSchema, successSchema }: Schemas, exit: Json): Eff
 
 /** Replaces a result that is too large to store by a defect. */
 export const limited = (exit: Json, title: string): Json => {
-  const bytes = Buffer.byteLength(JSON.stringify(exit))
-  return bytes <= Limits.recordBytesMax ? exit : defect(
-    `the result of ${title} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: store the data elsewhere, and return its name`
-  )
+  const excess = excessOf(exit, title)
+  return excess === undefined ? exit : defect(excess)
 }
+
+const excessOf = (exit: Json, title: string): string | undefined => {
+  const bytes = Buffer.byteLength(JSON.stringify(exit))
+  return bytes <= Limits.recordBytesMax ?
+    undefined :
+    `the result of ${title} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: store the data elsewhere, and return its name`
+}
+
+/** Like `encode`, but a result that is too large is a defect too. */
+export const storable = (schemas: Schemas, exit: Any, title: string): Effect.Effect<Json> =>
+  Effect.tap(encode(schemas, exit), (json) => {
+    const excess = excessOf(json, title)
+    return excess === undefined ? Effect.void : Effect.die(new Error(excess))
+  })
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string => {
   const [error] = Cause.prettyErrors(cause)

@@ -2,11 +2,11 @@
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { KeyBounds } from "@dkv/protocol"
 import { Array as Arr, Effect, Option, Stream } from "effect"
-import * as Limits from "../../Limits.ts"
-import * as Stored from "../../messages/Stored.ts"
-import type { Entity } from "../../store/Layout.ts"
-import * as Records from "../../store/Records.ts"
-import type { Store } from "../../store/Store.ts"
+import * as Limits from "../Limits.ts"
+import * as Stored from "../store/Stored.ts"
+import type { Entity } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
 import * as Format from "./Format.ts"
 
 export interface Event extends Format.Event {
