@@ -1,5 +1,6 @@
 /** Removes a finished run. */
-import type { ClientError } from "@dkv/client"
+import * as Records from "../store/Records.ts"
+import { type ClientError, Transaction } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
 import * as Limits from "../Limits.ts"
 import * as Stored from "../store/Stored.ts"
@@ -39,14 +40,35 @@ export const remove = Effect.fnUntraced(function*(store: Store, commits: Commits
   const { address, requestId } = start.envelope
   const unchanged = [layout.replies(requestId), replied] as const
   // A full store takes only deletes, and the removal matters more than the mark.
-  yield* Effect.catchIf(
-    client.put(layout.removed(address), "", { ttl: Limits.lateEventMillis }),
-    isFull,
-    () => Effect.void
-  )
+  if (yield* mayGetEvents(store, start)) {
+    yield* Effect.catchIf(
+      client.put(layout.removed(address), "", { ttl: Limits.lateEventMillis }),
+      isFull,
+      () => Effect.void
+    )
+  }
   yield* Stored.clear(store, commits, { ...address, entityType: Format.clockType }, { unchanged })
   yield* Stored.clear(store, commits, address, {
     unchanged,
     also: Format.statuses.map((status) => Requests.listingOf(layout, start, status))
   })
 }, orPersistenceError)
+
+/** A run that has succeeded without any wait for an event needs no mark. Such marks would undo the effect of a short retention. */
+const mayGetEvents = Effect.fnUntraced(
+  function*({ client, layout }: Store, { envelope: { address, requestId } }: Format.Row) {
+    const first = (tag: string, key: string) =>
+      Transaction.page({ prefix: layout.keyed(address, tag, key), limit: 1, keysOnly: true })
+    const read = yield* client.transact({
+      then: {
+        waits: first("journal", "event/"),
+        events: first("deferred", ""),
+        reply: Transaction.get(layout.replies(requestId))
+      }
+    })
+    if (!read.succeeded) return true
+    const { events, reply, waits } = read.results
+    const result = Format.resultOf(Option.getOrUndefined(Option.map(reply, Records.decode<Records.Replies>)))
+    return waits.kvs.length + events.kvs.length > 0 || Format.statusOf(result, undefined) === "failed"
+  }
+)

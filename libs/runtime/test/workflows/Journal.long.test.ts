@@ -183,3 +183,9 @@ test("slow steps start together again after several crashes", function*({ add, s
     yield* Effect.delay(Effect.acquireRelease(setCut(true), () => setCut(false)), 3000)
   }
 })
+
+test("only a run that has waited for an event leaves a mark when it is removed", function*({ deploy, keys, outcome }) {
+  yield* deploy(program(({ id }) => id === "waits" ? Workflows.wait(event(), { timeout: 10 }) : step("a")), forgetful)
+  yield* Effect.all([outcome(), outcome("waits"), Runners.until(keys("request/"), Arr.isArrayEmpty)])
+  assert.lengthOf(yield* keys("removed/"), 1)
+})
