@@ -177,6 +177,7 @@ export const make = Effect.fnUntraced(function*(
     ...access,
     addressOf,
     subscribe,
+    withWarnings,
     start: yield* Starts.make(store),
     headroom: sender.headroom,
     register: registerWorkflow

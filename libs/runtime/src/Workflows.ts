@@ -273,7 +273,7 @@ const addUndo = Effect.fnUntraced(
       hasUndo: false,
       policy: { ...Attempts.defaults, limit: plan.policy.limit }
     }
-    yield* Scope.addFinalizerExit(replay.scope, (exit) => {
+    yield* Scope.addFinalizerExit(replay.finalizers.scope, (exit) => {
       const entry = replay.journal.entries.get(Format.keyOf({ kind: "step", name: plan.name }))
       if ((Exit.isSuccess(exit) && hasReturned()) || replay.instance.abandoned || entry?.exit?._tag !== "Success") {
         return Effect.void

@@ -26,6 +26,8 @@ type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
 export interface Parts extends Requests.Access {
   readonly start: Start
+  /** Limits the warnings of a caller's fiber. */
+  readonly withWarnings: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
   readonly subscribe: Subscribe
   readonly headroom: Headroom.Headroom
   readonly addressOf: (run: Format.Reference) => Address
@@ -119,7 +121,7 @@ export const make = (parts: Parts): Engine => {
         persistently("send an event to a workflow")(Requests.signal(parts, address, { name, exit }, address))
       )
       yield* Body.match(
-        () => sent,
+        () => parts.withWarnings(sent),
         (replay) =>
           replay.instance.executionId !== executionId || replay.instance.workflow._tag !== workflowName
             ? Activities.once(replay, { name: `${workflowName}/${executionId}/${name}`, isOptional: true }, sent)

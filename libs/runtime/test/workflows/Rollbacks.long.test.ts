@@ -1,7 +1,7 @@
 /** A run goes on after a release that it could not use. */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import { type Body, event, go, note, program, refusal, step, test, ends, ok, interrupt } from "./Flows.ts"
 
@@ -87,3 +87,16 @@ test(
     assert.deepStrictEqual(seen, ["pay"])
   }
 )
+
+test("a release with a defect in a compensation loses no refund", function*(flows) {
+  const code = (bad?: string) => {
+    const pay = (name: string) =>
+      Workflow.withCompensation(
+        Workflows.step("pay", Effect.void),
+        () => name === bad ? Effect.die("typo") : Workflows.step("refund", note(name))
+      )
+    return program(ok(pay("a"), pay("b"), pay("c"), Effect.fail("no")))
+  }
+  yield* Effect.all([flows.deploy(code("b")), flows.start(), flows.reaches("blocked"), flows.deploy(code())])
+  yield* ends(flows, "failed: no; c,b,a")
+})

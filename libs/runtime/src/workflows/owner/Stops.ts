@@ -64,7 +64,9 @@ export const suspend = Effect.fnUntraced(
   function*(run: Loaded, { pause, retried, waits }: Pick<Pass, "pause" | "retried" | "waits">) {
     const { journal, rows, shared, writer } = run
     const head = { since: yield* Clock.currentTimeMillis, waits: waits.slice(0, Limits.batchMax).map(({ key }) => key) }
-    for (const { entry, key } of waits) {
+    for (const { entry: open, key } of waits) {
+      // After a pause, all steps begin a new series of attempts.
+      const entry = pause && open.attempts ? { ...open, attempts: { ...open.attempts, series: undefined } } : open
       if (journal.entries.get(key) !== entry) writer.add({ fill: (changes) => rows.putEntry(changes, entry) })
     }
     if (pause === undefined) {

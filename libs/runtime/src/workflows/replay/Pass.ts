@@ -4,7 +4,7 @@
  * A run that is interrupted or fails ends in three stages. It starts nothing new, while the steps that have begun end and register their
  * compensations. Then it stores that it is undoing, so that no later pass can succeed. Then its finalizers run, with steps like any other.
  */
-import { Cause, Context, Effect, Exit, Fiber, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Fiber } from "effect"
 import { Workflow } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
 import * as Exits from "../../journal/Exits.ts"
@@ -268,7 +268,7 @@ export class Pass extends Working {
   }
 
   private finalize(exit: Exits.Any, isContinued: boolean): void {
-    const { instance, journal, rows, scope, writer } = this
+    const { finalizers, instance, journal, rows, writer } = this
     const close = (): void => {
       this.isUndoing = true
       this.pause = this.release = undefined
@@ -286,19 +286,32 @@ export class Pass extends Working {
           exit: Exit.isFailure(exit) ? Exit.failCause(Cause.combine(exit.cause, closed.cause)) : closed
         })
       }
-      if (this.exit !== undefined && scope.state._tag === "Empty") return finish(Exit.void)
+      if (this.exit !== undefined && finalizers.isEmpty) return finish(Exit.void)
       this.fiber = Effect.runForkWith(this.bodyContext())(
-        Effect.andThen(Fiber.await(this.fiber!), Scope.close(scope, exit)),
+        Effect.andThen(Fiber.await(this.fiber!), finalizers.close(exit, (cause) => this.onFailedFinalizer(cause))),
         { uninterruptible: true }
       )
       this.fiber.addObserver(finish)
     }
     if (Exit.isSuccess(exit) || journal.isUndoing) return close()
-    const hasFinalizers = scope.state._tag !== "Empty" || this.exit === undefined
+    const hasFinalizers = !finalizers.isEmpty || this.exit === undefined
     const mark = hasFinalizers
-      ? writer.commit((changes) => rows.setUndoing(changes, scope.state._tag !== "Empty"))
+      ? writer.commit((changes) => rows.setUndoing(changes, !finalizers.isEmpty))
       : Effect.void
     this.after(journal.isInterrupted ? Effect.andThen(this.setting.interruptChildren, mark) : mark, close)
+  }
+
+  /**
+   * A defect in the code of a compensation waits for a fix. A run without `Workflows.step` fails as it does on Effect's engine, because its
+   * compensations may not expect a replay.
+   */
+  private onFailedFinalizer(cause: Cause.Cause<never>): void {
+    const isRecorded = this.last?.entry.isUndo === true && this.last.entry.exit?._tag === "Failure"
+    if (
+      !Cause.hasDies(cause) || isRecorded || ![...this.journal.entries.values()].some(({ kind }) => kind === "step")
+    ) return
+    if (this.outcome?._tag === "Again") this.outcome = undefined
+    this.block(`a compensation has died: ${Exits.reasonOf(cause)}`)
   }
 
   private after<A>(effect: Effect.Effect<A>, next: (value: A) => void): void {

@@ -2,7 +2,8 @@
  * Runs a body against its journal. The body gets the recorded results one at a time, in the order in which it got them first. So races
  * have the same winners, and repeated names the same numbers. `Pass` adds the work of new steps, and `Trial` only pretends it.
  */
-import { Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
+import { Finalizers } from "./Finalizers.ts"
+import { Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, type Scope } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
 import * as Exits from "../../journal/Exits.ts"
@@ -44,8 +45,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   readonly journal: Journal
   readonly steps: Steps
   readonly instance: Instance
-  /** It has the compensations. */
-  readonly scope: Scope.Closeable = Scope.makeUnsafe()
+  readonly finalizers: Finalizers = new Finalizers()
   /** Whether it has come to its finalizers. */
   isUndoing = false
   isOver = false
@@ -74,11 +74,16 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     this.journal = journal
     this.steps = new Steps(journal)
     this.clock = Context.get(context, Clock.Clock)
-    this.instance = WorkflowEngine.WorkflowInstance.initial(
-      definition.workflow,
-      journal.start!.envelope.address.entityId,
-      { scope: this.scope }
-    )
+    const { finalizers } = this
+    this.instance = {
+      ...WorkflowEngine.WorkflowInstance.initial(
+        definition.workflow,
+        journal.start!.envelope.address.entityId
+      ),
+      get scope() {
+        return finalizers.scope
+      }
+    }
     this.fibers = new Fibers(
       Context.get(context, Scheduler.Scheduler),
       pacing.makeDispatcher(),
@@ -269,9 +274,9 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     this.alarm?.fiber.interruptUnsafe()
     this.fibers.pokeLater()
     this.interruptBody()
-    if (this.scope.state._tag !== "Open") return
+    if (this.finalizers.isEmpty) return
     Effect.runForkWith(this.setting.context)(
-      Effect.andThen(Fiber.await(this.fiber!), Scope.close(this.scope, Exit.void))
+      Effect.andThen(Fiber.await(this.fiber!), this.finalizers.close(Exit.void))
     )
   }
 
@@ -327,7 +332,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     )
     // A result that cannot be stored fails the run, so its steps must be undone.
     const check = (value: unknown): Effect.Effect<unknown> =>
-      this.scope.state._tag === "Empty" ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
+      this.finalizers.isEmpty ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
     this.progress()
     this.fiber = Effect.runForkWith(this.bodyContext())(
       Effect.withFiber((fiber) => {

@@ -146,7 +146,7 @@ class Compensating extends Trial<boolean> {
     if (this.deliverNext() || this.fibers.fireTimer()) return
     const next = steps.awaited.find(({ key }) => others.has(key))
     if (next === undefined) return void (this.isStuck(this.setting.patienceMillis) && this.end(false))
-    if (added.size === 0) view.scope = Scope.forkUnsafe(this.scope)
+    if (added.size === 0) view.scope = Scope.forkUnsafe(this.finalizers.scope)
     this.pretend(next)
   }
 }
