@@ -1,9 +1,11 @@
 /** What a journal costs, and that a run needs nothing else. */
 import { ClientError } from "@dkv/client"
-import { assert } from "@effect/vitest"
-import { Array as Arr, Effect, Layer, Queue, Stream } from "effect"
+import { assert, it } from "@effect/vitest"
+import { Array as Arr, Effect, Layer, Queue, Schema, Stream } from "effect"
 import { DurableQueue } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
+import type { Row } from "../../src/journal/Format.ts"
+import { Unseen } from "../../src/journal/Starts.ts"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
 import { act, Child, Counter, event, Flow, go, inOrder, Jobs, note, program, step, test, worker } from "./Flows.ts"
@@ -188,4 +190,24 @@ test("only a run that has waited for an event leaves a mark when it is removed",
   yield* deploy(program(({ id }) => id === "waits" ? Workflows.wait(event(), { timeout: 10 }) : step("a")), forgetful)
   yield* Effect.all([outcome(), outcome("waits"), Runners.until(keys("request/"), Arr.isArrayEmpty)])
   assert.lengthOf(yield* keys("removed/"), 1)
+})
+
+test(
+  "a run pauses at the limit of its journal, and can still be undone",
+  function*({ deploy, keys, outcome, repair, seen, start }) {
+    const large = Workflows.step("large", Effect.succeed("x".repeat(1_040_000)), { success: Schema.String })
+    yield* Effect.andThen(deploy(program(inOrder(step("pay"), Effect.forever(large)))), start())
+    yield* Effect.andThen(Runners.until(keys("run/paused/"), Arr.isArrayNonEmpty), repair({ action: "interrupt" }))
+    assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["pay", "undo pay"]])
+  }
+)
+
+it("a journal counts as empty only at the first sight of a start that is newer than the lock", () => {
+  const unseen = new Unseen(10)
+  const take = (requestId: string, created: number) =>
+    unseen.take({ envelope: { requestId }, isFirstKey: true } as Row, created)
+  assert.deepStrictEqual(
+    [take("old", 9), take("a", 11), take("b", 11), take("a", 11), take("c", 12), take("b", 11)],
+    [false, true, true, false, true, false]
+  )
 })
