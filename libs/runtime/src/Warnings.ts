@@ -18,7 +18,7 @@ const conflictLine = {
   cause: Cause.empty
 } as const
 
-/** Effect logs it ten times a second while the list of runners is empty. */
+/** Effect logs it ten times a second while the last runner stops. A runner that has lost its lease logs that itself. */
 const noRunnersMessage = "No healthy runners available"
 
 /** Logs a warning, unless this process has logged its cause within `Limits.warningMillis`. The cause is an error or a name. */
@@ -38,17 +38,16 @@ export const limited = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
 
 /**
  * Returns a wrapper for `Sharding` and the registration of entities, which gives them the memory of this process. Effect repeats two
- * of its lines. Their loggers get these only once for each cause, and all other lines as they come.
+ * of its lines. Their loggers get the first once for each cause, the second never, and all other lines as they come.
  */
 export const forSharding: Effect.Effect<typeof limited> = Effect.withFiber((fiber) => {
   const gate = fiber.getRef(Gate)
   const filtered = (loggers: ReadonlySet<Logger.Logger<unknown, unknown>>) =>
     Logger.make((options) => {
       const line: unknown = Array.isArray(options.message) ? options.message[0] : undefined
+      if (line === noRunnersMessage) return
       const cause = line === restartMessage
         ? causeInStore(Cause.squash(options.cause))
-        : line === noRunnersMessage
-        ? line
         : undefined
       if (cause !== undefined && !gate(cause, options.date.getTime())) return
       const shown = cause === "Conflict" ? { ...options, ...conflictLine } : options

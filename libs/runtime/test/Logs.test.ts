@@ -49,11 +49,11 @@ test(
 )
 
 test(
-  "a runner that stops logs only once that no runner is left",
+  "the last runner stops without a warning that no runner is left",
   Effect.fnUntraced(function*() {
     const { lines, owners, runner } = yield* logging
     yield* Effect.all([owners, runner.run(Shop.send("one").Work()), Effect.sleep(100), runner.stop])
-    assert.lengthOf(lines.filter((line) => line.includes("No healthy runners")), 1)
+    assert.lengthOf(lines.filter((line) => line.includes("No healthy runners")), 0)
   })
 )
 
