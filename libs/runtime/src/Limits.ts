@@ -295,6 +295,9 @@ export const lateEventMillis: number = 7 * 24 * 3_600_000
 /** For this time after an upgrade from layout 1, runs get the records of that layout too. */
 export const rollbackMillis: number = 30 * 24 * 3_600_000
 
+/** The timeout for one page of a scan of all states, messages or runs. A busy member lets other calls go first. */
+export const scanMillis = 60_000
+
 /** `checkStored` ends when it has found so many problems. */
 export const problemsMax = 1000
 

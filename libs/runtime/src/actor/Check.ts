@@ -82,20 +82,26 @@ export const checkStored = <A, E, R>(
         Effect.catchDefect((defect) => found(String(defect)))
       )
     }
-    const states = Stream.mapEffect(client.stream({ prefix: layout.states }), ({ key, value }) => {
-      const [type = "", id = ""] = Client.keyText(key).slice(layout.states.length).split("/").map(textOf)
-      // Only the encoding shows whether a migrated state fits the schema.
-      return check(
-        { type, id },
-        ({ state }) => Effect.flatMap(state.open(Client.text(value)), (opened) => state.encode(id, opened))
-      )
-    })
-    const messages = Stream.mapEffect(client.stream({ prefix: layout.shards }), (stored) => {
-      const envelope = Records.decodePending(stored)?.envelope
-      if (envelope === undefined || Format.isPart(envelope.address)) return Effect.succeed([])
-      const { address: { entityId: id, entityType: type }, requestId: message } = envelope
-      return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
-    })
+    const states = Stream.mapEffect(
+      client.stream({ prefix: layout.states, timeout: Limits.scanMillis }),
+      ({ key, value }) => {
+        const [type = "", id = ""] = Client.keyText(key).slice(layout.states.length).split("/").map(textOf)
+        // Only the encoding shows whether a migrated state fits the schema.
+        return check(
+          { type, id },
+          ({ state }) => Effect.flatMap(state.open(Client.text(value)), (opened) => state.encode(id, opened))
+        )
+      }
+    )
+    const messages = Stream.mapEffect(
+      client.stream({ prefix: layout.shards, timeout: Limits.scanMillis }),
+      (stored) => {
+        const envelope = Records.decodePending(stored)?.envelope
+        if (envelope === undefined || Format.isPart(envelope.address)) return Effect.succeed([])
+        const { address: { entityId: id, entityType: type }, requestId: message } = envelope
+        return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
+      }
+    )
     const runs = Stream.mapEffect(Listing.unfinished(actors.store), (run) => checkRun(actors.store, definitions, run), {
       concurrency: Limits.readsMax
     })

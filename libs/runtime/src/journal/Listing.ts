@@ -49,7 +49,7 @@ export const maintain = Effect.fnUntraced(function*(access: Requests.Access, own
 
 /** Reads the keys of all runs. */
 export const starts = ({ client, layout }: Store): Stream.Stream<Format.Row, ClientError> =>
-  client.stream({ prefix: layout.requestsOfWorkflows }).pipe(
+  client.stream({ prefix: layout.requestsOfWorkflows, timeout: Limits.scanMillis }).pipe(
     Stream.filter(({ key }) => Client.keyText(key).endsWith("/run/=")),
     Stream.map(Records.decode<Format.Row>),
     Stream.filter(({ envelope }) => Format.isStart(envelope))
@@ -65,7 +65,9 @@ export const unfinished = (store: Store): Stream.Stream<Entity, ClientError> =>
       Option.isNone(kvs[0]!) ?
         Stream.map(starts(store), ({ envelope }) => envelope.address) :
         Stream.make("running", "suspended", "paused", "blocked").pipe(
-          Stream.flatMap((status) => store.client.stream({ prefix: `${store.layout.runs}${status}/`, revision })),
+          Stream.flatMap((status) =>
+            store.client.stream({ prefix: `${store.layout.runs}${status}/`, revision, timeout: Limits.scanMillis })
+          ),
           Stream.map(({ key }) => entityAt(store, Client.keyText(key)))
         ))
   )
