@@ -135,3 +135,26 @@ it.effect("a second cancel completes one that has only interrupted the handler",
     assert.isTrue(yield* Repairs.end(storeWith(client.transact), record, "cancelled"))
     assert.lengthOf(yield* keys("finished/failed/"), 1)
   })))
+
+it.effect("seed 8009: a stream loses no chunk if its entity restarts during the commit of one", () =>
+  inVirtualTime(Effect.gen(function*() {
+    let [isStuck, pings] = [false, 0]
+    const around: Runners.Faulty["around"] = (commit) =>
+      Effect.suspend(() => isStuck ? (isStuck = false, Effect.never) : commit)
+    const resuming = Source.toLayer(
+      {
+        Numbers: (
+          { nextSequence }
+        ) => (isStuck = nextSequence === 0, Stream.rechunk(Stream.range(nextSequence + 1, 3), 1)),
+        Ping: () => pings++ === 0 ? Effect.die("a restart") : Effect.void
+      },
+      { concurrency: 2 }
+    )
+    const { process } = yield* Runners.make
+    yield* Effect.andThen(process(resuming, options, { around }), Effect.sleep(2000))
+    const client = yield* (yield* process()).run(source)
+    const [numbers] = yield* Effect.all([Stream.runCollect(client.Numbers()), Effect.delay(client.Ping(), 1000)], {
+      concurrency: 2
+    })
+    assert.deepStrictEqual(numbers, [1, 2, 3])
+  })))

@@ -17,13 +17,19 @@ export const make = (
   commits: Commits,
   { arrived, mailboxes }: Inbox
 ): Pick<MessageStorage.Encoded, "saveReply" | "withTransaction"> => {
+  /** Effect interrupts the commit of a chunk when it restarts its entity, and goes on after that chunk. So the next reply has it too. */
+  const attempted = new WeakMap<Entry, Entry["chunks"]>()
+
   /** Returns the size of the replies. */
   const addReply = (changes: Changes.Changes, entry: Entry, reply: Reply.Encoded): number => {
     const key = layout.replies(reply.requestId)
-    const earlier = Records.unacknowledged(entry.chunks, entry.record).filter(({ id }) => id !== reply.id)
+    const earlier = Records.unacknowledged(attempted.get(entry) ?? entry.chunks, entry.record).filter(({ sequence }) =>
+      reply._tag !== "Chunk" || sequence < reply.sequence
+    )
     changes.created.set(entry.key, entry.created)
     if (reply._tag === "Chunk") {
       const replies = [...earlier, reply]
+      attempted.set(entry, replies)
       changes.writes.set(key, Records.encode({ ...Records.nameOf(entry.record), replies } satisfies Records.Replies))
       changes.onCommit.push(() => entry.chunks = replies)
     } else {
@@ -66,7 +72,7 @@ export const make = (
 
   /** The same commit would be too large each time, so the request ends with a defect. */
   const refuse = (entries: ReadonlyArray<Entry>, replies: ReadonlyArray<Reply.Encoded>, { message }: Failure) => {
-    for (const entry of entries) entry.chunks = []
+    for (const entry of entries) attempted.set(entry, entry.chunks = [])
     const cause = [{ _tag: "Die", defect: { name: "Error", message } }] as const
     const defects = replies.map(({ id, requestId }): Reply.Encoded => ({
       _tag: "WithExit",
