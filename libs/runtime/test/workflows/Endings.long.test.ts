@@ -1,5 +1,6 @@
 /** Runs that fail or stop while other work is open. */
-import { assert } from "@effect/vitest"
+import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
@@ -18,6 +19,8 @@ import {
   test,
   ends,
   ok,
+  open,
+  Seen,
   child,
   interrupt,
   no
@@ -179,3 +182,19 @@ test(
     assert.include((yield* Effect.andThen(start(), reaches("paused"))).error, "the limit is")
   }
 )
+
+it.effect("a call that its actor answers minutes after an interrupt is undone", () =>
+  inVirtualTime(
+    Effect.gen(function*() {
+      const { deploy, outcome, repair, seen, start } = yield* open
+      const pay = compensated(Effect.as(Effect.orDie(Counter.call("a").Add()), "pay"))
+      yield* deploy(
+        Layer.merge(
+          Flow.toLayer(() => ok(pay, go)),
+          Counter.toLayer(() => ({ Add: () => Effect.delay(note("pay"), 200_000) }))
+        )
+      )
+      yield* Effect.andThen(start(), Effect.delay(repair(interrupt), 2000))
+      assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["pay", "undo pay"]])
+    }).pipe(Effect.provideService(Seen, []))
+  ))

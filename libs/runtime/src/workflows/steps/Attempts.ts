@@ -93,7 +93,9 @@ export const work = Effect.fnUntraced(function*(step: Step, policy: Policy, atte
     yield* pass.save(step, {
       attempts,
       turns: undefined,
-      dueAt: Math.ceil(now + (isLate ? Limits.attemptPauseMillis * 2 ** attempts.late : millis)),
+      dueAt: Math.ceil(
+        now + (isLate ? Math.min(Limits.attemptPauseMillis * 2 ** attempts.late, Limits.stepPauseMillisMax) : millis)
+      ),
       ticket: undefined
     })
     if (isLate && isGivenUp(step)) {
@@ -117,6 +119,8 @@ export const work = Effect.fnUntraced(function*(step: Step, policy: Policy, atte
 /** An attempt that has failed may have taken effect. So a step that has begun gets a few more, and can be undone if one succeeds. */
 const isGivenUp = (step: Step): boolean => {
   const { attempts } = step.entry
+  // An actor answers in the end, and the body needs that answer for its compensation.
+  if (step.task.kind === "call" && step.isAwaited && attempts !== undefined) return false
   const lateMax = step.task.outlastsBody === true ? Limits.lateAttemptsMax : Number(step.isInDoubt)
   return Working.of(step).isUnwanted(step) && (attempts === undefined || (attempts.late ?? 0) >= lateMax)
 }
