@@ -4,7 +4,7 @@ import { type GossipSettings, MemberSettings, V0Variables } from "@dkv/member"
 import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
-import * as Alone from "./Alone.ts"
+import { Alone } from "@dkv/member/internal/start"
 import * as Doubts from "./Doubts.ts"
 import * as EtcdArguments from "./etcd/EtcdArguments.ts"
 import { flags } from "./Flags.ts"
@@ -104,7 +104,9 @@ export const command = Command.make(
     yield* Tls.check(settings.tls)
     if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     const isV0 = yield* usesV0(given)
-    if (typed.initialCluster === undefined && settings.join === undefined) yield* Alone.check(settings)
+    if (typed.initialCluster === undefined && settings.join === undefined) {
+      yield* Effect.mapError(Alone.check(settings), ({ message }) => new UsageError({ message }))
+    }
     return yield* warnOfUnknownVariables(isV0).pipe(
       Effect.andThen(Effect.forEach([...notes, ...Doubts.of(typed, settings)], (line) => Effect.logWarning(line))),
       Effect.andThen(Launch.run(settings)),

@@ -1,11 +1,11 @@
 /** Starts a member from its settings. */
 import * as ActorsRest from "@dkv/actors/internal/rest"
 import { Environment } from "@dkv/cli"
+import { OpenPorts } from "@dkv/member/internal/start"
 import { DkvNode } from "@dkv/member/node"
 import { Dkv, MemberConfig, MemberStopped } from "@dkv/member"
 import { Metrics } from "@dkv/telemetry"
 import { Context, Effect, Layer, Schema } from "effect"
-import * as OpenPorts from "./OpenPorts.ts"
 import * as OtlpVariables from "./OtlpVariables.ts"
 import type { Settings } from "./Settings.ts"
 import * as Systemd from "./Systemd.ts"

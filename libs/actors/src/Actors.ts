@@ -1,11 +1,23 @@
 /** The layers of runners and callers, and those that need a member in this process. */
 import type { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { check, Runtime, Transport } from "@dkv/runtime/internal"
+import type { Actors, ActorsError } from "@dkv/runtime"
+import { check, Durable, Runtime, Transport } from "@dkv/runtime/internal"
 import { Effect, Layer } from "effect"
+import { ownMember } from "./member/Lazy.ts"
 import * as Rest from "./rest.ts"
 
 export * from "@dkv/runtime/internal/Actors"
+
+/**
+ * A runner with its store. With `dataDirectory`, the process holds a member and the console. With variables alone, it is one of
+ * several replicas, or uses a remote cluster: see `docs/actor-hosting.md`.
+ *
+ * If that member has to stop, for example because its disk has failed, the layer ends the process.
+ */
+export const layerDurable = (
+  options: Actors.DurableOptions = {}
+): Layer.Layer<Runtime.Services | Client.Client, ActorsError> => Durable.runner(options, ownMember)
 
 /** For tests: one runner on a member in memory. It opens no port, and loses everything when it closes. */
 export const layerMemory: Layer.Layer<Runtime.Services | Client.Client> = Layer.unwrap(Effect.gen(function*() {

@@ -1,2 +1,4 @@
 /** For the other projects of the workspace. Nothing here is a promise to users. */
+export * as ClientConfig from "./ClientConfig.ts"
+export { only } from "./promise/Strictness.ts"
 export * as Renewal from "./recipes/Renewal.ts"

@@ -22,6 +22,9 @@ export const parse = (text: string): Address | undefined => {
 /** Whether the address, or its host, is a socket file. */
 export const isPath = (text: string): boolean => /^unix:\/[^\s,]+$/.test(text)
 
+/** Whether only this machine can reach the address. */
+export const isLoopback = (text: string): boolean => /^(?:localhost:|127\.[\d.]+:|\[::1\]:|unix:)/.test(text)
+
 /** The inverse of `parse`. */
 export const format = (address: Address): string =>
   isPath(address.host)

@@ -16,25 +16,18 @@
 import type { Client } from "@dkv/client"
 import { type Config, Effect, Layer } from "effect"
 import type { ActorsError } from "./ActorsError.ts"
-import * as Tcp from "./network/Tcp.ts"
-import { type CallerOptions, check, config, type Options } from "./Options.ts"
+import * as Durable from "./hosting/Durable.ts"
+import { overTcp } from "./hosting/OverTcp.ts"
+import type { DurableOptions } from "./hosting/Settings.ts"
+import { type CallerOptions, type Options, withVariables } from "./Options.ts"
 import * as Runtime from "./Runtime.ts"
 
-export type { CallerOptions, Options }
+export type { CallerOptions, DurableOptions, Options }
 export { checkStored, type Problem } from "./actor/Check.ts"
 export { Actors, type Services } from "./Runtime.ts"
 
 /** Waits until every shard has an owner, and until this process has its share if it is a runner. Use it for a readiness probe. */
 export const ready: Effect.Effect<void, never, Runtime.Actors> = Runtime.Actors.use(({ ready }) => ready)
-
-const overTcp = (
-  options: CallerOptions,
-  isRunner: boolean
-): Layer.Layer<Runtime.Services, ActorsError, Client.Client> =>
-  Layer.effectContext(Effect.gen(function*() {
-    const checked = yield* Effect.fromResult(check(options, isRunner))
-    return yield* Runtime.make(checked, yield* Tcp.make(options.tls, isRunner))
-  }))
 
 /** Makes this process a runner: it gets a share of the shards, and runs their entities. When it closes, it hands them over. */
 export const layer = (options: Options): Layer.Layer<Runtime.Services, ActorsError, Client.Client> =>
@@ -51,12 +44,9 @@ export const layerCaller = (options: CallerOptions = {}): Layer.Layer<Runtime.Se
 export const layerConfig = (
   defaults: Partial<Options> = {}
 ): Layer.Layer<Runtime.Services, ActorsError | Config.ConfigError, Client.Client> =>
-  Layer.unwrap(Effect.map(config, (given) => {
-    const retention = { ...defaults.retention, ...defined(given.retention ?? {}) }
-    const tls = given.tls === undefined ? defaults.tls : { ...defaults.tls, ...defined(given.tls) }
-    const options = { ...defaults, ...defined(given), retention, tls }
-    return overTcp(options, options.address !== undefined)
-  }))
+  Layer.unwrap(Effect.map(withVariables(defaults), (options) => overTcp(options, options.address !== undefined)))
 
-const defined = <A extends object>(options: A): A =>
-  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as A
+/** A runner on a remote cluster. In the whole package `dkv`, this layer can also hold a member. */
+export const layerDurable = (
+  options: DurableOptions = {}
+): Layer.Layer<Runtime.Services | Client.Client, ActorsError> => Durable.runner(options, Durable.noMember)

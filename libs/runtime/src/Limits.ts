@@ -19,6 +19,15 @@ export const shardsMax = 4096
 /** The default time of a process's lease. The shards of a silent runner move after it. */
 export const leaseMillis = 3000
 
+/** The lease of a runner that holds the only member. No other process could take over, so it may block or be paused for longer. */
+export const soleLeaseMillis = 60_000
+
+/** How long a process that has to end waits for its member to close, or for the program's own listeners of a signal. */
+export const exitMillis = 10_000
+
+/** A terminal and npm both pass Ctrl-C on. So a further signal counts only after this time. */
+export const sameSignalMillis = 1000
+
 /** @deprecated The client renews the lease, with its own limits. */
 export const renewalMillis = 500
 export const renewalRetryMillis = 100

@@ -139,11 +139,14 @@ export const millisOf = (
     : wrong(`${name} "${String(input)}" is no time: write for example "30 seconds"`)
 }
 
-const optional = (name: string): Config.Config<string | undefined> =>
+/** An empty variable counts as not set. */
+export const variable = (name: string): Config.Config<string | undefined> =>
   Config.map(
-    Config.option(Config.String(`DKV_ACTORS_${name}`)),
+    Config.option(Config.String(name)),
     (text) => Option.getOrUndefined(text)?.trim() || undefined
   )
+
+const optional = (name: string): Config.Config<string | undefined> => variable(`DKV_ACTORS_${name}`)
 
 const time = (name: string) => optional(name) as Config.Config<Duration.Input | undefined>
 
@@ -170,3 +173,14 @@ export const config: Config.Config<CallerOptions & Partial<Options>> = Config.al
   ...address !== undefined && { address },
   ...Object.values(tls).some((path) => path !== undefined) && { tls }
 })))
+
+/** A variable wins over the same option. */
+export const withVariables = (options: Partial<Options>): Config.Config<Partial<Options>> =>
+  Config.map(config, (given) => {
+    const retention = { ...options.retention, ...defined(given.retention ?? {}) }
+    const tls = given.tls === undefined ? options.tls : { ...options.tls, ...defined(given.tls) }
+    return { ...options, ...defined(given), retention, tls }
+  })
+
+const defined = <A extends object>(options: A): A =>
+  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as A

@@ -1,4 +1,6 @@
 /** For the other projects of the workspace. Nothing here is a promise to users. */
+export * as Durable from "./hosting/Durable.ts"
+export type { Directory } from "./hosting/Settings.ts"
 export { Budget } from "./inbox/Mailboxes.ts"
 export * as Retention from "./messages/Retention.ts"
 export * as Transport from "./network/Transport.ts"

@@ -1,7 +1,6 @@
 /** Turns etcd's lists of URLs into the addresses of a member. Their schemes must fit its certificates. */
 import { Address, type MemberConfig } from "@dkv/member"
 import { Result } from "effect"
-import { isLoopback } from "../OpenPorts.ts"
 import { UsageError } from "../Settings.ts"
 import type { Given } from "./EtcdArguments.ts"
 
@@ -56,7 +55,7 @@ const listenersOf = (urls: ReadonlyArray<Url>): Typed | undefined =>
 
 /** The first URL that other machines can use, or else the first one. */
 const bestOf = (urls: ReadonlyArray<Url>): ReadonlyArray<Url> =>
-  [...urls.filter(({ address }) => !isLoopback(address)), ...urls].slice(0, 1)
+  [...urls.filter(({ address }) => !Address.isLoopback(address)), ...urls].slice(0, 1)
 
 const onlyOne = (all: ReadonlyArray<Url>, [chosen]: ReadonlyArray<Url>): ReadonlyArray<string> =>
   chosen === undefined || all.length < 2 ? [] : [`${chosen.from} has several URLs: dkv uses only ${chosen.address}`]

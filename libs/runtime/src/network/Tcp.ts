@@ -98,6 +98,10 @@ export const make = Effect.fnUntraced(function*(
   return { listen, connect, isRefusal: ({ reason }) => isRefused(reason) }
 })
 
+/** Whether it is certain that nothing listens at the address. */
+export const refuses = (address: Address.Address): Effect.Effect<boolean> =>
+  Effect.match(Effect.scoped(inTime(dial(address))), { onFailure: isRefused, onSuccess: () => false })
+
 /** A host name may have several addresses. Some may not be reachable at all, but the runner may listen on one that was only slow. */
 const isRefused = (error: unknown): boolean => hasCode(error, "ECONNREFUSED") && !hasCode(error, "ETIMEDOUT")
 

@@ -2,16 +2,16 @@
  * Checks a start without `--initial-cluster`. Such a member is a cluster of one on loopback. If its data belongs to a
  * member that others know under another address, they could not reach it there, so the start is refused.
  */
-import { MemberRecordFile } from "@dkv/member/node"
+import { Address } from "@dkv/protocol"
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect, FileSystem, Option, Result } from "effect"
-import { isLoopback } from "./OpenPorts.ts"
-import { UsageError } from "./Settings.ts"
-import type { Settings } from "./Settings.ts"
+import { type MemberConfig, MemberConfigError } from "../config/MemberConfig.ts"
+import * as MemberRecordFile from "./MemberRecordFile.ts"
 
 /** Ignores missing or damaged data, which the member handles itself. */
-export const check = Effect.fnUntraced(function*({ dataDirectory, peerAddress }: Settings): Effect.fn.Return<
+export const check = Effect.fnUntraced(function*({ dataDirectory, peerAddress }: MemberConfig): Effect.fn.Return<
   void,
-  UsageError,
+  MemberConfigError,
   FileSystem.FileSystem
 > {
   const fileSystem = yield* FileSystem.FileSystem
@@ -28,9 +28,9 @@ export const check = Effect.fnUntraced(function*({ dataDirectory, peerAddress }:
   const ids = [memberId, Option.getOrUndefined(rebuild)?.memberId, Option.getOrUndefined(damaged)?.memberId]
   if (returns && known.some((each) => ids.includes(each.id) && each.peerAddress === peerAddress)) return
   const own = known.find(({ id }) => id === memberId)?.peerAddress ?? peerAddress
-  if (known.every(({ id }) => id === memberId) && (own === peerAddress || isLoopback(own))) return
-  return yield* new UsageError({
+  if (known.every(({ id }) => id === memberId) && (own === peerAddress || Address.isLoopback(own))) return
+  return yield* new MemberConfigError({
     message: `the data in ${dataDirectory} belongs to ${name}, which other members reach under ${own}: ` +
       "start it with its former --name and --initial-cluster"
   })
-})
+}, Effect.provide(NodeFileSystem.layer))

@@ -1,7 +1,8 @@
 /** Ports without TLS that other machines can reach. */
-import type { Settings } from "./Settings.ts"
+import { Address } from "@dkv/protocol"
+import type { MemberConfig } from "../config/MemberConfig.ts"
 
-export const isLoopback = (address: string): boolean => /^(?:localhost:|127\.[\d.]+:|\[::1\]:|unix:)/.test(address)
+const { isLoopback } = Address
 
 /** Whether a port takes plain connections from other machines. */
 const isOpen = (address: string, tls: { readonly mode?: string | undefined } | undefined): boolean =>
@@ -18,7 +19,7 @@ export const of = (
     peerTls,
     plainClientAddresses = []
   }: Pick<
-    Settings,
+    MemberConfig,
     | "clientTls"
     | "listenClientAddress"
     | "listenPeerAddress"

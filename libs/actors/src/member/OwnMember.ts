@@ -1,0 +1,65 @@
+/** The member within an application. It runs in a worker thread, so it goes on while a handler blocks the event loop. */
+import { Client } from "@dkv/client"
+import { Dkv, type MemberConfig, type MemberStopped } from "@dkv/member"
+import { Alone, OpenPorts } from "@dkv/member/internal/start"
+import { DkvNode } from "@dkv/member/node"
+import { ActorsError, Limits } from "@dkv/runtime"
+import type { Directory, Durable } from "@dkv/runtime/internal"
+import { Console, Context, Effect, Exit, Fiber, Layer, type LogLevel, References, Scope, String } from "effect"
+import * as Path from "node:path"
+import * as Rest from "../rest.ts"
+import * as Settings from "./Settings.ts"
+
+export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: Directory) {
+  const { isListed, ...config } = yield* Settings.read(directory)
+  if (config.witness) {
+    return yield* new ActorsError({
+      message: "a witness has no data for actors: unset DKV_WITNESS, or run it with the program dkv"
+    })
+  }
+  if (!isListed) yield* Alone.check(config)
+  const warning = OpenPorts.of(config)
+  if (warning !== undefined) yield* Effect.logWarning(Settings.withoutFlags(warning))
+  const others = config.join ??
+    config.initialCluster.filter(({ name }) => name !== config.name).map(({ address }) => address)
+  if (others.length > 0) yield* say(config, `${config.name} waits for its cluster at ${others.join(", ")}`)
+
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const level: LogLevel.LogLevel = String.capitalize(config.logLevel)
+  const context = yield* DkvNode.layerWorker(DkvNode.fromConfig(config)).pipe(
+    Layer.provide([Rest.layer, Layer.succeed(References.MinimumLogLevel, level)]),
+    Layer.buildWithScope(scope)
+  )
+  const member = Context.get(context, Dkv.Dkv)
+  yield* Effect.forkScoped(Effect.catch(member.stopped, (error) => Effect.uninterruptible(endProcess(error, scope))))
+  const isAlone = others.length === 0 && (yield* member.status).configuration.voters.length <= 1
+  yield* say(config, greeting(config, isAlone))
+  const { listenPeerAddress, peerAddress } = config
+  return { client: Context.get(context, Client.Client), isAlone, listenPeerAddress, peerAddress }
+}, Effect.mapError((error) => new ActorsError({ message: Settings.withoutFlags(error.message) + adviceFor(error) })))
+
+/** The standard output belongs to the program. */
+const say = ({ logLevel }: MemberConfig.MemberConfig, line: string): Effect.Effect<void> =>
+  logLevel === "error" || logLevel === "none" ? Effect.void : Console.error(`dkv: ${line}`)
+
+const greeting = (config: MemberConfig.MemberConfig, isAlone: boolean): string => {
+  const url = `${config.clientTls === undefined ? "http" : "https"}://${config.clientAddress}`
+  return `${config.console === false ? `API at ${url}` : `console at ${url}/ui`}, ` +
+    `${isAlone ? "data" : `replica ${config.name}`} in ${Path.resolve(config.dataDirectory)}`
+}
+
+const adviceFor = ({ message }: { readonly message: string }): string =>
+  /^Peer port .* another port$/.test(message)
+    ? " with the option port, or in DKV_INITIAL_CLUSTER for a replica"
+    : ""
+
+/**
+ * Without its member, the process would stay up and fail every call. A layer cannot fail once it is built, so this ends the process,
+ * with the exit codes of `dkv`.
+ */
+const endProcess = Effect.fnUntraced(function*({ message, reason }: MemberStopped, member: Scope.Closeable) {
+  yield* Console.error(`dkv: this process ends, because its member has stopped: ${Settings.withoutFlags(message)}`)
+  const closing = yield* Effect.forkDetach(Scope.close(member, Exit.void))
+  yield* Effect.timeoutOption(Effect.interruptible(Fiber.await(closing)), Limits.exitMillis)
+  return process.exit(reason === "Removed" ? 3 : 1)
+})

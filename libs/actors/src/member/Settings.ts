@@ -1,0 +1,44 @@
+/**
+ * The settings of the member within an application. It reads the variables of the program `dkv`, with other defaults: it logs only
+ * warnings, and has one port for members and clients, because the application's own server often takes port 3000.
+ */
+import { Address, MemberConfig, MemberSettings } from "@dkv/member"
+import { type Directory, Options } from "@dkv/runtime/internal"
+import { type Config, Effect } from "effect"
+
+export interface Settings extends MemberConfig.MemberConfig {
+  /** Whether a variable names its cluster. */
+  readonly isListed: boolean
+}
+
+export const read = Effect.fnUntraced(function*(
+  { dataDirectory, port = MemberConfig.defaultPeerPort }: Directory
+): Effect.fn.Return<Settings, Config.ConfigError | MemberConfig.MemberConfigError> {
+  const typed: Partial<Record<MemberSettings.SettingKey, MemberConfig.Typed>> = {
+    dataDir: { text: dataDirectory, from: "dataDirectory" },
+    logLevel: { text: "warn", from: "the default" }
+  }
+  for (const key of MemberSettings.keys) {
+    const from = MemberSettings.settings[key].variable
+    const text = yield* Options.variable(from)
+    if (text !== undefined) typed[key] = { text, from }
+  }
+  const listeningOn = (text: string) => {
+    const own = { text, from: "the member's address" }
+    return Effect.fromResult(MemberConfig.fromTyped({ listenPeerAddress: own, listenClientAddress: own, ...typed }))
+  }
+  const { listenPeerAddress, peerAddress } = yield* listeningOn(typed.listenPeerAddress?.text ?? `:${port}`)
+  const listen = typed.listenPeerAddress !== undefined
+    ? listenPeerAddress
+    : Address.isLoopback(peerAddress)
+    ? peerAddress
+    : `:${Address.parse(peerAddress)!.port}`
+  return { ...yield* listeningOn(listen), isListed: (typed.initialCluster ?? typed.join) !== undefined }
+})
+
+/** The messages of a member name the flags of `dkv`. An application has only their variables. A command keeps its flags. */
+export const withoutFlags = (message: string): string =>
+  message.replace(/--name \S+ \(or (\S+)\)/, "$1").replaceAll(
+    /(?<=^|[ (])(?<!\bdkv(?:ctl)? .*)--([a-z-]+)/g,
+    (text, name) => Object.values(MemberSettings.settings).find(({ flag }) => flag === name)?.variable ?? text
+  )
