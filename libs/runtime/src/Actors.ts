@@ -24,6 +24,9 @@ import * as Runtime from "./Runtime.ts"
 
 export type { CallerOptions, DurableOptions, Options }
 export { checkStored, type Problem } from "./actor/Check.ts"
+export { expose, type Exposed } from "./outside/Exposing.ts"
+export { type Handler, handler, type HandlerOptions } from "./outside/Handler.ts"
+export { nodeListener } from "./outside/NodeListener.ts"
 export { Actors, type Services } from "./Runtime.ts"
 
 /** Waits until every shard has an owner, and until this process has its share if it is a runner. Use it for a readiness probe. */

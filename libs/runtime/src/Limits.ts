@@ -337,3 +337,35 @@ export const simulatedSettleMillis = 120_000
 
 /** The error of a simulation shows so many of the last events. */
 export const simulatedEventsShown = 20
+
+/** The JSON of a payload from outside, and its levels. It leaves room for the id and the idempotency key in a stored message. */
+export const outsidePayloadBytesMax = 1_000_000
+export const outsideDepthMax = 100
+export const outsideNameLengthMax = 2048
+
+/** The requests from outside that one handler, or one runner, works on. Further ones are refused. */
+export const outsideRequestsMax = 16_384
+export const outsideBytesMax: number = 128 * 1024 * 1024
+
+/** The longest timeout of a request from outside. */
+export const outsideWaitMillisMax = 3_600_000
+
+/** The requests that follow a state or wait for a run: in a program, or of one user of an application on a member. */
+export const followersMax = 10_000
+
+/** Server-sent events have a comment after so long without a change. */
+export const keepAliveMillis = 15_000
+
+/** The requests or replies in one value between a member and a runner, and how long the last value stays. */
+export const relayedBytesMax: number = 1280 * 1024
+export const relayedKeyMillis = 10_000
+
+/** A runner that stops gives the requests from members this time to end. */
+export const relayDrainMillis = 5000
+
+/** A reply is awaited for this time after its timeout, and after the end of its runner. */
+export const lastRepliesMillis = 1000
+
+/** A member keeps the watches for so many pairs of a user and an application, each for this time after its last request. */
+export const relaysMax = 1024
+export const relayIdleMillis = 60_000

@@ -33,6 +33,7 @@ import * as Routing from "./network/Routing.ts"
 import * as Rpc from "./network/Rpc.ts"
 import type { Handler, Transport } from "./network/Transport.ts"
 import type { Checked } from "./Options.ts"
+import * as Target from "./relay/Target.ts"
 import { starting } from "./Retries.ts"
 import * as Owners from "./runners/Owners.ts"
 import * as Readiness from "./runners/Readiness.ts"
@@ -195,6 +196,8 @@ export const make = Effect.fnUntraced(function*(
       router,
       register,
       ready,
+      isRunner: options.runner !== undefined,
+      exposed: yield* Target.local(store),
       sentTo: new Map()
     })
   )

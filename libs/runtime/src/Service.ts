@@ -5,6 +5,7 @@ import type { Sharding } from "effect/cluster"
 import type { Router } from "./calls/Router.ts"
 import type { Behaviour } from "./host/Instance.ts"
 import type { Inbox } from "./inbox/Inbox.ts"
+import type { Local } from "./relay/Target.ts"
 import type { Session } from "./runners/Session.ts"
 import type { Sender } from "./sending/Sender.ts"
 import type { Commits } from "./store/Commits.ts"
@@ -22,6 +23,8 @@ export interface Parts {
   readonly sentTo: Map<string, { readonly key: string; readonly revision: number }>
   /** Runs a type of actor, if this process is a runner. */
   readonly register: (behaviour: Behaviour, shardGroup: string) => Effect.Effect<void, never, Scope.Scope>
+  readonly isRunner: boolean
+  readonly exposed: Local
   readonly ready: Effect.Effect<void>
 }
 

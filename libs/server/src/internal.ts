@@ -1,4 +1,5 @@
 /** For the projects of this workspace that compose a member or add sections to REST, and for the console. It is no entry point of the package `dkv`. */
+export * as Caller from "./auth/Caller.ts"
 export { userOf } from "./auth/Caller.ts"
 export { Activity } from "./backend/status/Activity.ts"
 export * as Survey from "./backend/status/Survey.ts"

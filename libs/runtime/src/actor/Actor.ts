@@ -41,6 +41,7 @@ import * as Changes from "../store/Changes.ts"
 import { isHashed, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import * as Calling from "./Calling.ts"
+import * as Definitions from "./Definitions.ts"
 
 export type { CallOptions, SendOptions } from "./Calling.ts"
 
@@ -274,26 +275,29 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
   const keyOf = ({ store }: Actors["Service"], entityId: string): string =>
     store.layout.state({ entityType: name, entityId })
 
-  return {
-    name,
-    call: (id) => methods(id, Calling.call),
-    send: (id) => methods(id, Calling.send),
-    state: (id) =>
-      Actors.use((actors) =>
-        Body.read(
-          `${name}/${id}`,
-          Effect.map(actors.store.client.getString(keyOf(actors, id)), Option.getOrNull),
-          (text) => state.decode(text === null ? undefined : { value: Buffer.from(text) })
-        )
-      ),
-    changes: (id) =>
-      Stream.unwrap(Actors.useSync((actors) => {
-        const key = keyOf(actors, id)
-        return Stream.mapEffect(actors.store.client.follow({ key }), (keys) => state.decode(keys.get(key)))
-      })),
-    list,
-    toLayer
-  }
+  return Definitions.remember(
+    { calls, group, definition },
+    {
+      name,
+      call: (id) => methods(id, Calling.call),
+      send: (id) => methods(id, Calling.send),
+      state: (id) =>
+        Actors.use((actors) =>
+          Body.read(
+            `${name}/${id}`,
+            Effect.map(actors.store.client.getString(keyOf(actors, id)), Option.getOrNull),
+            (text) => state.decode(text === null ? undefined : { value: Buffer.from(text) })
+          )
+        ),
+      changes: (id) =>
+        Stream.unwrap(Actors.useSync((actors) => {
+          const key = keyOf(actors, id)
+          return Stream.mapEffect(actors.store.client.follow({ key }), (keys) => state.decode(keys.get(key)))
+        })),
+      list,
+      toLayer
+    }
+  )
 }
 
 /** A fiber may outlast its handler, and the state then belongs to the next one. */

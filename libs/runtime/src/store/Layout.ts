@@ -38,6 +38,7 @@ export class Layout {
   readonly unreachable: string
   readonly shards: string
   readonly states: string
+  readonly exposed: string
   readonly runs: string
   readonly runsAreListed: string
   readonly requestsOfWorkflows: string
@@ -52,6 +53,7 @@ export class Layout {
     this.unreachable = `${prefix}unreachable/`
     this.shards = `${prefix}shard/`
     this.states = `${prefix}state/`
+    this.exposed = `${prefix}exposed/`
     this.runs = `${prefix}run/`
     this.runsAreListed = `${prefix}runs-are-listed`
     this.requestsOfWorkflows = `${prefix}request/${part(workflowTypes)}`
@@ -137,6 +139,14 @@ export class Layout {
 
   limit(key: string): string {
     return `${this.prefix}limit/${part(key)}`
+  }
+
+  relayedRequests(receiver: string): string {
+    return `${this.prefix}relay/request/${part(receiver)}`
+  }
+
+  relayedReplies(receiver: string): string {
+    return `${this.prefix}relay/reply/${part(receiver)}`
   }
 
   pass(lease: number): string {

@@ -1,6 +1,6 @@
 /** Serves `/v1`, `/openapi.json` and `/docs`: it finds the route of a request, and checks what all routes have in common. */
 import { Status } from "@dkv/http2"
-import { Effect, Layer, Result, Stream } from "effect"
+import { Effect, Layer, Result, Scope, Stream } from "effect"
 import { HttpClientRequest, HttpRouter, HttpServerRequest } from "effect/http"
 import type { HttpBody } from "effect/http"
 import { HttpApiSwagger } from "effect/http-api"
@@ -36,6 +36,7 @@ export const layer: Layer.Layer<never, never, Endpoints | Backend.Backend | Gate
     const backend = yield* Backend.Backend
     const whole = yield* Effect.forEach(yield* Section.Sources, ({ load }) => load).pipe(
       Effect.provideService(Gateways, yield* Gateways),
+      Scope.provide(yield* Scope.fork(yield* Effect.scope)),
       Effect.map(Router.make),
       Effect.cached,
       Effect.map(Effect.uninterruptible)
@@ -55,7 +56,7 @@ const serve = (
   backend: Backend.Backend["Service"],
   call: RestCall,
   caller: Caller.Caller,
-  { routes }: Router.Router,
+  { fallback, routes }: Router.Router,
   whole?: Effect.Effect<Router.Router>
 ): Handled<Reply> => {
   // A key may have slashes, so the routes see a placeholder.
@@ -65,7 +66,11 @@ const serve = (
   if (route === undefined) {
     const methods = routes.filter(({ pattern }) => pattern.test(path)).map(({ method }) => method)
     if (methods.length > 0) return Effect.succeed(wrongMethod(methods))
-    return whole === undefined ? Effect.fail(noPath) : Effect.flatMap(whole, (all) => serve(backend, call, caller, all))
+    if (whole !== undefined) return Effect.flatMap(whole, (all) => serve(backend, call, caller, all))
+    const served = fallback(call, caller)
+    if (served === undefined) return Effect.fail(noPath)
+    const refusal = refusalOf(call, { isKey: false, method: call.method })
+    return refusal === undefined ? served : Effect.succeed(refusal)
   }
   if (rest === "") return Effect.fail(invalid(`the name after ${before} is missing`))
   const refusal = refusalOf(call, route)
@@ -83,7 +88,10 @@ const serve = (
 }
 
 /** The answer to a request with a header that its route cannot follow. */
-const refusalOf = ({ body, exchange: { headers } }: RestCall, { isKey, method }: Route.Route): Reply | undefined => {
+const refusalOf = (
+  { body, exchange: { headers } }: RestCall,
+  { isKey, method }: Pick<Route.Route, "isKey" | "method">
+): Reply | undefined => {
   if (method === "GET") return undefined
   if (body.length > 0 && /gzip|deflate|br|zstd|compress/i.test(headers.get("content-encoding") ?? "")) return compressed
   // RFC 9110 §14.5

@@ -8,7 +8,7 @@ import * as KeyHandlers from "./KeyHandlers.ts"
 import * as LeaseHandlers from "./LeaseHandlers.ts"
 import * as LockHandlers from "./LockHandlers.ts"
 import * as Route from "./Route.ts"
-import type { Section } from "./Section.ts"
+import type { Fallback, Section } from "./Section.ts"
 
 type Groups = typeof Api.groups
 
@@ -24,6 +24,7 @@ export interface Router {
   readonly api: HttpApi.Top
   /** Those for one key come first, because most requests are for them. */
   readonly routes: ReadonlyArray<Route.Route>
+  readonly fallback: Fallback
   /** The OpenAPI document. Many members never need it, and start faster without. */
   readonly document: () => object
 }
@@ -39,7 +40,9 @@ export const make = (sections: ReadonlyArray<Section>): Router => {
   const routes = Object.values(api.groups).flatMap((group) =>
     endpointsOf(group).map((endpoint) => Route.make(endpoint, all[group.identifier]![endpoint.identifier]!, document))
   )
-  return { api, routes, document }
+  const fallback: Fallback = (call, caller) =>
+    sections.reduce<ReturnType<Fallback>>((served, section) => served ?? section.fallback?.(call, caller), undefined)
+  return { api, routes, fallback, document }
 }
 
 /** Without sections. */

@@ -1,0 +1,86 @@
+/** Serves the calls from outside on a member. The requests of one user for one application share a client with that user's rights. */
+import { Client } from "@dkv/client"
+import { Loopback } from "@dkv/protocol"
+import { Limits } from "@dkv/runtime"
+import { Application, Outside } from "@dkv/runtime/internal/admin"
+import { Apis, type Gateways } from "@dkv/server"
+import { Caller, CallerPort, errorOf, type RestSection, userOf } from "@dkv/server/internal"
+import { Cause, Context, Effect, Layer, RcMap, type Scope, Stream } from "effect"
+
+const { Failures, Problem, Requests, Routes, Target } = Outside
+
+const basePath = "/v1/actors"
+
+interface Key {
+  readonly user: string | undefined
+  readonly prefix: string | undefined
+}
+
+type Open = (key: Key) => Effect.Effect<Outside.Target.Target, Outside.Problem.Problem, Scope.Scope>
+
+export const make = (gateways: Gateways.Gateways["Service"]): Effect.Effect<RestSection.Fallback, never, Scope.Scope> =>
+  Effect.map(share(gateways), (open): RestSection.Fallback => (call, caller) => {
+    const path = call.target.path.startsWith(`${basePath}/`) ? textOf(call.target.path.slice(basePath.length)) : ""
+    const route = Requests.routeOf(path)
+    if (route === undefined) return undefined
+    if (route === "changes" || route === "execute" || route === "result") call.markLasting()
+    const [user, query] = [userOf(caller), new URLSearchParams(textOf(call.target.query))]
+    const prefix = query.get("prefix") ?? undefined
+    if (prefix !== undefined) query.delete("prefix", prefix)
+    const { body, exchange: { headers }, method } = call
+    const incoming = { method, basePath, path, query, body, idempotencyKey: headers.get("idempotency-key") }
+    return open({ user, prefix }).pipe(
+      Effect.flatMap((target) => Routes.serve(target, incoming)),
+      // A stream ends with the token of its reader.
+      Effect.map((response) =>
+        typeof response.body === "string"
+          ? response
+          : { ...response, body: Stream.takeWhile(response.body, () => userOf(caller) === user) }
+      ),
+      Effect.catch((problem) =>
+        problem.code === "permission_denied"
+          ? Effect.fail(Apis.statusOf(errorOf({ reason: "PermissionDenied", message: problem.message }, user)))
+          : Effect.succeed(Routes.failure(problem, path))
+      )
+    )
+  })
+
+/** The target of a request has one character for each byte. */
+const textOf = (raw: string): string => raw.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
+
+const share = Effect.fnUntraced(
+  function*(gateways: Gateways.Gateways["Service"]): Effect.fn.Return<Open, never, Scope.Scope> {
+    const scope = yield* Effect.scope
+    const targets: RcMap.RcMap<Key, Outside.Target.Target, Outside.Problem.Problem | Cause.ExceededCapacityError> =
+      yield* RcMap.make({
+        capacity: Limits.relaysMax,
+        idleTimeToLive: Limits.relayIdleMillis,
+        lookup: Effect.fnUntraced(
+          function*(key: Key): Effect.fn.Return<Outside.Target.Target, Outside.Problem.Problem, Scope.Scope> {
+            const caller = Caller.of(Caller.proofOf(key.user), CallerPort.address)
+            const port = Layer.succeed(Loopback.Loopback, yield* CallerPort.open(gateways, caller))
+            const target = yield* Layer.build(
+              Layer.provide(Client.layerLoopback({ endpoints: [CallerPort.address] }), port)
+            ).pipe(
+              Effect.flatMap((context) => Application.open(Context.get(context, Client.Client), key.prefix)),
+              Effect.mapError(Failures.ofAdmin),
+              Effect.flatMap(Target.remote)
+            )
+            yield* Effect.forkScoped(
+              Effect.andThen(target.broken, Effect.forkIn(RcMap.invalidate(targets, key), scope))
+            )
+            return target
+          }
+        )
+      })
+    return (key) =>
+      RcMap.get(targets, key).pipe(
+        Effect.tapError(() => RcMap.invalidate(targets, key)),
+        Effect.mapError((error) =>
+          Cause.isExceededCapacityError(error)
+            ? Problem.make("unavailable", `${Limits.relaysMax} users call actors on this member, which is the limit`)
+            : error
+        )
+      )
+  }
+)

@@ -1,0 +1,77 @@
+/** The schemas and the operations of an exposed actor. */
+import { Effect, Exit } from "effect"
+import * as Calling from "../actor/Calling.ts"
+import type { Known } from "../actor/Definitions.ts"
+import { ActorError } from "../ActorError.ts"
+import * as Codecs from "../encoding/Codecs.ts"
+import * as State from "../encoding/State.ts"
+import type * as Catalog from "../relay/Catalog.ts"
+import type { Operation } from "../relay/Operation.ts"
+import * as Problem from "../relay/Problem.ts"
+import type { Actors } from "../Service.ts"
+import * as Values from "./Values.ts"
+
+export interface ExposedActor {
+  readonly entry: Catalog.Actor
+  readonly perform: (operation: Operation) => Effect.Effect<unknown, Problem.Problem, Actors>
+}
+
+export interface Selection {
+  /** Default: all calls, also those that only timers use. */
+  readonly calls?: ReadonlyArray<string> | undefined
+  /** Whether the state can be read and followed. Default true. */
+  readonly state?: boolean | undefined
+}
+
+export const make = Effect.fnUntraced(
+  function*(type: string, { calls, definition, group }: Known, selection: Selection): Effect.fn.Return<ExposedActor> {
+    const names = selection.calls ?? [...calls.keys()]
+    const missing = names.find((name) => !calls.has(name))
+    if (missing !== undefined) {
+      return yield* Effect.die(
+        new Error(`${type} has no call ${missing} to expose: give some of ${[...calls.keys()].join(", ")}`)
+      )
+    }
+    const rpcs = names.map((name) => calls.get(name)!.rpc)
+    const validators = new Map(rpcs.map(({ _tag, payloadSchema }) => [_tag, Values.validatorOf(_tag, payloadSchema)]))
+    const [state, { encode }] = [State.make(type, definition), Codecs.of(definition.state)]
+    // It need not pass the checks of its schema. A request for it then gets that defect.
+    const initial = yield* Effect.exit(encode(definition.initial))
+
+    const perform: ExposedActor["perform"] = (operation) => {
+      const { delayMillis: delay, id, idempotencyKey, kind, name = "", payload, timeoutMillis: timeout } = operation
+      if (kind === "state") {
+        const stored = payload === undefined ? undefined : { value: Buffer.from(JSON.stringify(payload)) }
+        return Effect.flatMap(state.decode(stored), encode)
+      }
+      const target = { entityType: type, entityId: id, group, codecs: calls.get(name)! }
+      return Effect.flatMap(validators.get(name)!(payload), (input) =>
+        kind === "send"
+          ? Effect.mapError(Calling.send(target, input, { idempotencyKey, delay }), problemOf)
+          : Effect.matchEffect(Calling.call(target, input, { idempotencyKey, timeout }), {
+            onSuccess: target.codecs.success.encode,
+            onFailure: (error) =>
+              error instanceof ActorError
+                ? Effect.fail(problemOf(error))
+                : Effect.flatMap(target.codecs.error.encode(error), (json) => Effect.fail(Problem.failed(name, json)))
+          }))
+    }
+
+    const entry: Catalog.Actor = {
+      name: type,
+      calls: rpcs.map((rpc) => Values.describeCall(rpc)),
+      ...selection.state !== false && {
+        state: {
+          schema: Values.describe(definition.state, "output"),
+          version: definition.version ?? 1,
+          ...Exit.isSuccess(initial) && { initial: Values.shown(initial.value) }
+        }
+      }
+    }
+    return { entry, perform }
+  }
+)
+
+/** Only a refusal has no cause. */
+const problemOf = ({ cause, message }: ActorError): Problem.Problem =>
+  Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message)

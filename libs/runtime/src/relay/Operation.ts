@@ -1,0 +1,45 @@
+/** The part of a request from outside that needs the code of the program, and its form in the store. */
+import type { Client } from "@dkv/client"
+import { type Effect, Option, Schema } from "effect"
+import type { Catalog } from "./Catalog.ts"
+import { Problem } from "./Problem.ts"
+
+const { Array: List, Finite, Int, Literals, optional, String, Struct, Unknown } = Schema
+
+export const Operation = Struct({
+  /** `state` migrates a stored state. `check` validates an event, and does not send it. */
+  kind: Literals(["call", "send", "state", "start", "emit", "check"]),
+  /** The name of the actor or the workflow. */
+  type: String,
+  /** The id of the actor, or the key of the run. */
+  id: String,
+  /** The call or the event. */
+  name: optional(String),
+  payload: optional(Unknown),
+  idempotencyKey: optional(String),
+  delayMillis: optional(Finite),
+  timeoutMillis: Finite
+})
+
+export type Operation = typeof Operation.Type
+
+/** One layer of `Actors.expose`, in this process or in a runner. */
+export interface Provider {
+  readonly catalog: Catalog
+  readonly perform: (operation: Operation) => Effect.Effect<unknown, Problem>
+}
+
+const Request = Struct({ from: String, number: Int, operation: Operation })
+const Reply = Struct({ number: Int, value: optional(Unknown), problem: optional(Problem) })
+
+export type Request = typeof Request.Type
+export type Reply = typeof Reply.Type
+
+/** Its result is undefined if the value does not fit, as after a write by hand. */
+export const readerOf = <A>(schema: Schema.Codec<A, unknown>): (stored: Client.KeyValue) => A | undefined => {
+  const decode = Schema.decodeUnknownOption(Schema.fromJsonString(schema))
+  return ({ value }) => Option.getOrUndefined(decode(Buffer.from(value).toString()))
+}
+
+export const readRequests = readerOf(List(Request))
+export const readReplies = readerOf(List(Reply))
