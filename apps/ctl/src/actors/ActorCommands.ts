@@ -5,6 +5,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
 import { UsageError } from "../Settings.ts"
 import * as Answers from "./Answers.ts"
+import * as CallCommands from "./CallCommands.ts"
 import { argument, flags, handlers, help, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("actors").pipe(Command.withSharedFlags(flags))
@@ -157,6 +158,7 @@ export const actors = group.pipe(
     shards,
     states,
     state,
+    ...CallCommands.ofActors(handlers(group), { type, id }),
     inbox,
     timers,
     blocked,
@@ -167,10 +169,14 @@ export const actors = group.pipe(
     purge,
     purgeFailed
   ]),
-  help(groupSummaries.actors, "The commands use only the store, so they also work while no runner is up."),
+  help(
+    groupSummaries.actors,
+    "call, send, changes and schemas need a runner that exposes the actor. The others also work while no runner is up."
+  ),
   Command.withExamples([
     { command: "dkvctl actors runners -w table", description: "Who has how many shards" },
     { command: "dkvctl actors state Account ann --prefix shop/", description: "The state of one actor" },
+    { command: `dkvctl actors call Account ann Deposit '{"amount":5}'`, description: "Call an exposed actor" },
     { command: "dkvctl actors failed Account", description: "The failed messages of a type" }
   ])
 )

@@ -59,7 +59,7 @@ export const help =
 
 export type Names = Readonly<Record<string, string | undefined>>
 
-type Operation<Given, A> = (store: Store, names: Given) => Effect.Effect<A, Application.Failure>
+type Operation<Given, A> = (store: Store, names: Given) => Effect.Effect<A, Application.Failure | Failure>
 
 /** Makes the handlers of a group's commands. `names` are the arguments that may have escapes. */
 export const handlers = <R>(
@@ -109,8 +109,10 @@ export const handlers = <R>(
       ({ format, result }) => Effect.as(Answer.printChange(format, answer(result)), result)
     )
 
-  return { read, list, change }
+  return { read, list, change, run }
 }
+
+export type Handlers<R> = ReturnType<typeof handlers<R>>
 
 const unescaped = Effect.fnUntraced(function*<Given extends Names>(names: Given, isEscaped: boolean) {
   const plain: Record<string, string | undefined> = {}
@@ -130,8 +132,10 @@ const exitCodes: Record<AdminError["reason"], ExitCode> = {
 }
 
 /** A change may take several commits, so a part of it may be done when the cluster fails. */
-const failureOf = (isChange: boolean) => (error: Application.Failure) =>
-  error instanceof AdminError
+const failureOf = (isChange: boolean) => (error: Application.Failure | Failure) =>
+  error instanceof Failure ?
+    error :
+    error instanceof AdminError
     ? Failure.of(exitCodes[error.reason], Cells.text(error.message))
     : isChange && error.detail !== "PermissionDenied"
     ? Failure.of(ExitCode.unknown, `the change may be done, or a part of it: ${Cells.text(error.message)}`)

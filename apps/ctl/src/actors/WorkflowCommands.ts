@@ -1,5 +1,5 @@
 /** The commands below `dkvctl workflows`. */
-import { Executions, listMax, RunRepairs } from "@dkv/runtime/internal/admin"
+import { Executions, listMax, RunRepairs, Signals } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
@@ -8,6 +8,7 @@ import { Failure } from "../Failure.ts"
 import { warn } from "../Log.ts"
 import { UsageError } from "../Settings.ts"
 import * as Answers from "./Answers.ts"
+import * as CallCommands from "./CallCommands.ts"
 import * as Cells from "./Cells.ts"
 import { argument, flags, handlers, help, type Names, optional, paging, text } from "./Group.ts"
 
@@ -83,13 +84,25 @@ const repair = Effect.fnUntraced(function*<Given extends Names>(
   if (all === (id !== undefined)) return yield* usage("give either the name and the key of a run, or --all")
   if (name !== undefined && id !== undefined) {
     if ((status ?? since ?? until) !== undefined) return yield* usage("--status, --since and --until need --all")
-    yield* change({ ...names, name, id }, (store, plain) => RunRepairs.one(store, plain, actionOf(plain)), Answers.done)
+    yield* change(
+      { ...names, name, id },
+      (store, plain) =>
+        Effect.flatMap(
+          Signals.checked(store, plain, actionOf(plain)),
+          (action) => RunRepairs.one(store, plain, action)
+        ),
+      Answers.done
+    )
     return
   }
   const { reason, refused, runs } = yield* change({ ...names, name }, (store, plain) =>
     Effect.flatMap(
       Executions.filterOf({ name: plain.name, status, since, until }),
-      (filter) => RunRepairs.many(store, filter, actionOf(plain))
+      (filter) =>
+        Effect.flatMap(
+          Signals.checked(store, filter, actionOf(plain)),
+          (action) => RunRepairs.many(store, filter, action)
+        )
     ), Answers.repaired)
   if (reason === undefined) return
   const message = `refused for ${refused} of ${runs + refused} runs. The first reason: ${Cells.text(reason)}`
@@ -154,18 +167,35 @@ const signal = Command.make(
     json: optional(argument("json", "Its value, if it has one"))
   },
   Effect.fnUntraced(function*(given) {
-    const [id, event, json = "null"] = afterKey(given, given.event, given.json)
+    const [id, event, json] = afterKey(given, given.event, given.json)
     if (event === undefined) return yield* usage("give the name of the workflow, a key or --all, and an event")
     const value = yield* Effect.try({
-      try: (): unknown => JSON.parse(json),
-      catch: () => usage(`the value ${Cells.text(json)} is not JSON: a text needs quotes, such as '"yes"'`)
+      try: (): unknown => json === undefined ? undefined : JSON.parse(json),
+      catch: () => usage(`the value ${Cells.text(json!)} is not JSON: a text needs quotes, such as '"yes"'`)
     })
     yield* repair({ ...given, id }, { event }, ({ event }) => ({ action: "signal", event, value }))
   })
-).pipe(help("Send an event to a run", "Exit code 1 if the run has this event already, or has finished."))
+).pipe(
+  help(
+    "Send an event to a run",
+    "Exit code 1 if the run has this event already, or has finished. If the workflow exposes events, the name and the value are checked."
+  )
+)
 
 export const workflows = group.pipe(
-  Command.withSubcommands([executions, count, show, signal, resume, restart, skip, interrupt, kill, purge]),
+  Command.withSubcommands([
+    executions,
+    count,
+    show,
+    ...CallCommands.ofWorkflows(handlers(group), { name, id }),
+    signal,
+    resume,
+    restart,
+    skip,
+    interrupt,
+    kill,
+    purge
+  ]),
   help(groupSummaries.workflows),
   Command.withExamples([
     { command: "dkvctl workflows list Order --status failed --since 1h", description: "New orders that have failed" },
