@@ -3,7 +3,7 @@ import type { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
 import type { Actors, ActorsError } from "@dkv/runtime"
 import { check, Durable, Runtime, Transport } from "@dkv/runtime/internal"
-import { Effect, Layer } from "effect"
+import { Clock, Effect, Layer } from "effect"
 import { ownMember } from "./member/Lazy.ts"
 import * as Rest from "./rest.ts"
 
@@ -19,8 +19,12 @@ export const layerDurable = (
   options: Actors.DurableOptions = {}
 ): Layer.Layer<Runtime.Services | Client.Client, ActorsError> => Durable.runner(options, ownMember)
 
-/** For tests: one runner on a member in memory. It opens no port, and loses everything when it closes. */
+/**
+ * For tests: one runner on a member in memory. It opens no port, and loses everything when it closes. Under `TestClock`, it is
+ * `ActorsTest.layer()`.
+ */
 export const layerMemory: Layer.Layer<Runtime.Services | Client.Client> = Layer.unwrap(Effect.gen(function*() {
+  if ("adjust" in (yield* Clock.Clock)) return (yield* Effect.promise(() => import("./testing/ActorsTest.ts"))).layer()
   // Programs that use a remote cluster do not load the member.
   const { Dkv } = yield* Effect.promise(() => import("@dkv/member"))
   const options = yield* Effect.fromResult(check({ address: "localhost:4000" }, true))

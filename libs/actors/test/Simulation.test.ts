@@ -1,6 +1,6 @@
 /** The simulation as a user has it. `tools/simulator` runs many seeds of it. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Clock, Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Actor } from "../src/index.ts"
 import { Simulation } from "../src/simulation.ts"
@@ -56,6 +56,29 @@ it.live("a faulty release is rolled back before the next one comes", () =>
     assert.match(starts.join(), /^first,faulty,first,(next,first,)?next$/)
   }))
 
+it.live("30 days pass under faults, and each timer fires on its day", () =>
+  Effect.gen(function*() {
+    const day = 86_400_000
+    const Diary = Actor.make("Diary", { state: Schema.Array(Schema.Int), initial: [], calls: [Rpc.make("Note")] })
+    const lines: Array<string> = []
+    const [report] = yield* Simulation.run(
+      {
+        actors: Diary.toLayer((self) => ({
+          Note: Effect.fnUntraced(function*() {
+            yield* self.set([...self.state, Math.round(((yield* Clock.currentTimeMillis) - Date.UTC(2030, 0)) / day)])
+            yield* self.timer("next").after("7 days").Note()
+          })
+        })),
+        setup: Diary.call("ann").Note(),
+        load: () => Effect.void,
+        eventually: Effect.map(Diary.state("ann"), (days) => assert.deepStrictEqual(days, [0, 7, 14, 21, 28]))
+      },
+      { ...small, skip: "30 days", faults: ["crash runner"], trace: (line) => lines.push(line) }
+    )
+    assert.isAbove(report!.virtualMillis, 30 * day)
+    assert.match(lines.join("\n"), /^\d{6,}\.\d+ crash runner/m)
+  }))
+
 it.live("a load that only fails proves nothing, and fails the seed", () =>
   Effect.gen(function*() {
     const { message } = yield* Effect.flip(Simulation.run({ actors, load: () => Effect.fail("no") }, small))
@@ -68,6 +91,7 @@ it.live("a wrong option is refused", () =>
       Effect.map(Effect.flip(Simulation.run({ actors, load }, options)), ({ message }) => message)
     assert.include(yield* refusal({ seeds: 0 }), "seeds must be an integer from 1")
     assert.include(yield* refusal({ duration: Infinity }), "duration must be finite")
+    assert.include(yield* refusal({ skip: Infinity }), "skip must be finite")
     assert.include(yield* refusal({ faults: ["fire" as Simulation.Fault] }), "\"fire\" is no fault")
   }))
 

@@ -15,6 +15,7 @@ import type { HeldLock } from "./runners/ShardLocks.ts"
 import type { Sender } from "./sending/Sender.ts"
 import type { Commits, Fences } from "./store/Commits.ts"
 import { type Address, shardOf } from "./store/Layout.ts"
+import * as Time from "./Time.ts"
 import * as Format from "./journal/Format.ts"
 import { Runs } from "./workflows/owner/Runs.ts"
 import type { Definition } from "./workflows/replay/Replay.ts"
@@ -183,7 +184,9 @@ export const make = Effect.fnUntraced(function*(
   const registerWorkflow: Host["registerWorkflow"] = (definition, isStopping) =>
     Effect.suspend(() =>
       runs.register(definition)
-        ? Effect.addFinalizer(() => Effect.andThen(Effect.when(closeAll, isStopping), runs.unregister(definition)))
+        ? Effect.addFinalizer(() =>
+          Time.unskipped(Effect.andThen(Effect.when(closeAll, isStopping), runs.unregister(definition)))
+        )
         : Effect.logWarning(`this runner has two workflows ${definition.workflow._tag}, and runs only the first`)
     )
 
@@ -196,7 +199,7 @@ export const make = Effect.fnUntraced(function*(
       yield* Effect.when(closeAll, isStopping)
       behaviours.delete(name)
       yield* Handover.stop(ofType(name).filter(({ shard }) => shard.state === "open"), config.entityTerminationTimeout)
-    }))
+    }, Time.unskipped))
   })
 
   const open: Host["open"] = (lock) =>

@@ -3,6 +3,7 @@ import { ClientError } from "@dkv/client"
 import { Effect, Exit, Random, Schedule, Scope } from "effect"
 import { ActorsError } from "./ActorsError.ts"
 import * as Limits from "./Limits.ts"
+import * as Time from "./Time.ts"
 import * as Warnings from "./Warnings.ts"
 
 /** The pause before a call or a commit is repeated, after so many earlier failures. `chance` is from 0 to 1. */
@@ -10,7 +11,7 @@ export const repeatMillis = (failures: number, chance: number): number =>
   Math.min(Limits.repeatMillis * 2 ** failures, Limits.repeatMillisMax) * (0.5 + chance / 2)
 
 export const repeatPause = (failures: number): Effect.Effect<void> =>
-  Effect.flatMap(Random.next, (chance) => Effect.sleep(repeatMillis(failures, chance)))
+  Effect.flatMap(Random.next, (chance) => Time.unskipped(Effect.sleep(repeatMillis(failures, chance))))
 
 /** The pauses of a sent message whose handler has died. */
 export const afterDefects = (

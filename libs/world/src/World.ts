@@ -11,10 +11,9 @@
 import { Clock, Context, Duration, Effect, Logger, Metric, Random, Scheduler } from "effect"
 import type { Fiber } from "effect"
 import { Prng } from "./Prng.ts"
+import { type Timed, TimerHeap } from "./TimerHeap.ts"
 
-interface Timer {
-  readonly at: number
-  readonly sequence: number
+interface Timer extends Timed {
   readonly machine: Machine | undefined
   task: (() => void) | undefined
 }
@@ -39,7 +38,9 @@ export class World {
   private readonly order: Prng | undefined
   private readonly runnable: Array<Task> = []
   private head = 0
-  private readonly timers: Array<Timer> = []
+  private readonly timers = new TimerHeap<Timer>()
+  private readonly skippable = new TimerHeap<Timer>()
+  private skipped = 0
   private sequence = 0
 
   /** With `shuffle`, tasks run in random order. Without, they run in the order in which they became runnable. */
@@ -47,6 +48,11 @@ export class World {
     this.prng = new Prng(seed)
     const order = this.prng.fork()
     this.order = options.shuffle ? order : undefined
+  }
+
+  /** Milliseconds since the start, with those that were skipped. */
+  get skippingNow(): number {
+    return this.now + this.skipped
   }
 
   /** Creates a machine with its own clock. */
@@ -58,11 +64,12 @@ export class World {
    * Runs `task` after `millis` milliseconds, on a machine or outside of all machines. The returned function cancels it.
    */
   after(millis: number, task: () => void, machine?: Machine): () => void {
-    const timer: Timer = { at: this.now + Math.max(0, millis), sequence: this.sequence++, machine, task }
-    this.push(timer)
-    return () => {
-      timer.task = undefined
-    }
+    return this.add(this.timers, this.now + Math.max(0, millis), task, machine)
+  }
+
+  /** The same, but skipped time counts too. */
+  afterSkipping(millis: number, task: () => void, machine?: Machine): () => void {
+    return this.add(this.skippable, this.skippingNow + Math.max(0, millis), task, machine)
   }
 
   /** Adds an event to the hash. */
@@ -89,17 +96,46 @@ export class World {
     else for (const task of this.runnable.splice(0)) this.run(task)
   }
 
-  private fire(): boolean {
-    while (true) {
-      const timer = this.pop()
-      if (timer === undefined) return false
-      if (timer.task === undefined || timer.machine?.isDead === true) continue
-      this.now = Math.max(this.now, timer.at)
-      this.mix(this.now * 1000)
-      this.mix(timer.sequence)
-      this.run({ run: timer.task, machine: timer.machine })
-      return true
+  /** Like `turn`, but runs only one task. */
+  single(): void {
+    const task = this.runnable.shift()
+    if (task === undefined) this.fire()
+    else this.run(task)
+  }
+
+  /** Runs all that is due within `millis`. */
+  pass(millis: number): void {
+    let isOver = false
+    this.after(millis, () => isOver = true)
+    while (!isOver) this.step()
+  }
+
+  /** Moves the skipping clocks to their next timer, by `millisMax` at most. Returns how far. */
+  skip(millisMax: number): number {
+    const untilNext = (firstOf(this.skippable)?.at ?? Infinity) - this.skippingNow
+    const millis = Math.max(0, Math.min(untilNext, millisMax))
+    this.skipped += millis
+    return millis
+  }
+
+  private add(timers: TimerHeap<Timer>, at: number, task: () => void, machine?: Machine): () => void {
+    const timer: Timer = { at, sequence: this.sequence++, machine, task }
+    timers.push(timer)
+    return () => {
+      timer.task = undefined
     }
+  }
+
+  private fire(): boolean {
+    const plainAt = firstOf(this.timers)?.at ?? Infinity
+    const skippableAt = (firstOf(this.skippable)?.at ?? Infinity) - this.skipped
+    const timer = (skippableAt < plainAt ? this.skippable : this.timers).pop()
+    if (timer === undefined) return false
+    this.now = Math.max(this.now, Math.min(plainAt, skippableAt))
+    this.mix(this.now * 1000)
+    this.mix(timer.sequence)
+    this.run({ run: timer.task!, machine: timer.machine })
+    return true
   }
 
   private run(task: Task): void {
@@ -127,40 +163,16 @@ export class World {
     runnable.length = 0
     this.head = 0
   }
-
-  private push(timer: Timer): void {
-    const { timers } = this
-    let at = timers.length
-    timers.push(timer)
-    while (at > 0) {
-      const parent = (at - 1) >> 1
-      if (isBefore(timers[parent]!, timer)) break
-      timers[at] = timers[parent]!
-      at = parent
-    }
-    timers[at] = timer
-  }
-
-  private pop(): Timer | undefined {
-    const { timers } = this
-    const first = timers[0]
-    const last = timers.pop()
-    if (first === undefined || last === undefined || first === last) return first
-    let at = 0
-    while (true) {
-      let child = 2 * at + 1
-      if (child >= timers.length) break
-      if (child + 1 < timers.length && isBefore(timers[child + 1]!, timers[child]!)) child++
-      if (isBefore(last, timers[child]!)) break
-      timers[at] = timers[child]!
-      at = child
-    }
-    timers[at] = last
-    return first
-  }
 }
 
-const isBefore = (a: Timer, b: Timer): boolean => a.at < b.at || (a.at === b.at && a.sequence < b.sequence)
+/** Drops the timers before it that will never fire. */
+const firstOf = (timers: TimerHeap<Timer>): Timer | undefined => {
+  for (let timer = timers.first; timer !== undefined; timer = timers.first) {
+    if (timer.task !== undefined && timer.machine?.isDead !== true) return timer
+    timers.pop()
+  }
+  return undefined
+}
 
 export interface MachineOptions {
   /** The speed of its clock. The default is 1. */
@@ -204,7 +216,7 @@ export class Machine {
     }
     this.context = Context.empty().pipe(
       Context.add(Scheduler.Scheduler, scheduler),
-      Context.add(Clock.Clock, this.clock()),
+      Context.add(Clock.Clock, this.clock(() => world.now, "after")),
       Context.add(Random.Random, prng.service),
       // A crash closes no scope. In the registry of the process, its series would keep the whole run in memory.
       Context.add(Metric.MetricRegistry, new Map()),
@@ -244,8 +256,13 @@ export class Machine {
     this.wallMillis += millis
   }
 
-  private clock(): Clock.Clock {
-    const local = () => this.world.now * this.rate
+  /** A second clock, which follows the skips of the world. */
+  skippingClock(): Clock.Clock {
+    return this.clock(() => this.world.skippingNow, "afterSkipping")
+  }
+
+  private clock(now: () => number, after: "after" | "afterSkipping"): Clock.Clock {
+    const local = () => now() * this.rate
     const wall = () => Math.floor(local() + this.wallMillis)
     const nanos = (millis: number) => BigInt(Math.round(millis * 1e6))
     return {
@@ -259,7 +276,7 @@ export class Machine {
         const millis = Duration.toMillis(duration)
         if (!Number.isFinite(millis)) return Effect.never
         return Effect.callback<void>((resume) =>
-          Effect.sync(this.world.after(millis / this.rate, () => resume(Effect.void), this))
+          Effect.sync(this.world[after](millis / this.rate, () => resume(Effect.void), this))
         )
       }
     }

@@ -35,3 +35,14 @@ it("a turn ends although a task never waits, and no time passes", () => {
   world.turn()
   assert.deepStrictEqual([world.steps, world.now], [2, 0])
 })
+
+it("a skip stops at the next timer that it can end, and leaves the other timers alone", () => {
+  const world = new World(1, { shuffle: false })
+  const fired: Array<string> = []
+  world.after(50, () => fired.push("heartbeat"))
+  world.afterSkipping(500, () => fired.push("cancelled"))()
+  world.afterSkipping(1000, () => fired.push("timer"))
+  assert.deepStrictEqual([world.skip(100), world.skip(5000)], [100, 900])
+  world.pass(10)
+  assert.deepStrictEqual([fired, world.now, world.skippingNow], [["timer"], 10, 1010])
+})

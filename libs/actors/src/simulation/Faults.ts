@@ -26,6 +26,7 @@ const graceMillis = 30_000
 export class Faults {
   readonly counts: Partial<Record<Fault, number>> = {}
   private readonly affected = new Set<Process | MemoryMember>()
+  private chosen: ReadonlyArray<Fault> = []
   private isDeploying = false
   private readonly stage: Stage
   private readonly targets: Targets
@@ -45,13 +46,18 @@ export class Faults {
   plan(kinds: ReadonlyArray<Fault>, millis: number): void {
     const { prng, stage } = this
     // Runners get most faults, because nothing commits while the store has one.
-    const chosen = prng.shuffled(kinds).slice(0, 1 + prng.below(kinds.length)).flatMap((kind) =>
+    const chosen = this.chosen = prng.shuffled(kinds).slice(0, 1 + prng.below(kinds.length)).flatMap((kind) =>
       kind.endsWith("runner") ? [kind, kind] : [kind]
     )
     const gapMillis = prng.pick(gapsMeanMillis)
     for (let at = 1000 + prng.below(gapMillis); at < millis && chosen.length > 0; at += prng.exponential(gapMillis)) {
-      stage.world.after(at, () => stage.isOver || this.start(prng.pick(chosen)))
+      stage.world.after(at, () => this.startOne())
     }
+  }
+
+  /** Starts a fault of the planned kinds now. */
+  startOne(): void {
+    if (!this.stage.isOver && this.chosen.length > 0) this.start(this.prng.pick(this.chosen))
   }
 
   /** Plans the rolling deploys, which begin within `millis`. That of `next` may be rolled back, also halfway, and is then made again. */

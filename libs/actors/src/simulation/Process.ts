@@ -1,17 +1,19 @@
 /** A runner or a caller on a simulated machine: the real client and runtime, on simulated sockets. */
 import { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { type Checked, Runtime, Transport } from "@dkv/runtime/internal"
+import { Actors, type Checked, Runtime, Transport } from "@dkv/runtime/internal"
 import type { Machine } from "@dkv/world/World"
-import { Cause, Context, Effect, Exit, type Fiber, Layer, Logger, type Scope } from "effect"
+import { Cause, Clock, Context, Effect, Exit, type Fiber, Layer, Logger, Scheduler, type Scope } from "effect"
 import { WebCrypto } from "effect/crypto"
+import { Clocks } from "../testing/Clocks.ts"
 import type { Scenario, Services } from "./Scenario.ts"
-import type { Stage } from "./Stage.ts"
+import { type Stage, startMillis } from "./Stage.ts"
 
 export interface Program {
   readonly options: Checked
   readonly endpoints: ReadonlyArray<string>
   readonly actors?: Scenario["actors"]
+  readonly skipsTime: boolean
   /** Services for all its fibers. */
   readonly context: Context.Context<never>
 }
@@ -30,8 +32,7 @@ interface Boot {
   readonly fiber: Fiber.Fiber<never, unknown>
 }
 
-/** The wall clocks begin here, and each is wrong by up to the second time. */
-const startMillis = Date.UTC(2030, 0, 1)
+/** Each wall clock is wrong by up to this time. */
 const skewMillisMax = 100
 
 /** Mutable. */
@@ -62,26 +63,36 @@ export class Process {
     return this.services !== undefined
   }
 
+  /** Whether it is ready, has its lease, and sees an owner for each shard. */
+  get isSettled(): boolean {
+    if (this.services === undefined) return false
+    const { sender: { owners }, session } = Context.get(this.services, Actors)
+    const { assignedShardGroups, shardsPerGroup } = this.program.options.sharding
+    return session.trouble() === undefined &&
+      owners.views.locks.now().size >= assignedShardGroups.length * shardsPerGroup
+  }
+
   get hasEnded(): boolean {
     return this.boots.every(({ fiber }) => fiber.pollUnsafe() !== undefined)
   }
 
   boot(): void {
     if (this.current !== undefined) return
-    const { actors = Layer.empty, place, program: { context, endpoints, options }, stage } = this
+    const { actors = Layer.empty, place, program: { context, endpoints, options, skipsTime }, stage } = this
     const { prng } = stage.world
     const machine = stage.world.machine({ wallMillis: startMillis + prng.between(-skewMillisMax, skewMillisMax) })
     const runtime = Effect.flatMap(Loopback.Loopback, (sockets) => Runtime.make(options, Transport.ofLoopback(sockets)))
-    const layer = actors.pipe(
-      Layer.provideMerge(Layer.effectContext(runtime)),
+    const base = Layer.effectContext(runtime).pipe(
       Layer.provideMerge(Client.layerLoopback({ endpoints: prng.shuffled(endpoints) })),
       Layer.provide(stage.sockets.layer(place, machine))
     )
+    const layer = Layer.provideMerge(actors, skipsTime ? withSkips(base, machine) : base)
     const logger = Logger.make(({ cause, message }) =>
       stage.say(`${place} logs: ${String(message)}`, cause.reasons.length === 0 ? "" : Cause.pretty(cause))
     )
     const own = context.pipe(
       Context.add(Logger.CurrentLoggers, new Set([logger])),
+      Context.add(Scheduler.Scheduler, schedulerOf(machine)),
       Context.add(WebCrypto.WebCrypto, stage.cryptoOf(machine)),
       Context.add(Ending, options.runner && (() => this.machine === machine && this.endItself()))
     )
@@ -135,4 +146,18 @@ export class Process {
     this.halt("kill")
     stage.world.after(stage.world.prng.between(0, restartMillisMax), () => stage.isOver || this.boot())
   }
+}
+
+const withSkips = <E>(runtime: Layer.Layer<Services, E>, machine: Machine): Layer.Layer<Services, E> => {
+  const clocks = new Clocks(machine.skippingClock(), Context.get(machine.context, Clock.Clock))
+  return Layer.flatMap(
+    Layer.provide(runtime, Layer.succeedContext(clocks.forRuntime)),
+    (services) => Layer.succeedContext(clocks.forProgram(services))
+  )
+}
+
+/** A promise wakes its fiber also on a machine that is paused or killed. That fiber must not go on. */
+const schedulerOf = (machine: Machine): Scheduler.Scheduler => {
+  const base = Context.get(machine.context, Scheduler.Scheduler)
+  return { ...base, shouldYield: (fiber) => machine.isPaused || base.shouldYield(fiber) }
 }

@@ -8,6 +8,7 @@ import { Faults } from "./Faults.ts"
 import { breach, Observer } from "./Observer.ts"
 import { Process } from "./Process.ts"
 import type { Fault, Report, Scenario, Services } from "./Scenario.ts"
+import * as Skips from "./Skips.ts"
 import { Stage } from "./Stage.ts"
 
 export interface Plan {
@@ -17,6 +18,7 @@ export interface Plan {
   readonly callers: number
   readonly concurrency: number
   readonly durationMillis: number
+  readonly skipMillis: number
   readonly faults: ReadonlyArray<Fault>
   readonly context: Context.Context<never>
   readonly trace: ((line: string) => void) | undefined
@@ -49,17 +51,18 @@ export class Run {
   private readonly judge: Process
   private readonly processes: ReadonlyArray<Process>
 
-  constructor(seed: number, scenario: Scenario, plan: Plan) {
+  constructor(seed: number, scenarioOn: (stage: Stage) => Scenario, plan: Plan) {
     this.seed = seed
-    this.scenario = scenario
     this.plan = plan
     const stage = this.stage = new Stage(seed, plan.trace)
+    const scenario = this.scenario = scenarioOn(stage)
     const onStop = (why: string): void => stage.fail(`a member has failed: ${why}`)
     const around = { world: stage.world, sockets: stage.sockets, names, onStop }
     this.members = names.map((name) => new MemoryMember(around, name))
     const program = {
       options: plan.caller,
       endpoints: this.members.map(({ address }) => address),
+      skipsTime: plan.skipMillis > 0,
       context: plan.context
     }
     const runners = plan.runners.map((options) => {
@@ -78,7 +81,7 @@ export class Run {
       for (const phase of [this.start(), this.load(), this.settle()]) if (!stage.isOver) yield* phase
       const { events, failure, hash, world } = stage
       const counts = { ...this.steps, commits: this.observer.revision, faults: { ...this.faults.counts } }
-      const report = { seed, ...counts, virtualMillis: world.now, hash }
+      const report = { seed, ...counts, virtualMillis: world.skippingNow, hash }
       stage.isOver = true
       for (const process of processes) process.dispose()
       yield* stage.until(() => processes.every(({ hasEnded }) => hasEnded), Limits.simulatedSettleMillis)
@@ -131,6 +134,8 @@ export class Run {
       faults.plan(plan.faults, plan.durationMillis)
       faults.planDeploys(scenario, plan.durationMillis)
       yield* stage.until(() => stage.isOver || (stage.world.now >= end && faults.areOver), Infinity)
+      const revision = () => this.processes.every(({ isSettled }) => isSettled) ? this.observer.revision : undefined
+      yield* Skips.pass({ stage, faults, revision }, plan.skipMillis)
       const stuck = () => callers.filter((_, at) => !hasEnded(loops[at]!)).map(({ place }) => place)
       yield* this.expect(
         () => loops.every(hasEnded),

@@ -28,7 +28,7 @@ export interface Scenario {
   readonly load: (caller: number) => Effect.Effect<unknown, unknown, Services | Scope.Scope>
   /** Must hold after the setup, and after each commit. In it, `state` of an actor and `Commit.get` show that moment. */
   readonly always?: Invariant<Actors.Actors> | undefined
-  /** Must come true within two virtual minutes after the faults and the load have ended. */
+  /** Must come true within two virtual minutes after the faults, the load and `skip` have ended. */
   readonly eventually?: Invariant<Services | Scope.Scope> | undefined
 }
 
@@ -61,6 +61,8 @@ export interface Options {
   readonly concurrency?: number | undefined
   /** The virtual time of the load and the faults. Default 20 seconds. */
   readonly duration?: Duration.Input | undefined
+  /** The time that passes after the load, such as `"30 days"`. It costs only as much as the timers that are due. Default none. */
+  readonly skip?: Duration.Input | undefined
   /** Default: all. Each seed uses some of them. */
   readonly faults?: ReadonlyArray<Fault> | undefined
   /** The options of all processes, as for `Actors.layer`. There are 12 shards by default. */

@@ -4,8 +4,11 @@ import { SimSockets } from "@dkv/world/SimSockets"
 import { type Machine, World } from "@dkv/world/World"
 import { Effect } from "effect"
 import { createHash } from "node:crypto"
-import { setImmediate } from "node:timers/promises"
 import { promiseHooks } from "node:v8"
+import * as RealTime from "../testing/RealTime.ts"
+
+/** The wall clocks begin here. */
+export const startMillis: number = Date.UTC(2030, 0, 1)
 
 /** Mutable. */
 export class Stage {
@@ -63,17 +66,19 @@ export class Stage {
   until(isDone: () => boolean, millis: number): Effect.Effect<boolean> {
     return Effect.gen({ self: this }, function*() {
       const end = this.world.now + millis
-      let hasResolved: boolean
-      // The id of a workflow comes from a promise. Its fiber must go on before the next turn, as in Node.
-      const unhook = promiseHooks.onSettled(() => hasResolved = true)
+      let hasPromises: boolean
+      // Promises go on before the next task, as in Node. An `await` of one that is resolved already only makes a new one.
+      const note = () => hasPromises = true
+      const unhook = promiseHooks.createHook({ init: note, settled: note })
       // The time also ends in a world that has nothing to do.
       const cancel = this.world.after(millis + 1, () => {})
       yield* Effect.addFinalizer(() => Effect.sync(() => [unhook, cancel].forEach((stop) => stop())))
+      yield* RealTime.turn
       while (!isDone()) {
-        hasResolved = false
+        hasPromises = false
         if (this.world.now > end) return false
-        this.world.turn()
-        if (hasResolved) yield* Effect.promise(() => setImmediate())
+        this.world.single()
+        if (hasPromises) yield* RealTime.turn
       }
       return true
     }).pipe(Effect.scoped)
@@ -97,6 +102,6 @@ export class Stage {
   }
 
   private stamped(text: string): string {
-    return `${(this.world.now / 1000).toFixed(3).padStart(8)} ${text}`
+    return `${(this.world.skippingNow / 1000).toFixed(3).padStart(8)} ${text}`
   }
 }

@@ -13,6 +13,7 @@ import { Actors } from "../Service.ts"
 import { type Entity, textOf } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import * as Time from "../Time.ts"
 import * as Format from "../journal/Format.ts"
 import * as Journal from "../journal/Journal.ts"
 import * as Listing from "../journal/Listing.ts"
@@ -111,7 +112,7 @@ export const checkStored = <A, E, R>(
       Stream.take(Limits.problemsMax),
       Stream.runCollect
     )
-  }))
+  }, Time.unskipped))
 
 const checkRun = Effect.fnUntraced(
   function*(

@@ -12,6 +12,7 @@ import type { Commits } from "../store/Commits.ts"
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import * as Time from "../Time.ts"
 
 /** Mutable. */
 export class Timers {
@@ -28,11 +29,7 @@ export class Timers {
   run(store: Store, commits: Commits, shard: string): Effect.Effect<never> {
     const step = Effect.flatMap(Clock.currentTimeMillis, (now) => {
       if (this.earliest === Infinity) return this.moved.wait
-      if (this.earliest > now) {
-        return Effect.asVoid(
-          Effect.timeoutOption(this.moved.wait, Math.min(this.earliest - now, Limits.sleepMillisMax))
-        )
-      }
+      if (this.earliest > now) return Effect.raceFirst(this.moved.wait, Time.sleepUntil(this.earliest))
       this.earliest = Infinity
       return Effect.map(persistently("deliver delayed messages")(deliver(store, commits, shard, now)), (next) => {
         this.earliest = Math.min(this.earliest, next)

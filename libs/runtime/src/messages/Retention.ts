@@ -9,6 +9,7 @@ import { type Commits, make as makeCommits, orPersistenceError } from "../store/
 import * as Layout from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import * as Time from "../Time.ts"
 import * as Removal from "../journal/Removal.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
@@ -43,7 +44,12 @@ export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times)
 /** Removes a batch, or sleeps until there is one. Nothing that is finished later can be due earlier. */
 const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: Layout.Kind, keptMillis: number) {
   const now = yield* Clock.currentTimeMillis
-  const { kvs } = yield* store.client.page({ prefix: store.layout.allFinished(kind), limit: Limits.batchMax })
+  const prefix = store.layout.allFinished(kind)
+  const { kvs, revision } = yield* store.client.page({ prefix, limit: Limits.batchMax })
+  if (kvs.length === 0 && (yield* Time.Skipping) !== undefined) {
+    // A skip would stop for each look at the empty list.
+    return yield* Effect.asVoid(Stream.runHead(store.client.watch({ prefix, afterRevision: revision })))
+  }
   const dueAt = ({ key }: Client.KeyValue): number => Layout.timeOf(Client.keyText(key)) + keptMillis
   const [due, later] = Arr.span(kvs, (finished) => dueAt(finished) <= now)
   if (kind === "workflows") {
@@ -52,7 +58,7 @@ const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: 
   } else yield* remove(store, due)
   if (due.length === Limits.batchMax) return
   const sleepMillis = later.length === 0 ? keptMillis : dueAt(later[0]!) - now
-  yield* Effect.sleep(Math.min(Math.max(sleepMillis, Limits.sweepMillisMin), Limits.sweepMillisMax))
+  yield* Time.sleepUntil(now + Math.max(sleepMillis, Limits.sweepMillisMin), Limits.sweepMillisMax)
 })
 
 /** Returns how many of them were still finished. */

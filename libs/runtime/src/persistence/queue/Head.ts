@@ -9,6 +9,7 @@ import { Client, type ClientError, type Lease, type Watch } from "@dkv/client"
 import { Signal } from "@dkv/protocol"
 import { Clock, Effect, Random, Stream } from "effect"
 import * as Limits from "../../Limits.ts"
+import * as Time from "../../Time.ts"
 import * as Claims from "./Claims.ts"
 import * as Keys from "./Keys.ts"
 
@@ -47,9 +48,9 @@ export class Head {
   readonly due: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     let hasWaited = false
     while (true) {
-      const millis = Keys.timeOf(this.position) - (yield* Clock.currentTimeMillis)
-      if (millis <= 0) break
-      yield* Effect.timeoutOption(this.lowered.wait, Math.min(millis, Limits.sleepMillisMax))
+      const at = Keys.timeOf(this.position)
+      if (at <= (yield* Clock.currentTimeMillis)) break
+      yield* Effect.raceFirst(this.lowered.wait, Time.sleepUntil(at))
       hasWaited = true
     }
     // One element wakes all idle processes. After different pauses, most of them only read that it is gone.

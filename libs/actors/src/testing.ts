@@ -1,0 +1,2 @@
+/** Tests of actors and workflows that skip time. */
+export * as ActorsTest from "./testing/ActorsTest.ts"
