@@ -10,6 +10,7 @@ import type { Options, RowName } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import type { Report, Row } from "./Report.ts"
 import * as ActorCallsRow from "./rows/ActorCallsRow.ts"
+import * as ActorHttpRow from "./rows/ActorHttpRow.ts"
 import * as ActorsRow from "./rows/ActorsRow.ts"
 import * as ClusterRow from "./rows/ClusterRow.ts"
 import * as ClusterSummary from "./rows/ClusterSummary.ts"
@@ -77,6 +78,8 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return KubernetesRow.run(options)
     case "actors":
       return ActorsRow.run(options)
+    case "actor-http":
+      return ActorHttpRow.run(options)
     case "actor-calls":
       return ActorCallsRow.run(options)
     case "actor-failover":

@@ -50,6 +50,7 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `kubernetes`: a real `kube-apiserver` on dkv and on etcd.
  * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
  * - `actor-calls`: calls and messages of actors, beside Restate and the baseline.
+ * - `actor-http`: calls of actors over HTTP, beside Restate.
  * - `actor-failover`: the time until the entities of a killed runner answer, for both.
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
  * - `workflows`: short and long workflows, beside Restate.
@@ -86,6 +87,7 @@ export const rowNames = [
   "kubernetes",
   "actors",
   "actor-calls",
+  "actor-http",
   "actor-failover",
   "actor-memory",
   "workflows",

@@ -11,7 +11,8 @@ import type { Load } from "./Load.ts"
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
 
-export const start = Effect.fnUntraced(function*(options: Options, checkout: string = pathOf("../../../..")) {
+export const start = Effect.fnUntraced(function*(options: Options, baseline?: string) {
+  const checkout = baseline ?? pathOf("../../../..")
   const directory = yield* temporaryDirectory(options.dataDirectory, "calls")
   const launch = (name: string, settings: Settings) =>
     spawn({
@@ -20,8 +21,9 @@ export const start = Effect.fnUntraced(function*(options: Options, checkout: str
       args: [pathOf("inCheckout.ts"), checkout, JSON.stringify(settings)],
       logFile: `${directory}/${name}.log`
     })
-  const [addresses, peers, endpoints] = yield* Effect.all([
+  const [addresses, peers, endpoints, webAddresses] = yield* Effect.all([
     Ports.freeAddresses(4),
+    Ports.freeAddresses(3),
     Ports.freeAddresses(3),
     Ports.freeAddresses(3)
   ])
@@ -29,6 +31,7 @@ export const start = Effect.fnUntraced(function*(options: Options, checkout: str
   const runners = yield* Effect.forEach(initialCluster, ({ name, peerAddress }, at) =>
     launch(name, {
       address: addresses[at]!,
+      ...baseline === undefined && { webAddress: webAddresses[at]! },
       member: {
         name,
         initialCluster,
@@ -43,5 +46,5 @@ export const start = Effect.fnUntraced(function*(options: Options, checkout: str
     measure({ kind: "call", actors: Limits.actorEntities, callers: Limits.actorCallers, millis: 100 }),
     [...runners, caller]
   )
-  return { measure, runners }
+  return { measure, runners, endpoints, webAddresses }
 })

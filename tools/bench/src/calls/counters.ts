@@ -12,7 +12,7 @@ import { expectSteps, type Load, rate } from "./Load.ts"
 
 export type Settings =
   & { readonly address: string }
-  & ({ readonly member: DkvNode.Options } | { readonly endpoints: ReadonlyArray<string> })
+  & ({ readonly member: DkvNode.Options; readonly webAddress?: string } | { readonly endpoints: ReadonlyArray<string> })
 
 const settings = JSON.parse(process.argv[3]!) as Settings
 const { address } = settings
@@ -27,8 +27,14 @@ if ("member" in settings) {
     actor.toLayer((self) => ({ Add: () => Effect.map(self.set(self.state + 1), () => self.state) }), {
       runAhead: actor === Hot
     })
-  const below = Layer.provide(Actors.layer({ address, leaseTtl }), DkvNode.layer(settings.member))
-  await Effect.runPromise(Layer.launch(Layer.provide(Layer.mergeAll(live(Counter), live(Hot), Flows.layer), below)))
+  const { member, webAddress } = settings
+  const [newer, rest] = webAddress === undefined
+    ? [Layer.empty, Layer.empty]
+    : [(await import("./Newer.ts")).layer(Counter, webAddress), Actors.layerRest]
+  const below = Layer.provide(Actors.layer({ address, leaseTtl }), Layer.provide(DkvNode.layer(member), rest))
+  await Effect.runPromise(
+    Layer.launch(Layer.provide(Layer.mergeAll(live(Counter), live(Hot), Flows.layer, newer), below))
+  )
 } else {
   const { endpoints } = settings
   const runtime = ManagedRuntime.make(

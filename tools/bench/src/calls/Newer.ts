@@ -1,0 +1,14 @@
+/** The parts of a runner that a baseline may lack. */
+import { Actors } from "@dkv/actors"
+import { Effect, Layer } from "effect"
+import { createServer } from "node:http"
+
+/** Exposes the actor, and serves it at this address until the process ends. */
+export const layer = (actor: Actors.Exposed, address: string): Layer.Layer<never, never, Actors.Services> => {
+  const { hostname, port } = new URL(`http://${address}`)
+  const listen = Effect.map(
+    Actors.handler,
+    (handler) => createServer(Actors.nodeListener(handler)).listen(Number(port), hostname)
+  )
+  return Layer.mergeAll(Actors.expose([actor]), Layer.effectDiscard(listen))
+}
