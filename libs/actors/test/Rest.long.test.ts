@@ -109,6 +109,8 @@ it.live("runs are found and repaired, and a user who may only read changes none"
       expect(await ok(`${post}restart-all`, { status: "completed", from: "ship" })).toEqual({ runs: 1, refused: 0 })
       await shows("workflow?name=Order&id=a", { status: "completed" })
       assert.deepStrictEqual(done, ["pay", "pay", "pay", "ship", "ship"])
+      await ok(`${post}signal`, { name, id: "b", prefix: null, event: "Noted", value: { note: null } })
+      expect((await ok("GET /v1/actors/workflow?name=Order&id=b")).steps.at(-1).result).toEqual({ note: null })
       await ok(`${post}kill`, { name, id: "b" })
       await shows("workflows?status=failed", { items: [{ key: "b" }] })
 

@@ -5,11 +5,12 @@ import { isUtf8 } from "node:buffer"
 import { invalid } from "../http/Failures.ts"
 import * as Target from "../http/Target.ts"
 
-/** Deletes each field that is `null`. Many languages write an optional field so. */
-export const dropNulls = (json: unknown): void => {
-  if (Array.isArray(json)) return json.forEach(dropNulls)
+/** Deletes each field that is `null`. Many languages write an optional field so. The fields in `kept` stay as they are. */
+export const dropNulls = (json: unknown, kept?: ReadonlyArray<PropertyKey>): void => {
+  if (Array.isArray(json)) return json.forEach((item) => dropNulls(item))
   if (!Predicate.isObject(json)) return
   for (const name of Object.keys(json)) {
+    if (kept?.includes(name) === true) continue
     if (json[name] === null) delete json[name]
     else dropNulls(json[name])
   }

@@ -106,7 +106,7 @@ interface Parts extends Omit<Route.Given, "path"> {
 /** The query and the body for the schemas. A bare value stays in the call. */
 const inputOf = (
   call: RestCall,
-  { hasBody, hasQuery, isKey, method }: Route.Route
+  { freeFields, hasBody, hasQuery, isKey, method }: Route.Route
 ): Result.Result<Parts, Status.Status> =>
   Result.flatMap(
     isKey && method !== "DELETE"
@@ -120,7 +120,7 @@ const inputOf = (
         const advice = `${body.failure.message}. Send {"value":"hello"}, or a bare value with ?raw`
         return Result.fail(isKey && hasBody ? invalid(advice) : body.failure)
       }
-      Input.dropNulls(body.success)
+      Input.dropNulls(body.success, freeFields)
       return !hasBody && JSON.stringify(body.success) !== "{}"
         ? Result.fail(invalid("this request takes no body"))
         : Result.succeed({ isRaw, query, body: body.success })

@@ -4,7 +4,7 @@
  */
 import type { Status } from "@dkv/http2"
 import { Effect, Result, Schema } from "effect"
-import type { SchemaIssue } from "effect"
+import type { SchemaAST, SchemaIssue } from "effect"
 import type { HttpApiEndpoint } from "effect/http-api"
 import { json } from "../http/HttpRoutes.ts"
 import type { Reply } from "../http/RestCall.ts"
@@ -29,6 +29,8 @@ export interface Route {
   readonly isKey: boolean
   readonly hasQuery: boolean
   readonly hasBody: boolean
+  /** The fields of the body that take any JSON, such as the value of an event. */
+  readonly freeFields: ReadonlyArray<PropertyKey>
   readonly serve: (request: Request, given: Given) => Handled<Reply>
 }
 
@@ -69,6 +71,7 @@ export const make = (endpoint: HttpApiEndpoint.Top, handler: AnyHandler, documen
     isKey: endpoint.path === "/v1/kv/:key",
     hasQuery: endpoint.query !== undefined,
     hasBody: payload !== undefined,
+    freeFields: freeFieldsOf(payload?.schemas[0].ast),
     serve: (request, given) => {
       const decoded = decode(given)
       return Result.isFailure(decoded)
@@ -77,6 +80,11 @@ export const make = (endpoint: HttpApiEndpoint.Top, handler: AnyHandler, documen
     }
   }
 }
+
+const freeFieldsOf = (body: SchemaAST.AST | undefined): ReadonlyArray<PropertyKey> =>
+  body?._tag === "Objects"
+    ? body.propertySignatures.filter(({ type }) => type._tag === "Unknown").map(({ name }) => name)
+    : []
 
 const decoderOf = (
   schema: Schema.Top | undefined,
