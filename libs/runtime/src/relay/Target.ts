@@ -1,5 +1,5 @@
 /** An application as requests from outside reach it: within its own process, or through the store. */
-import { Effect, Hash, type Scope } from "effect"
+import { Effect, type Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Store } from "../store/Store.ts"
 import * as Asking from "./Asking.ts"
@@ -60,17 +60,16 @@ export const perform = (target: Target, operation: Operation): Effect.Effect<unk
     orElse: () => Effect.fail(Problem.unknown(`it has no answer after ${operation.timeoutMillis} ms`))
   })
 
-/** Asks a runner with the newest schemas. One actor always gets the same runner, so that a call does not overtake a send. */
+/** Requests stay with one runner, so they share commits, and a call does not overtake a send. */
 const attempt = (able: ReadonlyArray<Provider>, operation: Operation): Effect.Effect<unknown, Problem.Problem> => {
-  const newest = able.filter(({ catalog }) => catalog === able[0]!.catalog)
-  const chosen = newest[Math.abs(Hash.string(operation.id)) % newest.length]!
+  const chosen = able[0]!
   return Effect.catch(chosen.perform(operation), (first) => {
     const isUnknown = first.code === "deadline_exceeded"
     // During a deploy, the schemas of the other release may accept the payload.
     const others = first.code === "invalid_argument"
-      ? able.filter((one) => !newest.includes(one))
+      ? able.filter(({ catalog }) => catalog !== chosen.catalog)
       : first.code === "unavailable" || (isUnknown && isRepeatable(operation))
-      ? able.filter((one) => one !== chosen)
+      ? able.slice(1)
       : []
     return others.length === 0 ? Effect.fail(first) : Effect.mapError(
       attempt(others, operation),
