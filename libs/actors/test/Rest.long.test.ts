@@ -33,10 +33,18 @@ it.live.each([{ name: "layer", layer: DkvNode.layer }, { name: "layerWorker", la
         yield* Layer.build(Layer.provide(Actors.layerCaller({ prefix }), Layer.succeed(Client.Client, client)))
         yield* client.put(`${prefix}state/Account/a%2Fb`, `{"version":1,"state":7}`)
       }
+      yield* client.put("other/state/A", "written by hand")
       yield* client.put("apps/settings", "no application")
       yield* Effect.promise(async () => {
         assert.deepStrictEqual(await ok("GET /v1/actors"), { prefixes: ["apps/shop/", "other/"] })
         assert.match((await ask("GET /v1/actors/state?type=Account")).json.message, /the parameter id is missing/)
+        expect(await ok("GET /v1/actors/counts?prefix=other/")).toMatchObject({
+          types: [{ type: "Account", states: 1 }]
+        })
+        expect(await ok("GET /v1/actors/search?prefix=other/&id=a/b")).toMatchObject({
+          runs: [],
+          states: [{ state: 7 }]
+        })
         for (const list of ["blocked", "slow"]) {
           assert.deepStrictEqual(await ok(`GET /v1/actors/${list}?prefix=other/`), { items: [] })
         }
@@ -91,6 +99,8 @@ it.live("runs are found and repaired, and a user who may only read changes none"
     const [post, name] = ["POST /v1/actors/workflow/", "Order"]
     yield* Effect.promise(async () => {
       await shows("workflow-counts?since=1d", { counts: [{ name, status: "suspended", count: 3 }] })
+      await shows("totals", { runners: 1, runs: { suspended: 3, failed: 0 }, hasAllRuns: true })
+      await shows("search?id=b", { runs: [{ name, key: "b" }], states: [] })
       await shows("workflows?until=2020-01-01", { items: [] })
       await shows("workflow?name=Order&id=a", { key: "a", waits: [{ name: "Approved" }], parents: [], children: [] })
       assert.strictEqual(await status("GET /v1/actors/workflows?since=Monday"), 400)

@@ -33,6 +33,7 @@ const State = Struct({ type: String, id: String, revision: Int, version: NullOr(
 const Message = Struct({
   type: String,
   id: String,
+  key: optionalKey(String),
   message: String,
   name: String,
   payload: Unknown,
@@ -73,11 +74,15 @@ const Step = Struct({
   name: String,
   dueMillis: optionalKey(Finite),
   failedAttempts: optionalKey(Int),
+  lastFailure: optionalKey(String),
+  event: optionalKey(String),
   limit: optionalKey(String),
   ...progress
 }).annotate({ identifier: "WorkflowStep" })
 
-const Relatives = List(Struct({ name: String, id: String }))
+const Relatives = List(Struct({ name: String, id: String, key: optionalKey(String), status: optionalKey(Status) }))
+
+const ofActors = { states: Int, slow: Int, blocked: Int, failed: Int }
 
 const runs = {
   prefix,
@@ -120,6 +125,26 @@ export const group = HttpApiGroup.make("actors").add(
       `It looks at actors/, and at the first ${Limits.searchedFoldersMax} folders from the top.`
     )
   ),
+  HttpApiEndpoint.get("totals", "/actors/totals", {
+    query: { prefix },
+    success: Struct({ runners: Int, ...ofActors, runs: Schema.Record(Status, Int), hasAllRuns: Boolean }),
+    error
+  }).annotateMerge(about("Count the runners, the actors, the messages in trouble, and the runs by status")),
+  HttpApiEndpoint.get("counts", "/actors/counts", {
+    query: { prefix },
+    success: Struct({
+      types: List(Struct({ type: String, ...ofActors })),
+      hasMoreFailed: Boolean,
+      inbox: Int,
+      timers: Int
+    }),
+    error
+  }).annotateMerge(about("Count the actors by type", `Only the newest ${Limits.pageMax} failed messages are counted.`)),
+  HttpApiEndpoint.get("search", "/actors/search", {
+    query: { prefix, id: Text },
+    success: Struct({ runs: List(Workflow), states: List(State) }),
+    error
+  }).annotateMerge(about("Find the runs with this key or execution id, and the actors with this id")),
   HttpApiEndpoint.get("runners", "/actors/runners", {
     query: { prefix },
     success: Struct({ runners: List(Runner), shards: List(Struct({ name: String, owner: NullOr(String) })) }),
@@ -173,6 +198,7 @@ export const group = HttpApiGroup.make("actors").add(
       ...Workflow.fields,
       steps: List(Step),
       hasMoreSteps: Boolean,
+      hasUndone: Boolean,
       waits: List(Step),
       parents: Relatives,
       children: Relatives

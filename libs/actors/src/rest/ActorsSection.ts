@@ -5,11 +5,14 @@ import { Loopback } from "@dkv/protocol"
 import {
   type AdminError,
   Application,
+  Counts,
   Executions,
   Messages,
   Repairs,
   RunRepairs,
+  Search,
   Shards,
+  Signals,
   States,
   type Store
 } from "@dkv/runtime/internal/admin"
@@ -63,10 +66,20 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     inApplication(request, given, (store) => Effect.flatMap(Executions.filterOf(given), (filter) => use(store, filter)))
 
   const one = (request: Posted<Executions.Execution>, action: RunRepairs.Action) =>
-    inApplication(request, request.payload, (store, run) => RunRepairs.one(store, run, action))
+    inApplication(
+      request,
+      request.payload,
+      (store, run) =>
+        Effect.flatMap(Signals.checked(store, run, action), (checked) => RunRepairs.one(store, run, checked))
+    )
 
   const many = (request: Posted<Executions.TextFilter>, action: RunRepairs.Action) =>
-    withFilter(request, request.payload, (store, filter) => RunRepairs.many(store, filter, action))
+    withFilter(
+      request,
+      request.payload,
+      (store, filter) =>
+        Effect.flatMap(Signals.checked(store, filter, action), (checked) => RunRepairs.many(store, filter, checked))
+    )
 
   return RestSection.make(group)({
     applications: (request) =>
@@ -75,6 +88,9 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         Effect.flatMap((prefixes) => withClient(request, (client) => Discovery.withActors(client, prefixes))),
         Effect.map((prefixes) => ({ prefixes }))
       ),
+    totals: (request) => inApplication(request, request.query, Counts.totals),
+    counts: (request) => inApplication(request, request.query, Counts.byType),
+    search: (request) => inApplication(request, request.query, (store, { id }) => Search.byId(store, id)),
     runners: (request) =>
       inApplication(
         request,

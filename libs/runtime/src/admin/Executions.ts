@@ -1,6 +1,5 @@
 /** Finds and shows the runs of workflows. */
-import { Client, type ClientError } from "@dkv/client"
-import { KeyBounds } from "@dkv/protocol"
+import type { ClientError } from "@dkv/client"
 import { Effect, Stream } from "effect"
 import { Workflow as Definition } from "effect/workflow"
 import * as Limits from "../Limits.ts"
@@ -28,6 +27,12 @@ export interface Execution {
   readonly id: string
 }
 
+/** A parent or a child. One that was removed has no key and no status. Nor has one beyond the first 256: those that the run waits for come first. */
+export interface Relative extends Execution {
+  readonly key?: string
+  readonly status?: Status
+}
+
 export interface Count {
   readonly name: string
   readonly status: Status
@@ -39,10 +44,12 @@ export interface Details extends Workflow {
   readonly steps: ReadonlyArray<Step>
   /** It has more than 10 000 steps, and the first ones are left out. */
   readonly hasMoreSteps: boolean
+  /** It has undone steps, so it restarts only from the beginning. */
+  readonly hasUndone: boolean
   /** The steps that it waits for. */
   readonly waits: ReadonlyArray<Step>
-  readonly parents: ReadonlyArray<Execution>
-  readonly children: ReadonlyArray<Execution>
+  readonly parents: ReadonlyArray<Relative>
+  readonly children: ReadonlyArray<Relative>
 }
 
 /** The newest first. While a runner has layout 1, all runs are read, in the order of their names and ids. */
@@ -127,11 +134,16 @@ export const show = Effect.fnUntraced(function*(store: Store, which: Execution):
     ...view,
     steps: steps.slice(-Limits.listMax),
     hasMoreSteps: steps.length > Limits.listMax,
+    hasUndone: journal.hasUndone,
     waits: steps.filter(({ status }) => status === "running").slice(0, Limits.listMax),
-    parents: distinct([Format.firstParentOf(journal.start!), ...journal.parents]),
-    children: distinct(entries.map(({ child }) => child))
+    parents: yield* relatives(store, [Format.firstParentOf(journal.start!), ...journal.parents]),
+    children: yield* relatives(store, [...entries.filter(isOpen), ...entries].map(({ child }) => child))
   }
 })
+
+/** A run without its steps. */
+export const get = (store: Store, which: Execution): Effect.Effect<Workflow, Failure> =>
+  Effect.map(find(store, which), viewOf)
 
 /** Takes the id for an execution id, and then for a key. */
 export const find = Effect.fnUntraced(
@@ -160,30 +172,21 @@ const boundsOf = ({ sinceMillis = 0, untilMillis = Infinity }: Filter): readonly
 ]
 
 /** The ranges below `run/` that a filter covers. Finding a name takes one read. */
-const groupsOf = ({ client, layout }: Store, filter: Filter) =>
+const groupsOf = (store: Store, filter: Filter) =>
   Effect.map(
     Effect.forEach(
       filter.status === undefined ? Format.statuses : [filter.status],
       Effect.fnUntraced(function*(status) {
-        const start = `${layout.runs}${status}/`
+        const start = `${store.layout.runs}${status}/`
         const groupOf = (type: string) => ({
           status,
           name: textOf(type).slice(workflowTypes.length),
           prefix: `${start}${type}/`
         })
-        if (filter.name !== undefined) {
-          return [groupOf(part(workflowTypes + filter.name))]
-        }
-        const endOf = (prefix: string): Uint8Array => KeyBounds.ofPrefix(Buffer.from(prefix)).end
-        for (const groups: Array<ReturnType<typeof groupOf>> = [];;) {
-          const { kvs } = yield* client.page({
-            from: groups.length === 0 ? start : endOf(groups.at(-1)!.prefix),
-            to: endOf(start),
-            limit: 1
-          })
-          if (kvs.length === 0) return groups
-          groups.push(groupOf(Client.keyText(kvs[0]!.key).slice(start.length).split("/")[0]!))
-        }
+        const types = filter.name === undefined
+          ? yield* Pages.folders(store, start)
+          : [part(workflowTypes + filter.name)]
+        return types.map(groupOf)
       }),
       { concurrency: "unbounded" }
     ),
@@ -221,7 +224,7 @@ const viewOf = (
 }
 
 const stepOf = (
-  { attempts, dueAt, endedAt, exit, kind, name, startedAt, ticket }: Format.Entry,
+  { attempts, dueAt, endedAt, event, exit, kind, name, startedAt, ticket }: Format.Entry,
   isOpen: boolean
 ): Step => ({
   kind,
@@ -229,7 +232,8 @@ const stepOf = (
   startedMillis: startedAt,
   ...dueAt !== undefined && { dueMillis: dueAt },
   ...endedAt !== undefined && { stoppedMillis: endedAt },
-  ...attempts?.error !== undefined && { failedAttempts: attempts.count },
+  ...attempts?.error !== undefined && { failedAttempts: attempts.count, lastFailure: attempts.error },
+  ...event !== undefined && { event },
   ...ticket && { limit: ticket.key },
   ...exit !== undefined
     ? progressOf(exit)
@@ -264,9 +268,20 @@ const progressOf = (exit: Exit): Progress =>
     ? { status: "completed", result: exit.value }
     : { status: "failed", error: errorOf(exit.cause) }
 
-const distinct = (all: ReadonlyArray<Format.Reference | undefined>): Array<Execution> =>
-  [...new Map(
-    all.filter((one) => one !== undefined).map((
-      one
-    ) => [Format.childNameOf(one), { name: one.workflowName, id: one.executionId }])
-  ).values()].slice(0, Limits.listMax)
+const relatives = (
+  store: Store,
+  all: ReadonlyArray<Format.Reference | undefined>
+): Effect.Effect<Array<Relative>, ClientError> => {
+  const distinct = new Map(all.filter((one) => one !== undefined).map((one) => [Format.childNameOf(one), one]))
+  return Effect.forEach(
+    [...distinct.values()].slice(0, Limits.listMax),
+    (one, at) =>
+      Effect.map(at < Limits.pageMax ? select(store, {}, Format.entityOf(one)) : Effect.undefined, (view) => ({
+        name: one.workflowName,
+        id: one.executionId,
+        ...view?.key !== undefined && { key: view.key },
+        ...view && { status: view.status }
+      })),
+    { concurrency: Limits.batchMax }
+  )
+}

@@ -4,7 +4,7 @@ import { Effect, Option } from "effect"
 import type { NoticeKind } from "../store/Layout.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
-import type { Row } from "../journal/Format.ts"
+import { isPart, type Row } from "../journal/Format.ts"
 import { decodeOption, type Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
 import * as Pages from "./Pages.ts"
@@ -89,5 +89,14 @@ export const isListingOf = ({ layout }: Store, filter: Keys.Filter, finished: Cl
 export const requestAt = (store: Store, key: string): Effect.Effect<Records.Request | undefined, ClientError> =>
   Effect.map(Pages.read(store, key), (stored) => stored && Records.decodePending(stored))
 
-const viewAt = (store: Store, key: string): Effect.Effect<Message | undefined, ClientError> =>
-  Effect.map(requestAt(store, key), (record) => record && messageOf(record))
+const viewAt = Effect.fnUntraced(
+  function*(store: Store, key: string): Effect.fn.Return<Message | undefined, ClientError> {
+    const record = yield* requestAt(store, key)
+    if (record === undefined) return undefined
+    const { address } = record.envelope
+    const start: Row | undefined = isPart(address)
+      ? yield* requestAt(store, store.layout.keyed(address, "run", ""))
+      : undefined
+    return { ...messageOf(record), ...start?.ownKey !== undefined && { key: start.ownKey } }
+  }
+)

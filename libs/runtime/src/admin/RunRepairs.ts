@@ -99,8 +99,9 @@ const withIds = Effect.fnUntraced(
 )
 
 const apply = Effect.fnUntraced(
-  function*(store: Store, nextId: () => string, which: Execution, action: Action): Effect.fn.Return<void, Failure> {
-    const { head, replyId, result, start: { envelope: { address, requestId } } } = yield* find(store, which)
+  function*(store: Store, nextId: () => string, given: Execution, action: Action): Effect.fn.Return<void, Failure> {
+    const { head, replyId, result, start: { envelope: { address, requestId }, ownKey } } = yield* find(store, given)
+    const which = { ...given, key: ownKey ?? given.id }
     const status = Format.statusOf(result, head)
     const send = (name: string, value?: unknown) =>
       change(
@@ -157,7 +158,9 @@ const apply = Effect.fnUntraced(
           if (found?.result?._tag !== "Complete" || Format.timeOf(found.replyId!) > Format.timeOf(replyId!)) continue
           return yield* refused(
             which,
-            `has undone its steps, but would get the old result of its child ${child.workflowName} ${child.executionId}: purge that first`
+            `has undone its steps, but would get the old result of its child ${child.workflowName} ${
+              found.start.ownKey ?? child.executionId
+            }: purge that first`
           )
         }
         if (

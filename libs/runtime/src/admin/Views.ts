@@ -34,6 +34,8 @@ export interface State {
 export interface Message {
   readonly type: string
   readonly id: string
+  /** Only in a message to a run: its `idempotencyKey`. */
+  readonly key?: string
   /** The id of the request. */
   readonly message: string
   readonly name: string
@@ -78,6 +80,10 @@ export interface Step extends Progress {
   readonly dueMillis?: number
   /** Those that have ended without a result. */
   readonly failedAttempts?: number
+  /** Why the last of them has failed. */
+  readonly lastFailure?: string
+  /** The event of a wait, if that has another name. */
+  readonly event?: string
   /** The key of the limit in which it has a place, or waits for one. */
   readonly limit?: string
 }

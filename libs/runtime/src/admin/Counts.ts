@@ -1,0 +1,81 @@
+/** Counts the actors and the work of an application. A member counts a range from its index, without reading the keys. */
+import type { ClientError } from "@dkv/client"
+import { Effect, Number as Num, Record as Rec } from "effect"
+import * as Limits from "../Limits.ts"
+import * as Format from "../journal/Format.ts"
+import * as Listing from "../journal/Listing.ts"
+import { textOf } from "../store/Layout.ts"
+import * as Records from "../store/Records.ts"
+import type { Store } from "../store/Store.ts"
+import type { Failure } from "./Application.ts"
+import * as Pages from "./Pages.ts"
+import * as Shards from "./Shards.ts"
+
+/** The actors that have a state, and the lengths of three lists of messages. */
+export type OfActors = Readonly<Record<"states" | "slow" | "blocked" | "failed", number>>
+
+export interface Totals extends OfActors {
+  readonly runners: number
+  readonly runs: Readonly<Record<Format.Status, number>>
+  /** False while a runner has layout 1. Then `runs` may lack some. */
+  readonly hasAllRuns: boolean
+}
+
+export interface ByType {
+  readonly types: ReadonlyArray<OfActors & { readonly type: string }>
+  /** The key of a failed message has no type, so only the newest ones are counted by type. */
+  readonly hasMoreFailed: boolean
+  /** Of all types and workflows. */
+  readonly inbox: number
+  readonly timers: number
+}
+
+const together = { concurrency: Limits.batchMax }
+
+/** It takes the same few reads for any application. */
+export const totals = (store: Store): Effect.Effect<Totals, ClientError> => {
+  const { client, layout } = store
+  const count = (prefix: string) => client.count({ prefix })
+  const runs = Rec.fromIterableWith(Format.statuses, (status) => [status, count(`${layout.runs}${status}/`)])
+  return Effect.all({
+    runners: count(layout.runners),
+    ...Rec.map(rangesOf(store), count),
+    failed: count(layout.allFinished("failed")),
+    runs: Effect.all(runs as Record<Format.Status, (typeof runs)[string]>, together),
+    hasAllRuns: Listing.isComplete(store)
+  }, together)
+}
+
+/** It takes a few reads for each type, and two for each shard. */
+export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<ByType, Failure> {
+  const { client, layout } = store
+  const ranges = rangesOf(store)
+  const { kvs, more } = yield* client.page({
+    prefix: layout.allFinished("failed"),
+    reverse: true,
+    limit: Limits.pageMax
+  })
+  const failed = Map.groupBy(kvs, (stored) => Records.decode<Records.Finished>(stored).keys[1]!.split("/")[1]!)
+  const found = yield* Effect.forEach(Object.values(ranges), (prefix) => Pages.folders(store, prefix), together)
+  const ofType = (type: string) =>
+    Effect.map(
+      Effect.all(Rec.map(ranges, (range) => client.count({ prefix: `${range}${type}/` })), together),
+      (counts) => ({ type: textOf(type), ...counts, failed: failed.get(type)?.length ?? 0 })
+    )
+  const shards = yield* Shards.inUse(store)
+  const inShards = (list: "inbox" | "timers") =>
+    Effect.map(Effect.forEach(shards, (shard) => client.count({ prefix: layout[list](shard) }), together), Num.sumAll)
+  return {
+    types: yield* Effect.forEach([...new Set([...found.flat(), ...failed.keys()])].sort(), ofType, together),
+    hasMoreFailed: more,
+    inbox: yield* inShards("inbox"),
+    timers: yield* inShards("timers")
+  }
+})
+
+/** Each has a folder for each type. */
+const rangesOf = ({ layout }: Store) => ({
+  states: layout.states,
+  slow: layout.notices("slow"),
+  blocked: layout.notices("blocked")
+})
