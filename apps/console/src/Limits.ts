@@ -43,3 +43,25 @@ export const diffContextLines = 3
 
 /** The characters of a JSON value in a cell, before it is unfolded. */
 export const summaryLength = 80
+
+/** The levels of a nested value that are shown. */
+export const depthMax = 64
+
+/** The first page counts the work of so many applications, this often. Its reads show in the charts. */
+export const attentionApplicationsMax = 10
+export const attentionPollMillis = 5000
+
+/** The runs that the overview lists. */
+export const recentRuns = 8
+
+/** An action on many runs takes about so many in one request, and shows its progress between them. */
+export const sliceRuns = 100
+
+/** A call of an actor, and a request that changes many runs or messages, fail after this time. */
+export const longRequestMillis = 120_000
+
+/** The head of a run names so many waits, parents and children. Its timeline has the others. */
+export const briefRows = 5
+
+/** A form has a field for each property down to this level, and takes deeper ones as JSON. */
+export const formDepthMax = 3

@@ -285,7 +285,7 @@ describe("keys", () => {
 })
 
 test("no view has a serious fault of accessibility, or is wider than its screen", async ({ go, page }) => {
-  for (const { address, name, text } of await Views.of(stage)) {
+  for (const { address, name, text } of Views.all) {
     await go(address)
     await see(page, text)
     for (const { colorScheme, name: screen, viewport } of [Views.screens[0], Views.screens[3]]) {
@@ -313,19 +313,107 @@ test("a revoked lease gives its lock to the next in the queue", async ({ go, pag
   await page.getByRole("row", { name: /Holder.*web-2/ }).waitFor()
 })
 
-test("the actors are found, a failed message is retried, and a workflow is interrupted", async ({ go, page }) => {
-  await go("cluster")
-  for (const name of ["Actors", "Failed", "Stock · tea"]) await page.getByRole("link", { name }).click()
-  await see(page, `"count": 12`)
-  await press(page, "Retry")
-  await confirm(page)
-  await Promise.all([see(page, `"count": 99`), see(page, "No message has failed")])
-  await page.getByRole("link", { name: "Workflows" }).click()
-  await page.getByRole("link", { name: "Order · coffee" }).click()
-  await see(page, "wait for event")
-  await press(page, "Interrupt")
-  await confirm(page)
-  await see(page, `"interrupted"`)
+test("a Secret of Kubernetes is hidden in each view until it is asked for", async ({ go, page }) => {
+  for (const view of ["form=text", "view=history"]) {
+    await go(`keys?key=/registry/secrets/shop/bank&${view}`)
+    await see(page, "password: (hidden)")
+    assert.notInclude(await page.content(), "sesame")
+    await press(page, "Show the secret")
+    await see(page, "open sesame")
+  }
+  await go("keys?key=/registry/configmaps/shop/web")
+  await see(page, "aescbc")
+})
+
+describe("the application", () => {
+  const follow = async (page: Page, ...names: ReadonlyArray<string>) => {
+    for (const name of names) await page.getByRole("link", { name }).first().click()
+  }
+  const find = async (page: Page, key: string) => {
+    await page.getByLabel("Key of a run").fill(key)
+    await page.keyboard.press("Enter")
+  }
+  const heading = (page: Page, name: string) => page.getByRole("heading", { name }).waitFor()
+  const field = (page: Page, label: string) => page.getByRole("dialog").getByLabel(label, { exact: true })
+  const refused = (page: Page, label: string) =>
+    field(page, label).and(page.locator("[aria-invalid=true]:focus")).waitFor()
+
+  test("has its failed and blocked messages on the first page, from where they are repaired", async ({ go, page }) => {
+    await go("cluster")
+    await follow(page, "2 failed messages", "Stock · tea")
+    await see(page, `"count": 12`)
+    await press(page, "Retry")
+    await confirm(page)
+    await see(page, `"count": 99`)
+    await follow(page, "Messages", "Failed")
+    await press(page, "Retry all")
+    await see(page, "applies to 1 message")
+    await press(page, "Retry all")
+    await see(page, "1 message is in the inbox again")
+    await go("cluster")
+    await follow(page, "1 blocked actor")
+    await press(page, "Cancel message")
+    await confirm(page)
+    await see(page, "No actor is blocked")
+  })
+
+  test("finds a run by its key, leads to its child and back, and restarts it from a step", async ({ go, page }) => {
+    await go("actors?prefix=shop/")
+    await find(page, "customer-1")
+    await Promise.all([see(page, "Reminder · customer-1"), see(page, "Date(2026-03-01T14:30:00Z)")])
+    await find(page, "order-17")
+    await Promise.all([see(page, "2 failed attempts"), see(page, "the bank does not answer")])
+    await follow(page, "Parcel · parcel-17", "Order · order-17")
+    await press(page, "Restart from ship")
+    await confirm(page)
+    await eventually(async () => stage.shipped).toEqual([17, 17])
+    await find(page, "order")
+    await see(page, "No run has the key")
+  })
+
+  test("acts on the selected runs or on a whole list, with their count and the outcome", async ({ go, page }) => {
+    await go("cluster")
+    await follow(page, "2 paused runs")
+    await page.getByLabel("Select Order order-19").check()
+    for (const name of ["Resume", "Resume 1 run", "Close"]) await press(page, name)
+    await page.getByLabel("Select Order order-20").check()
+    await stage.rest("POST /v1/actors/workflow/kill", { prefix: "shop/", name: "Order", id: "order-20" })
+    await eventually(() => stage.rest("GET /v1/actors/totals?prefix=shop/")).toMatchObject({ runs: { failed: 2 } })
+    for (const name of ["Resume", "Resume 1 run"]) await press(page, name)
+    await see(page, /Refused for 1 run.*order-20.*has finished already/)
+
+    await go("actors?prefix=shop/&view=workflows&name=Reminder")
+    await see(page, "120 runs in this list")
+    for (const name of ["Interrupt", "Interrupt 120 runs"]) await press(page, name)
+    await see(page, "Done for 120 runs.")
+    await eventually(() => stage.rest("GET /v1/actors/totals?prefix=shop/")).toMatchObject({ runs: { failed: 122 } })
+  })
+
+  test("has forms for a call, a start and an event, which show a refusal at its field", async ({ go, page }) => {
+    await go("actors?prefix=shop/&view=states&type=Stock&id=a/b")
+    await press(page, "Call")
+    const add = (count: string) => field(page, "count").fill(count).then(() => press(page, "Call"))
+    await add("1.5")
+    await refused(page, "count")
+    assert.deepStrictEqual(await seriousFindings(page), [])
+    await add("-1")
+    await see(page, "SoldOut")
+    await add("7")
+    await Promise.all([see(page, "has answered"), see(page, `"count": 7`)])
+
+    await go("actors?prefix=shop/")
+    await press(page, "Start")
+    await field(page, "item").selectOption("coffee")
+    await press(page, "Edit as JSON")
+    await field(page, "Payload").fill((await field(page, "Payload").inputValue()).replace("{", `{"number": 30,`))
+    await confirm(page)
+    await press(page, "Send event")
+    await press(page, "Send event")
+    await refused(page, "by")
+    await field(page, "by").fill("Ann")
+    await confirm(page)
+    await heading(page, "Order · order-30 Completed")
+  })
 })
 
 test("users and roles are changed, and authorization is turned off and on", async ({ go, logIn, page }) => {

@@ -1,11 +1,7 @@
-/** What the tests and the screenshots show: keys, locks, users, signed values, and an application of actors. */
-import { Actor, Actors } from "@dkv/actors"
-import { Client } from "@dkv/client"
+/** What the tests and the screenshots show: keys, locks, users, and signed values. */
 import { Entity, type GossipClient } from "@dkv/gossip/client"
-import * as FreePorts from "@dkv/testing/FreePorts"
-import { Effect, Layer, Logger, Schema } from "effect"
-import { Rpc } from "effect/rpc"
-import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
+import { Effect } from "effect"
+import * as Fs from "node:fs"
 
 /** `line` is the method and the path. */
 export type Rest = (line: string, json?: unknown) => Promise<any>
@@ -18,6 +14,10 @@ export const fill = async (rest: Rest): Promise<void> => {
   for (const name of ["banner", "features/search", "features/wishlist", "limits", "log-level"]) {
     await put(`config/${name}`, "on")
   }
+  const objects = JSON.parse(Fs.readFileSync(new URL("kubernetes.json", import.meta.url), "utf8"))
+  await rest("POST /v1/txn", {
+    then: Object.entries(objects).map(([key, valueBase64]) => ({ put: { key, valueBase64 } }))
+  })
   for (const id of [1, 2, 3]) {
     await rest("POST /v1/leases", { id, ttl: `${id}h` })
     await put(`services/web/web-${id}`, `10.0.0.${id}:8080`, { lease: id })
@@ -39,44 +39,4 @@ export const sign = Effect.fnUntraced(function*(tree: GossipClient.GossipClient[
   yield* tree.grant(team, { holder: service.publicKey, pattern: "/shop/prices/*", lifetime: "30 days" })
   yield* tree.set(service, "/shop/prices/tea", `{"cents":350}`)
   yield* tree.set(team, "/shop/open", "yes")
-})
-
-const Stock = Actor.make("Stock", {
-  state: Schema.Struct({ count: Schema.Int }),
-  initial: { count: 0 },
-  calls: [Rpc.make("Add", { payload: { count: Schema.Int } }), Rpc.make("Recount")]
-})
-
-const Order = Workflow.make("Order", { payload: { item: Schema.String }, idempotencyKey: ({ item }) => item })
-
-/** Starts two runners. The first `Recount` dies, and the order of coffee waits for ever. */
-export const run = Effect.fnUntraced(function*(endpoints: ReadonlyArray<string>) {
-  let recounts = 0
-  const program = Layer.merge(
-    Stock.toLayer((self) => ({
-      Add: ({ count }) => self.set({ count: self.state.count + count }),
-      Recount: () => recounts++ === 0 ? Effect.die(new Error("the scanner does not answer")) : self.set({ count: 99 })
-    }), { attempts: 1 }),
-    Order.toLayer(Effect.fnUntraced(function*({ item }) {
-      yield* Activity.make({ name: "pay", success: Schema.String, execute: Effect.delay(Effect.succeed("paid"), 200) })
-      yield* DurableClock.sleep({ name: "packing", duration: 500, inMemoryThreshold: 0 })
-      if (item === "coffee") yield* DurableDeferred.await(DurableDeferred.make("approval"))
-      yield* Activity.make({ name: "ship", execute: Effect.sleep(300) })
-    }))
-  )
-  const login = { user: "root", password: "root-secret" }
-  const [context] = yield* Effect.forEach(yield* FreePorts.take(2), (port) =>
-    program.pipe(
-      Layer.provideMerge(Actors.layer({ address: `127.0.0.1:${port}`, prefix: "shop/", leaseTtl: "1 minute" })),
-      Layer.provide([Client.layer({ endpoints, login, timeout: "30 seconds" }), Logger.layer([])]),
-      Layer.fresh,
-      Layer.build
-    ), { concurrency: 2 })
-  yield* Effect.gen(function*() {
-    for (const id of ["tea", "coffee"]) yield* Stock.call(id).Add({ count: 12 })
-    yield* Stock.send("tea").Add({ count: 50 }, { delay: "2 days" })
-    yield* Stock.send("tea").Recount()
-    yield* Order.execute({ item: "coffee" }, { discard: true })
-    yield* Order.execute({ item: "tea" })
-  }).pipe(Effect.provideContext(context!))
 })

@@ -7,6 +7,7 @@ import { webOf } from "@dkv/testing/Web"
 import { Effect, Scope } from "effect"
 import * as Fs from "node:fs"
 import type { BrowserContextOptions, Page } from "playwright-core"
+import * as Orders from "./Orders.ts"
 import * as Shop from "./Shop.ts"
 
 export interface Tab {
@@ -56,7 +57,7 @@ export const start = Effect.gen(function*() {
     await web.ok("PATCH /v1/access", { enabled: true }, { authorization: `Basic ${btoa("root:root-secret")}` })
     await logInAgain()
   })
-  yield* Shop.run(cluster.seats.map(({ clientAddress }) => clientAddress))
+  const { shipped } = yield* Orders.run(cluster.seats.map(({ clientAddress }) => clientAddress))
   const browser = yield* Chromium.launch
 
   /** With `isLoggedIn`, the tab begins with a token of root. */
@@ -94,5 +95,5 @@ export const start = Effect.gen(function*() {
   const rest: Shop.Rest = (line, json) => web.ok(line, json, { authorization: `Bearer ${token}` })
   const put = (member: number, key: string): Promise<unknown> =>
     webs[member]!.ok(`PUT /v1/kv/${key}`, { value: "x".repeat(100) }, { authorization: `Bearer ${token}` })
-  return { cluster, home, logInAgain, open, put, rest, startMember, web }
+  return { cluster, home, logInAgain, open, put, rest, shipped, startMember, web }
 })

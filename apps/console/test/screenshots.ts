@@ -23,7 +23,7 @@ const take = async (stage: Stage.Stage): Promise<void> => {
       ...calls.map((each) => stage.put(each % 5 % 3, `sessions/${at}-${each}`))
     ])
   }
-  for (const { address, name, text } of await Views.of(stage)) {
+  for (const { address, name, text } of Views.all) {
     await go(address)
     await page.getByText(text).first().waitFor()
     for (const { colorScheme, name: screen, viewport } of Views.screens) {

@@ -1,6 +1,8 @@
 /** Requests to `/v1` of the member that has served the page. */
 import * as Limits from "../Limits.ts"
 import * as Bytes from "../text/Bytes.ts"
+import * as Data from "../text/Data.ts"
+import type { Issue } from "../text/Schemas.ts"
 import * as Session from "./Session.ts"
 
 export class RestError extends Error {
@@ -8,10 +10,17 @@ export class RestError extends Error {
   readonly status: number
   /** Such as `not_found`. */
   readonly code: string | undefined
+  /** The parts of a payload that do not fit its schema. */
+  readonly issues: ReadonlyArray<Issue>
 
-  constructor(status: number, message: string, code?: string) {
+  constructor(
+    status: number,
+    message: string,
+    { code, issues = [] }: Partial<Pick<RestError, "code" | "issues">> = {}
+  ) {
     super(message)
     this.code = code
+    this.issues = issues
     this.status = status
   }
 }
@@ -35,7 +44,7 @@ export const path = (parts: TemplateStringsArray, ...names: ReadonlyArray<string
   )
 
 interface Options {
-  readonly body?: object | undefined
+  readonly body?: unknown
   readonly millis?: number
   /** In place of the token of this tab. A refusal then does not concern the tab. */
   readonly authorization?: string
@@ -53,10 +62,12 @@ export const ask = <A>(path: string, body: object, options?: Options): Promise<A
 export const change = <A = void>(
   method: "POST" | "PUT" | "PATCH" | "DELETE",
   path: string,
-  body?: object
+  body?: unknown,
+  millis: number = Limits.requestMillis
 ): Promise<A> =>
   request(method, path, {
     body,
+    millis,
     silence: "the member has not answered, so the change may have taken effect: check before you repeat it"
   })
 
@@ -83,7 +94,7 @@ const request = async <A>(method: string, path: string, options: Options = {}): 
   }
   // Any other answer is that of a proxy.
   throw typeof json?.message === "string"
-    ? new RestError(status, json.message, json.code)
+    ? new RestError(status, json.error === undefined ? json.message : `${json.message}: ${Data.line(json.error)}`, json)
     : new RestError(0, `${silence} (status ${status})`)
 }
 

@@ -4,6 +4,8 @@ import type { GossipApi } from "@dkv/member/internal"
 import type { Apis } from "@dkv/server"
 import type { HttpApiEndpoint } from "effect/http-api"
 
+export type { Catalog } from "@dkv/actors/internal/rest"
+
 type Groups = typeof Apis.RestApi.groups & {
   readonly actors: typeof ActorsApi.group
   readonly gossip: typeof GossipApi.group

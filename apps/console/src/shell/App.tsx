@@ -73,7 +73,7 @@ export const App = (): JSX.Element => {
       ),
     []
   )
-  useEffect(() => scrollTo(0, 0), [page, params.after])
+  useEffect(() => scrollTo(0, 0), [page, params.after, params.id, page === "actors" && params.view])
 
   const isOffered: Readonly<Record<string, boolean>> = { actors: applications.length > 0, gossip: hasGossip }
   const links = [...pages].filter(([name]) => name === page || (isOffered[name] ?? true))

@@ -21,7 +21,11 @@ const fromBinary = (binary: string): string =>
       ? String.fromCharCode(0xdc00 + all.charCodeAt(0))
       : decoder.decode(Uint8Array.from(valid, (byte) => byte.charCodeAt(0))))
 
-const toBinary = (text: string): string => Array.from(toBytes(text), (byte) => String.fromCharCode(byte)).join("")
+const binaryOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")
+
+const toBinary = (text: string): string => binaryOf(toBytes(text))
+
+export const fromBytes = (bytes: Uint8Array): string => fromBinary(binaryOf(bytes))
 
 export const toBytes = (text: string): Uint8Array =>
   text.isWellFormed() ? encoder.encode(text) : Uint8Array.from(

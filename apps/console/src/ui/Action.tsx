@@ -1,5 +1,5 @@
 /** A button whose change needs a confirmation, and the dialog for that. */
-import type { ComponentChildren, JSX } from "preact"
+import { type ComponentChildren, isValidElement, type JSX } from "preact"
 import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks"
 import * as Address from "../api/Address.ts"
 import { Store, useStore } from "../api/Store.ts"
@@ -30,17 +30,35 @@ export const Dialog = ({ children, onClose, title }: DialogProps): JSX.Element =
   )
 }
 
+/** What a dialog shows after its change. */
+export const Outcome = ({ children, onClose }: Children & { readonly onClose: () => void }): JSX.Element => {
+  const button = useRef<HTMLButtonElement>(null)
+  useEffect(() => button.current?.focus(), [])
+  return (
+    <div class="stack">
+      {children}
+      <div class="actions end">
+        <button ref={button} type="button" class="primary" onClick={onClose}>Close</button>
+      </div>
+    </div>
+  )
+}
+
+/** If `run` returns an element, the dialog stays open and shows it. */
 interface ActionProps extends Omit<ChangeProps, "onCancel" | "submit"> {
   readonly label: string
   /** The question of the dialog. It also tells screen readers which row the button is for. */
   readonly title: string
   /** What the button shows in place of `label`. */
   readonly symbol?: string
+  /** It is the likely next thing to do. */
+  readonly isPrimary?: boolean
 }
 
 interface Opened extends Omit<ActionProps, "symbol"> {
   /** Stands for the button that has opened it. */
   readonly opener: object
+  readonly outcome?: JSX.Element
 }
 
 const opened = new Store<Opened | undefined>(undefined)
@@ -48,7 +66,7 @@ const opened = new Store<Opened | undefined>(undefined)
 Address.current.listen(() => opened.set(undefined))
 
 /** The change is the one from when the dialog was opened. It must not act on data that has arrived behind the dialog. */
-export const Action = ({ symbol, ...action }: ActionProps): JSX.Element => {
+export const Action = ({ isPrimary, symbol, ...action }: ActionProps): JSX.Element => {
   const opener = useRef(null)
   const { children, label, title } = action
   useEffect(() => {
@@ -57,7 +75,7 @@ export const Action = ({ symbol, ...action }: ActionProps): JSX.Element => {
   return (
     <button
       type="button"
-      class={symbol && "symbol"}
+      class={isPrimary ? "primary" : symbol && "symbol"}
       title={title}
       aria-label={symbol && title}
       onClick={() => opened.set({ ...action, opener })}
@@ -71,13 +89,15 @@ export const Action = ({ symbol, ...action }: ActionProps): JSX.Element => {
 export const Confirmation = (): JSX.Element | null => {
   const action = useStore(opened)
   if (action === undefined) return null
-  const { label, opener, run, title, ...form } = action
-  const close = (): void => {
-    if (opened.value?.opener === opener) opened.set(undefined)
+  const { label, opener, outcome, run, title, ...form } = action
+  const end = (outcome?: unknown): void => {
+    if (opened.value?.opener === opener) opened.set(isValidElement(outcome) ? { ...action, outcome } : undefined)
   }
   return (
-    <Dialog key={opener} title={title} onClose={close}>
-      <ChangeForm {...form} submit={label} run={(values) => run(values).then(close)} onCancel={close} />
+    <Dialog key={opener} title={title} onClose={end}>
+      {outcome === undefined
+        ? <ChangeForm {...form} submit={label} run={(values) => run(values).then(end)} onCancel={end} />
+        : <Outcome onClose={end}>{outcome}</Outcome>}
     </Dialog>
   )
 }

@@ -1,8 +1,9 @@
 /** Forms: fields, a filter that changes the address, and a form that makes a change. */
-import type { ComponentChildren, JSX } from "preact"
+import { type ComponentChildren, type Context, createContext, type JSX } from "preact"
 import { useId, useState } from "preact/hooks"
 import * as Address from "../api/Address.ts"
 import { refresh } from "../api/Live.ts"
+import { RestError } from "../api/Rest.ts"
 import * as Bytes from "../text/Bytes.ts"
 import { type Children, Failure } from "./Parts.tsx"
 
@@ -25,12 +26,15 @@ interface FieldProps {
   readonly initial?: string | undefined
   readonly hint?: string
   readonly example?: string
+  readonly suggestions?: ReadonlyArray<string> | undefined
   readonly isOptional?: boolean
   /** What a password manager may fill in. The last two hide the text. */
   readonly kind?: "username" | "current-password" | "new-password"
 }
 
-export const Field = ({ example, hint, initial, isOptional = false, kind, label, name }: FieldProps): JSX.Element => {
+export const Field = (
+  { example, hint, initial, isOptional = false, kind, label, name, suggestions }: FieldProps
+): JSX.Element => {
   const id = useId()
   const common = {
     id,
@@ -47,7 +51,14 @@ export const Field = ({ example, hint, initial, isOptional = false, kind, label,
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      {kind?.endsWith("password") ? <input type="password" {...common} /> : <input type="text" {...common} />}
+      {kind?.endsWith("password")
+        ? <input type="password" {...common} />
+        : <input type="text" {...common} {...suggestions && { list: `${id}-list` } as object} />}
+      {suggestions && (
+        <datalist id={`${id}-list`}>
+          {[...new Set(suggestions)].map((each) => <option key={each} value={each} />)}
+        </datalist>
+      )}
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
   )
@@ -55,15 +66,21 @@ export const Field = ({ example, hint, initial, isOptional = false, kind, label,
 
 interface ChoiceProps extends Pick<FieldProps, "label" | "name" | "initial"> {
   readonly options: ReadonlyArray<readonly [value: string, title: string]>
+  readonly onChoice?: (value: string) => void
 }
 
-export const Choice = ({ initial, label, name, options }: ChoiceProps): JSX.Element => {
+export const Choice = ({ initial, label, name, onChoice, options }: ChoiceProps): JSX.Element => {
   const id = useId()
   const [chosen, choose] = useState(initial ?? options[0]?.[0])
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} name={name} value={chosen} onChange={({ currentTarget }) => choose(currentTarget.value)}>
+      <select
+        id={id}
+        name={name}
+        value={chosen}
+        onChange={({ currentTarget: { value } }) => (choose(value), onChoice?.(value))}
+      >
         {options.map(([value, title]) => <option key={value} value={value}>{title}</option>)}
       </select>
     </div>
@@ -83,6 +100,9 @@ export const Filter = (
     <button type="submit">{label}</button>
   </form>
 )
+
+/** The error of a form that is about its `Payload`, which shows it at the fields. */
+export const Refusal: Context<RestError | undefined> = createContext<RestError | undefined>(undefined)
 
 export interface ChangeProps extends Children {
   /** The title of the button. */
@@ -111,10 +131,11 @@ export const ChangeForm = (
     }
     refresh("change")
   }
+  const refusal = state.error instanceof RestError && state.error.issues.length > 0 ? state.error : undefined
   return (
     <form class="stack" onSubmit={onSubmit}>
-      {children}
-      <Failure error={state.error} />
+      <Refusal.Provider value={refusal}>{children}</Refusal.Provider>
+      {refusal === undefined && <Failure error={state.error} />}
       <div class="actions end">
         {others}
         {onCancel && <button type="button" onClick={onCancel}>Cancel</button>}

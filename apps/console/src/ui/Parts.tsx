@@ -79,6 +79,7 @@ export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, Compo
 
 export interface Link {
   readonly title: string
+  readonly count?: number | undefined
   readonly href: string
   readonly isCurrent: boolean
 }
@@ -87,8 +88,11 @@ export const Links = (
   { kind, label, links }: { readonly kind: string; readonly label: string; readonly links: ReadonlyArray<Link> }
 ): JSX.Element => (
   <nav class={kind} aria-label={label}>
-    {links.map(({ href, isCurrent, title }) => (
-      <a key={title} href={href} aria-current={isCurrent ? "page" : undefined}>{title}</a>
+    {links.map(({ count, href, isCurrent, title }) => (
+      <a key={title} href={href} aria-current={isCurrent ? "page" : undefined}>
+        {title}
+        {count !== undefined && <small>{count.toLocaleString("en")}</small>}
+      </a>
     ))}
   </nav>
 )

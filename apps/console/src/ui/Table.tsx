@@ -2,11 +2,13 @@
 import type { ComponentChildren, JSX } from "preact"
 import { Empty } from "./Parts.tsx"
 
+export type Columns<Row> = Readonly<Record<string, (row: Row) => ComponentChildren>>
+
 interface Props<Row> {
   readonly rows: ReadonlyArray<Row>
   readonly keyOf: (row: Row) => string
   /** By title. The column `Actions` shows no title. */
-  readonly columns: Readonly<Record<string, (row: Row) => ComponentChildren>>
+  readonly columns: Columns<Row>
   /** What to say if there are no rows. */
   readonly empty: ComponentChildren
 }

@@ -1,8 +1,9 @@
 /** A value as text, JSON or hex. */
-import type { JSX } from "preact"
+import type { ComponentChildren, JSX } from "preact"
 import { useMemo } from "preact/hooks"
 import * as Limits from "../Limits.ts"
 import * as Bytes from "../text/Bytes.ts"
+import * as Data from "../text/Data.ts"
 import * as Json from "../text/Json.ts"
 import { type Children, Empty, Links, Name, Notice } from "./Parts.tsx"
 
@@ -17,25 +18,28 @@ export const Code = ({ children, isWide = false }: Children & { readonly isWide?
   <pre class={isWide ? "code wide" : "code"} tabIndex={0}>{children}</pre>
 )
 
-interface Props {
+export interface ValueProps {
   readonly value: string
   /** From the address. Default: the form that fits the value. */
   readonly form: string | undefined
-  readonly hrefOf: (form: Form) => string
+  readonly hrefOf: (form: string) => string
+  /** A better form than the three that any value has. */
+  readonly fields?: JSX.Element
 }
 
-export const Value = ({ form: wanted = "", hrefOf, value }: Props): JSX.Element => {
-  const form = useMemo(() => Object.hasOwn(forms, wanted) ? wanted as Form : formOf(value), [value, wanted])
-  const content = useMemo(() => contentOf(value, form), [value, form])
-  const links = Object.entries(forms).map(([each, title]) => ({
+export const Value = ({ fields, form: wanted = "", hrefOf, value }: ValueProps): JSX.Element => {
+  const fitting = useMemo(() => formOf(value), [value])
+  const form = Object.hasOwn(forms, wanted) ? wanted as Form : fields ? "fields" : fitting
+  const content = useMemo(() => form === "fields" ? undefined : contentOf(value, form), [value, form])
+  const links = Object.entries({ ...fields && { fields: "Fields" }, ...forms }).map(([each, title]) => ({
     title,
-    href: hrefOf(each as Form),
+    href: hrefOf(each),
     isCurrent: each === form
   }))
   return (
     <div class="stack tight">
       <Links kind="segments" label="Form of the value" links={links} />
-      {content}
+      {content ?? fields}
     </div>
   )
 }
@@ -58,8 +62,8 @@ const contentOf = (value: string, form: Form): JSX.Element => {
 
 const Cut = (): JSX.Element => <small>This is only the start. dkvctl get prints a whole value.</small>
 
-const Start = (
-  { show = String, text }: { readonly text: string; readonly show?: (start: string) => string }
+export const Start = (
+  { show = String, text }: { readonly text: string; readonly show?: (start: string) => ComponentChildren }
 ): JSX.Element => (
   <>
     <Code>{show(text.slice(0, Limits.shownLength))}</Code>
@@ -71,16 +75,25 @@ const Start = (
 export const Summary = (
   { json, title }: { readonly json: unknown; readonly title?: string | undefined }
 ): JSX.Element => {
-  const line = JSON.stringify(json) ?? ""
-  return title === undefined && line.length <= Limits.summaryLength ? <Name text={line} /> : (
-    <details>
-      <summary>
-        <Name text={shortened(title ?? line)} />
-      </summary>
-      <Code>{JSON.stringify(json, undefined, 2)}</Code>
-    </details>
-  )
+  const line = title === json ? title ?? "" : Data.line(json)
+  return (title === undefined || title === json) && line.length <= Limits.summaryLength ?
+    <Name text={line} /> :
+    (
+      <details>
+        <summary>
+          <Name text={shortened(title ?? line)} />
+        </summary>
+        <Code>{title === json ? title : Data.indented(json)}</Code>
+      </details>
+    )
 }
+
+/** An error or a defect, by its message if it has one. */
+export const Trouble = ({ json }: { readonly json: unknown }): JSX.Element => (
+  <div class="fault">
+    <Summary json={json} title={Data.messageOf(json)} />
+  </div>
+)
 
 const shortened = (text: string): string =>
   text.length <= Limits.summaryLength ? text : `${text.slice(0, Limits.summaryLength).toWellFormed()}…`

@@ -1,30 +1,34 @@
 /** A live table of `/v1/actors`, in pages. */
-import type { ComponentChildren, JSX } from "preact"
+import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
 import { useRest } from "../../api/Live.ts"
+import type { Catalog } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import { Current } from "../../ui/Current.tsx"
-import { Name, Pager } from "../../ui/Parts.tsx"
-import { Table } from "../../ui/Table.tsx"
+import { Card, Name, Pager } from "../../ui/Parts.tsx"
+import { type Columns, Table } from "../../ui/Table.tsx"
 
 export interface ViewProps {
   readonly prefix: string
   readonly params: Address.Params
+  readonly catalog?: Catalog | undefined
 }
 
 interface Props<Item> extends ViewProps {
   readonly list: string
   readonly filter: Address.Params
   readonly keyOf: (item: Item) => string
-  readonly columns: Readonly<Record<string, (item: Item) => ComponentChildren>>
+  readonly columns: Columns<Item>
   readonly empty: string
   /** The parameter of the address with its position. A view with several lists needs one for each. */
   readonly position?: string
+  /** With it, the list is a card of its own, which is left out while it is empty. */
+  readonly title?: string | undefined
 }
 
 export const Listing = <Item,>(
-  { empty, filter, list, params, position = "after", prefix, ...table }: Props<Item>
-): JSX.Element => {
+  { empty, filter, list, params, position = "after", prefix, title, ...table }: Props<Item>
+): JSX.Element | null => {
   const after = params[position]
   const live = useRest<{ readonly items: ReadonlyArray<Item>; readonly next?: string }>(
     `actors/${list}`,
@@ -32,7 +36,7 @@ export const Listing = <Item,>(
     Limits.slowPollMillis
   )
   const href = (after: string | undefined): string => Address.href("actors", { ...params, prefix, [position]: after })
-  return (
+  const content = (
     <Current live={live}>
       {({ items, next }) => (
         <>
@@ -46,10 +50,18 @@ export const Listing = <Item,>(
       )}
     </Current>
   )
+  if (title === undefined) return content
+  const { items = [], next } = live.reading?.data ?? {}
+  return items.length === 0 && (next ?? after ?? live.error) === undefined ? null : <Card title={title}>{content}</Card>
 }
 
-export const ActorLink = ({ id, prefix, type }: Record<"prefix" | "type" | "id", string>): JSX.Element => (
-  <a href={Address.href("actors", { prefix, view: "states", type, id })}>
+type Actor = Readonly<Record<"prefix" | "type" | "id", string>>
+
+export const hrefOfActor = ({ id, prefix, type }: Actor): string =>
+  Address.href("actors", { prefix, view: "states", type, id })
+
+export const ActorLink = ({ id, prefix, type }: Actor): JSX.Element => (
+  <a class="subject" href={hrefOfActor({ prefix, type, id })}>
     <Name text={type} /> · <Name text={id} />
   </a>
 )

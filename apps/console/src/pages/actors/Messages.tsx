@@ -1,27 +1,51 @@
-/** The messages that wait, that are not due yet, or that have failed. */
-import type { ComponentChildren, JSX } from "preact"
+/** The messages that wait, are not due yet, do not end, or have failed. */
+import type { JSX } from "preact"
+import { useRest } from "../../api/Live.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
+import * as Limits from "../../Limits.ts"
+import * as Format from "../../text/Format.ts"
 import { Action } from "../../ui/Action.tsx"
-import { Moment, Name } from "../../ui/Parts.tsx"
-import { Summary } from "../../ui/Value.tsx"
+import { Current } from "../../ui/Current.tsx"
+import { Moment, Name, Notice, sentence } from "../../ui/Parts.tsx"
+import type { Columns } from "../../ui/Table.tsx"
+import { Summary, Trouble } from "../../ui/Value.tsx"
 import { ActorLink, Listing, type ViewProps } from "./Listing.tsx"
+import { RunLink } from "./workflows/Runs.tsx"
 
-type Message = Answer<"actors", "inbox">["items"][number] & Partial<Answer<"actors", "failed">["items"][number]>
+/** Each list has a part of these fields. */
+type Message = Answer<"actors", "failed">["items"][number] & Answer<"actors", "slow">["items"][number]
 
-export const lists = { inbox: "Inbox", timers: "Timers", failed: "Failed messages" } as const
+export const lists = {
+  inbox: { title: "Inbox", empty: "No message waits." },
+  timers: { title: "Timers", empty: "No timer is set." },
+  slow: { title: "Slow messages", empty: "No handler has run for long, or is tried again." },
+  blocked: { title: "Blocked messages", empty: "No actor is blocked." },
+  failed: { title: "Failed messages", empty: "No message has failed." }
+} as const
 
 export type List = keyof typeof lists
 
-const empty = { inbox: "No message waits.", timers: "No timer is set.", failed: "No message has failed." }
+const workflowOf = ({ type }: Message): string | undefined => /^Workflow\/(.*)/s.exec(type)?.[1]
 
 export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: List }): JSX.Element => {
   const { id, type } = params
-  const more: Record<List, Record<string, (message: Message) => ComponentChildren>> = {
-    inbox: { Sent: ({ sentMillis }) => <Moment millis={sentMillis} /> },
-    timers: { Due: ({ dueMillis }) => <Moment millis={dueMillis!} /> },
+  const Payload = ({ payload }: Message) =>
+    payload === null ? <span class="muted">None</span> : <Summary json={payload} />
+  const cancel = (message: Message) => workflowOf(message) === undefined && <Cancel {...message} prefix={prefix} />
+  const stuck: Columns<Message> = {
+    Since: ({ sinceMillis }) => <Moment millis={sinceMillis} />,
+    Reason: ({ reason }) => sentence(reason),
+    Actions: cancel
+  }
+  const more: Record<List, Columns<Message>> = {
+    inbox: { Payload, Sent: ({ sentMillis }) => <Moment millis={sentMillis} />, Actions: cancel },
+    timers: { Payload, Due: ({ dueMillis }) => <Moment millis={dueMillis!} />, Actions: cancel },
+    slow: stuck,
+    blocked: stuck,
     failed: {
-      Failed: ({ failedMillis }) => <Moment millis={failedMillis!} />,
+      Payload,
+      Failed: ({ failedMillis }) => <Moment millis={failedMillis} />,
       Defect: ({ defect }) => <Trouble json={defect} />,
       Actions: ({ message, name }) => (
         <Action
@@ -34,6 +58,12 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
       )
     }
   }
+  const receiver = (message: Message): JSX.Element => {
+    const name = workflowOf(message)
+    return name === undefined
+      ? <ActorLink {...message} prefix={prefix} />
+      : <RunLink prefix={prefix} run={{ name, id: message.id, ...message.key && { key: message.key } }} />
+  }
   return (
     <Listing<Message>
       prefix={prefix}
@@ -42,19 +72,57 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
       position={list}
       filter={{ type, id }}
       keyOf={({ message }) => message}
-      empty={empty[list]}
-      columns={{
-        ...id === undefined && { Actor: (message) => <ActorLink {...message} prefix={prefix} /> },
-        Message: ({ name }) => <Name text={name} />,
-        Payload: ({ payload }) => payload === null ? <span class="muted">None</span> : <Summary json={payload} />,
-        ...more[list]
-      }}
+      empty={lists[list].empty}
+      title={id && lists[list].title}
+      columns={{ ...id === undefined && { For: receiver }, Message: ({ name }) => <Name text={name} />, ...more[list] }}
     />
   )
 }
 
-/** An error or a defect, by its message if it has one. */
-export const Trouble = ({ json }: { readonly json: unknown }): JSX.Element => {
-  const { message } = Object(json) as { readonly message?: unknown }
-  return <Summary json={json} title={typeof message === "string" && message !== "" ? message : undefined} />
+const Cancel = ({ id, message, name, prefix, type }: Message & { readonly prefix: string }): JSX.Element => (
+  <Action
+    label="Cancel message"
+    title={`Cancel this ${name}`}
+    isDangerous
+    run={() => Rest.change("POST", "actors/cancel", { prefix, type, id, message })}
+  >
+    <p>Its handler is interrupted, and changes no state. A stored message becomes a failed one, which you can retry.</p>
+  </Action>
+)
+
+export const RetryAll = ({ params: { type }, prefix }: ViewProps): JSX.Element => {
+  const run = async (): Promise<JSX.Element> => {
+    const { messages } = await Rest.change<Answer<"actors", "retryFailed">>("POST", "actors/retry-failed", {
+      prefix,
+      type
+    }, Limits.longRequestMillis)
+    return <Notice tone="good">{Format.count(messages, "message is", "messages are")} in the inbox again.</Notice>
+  }
+  return (
+    <Action label="Retry all" title="Retry all failed messages" run={run}>
+      <FailedCount prefix={prefix} type={type} />
+    </Action>
+  )
 }
+
+const FailedCount = ({ prefix, type }: { readonly prefix: string; readonly type: string | undefined }): JSX.Element => (
+  <Current
+    live={useRest<Answer<"actors", "totals" | "counts">>(
+      type ? "actors/counts" : "actors/totals",
+      { prefix },
+      Limits.slowPollMillis
+    )}
+  >
+    {(counts) => {
+      const { failed = 0 } = "types" in counts ? counts.types.find((each) => each.type === type) ?? {} : counts
+      return (
+        <p>
+          This applies to{" "}
+          <strong>{"types" in counts && counts.hasMoreFailed && "at least "}{Format.count(failed, "message")}</strong>
+          {" "}
+          of {type ? <Name text={type} /> : "all types"}. Those of one actor keep their order.
+        </p>
+      )
+    }}
+  </Current>
+)

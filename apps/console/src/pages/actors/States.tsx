@@ -3,25 +3,38 @@ import type { JSX } from "preact"
 import { useLive } from "../../api/Live.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
+import * as Data from "../../text/Data.ts"
 import { Current } from "../../ui/Current.tsx"
 import { Field, Filter } from "../../ui/Form.tsx"
 import { Card, Empty, Facts, Name } from "../../ui/Parts.tsx"
+import type { Columns } from "../../ui/Table.tsx"
 import { Code, Summary } from "../../ui/Value.tsx"
+import { Call } from "./Calls.tsx"
 import { ActorLink, Listing, type ViewProps } from "./Listing.tsx"
 import { type List, lists, Messages } from "./Messages.tsx"
 
 type State = Answer<"actors", "state">
 
-export const States = ({ params, prefix }: ViewProps): JSX.Element => {
+export const columnsOf = (prefix: string): Columns<State> => ({
+  Actor: (state) => <ActorLink {...state} prefix={prefix} />,
+  State: ({ state }) => <Summary json={state} />,
+  Revision: ({ revision }) => revision
+})
+
+export const States = (props: ViewProps): JSX.Element => {
+  const { params, prefix } = props
   const { id, type } = params
   return type !== undefined && id !== undefined ?
-    <Actor params={params} prefix={prefix} type={type} id={id} /> :
+    <Actor {...props} type={type} id={id} /> :
     (
       <section class="card" aria-label="Actors">
-        <Filter page="actors" keep={{ prefix, view: "states" }} label="Find">
-          <Field label="Type" name="type" initial={type} isOptional />
-          <Field label="Id, with a type" name="id" initial={id} isOptional />
-        </Filter>
+        <div class="toolbar">
+          <Filter page="actors" keep={{ prefix, view: "states" }}>
+            <Field label="Type" name="type" initial={type} isOptional />
+            <Field label="Id, with a type" name="id" initial={id} isOptional />
+          </Filter>
+          <Call {...props} />
+        </div>
         <Listing<State>
           prefix={prefix}
           params={params}
@@ -29,22 +42,19 @@ export const States = ({ params, prefix }: ViewProps): JSX.Element => {
           filter={{ type }}
           keyOf={({ id, type }) => JSON.stringify([type, id])}
           empty="No actor has a stored state."
-          columns={{
-            Actor: (state) => <ActorLink {...state} prefix={prefix} />,
-            State: ({ state }) => <Summary json={state} />,
-            Revision: ({ revision }) => revision
-          }}
+          columns={columnsOf(prefix)}
         />
       </section>
     )
 }
 
-const Actor = ({ id, params, prefix, type }: ViewProps & Record<"type" | "id", string>): JSX.Element => {
+const Actor = ({ catalog, id, params, prefix, type }: ViewProps & Record<"type" | "id", string>): JSX.Element => {
   const query = { prefix, type, id }
   const live = useLive(`actor ${Rest.queryOf(query)}`, () => Rest.ifFound(Rest.get<State>("actors/state", query)))
   return (
     <>
       <Card
+        actions={<Call catalog={catalog} params={params} prefix={prefix} />}
         title={
           <>
             <Name text={type} /> · <Name text={id} />
@@ -58,16 +68,12 @@ const Actor = ({ id, params, prefix, type }: ViewProps & Record<"type" | "id", s
                 <Facts
                   facts={{ Changed: `revision ${state.revision}`, "Version of its schema": state.version ?? undefined }}
                 />
-                <Code>{JSON.stringify(state.state, undefined, 2)}</Code>
+                <Code>{Data.indented(state.state)}</Code>
               </>
             )}
         </Current>
       </Card>
-      {Object.entries(lists).map(([list, title]) => (
-        <Card key={list} title={title}>
-          <Messages prefix={prefix} params={params} list={list as List} />
-        </Card>
-      ))}
+      {Object.keys(lists).map((list) => <Messages key={list} prefix={prefix} params={params} list={list as List} />)}
     </>
   )
 }

@@ -3,9 +3,11 @@ import type { JSX } from "preact"
 import { useLive } from "../../api/Live.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Cluster } from "../../api/Types.ts"
+import * as Limits from "../../Limits.ts"
 import * as Format from "../../text/Format.ts"
 import { Current } from "../../ui/Current.tsx"
 import { Page } from "../../ui/Parts.tsx"
+import { Application } from "../actors/Attention.tsx"
 import type { PageProps } from "../PageProps.ts"
 import { Chart } from "./Chart.tsx"
 import { AddMember } from "./MemberActions.tsx"
@@ -24,7 +26,7 @@ const load = async (): Promise<Cluster> => {
 
 const inMillis = (millis: number): string => `${Format.rounded(millis)} ms`
 
-export const ClusterPage = ({ me }: PageProps): JSX.Element => {
+export const ClusterPage = ({ applications, me }: PageProps): JSX.Element => {
   const live = useLive("cluster", load)
   const mayChange = me?.mayDoAll === true
   if (live.error instanceof Rest.RestError && live.error.status === 503) {
@@ -43,6 +45,9 @@ export const ClusterPage = ({ me }: PageProps): JSX.Element => {
           return (
             <>
               <Overview cluster={cluster} mayChange={mayChange} />
+              {applications.slice(0, Limits.attentionApplicationsMax).map((prefix) => (
+                <Application key={prefix} prefix={prefix} />
+              ))}
               <div class="columns">
                 <Chart {...common} title="Calls on keys per second" measure="calls" format={Format.rounded} />
                 <Chart {...common} title="Latency of calls, 99th percentile" measure="latency" format={inMillis} />

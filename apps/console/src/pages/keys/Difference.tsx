@@ -2,18 +2,37 @@
 import { diffArrays } from "diff"
 import type { JSX } from "preact"
 import { useMemo } from "preact/hooks"
+import * as Objects from "../../kubernetes/Objects.ts"
 import * as Limits from "../../Limits.ts"
 import * as Bytes from "../../text/Bytes.ts"
 import * as Format from "../../text/Format.ts"
 import * as Json from "../../text/Json.ts"
 import { Code, formOf } from "../../ui/Value.tsx"
+import { Decoded } from "./Kubernetes.tsx"
 
-/** Without `before`, it is not known, and the value is shown without marks. */
-export const Difference = (
-  { after, before }: { readonly before: string | undefined; readonly after: string }
-): JSX.Element =>
+interface Props {
+  /** If it is not known, the value is shown without marks. */
+  readonly before: string | undefined
+  readonly after: string
+}
+
+export const Difference = ({ after, before }: Props): JSX.Element => {
+  const values = [before ?? "", after]
+  const hasObject = useMemo(() => values.some(Objects.isObject), values)
+  if (before === after) return <p class="muted">The value is the same.</p>
+  if (Objects.encrypted("", after) !== undefined) return <p class="muted">Kubernetes has encrypted this value.</p>
+  return !hasObject ? <Lines before={before} after={after} /> : (
+    <Decoded values={values}>
+      {([old, now]) =>
+        old === now
+          ? <p class="muted">Only fields that are not shown differ.</p>
+          : <Lines before={before && old} after={now!} />}
+    </Decoded>
+  )
+}
+
+const Lines = ({ after, before }: Props): JSX.Element =>
   useMemo(() => {
-    if (before === after) return <p class="muted">The value is the same.</p>
     const values = [before ?? "", after]
     if (values.some((value) => value.length > (Bytes.isText(value) ? Limits.shownLength : Limits.hexBytesMax))) {
       return <p class="muted">The values are too large to compare.</p>

@@ -8,11 +8,11 @@ import * as Format from "../../text/Format.ts"
 import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
 import { Card, Empty, Facts, Links, Name, Notice } from "../../ui/Parts.tsx"
-import { Value } from "../../ui/Value.tsx"
 import * as Draft from "./Draft.ts"
 import { Editor } from "./Editor.tsx"
 import { History } from "./History.tsx"
 import * as Keys from "./Keys.ts"
+import { KeyValue } from "./Kubernetes.tsx"
 import * as Unsaved from "./Unsaved.ts"
 
 interface Props {
@@ -76,7 +76,9 @@ export const KeyCard = ({ name, params }: Props): JSX.Element => {
                 <Links kind="tabs" label="Views of the key" links={tabs} />
                 {isHistory
                   ? <History key={params.revision} name={name} params={params} present={present} from={from} />
-                  : present && <Value value={present.value} form={params.form} hrefOf={(form) => href({ form })} />}
+                  : present && (
+                    <KeyValue name={name} value={present.value} form={params.form} hrefOf={(form) => href({ form })} />
+                  )}
               </>
             )}
       </Current>

@@ -1,0 +1,69 @@
+/** The work of an application that has failed, or does not go on. */
+import type { JSX } from "preact"
+import * as Address from "../../api/Address.ts"
+import { useRest } from "../../api/Live.ts"
+import type { Answer } from "../../api/Types.ts"
+import * as Limits from "../../Limits.ts"
+import * as Format from "../../text/Format.ts"
+import { Current } from "../../ui/Current.tsx"
+import { Badge, Card, Name, type Tone } from "../../ui/Parts.tsx"
+
+export type Totals = Answer<"actors", "totals">
+
+export const openRunsOf = ({ runs }: Totals): number => runs.running + runs.suspended + runs.paused + runs.blocked
+
+/** An application on the first page. */
+export const Application = ({ prefix }: { readonly prefix: string }): JSX.Element => {
+  const live = useRest<Totals>("actors/totals", { prefix }, Limits.attentionPollMillis)
+  const totals = live.reading?.data
+  return (
+    <Card
+      title={
+        <a href={Address.href("actors", { prefix })}>
+          Application <Name text={prefix} />
+        </a>
+      }
+      actions={totals && (
+        <span class="muted">
+          {Format.count(totals.runners, "runner")}, {Format.count(totals.states, "actor")},{" "}
+          {Format.count(openRunsOf(totals), "open run")}
+        </span>
+      )}
+    >
+      <Current live={live}>{(totals) => <Attention prefix={prefix} totals={totals} />}</Current>
+    </Card>
+  )
+}
+
+export const Attention = ({ prefix, totals }: { readonly prefix: string; readonly totals: Totals }): JSX.Element => {
+  const { blocked, failed, runners, runs, slow } = totals
+  const tile = (title: string, tone: Tone, advice: string, view: string, status?: string): JSX.Element => (
+    <a key={title} class={`tile ${tone}`} href={Address.href("actors", { prefix, view, status })}>
+      <strong>{title}</strong> <small>{advice}</small>
+    </a>
+  )
+  const { count } = Format
+  const tiles = [
+    runners === 0 && tile("No runner", "bad", "All work waits", "runners"),
+    runs.blocked > 0 &&
+    tile(count(runs.blocked, "blocked run"), "bad", "Waiting for code that fits", "workflows", "blocked"),
+    runs.paused > 0 &&
+    tile(count(runs.paused, "paused run"), "bad", "Waiting for you to resume", "workflows", "paused"),
+    blocked > 0 && tile(count(blocked, "blocked actor"), "bad", "Waiting for code that fits", "blocked"),
+    failed > 0 && tile(count(failed, "failed message"), "bad", "Waiting for you to retry", "failed"),
+    slow > 0 && tile(count(slow, "slow actor"), "warning", "Running for long, or retrying", "slow"),
+    runs.failed > 0 && tile(count(runs.failed, "failed run"), "warning", "Ended without success", "workflows", "failed")
+  ].filter(Boolean)
+  return (
+    <>
+      {tiles.length > 0 ? <div class="tiles">{tiles}</div> : (
+        <p>
+          <Badge tone="good">All clear</Badge> No work has failed or is blocked.
+        </p>
+      )}
+      {!totals.hasAllRuns && runners > 0 && (
+        <small>Some runs may be missing here while the runners start or are upgraded.</small>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,47 @@
+/** The runs with a key, and the actors with that id. A single one opens at once. */
+import type { JSX } from "preact"
+import { useEffect } from "preact/hooks"
+import { useRest } from "../../api/Live.ts"
+import type { Answer } from "../../api/Types.ts"
+import * as Limits from "../../Limits.ts"
+import { Current } from "../../ui/Current.tsx"
+import { Card, Empty, Name } from "../../ui/Parts.tsx"
+import { Table } from "../../ui/Table.tsx"
+import { hrefOfActor, type ViewProps } from "./Listing.tsx"
+import * as States from "./States.tsx"
+import * as Runs from "./workflows/Runs.tsx"
+
+export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.Element => {
+  const live = useRest<Answer<"actors", "search">>("actors/search", { prefix, id }, Limits.slowPollMillis)
+  const { runs = [], states = [] } = live.reading?.data ?? {}
+  const [first, second] = [
+    ...runs.map((run) => Runs.hrefOf(prefix, run)),
+    ...states.map((state) => hrefOfActor({ ...state, prefix }))
+  ]
+  useEffect(() => {
+    if (first !== undefined && second === undefined) location.replace(first)
+  }, [first, second])
+  return (
+    <Current live={live}>
+      {() => (
+        <>
+          {first === undefined && (
+            <Empty>
+              No run has the key <Name text={id} />, and no actor with a state has that id. Give the whole key.
+            </Empty>
+          )}
+          {runs.length > 0 && (
+            <Card title="Runs with this key">
+              <Table rows={runs} keyOf={Runs.keyOf} columns={Runs.columnsOf(prefix)} empty="" />
+            </Card>
+          )}
+          {states.length > 0 && (
+            <Card title="Actors with this id">
+              <Table rows={states} keyOf={({ type }) => type} columns={States.columnsOf(prefix)} empty="" />
+            </Card>
+          )}
+        </>
+      )}
+    </Current>
+  )
+}

@@ -1,0 +1,169 @@
+/** What an operator can do with runs, and the buttons that do it with one. */
+import type { JSX } from "preact"
+import { useState } from "preact/hooks"
+import * as Address from "../../../api/Address.ts"
+import * as Rest from "../../../api/Rest.ts"
+import type { Catalog } from "../../../api/Types.ts"
+import { Action } from "../../../ui/Action.tsx"
+import { Choice, Field, type Values } from "../../../ui/Form.tsx"
+import { Payload, payloadOf } from "../../../ui/Payload.tsx"
+import type { ViewProps } from "../Listing.tsx"
+import { childOf, type Details, type Status, type Step } from "./Runs.tsx"
+
+export type Verb = "signal" | "resume" | "skip" | "restart" | "interrupt" | "kill" | "purge"
+
+interface Kind {
+  readonly label: string
+  /** The start of the title, if that is not the label. */
+  readonly phrase?: string
+  /** It is offered for these. The member decides. */
+  readonly statuses: ReadonlyArray<Status>
+  readonly effect: string
+  readonly isSafe?: true
+}
+
+const stopped = ["suspended", "paused", "blocked"] as const
+const open = ["running", ...stopped] as const
+const over = ["completed", "failed"] as const
+
+export const kinds: Readonly<Record<Verb, Kind>> = {
+  signal: {
+    label: "Send event",
+    phrase: "Send an event to",
+    statuses: open,
+    isSafe: true,
+    effect: "A run keeps the first event of each name."
+  },
+  resume: {
+    label: "Resume",
+    statuses: stopped,
+    isSafe: true,
+    effect: "A resumed run tries again. Finished steps keep their results."
+  },
+  skip: {
+    label: "Skip step",
+    phrase: "Skip a step of",
+    statuses: ["blocked"],
+    effect: "This passes a recorded step that the code no longer has."
+  },
+  restart: {
+    label: "Restart",
+    statuses: [...stopped, ...over],
+    effect: "The step and all later ones run again. Nothing is undone first, so a payment is made again."
+  },
+  interrupt: {
+    label: "Interrupt",
+    statuses: open,
+    effect: "An interrupted run stops, undoes its steps, and ends as failed."
+  },
+  kill: {
+    label: "Kill",
+    statuses: open,
+    effect: "A killed run ends at once, and does not undo its steps. Its children are interrupted."
+  },
+  purge: {
+    label: "Purge",
+    statuses: over,
+    effect: "A purged run is removed for good, with its steps. Its key can then start a new one."
+  }
+}
+
+export const verbs = Object.keys(kinds) as ReadonlyArray<Verb>
+
+export const titleOf = (verb: Verb, runs: string): string => `${kinds[verb].phrase ?? kinds[verb].label} ${runs}`
+
+/** What a request takes from the form. */
+export const fieldsOf = (values: Values): object => ({
+  event: values.event || values.other,
+  value: payloadOf(values),
+  from: values.from || undefined,
+  step: values.step
+})
+
+type Events = ReadonlyArray<{ readonly name: string; readonly payload?: unknown }>
+
+export const eventsOf = (catalog: Catalog | undefined, workflow: string | undefined): Events =>
+  catalog?.workflows.find(({ name }) => name === workflow)?.events ?? []
+
+/** An event that has come, and a marker, are no steps of the code. */
+export const isOwn = ({ kind }: Step): boolean => kind !== "deferred" && kind !== "marker"
+
+export interface RunProps extends ViewProps {
+  readonly run: Details
+}
+
+/** With a step, the form begins with that step, or with its event. */
+export const Repair = (
+  { catalog, prefix, run, step, verb }: RunProps & { readonly verb: Verb; readonly step?: Step }
+): JSX.Element | null => {
+  const { effect, isSafe, label, statuses } = kinds[verb]
+  if (!statuses.includes(run.status)) return null
+  const { id, key, name } = run
+  const published = eventsOf(catalog, name)
+  const change = (values: Values): Promise<void> =>
+    // Only this route names the field that does not fit.
+    key && published.some(({ name }) => name === values.event)
+      ? Rest.change(
+        "POST",
+        Rest.path`actors/emit/${name}/${key}/${values.event!}` + Rest.queryOf({ prefix }),
+        payloadOf(values)
+      )
+      : Rest.change("POST", `actors/workflow/${verb}`, { prefix, name, id, ...fieldsOf(values) })
+  const isFromStep = verb === "restart" && step !== undefined
+  return (
+    <Action
+      label={label}
+      title={isFromStep ? `Restart from ${nameOf(run, step)}` : titleOf(verb, "this run")}
+      {...isFromStep && { symbol: "↻" }}
+      isDangerous={!isSafe}
+      isPrimary={verb === "signal" ? step !== undefined : verb === "resume" && run.status === "paused"}
+      run={(values) =>
+        change(values).then(() => verb === "purge" && Address.go("actors", { prefix, view: "workflows", name }))}
+    >
+      <p>{effect}</p>
+      {verb === "signal" && <Event published={published} waits={step ? [step] : run.waits} />}
+      {isFromStep
+        ? <input type="hidden" name="from" value={step.name} />
+        : (verb === "restart" || verb === "skip") && <Steps run={run} verb={verb} />}
+    </Action>
+  )
+}
+
+const Steps = ({ run, verb }: { readonly run: Details; readonly verb: Verb }): JSX.Element => {
+  const options = [...new Map(run.steps.filter(isOwn).map((step) => [step.name, nameOf(run, step)]))]
+  return verb === "skip"
+    ? <Choice label="Step" name="step" options={options} />
+    : <Choice label="From" name="from" options={[["", "The beginning"], ...run.hasUndone ? [] : options]} />
+}
+
+/** The events that are awaited come first. */
+export const Event = (
+  { published, waits = [] }: { readonly published: Events; readonly waits?: ReadonlyArray<Step> }
+): JSX.Element => {
+  const awaited = waits.filter(({ kind }) => kind === "event").map(({ event, name }) => event ?? name)
+  const [names] = useState([...new Set([...awaited, ...published.map(({ name }) => name)])])
+  const [chosen, choose] = useState(names[0] ?? "")
+  const schema = published.find(({ name }) => name === chosen)?.payload
+  return (
+    <>
+      {names.length > 0 && (
+        <Choice
+          label="Event"
+          name="event"
+          options={[...names.map((name) => [name, name] as const), ["", "Another one"]]}
+          onChoice={choose}
+        />
+      )}
+      {chosen === "" && <Field label="Name of the event" name="other" />}
+      <Payload key={chosen} label="Value" schema={schema} />
+      {schema === undefined && (
+        <small>This event is not exposed, so its value is not checked. One that does not fit blocks the run.</small>
+      )}
+    </>
+  )
+}
+
+const nameOf = (run: Details, step: Step): string => {
+  const child = childOf(run, step)
+  return child?.key === undefined ? step.name : `${child.name} · ${child.key}`
+}

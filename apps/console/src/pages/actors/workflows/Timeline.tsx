@@ -1,0 +1,144 @@
+/** The steps of a run in time, with their attempts and outcomes. */
+import type { JSX } from "preact"
+import { useState } from "preact/hooks"
+import * as Limits from "../../../Limits.ts"
+import * as Format from "../../../text/Format.ts"
+import { Badge, Card, Empty, Name, type Tone } from "../../../ui/Parts.tsx"
+import { Summary, Trouble } from "../../../ui/Value.tsx"
+import { hrefOfActor } from "../Listing.tsx"
+import { isOwn, Repair, type RunProps } from "./Repairs.tsx"
+import { childOf, type Details, endOf, RunLink, statuses, type Step } from "./Runs.tsx"
+
+/** An event has two steps with the same name. */
+const kinds: Readonly<Record<string, string>> = { event: "wait for event", deferred: "received event" }
+
+export const Timeline = (props: RunProps): JSX.Element => {
+  const { run } = props
+  const [rows, setRows] = useState(Limits.rowsMax)
+  const steps = run.steps.slice(-rows)
+  const earlier = run.steps.length - steps.length
+  const start = earlier > 0 ? steps[0]!.startedMillis : run.startedMillis
+  // A step that an interrupt has left behind ends with its run.
+  const stopOf = (step: Step): number => Math.max(step.startedMillis, Math.min(endOf(step), endOf(run)))
+  // A wait that has been open for days would leave no room for the steps before it.
+  const recorded = Math.max(1, ...steps.map((step) => (step.stoppedMillis ?? step.startedMillis) - start))
+  const length = Math.max(recorded, Math.min(endOf(run) - start, Math.max(1000, 1.5 * recorded)))
+  const percent = (millis: number): string => `${Math.max(0, 100 * millis / length)}%`
+  return (
+    <Card
+      title="Timeline"
+      actions={earlier > 0
+        ? (
+          <button type="button" onClick={() => setRows(4 * rows)}>
+            Show more of {Format.count(earlier, "earlier step")}
+          </button>
+        )
+        : run.hasMoreSteps && <small>These are only its last {Format.count(steps.length, "step")}.</small>}
+    >
+      {steps.length === 0 ? <Empty>It has no steps.</Empty> : (
+        <ol class="timeline">
+          <li class="scale" aria-hidden="true">
+            <div>
+              {[0, 0.5, 1].map((share) => (
+                <small key={share}>{share === 0 ? Format.clock(start) : `+${Format.span(share * length)}`}</small>
+              ))}
+            </div>
+          </li>
+          {steps.map((step) => {
+            const [title, tone] = stateOf(run, step)
+            return (
+              <li key={`${step.kind} ${step.name} ${step.startedMillis}`}>
+                <div>
+                  <StepName {...props} step={step} /> <small class="whole">{kinds[step.kind] ?? step.kind}</small>
+                </div>
+                <div class="track" aria-hidden="true" title={`From ${Format.moment(step.startedMillis)}`}>
+                  <i
+                    class={step.status === "running" ? `${tone} open` : tone}
+                    style={{
+                      left: percent(step.startedMillis - start),
+                      width: percent(Math.min(stopOf(step), start + length) - step.startedMillis)
+                    }}
+                  />
+                </div>
+                <div class="state">
+                  <span class="muted whole">
+                    {step.kind !== "deferred" && Format.span(stopOf(step) - step.startedMillis)}
+                  </span>
+                  <Badge tone={tone}>{title}</Badge>
+                  {isOwn(step) && !run.hasUndone && step.status !== "running" && (
+                    <Repair {...props} verb="restart" step={step} />
+                  )}
+                </div>
+                <StepOutcome run={run} step={step} />
+              </li>
+            )
+          })}
+        </ol>
+      )}
+    </Card>
+  )
+}
+
+const stateOf = (run: Details, step: Step): readonly [title: string, tone: Tone] => {
+  const { failedAttempts, kind, result, status } = step
+  if (kind === "event" && result === "timed out") return ["Timed out", "warning"]
+  if (step.error === "interrupted") return ["Stopped", "plain"]
+  if (status !== "running") return statuses[status]
+  if (failedAttempts !== undefined) return run.status === "paused" ? statuses.paused : ["Retrying", "warning"]
+  const child = childOf(run, step)?.status
+  if (child === "paused" || child === "blocked") return statuses[child]
+  return run.status !== "running" || kind === "event" || kind === "sleep" ? ["Waiting", "accent"] : statuses.running
+}
+
+interface StepProps {
+  readonly run: Details
+  readonly step: Step
+}
+
+const StepOutcome = ({ run, step }: StepProps): JSX.Element => {
+  const { error, failedAttempts, kind, lastFailure, limit, result } = step
+  return (
+    <div class="outcome">
+      {failedAttempts !== undefined && (
+        <div class="attempts">
+          <Badge tone="warning">{Format.count(failedAttempts, "failed attempt")}</Badge>
+          <Trouble json={lastFailure} />
+        </div>
+      )}
+      {error !== undefined && error !== lastFailure && error !== "interrupted" && <Trouble json={error} />}
+      {(result ?? null) !== null && kind !== "event" && (
+        <div class="result">
+          <Summary json={result} />
+        </div>
+      )}
+      {limit !== undefined && (
+        <small>
+          In the limit <Name text={limit} />
+        </small>
+      )}
+      <Due run={run} step={step} />
+    </div>
+  )
+}
+
+export const Due = ({ run, step: { dueMillis, kind, status } }: StepProps): JSX.Element | false =>
+  dueMillis !== undefined && status === "running" && run.status !== "paused" && (
+    <span class="muted" title={Format.moment(dueMillis)}>
+      {kind === "sleep" ? "It ends" : kind === "event" ? "It times out" : "The next attempt is"}{" "}
+      {dueMillis > Date.now() ? `in ${Format.span(dueMillis - Date.now())}` : "now"}.
+    </span>
+  )
+
+/** A link, if the step is a child or has reached an actor. */
+export const StepName = ({ prefix, run, step }: RunProps & StepProps): JSX.Element => {
+  const child = childOf(run, step)
+  if (child !== undefined) return <RunLink prefix={prefix} run={child} />
+  const [, type, id] = /^(?:call|send) (?:undo: )?([^/]+)\/(.+)\/[^/]+$/s.exec(`${step.kind} ${step.name}`) ?? []
+  return type && id
+    ? (
+      <a href={hrefOfActor({ prefix, type, id })}>
+        <Name text={step.name} />
+      </a>
+    )
+    : <Name text={step.name} />
+}

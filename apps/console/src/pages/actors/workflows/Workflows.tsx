@@ -1,0 +1,91 @@
+/** The runs of a filter, with their counts by status. */
+import type { JSX } from "preact"
+import { useState } from "preact/hooks"
+import * as Address from "../../../api/Address.ts"
+import { useLive } from "../../../api/Live.ts"
+import * as Rest from "../../../api/Rest.ts"
+import * as Limits from "../../../Limits.ts"
+import { Field, Filter } from "../../../ui/Form.tsx"
+import { Links } from "../../../ui/Parts.tsx"
+import type { Totals } from "../Attention.tsx"
+import { Start } from "../Calls.tsx"
+import { Listing, type ViewProps } from "../Listing.tsx"
+import { Many } from "./Many.tsx"
+import { RunPage } from "./RunPage.tsx"
+import { columnsOf, type Counts, keyOf, type Run, RunLink, statuses, sumOf } from "./Runs.tsx"
+
+export const Workflows = (props: ViewProps): JSX.Element =>
+  props.params.name !== undefined && props.params.id !== undefined
+    ? <RunPage {...props} />
+    : <List key={Rest.queryOf({ ...props.params, prefix: props.prefix })} {...props} />
+
+/** The console shows times in the zone of the browser, but a member takes a date without a zone for UTC. */
+const zoned = (text: string | undefined): string | undefined => {
+  const [, day, time = "00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+))?$/.exec(text ?? "") ?? []
+  const date = new Date(`${day}T${time}`)
+  return date.getDate() === Number(day?.slice(-2)) ? date.toISOString() : text
+}
+
+const List = (props: ViewProps): JSX.Element => {
+  const { params: { name, since, status, until }, prefix } = props
+  const query = { prefix, name, since: zoned(since), until: zoned(until) }
+  const counts = useLive("counts", async () => {
+    const { hasAllRuns } = await Rest.get<Totals>("actors/totals", { prefix })
+    return hasAllRuns ? (await Rest.get<Counts>("actors/workflow-counts", query)).counts : undefined
+  }, Limits.slowPollMillis).reading?.data
+  const countsOf = (status: string | undefined) => counts?.filter((each) => each.status === (status ?? each.status))
+  const link = (title: string, own?: string) => ({
+    title,
+    count: counts && sumOf(countsOf(own)!),
+    href: Address.href("actors", { prefix, name, since, until, view: "workflows", status: own }),
+    isCurrent: own === status
+  })
+  const [selected, select] = useState<ReadonlyArray<Run>>([])
+  const withBox = (run: Run): JSX.Element => {
+    const others = selected.filter((each) => keyOf(each) !== keyOf(run))
+    return (
+      <div class="selectable">
+        <input
+          type="checkbox"
+          aria-label={`Select ${run.name} ${run.key ?? run.id}`}
+          checked={others.length < selected.length}
+          onChange={({ currentTarget }) => select(currentTarget.checked ? [...others, run] : others)}
+        />
+        <RunLink prefix={prefix} run={run} />
+      </div>
+    )
+  }
+  return (
+    <section class="card" aria-label="Workflows">
+      <div class="toolbar">
+        <Filter page="actors" keep={{ prefix, view: "workflows", status }}>
+          <Field label="Workflow" name="name" initial={name} suggestions={counts?.map(({ name }) => name)} isOptional />
+          <Field label="Started since" name="since" initial={since} example="such as 1h" isOptional />
+          <Field label="Started before" name="until" initial={until} example="such as 2026-03-01" isOptional />
+        </Filter>
+        <Start {...props} />
+      </div>
+      <Links
+        kind="segments"
+        label="Status"
+        links={[link("All"), ...Object.entries(statuses).map(([each, [title]]) => link(title, each))]}
+      />
+      <Many
+        {...props}
+        params={{ ...query, status }}
+        counts={countsOf(status) ?? []}
+        selected={selected}
+        onDone={() => select([])}
+      />
+      <Listing<Run>
+        prefix={prefix}
+        params={props.params}
+        list="workflows"
+        filter={{ ...query, status }}
+        keyOf={keyOf}
+        empty="There are no such runs."
+        columns={{ ...columnsOf(prefix), Run: withBox }}
+      />
+    </section>
+  )
+}

@@ -1,0 +1,37 @@
+/** The states, payloads and results of programs. They read as JSON, and what JSON lacks as in JavaScript, such as `12n` or `Set {"a"}`. */
+import * as Limits from "../Limits.ts"
+
+export const line = (json: unknown): string => textOf(json, 0, false)
+
+export const indented = (json: unknown): string => textOf(json, 0, true)
+
+/** The text of an error or a defect, if it has one. */
+export const messageOf = (json: unknown): string | undefined => {
+  const { _tag, message } = Object(Object(json).$error ?? json)
+  return [json, message, _tag].find((text) => typeof text === "string" && text !== "")
+}
+
+const textOf = (json: unknown, depth: number, hasLines: boolean): string => {
+  if (typeof json !== "object" || json === null) return JSON.stringify(json) ?? ""
+  if (depth > Limits.depthMax) return "…"
+  const inner = (each: unknown): string => textOf(each, depth + 1, hasLines)
+  const block = (open: string, parts: ReadonlyArray<string>, close: string): string => {
+    const start = `\n${"  ".repeat(depth)}`
+    return open +
+      (hasLines && parts.length > 0 ? parts.map((part) => `${start}  ${part}`).join(",") + start : parts.join(", ")) +
+      close
+  }
+  if (Array.isArray(json)) return block("[", json.map(inner), "]")
+  const entries = Object.entries(json)
+  // An `async` program stores what JSON lacks as an object with one such key.
+  const [tag, content] = entries.length === 1 ? entries[0]! : []
+  if (typeof content === "string") {
+    if (tag === "$date") return `Date(${content.replace(".000Z", "Z")})`
+    if (tag === "$bigint") return `${content}n`
+  }
+  if (tag === "$set" && Array.isArray(content)) return block("Set {", content.map(inner), "}")
+  if (tag === "$map" && Array.isArray(content) && content.every(Array.isArray)) {
+    return block("Map {", content.map((pair) => pair.map(inner).join(" => ")), "}")
+  }
+  return block("{", entries.map(([name, each]) => `${JSON.stringify(name)}: ${inner(each)}`), "}")
+}
