@@ -35,6 +35,7 @@ import * as MemoryRow from "./rows/MemoryRow.ts"
 import * as PagesRow from "./rows/PagesRow.ts"
 import * as SecurityRow from "./rows/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
+import * as SkipRow from "./rows/SkipRow.ts"
 import * as SmallIndexRow from "./rows/SmallIndexRow.ts"
 import * as TransactionsRow from "./rows/TransactionsRow.ts"
 import * as WatchesRow from "./rows/WatchesRow.ts"
@@ -88,6 +89,8 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return ActorsRow.memory(options)
     case "workflows":
       return WorkflowsRow.run(options)
+    case "skip":
+      return SkipRow.run(options)
     case "workflow-memory":
       return WorkflowsRow.memory(options)
     case "console":

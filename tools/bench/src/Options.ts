@@ -55,6 +55,7 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
  * - `workflows`: short and long workflows, beside Restate.
  * - `workflow-memory`: the memory of a runner with 100 000 waiting runs.
+ * - `skip`: a test of actors that skips 30 days, over one that skips a minute.
  * - `console`: its size, the time to open a folder among a million keys, and puts while it is open.
  * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
  * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
@@ -92,6 +93,7 @@ export const rowNames = [
   "actor-memory",
   "workflows",
   "workflow-memory",
+  "skip",
   "console",
   "security",
   "grpc",
