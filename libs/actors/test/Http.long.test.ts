@@ -69,7 +69,8 @@ it.live("the handler serves its base path in node:http, and refuses other sites"
       expect((await ask("GET /api/schemas", "", { origin: "https://other.example" })).headers).not.toHaveProperty(
         "access-control-allow-origin"
       )
-      expect(await parsing.ok(`POST ${add}`, { by: 1 })).toBe(3)
+      expect((await parsing.ask(`POST ${add}`, { by: 1 })).json.message).toContain("middleware")
+      expect(await parsing.ok(`POST ${add}`, { by: 1 }, { "content-type": "application/json" })).toBe(3)
     })
   }).pipe(Effect.scoped, Effect.provide(inMemory)))
 

@@ -44,6 +44,9 @@ export const make = Effect.fnUntraced(
         const stored = payload === undefined ? undefined : { value: Buffer.from(JSON.stringify(payload)) }
         return Effect.flatMap(state.decode(stored), encode)
       }
+      if (timeout <= 0) {
+        return Effect.fail(Problem.make("invalid_argument", "a call needs time for its result: use send"))
+      }
       const target = { entityType: type, entityId: id, group, codecs: calls.get(name)! }
       return Effect.flatMap(validators.get(name)!(payload), (input) =>
         kind === "send"

@@ -95,7 +95,7 @@ const bodyOf = Effect.fnUntraced(function*({ body, bodyUsed }: Request): Effect.
   const reader: ReadableStreamDefaultReader<Uint8Array> = body.getReader()
   const read = Effect.tryPromise({
     try: () => reader.read(),
-    catch: (cause) => Problem.make("invalid_argument", `the body is incomplete: ${String(cause)}`)
+    catch: (cause) => Problem.make("invalid_argument", `the body cannot be read: ${String(cause)}`)
   })
   const chunks: Array<Uint8Array> = []
   for (let bytes = 0; bytes <= Limits.outsidePayloadBytesMax;) {

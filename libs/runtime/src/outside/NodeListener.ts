@@ -50,7 +50,11 @@ const bodyOf = (incoming: IncomingMessage & { readonly body?: unknown }): Exclud
   const { body, headers } = incoming
   if (!("transfer-encoding" in headers) && Number(headers["content-length"] ?? 0) === 0) return null
   if (!incoming.readableEnded) return Readable.toWeb(incoming)
-  return typeof body === "string" || body instanceof Uint8Array ? body : JSON.stringify(body)
+  if (typeof body === "string" || body instanceof Uint8Array) return body
+  if (body !== undefined && headers["content-type"]?.includes("json") === true) return JSON.stringify(body)
+  // A parser of forms makes the JSON of `curl -d` the name of a field.
+  const why = "a middleware has taken it: send it as application/json, or mount the handler before that middleware"
+  return new ReadableStream({ start: (controller) => controller.error(why) })
 }
 
 const send = Effect.fnUntraced(function*({ body, headers, status }: Response, outgoing: ServerResponse) {

@@ -84,6 +84,8 @@ const invalid = (title: string, issue: SchemaIssue.Issue): Problem.Problem => {
     path: path as ReadonlyArray<string | number>,
     message
   }))
-  const text = issues.map(({ message, path }) => `${path.join(".")}: ${message}`).join("; ")
+  const text = issues.map(({ message, path }) => path.length === 0 ? message : `${path.join(".")}: ${message}`).join(
+    "; "
+  )
   return { code: "invalid_argument", message: `the payload of ${title} does not fit its schema: ${text}`, issues }
 }

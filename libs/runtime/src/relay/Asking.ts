@@ -112,17 +112,18 @@ export const connect = Effect.fnUntraced(
   }
 )
 
-/** A runner that stops changes its key first, so a request that is written has a runner that reads it. */
+/** A runner that stops changes its key first, and one that has crashed is soon evicted. Neither gets a request after that. */
 const writer =
-  ({ client, layout }: Store): Outbox.Write<Client.KeyValue, Problem.Problem> => ({ key, modRevision }, text) => {
+  ({ client, layout }: Store): Outbox.Write<Client.KeyValue, Problem.Problem> =>
+  ({ key, lease, modRevision }, text) => {
     const requests = layout.relayedRequests(Client.keyText(key).slice(layout.exposed.length))
     return client.transact({
-      if: [Transaction.modRevision(key, "=", modRevision)],
+      if: [Transaction.modRevision(key, "=", modRevision), Transaction.isMissing(layout.evicted + lease)],
       then: { put: Transaction.put(requests, text, { ttl: Limits.relayedKeyMillis }) }
     }).pipe(
       Effect.mapError(Problem.ofClient),
       Effect.flatMap(({ succeeded }) =>
-        succeeded ? Effect.void : Effect.fail(Problem.make("unavailable", "the runner is stopping: try again"))
+        succeeded ? Effect.void : Effect.fail(Problem.make("unavailable", "the runner has stopped: try again"))
       )
     )
   }

@@ -49,6 +49,18 @@ test(
 )
 
 test(
+  "an evicted runner gets no request, although its lease lasts",
+  Effect.fnUntraced(function*() {
+    const { ask, client, process } = yield* start
+    yield* process(Shop.layer)
+    const [{ id: lease }, [, catalog]] = [yield* client.grantLease("1 minute"), yield* ask("GET /schemas")]
+    yield* client.put("actors/exposed/crashed", JSON.stringify({ ...catalog, workflows: [] }), { lease })
+    yield* client.put(`actors/evicted/${lease}`, "", { lease })
+    expect(yield* Effect.delay(ask(slow), 100)).toEqual([200, 1])
+  })
+)
+
+test(
   "during a deploy, the names and payloads of both releases are accepted",
   Effect.fnUntraced(function*() {
     const { ask, process, status } = yield* start

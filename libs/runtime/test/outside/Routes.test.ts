@@ -64,6 +64,7 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
           [add, "1".repeat(Limits.outsidePayloadBytesMax + 1), 413, "bytes"],
           [`${add}?delay=1s`, { by: 1 }, 400, "takes timeout"],
           [`${add}?timeout=5`, { by: 1 }, 400, "unit"],
+          [`${add}?timeout=0`, { by: 1 }, 400, "use send"],
           [`${add}?timeout=2h`, { by: 1 }, 400, "limit"]
         ] as const
       ) expect(yield* ask(line, body), line).toMatchObject([code, { message: expect.stringContaining(text) }])
