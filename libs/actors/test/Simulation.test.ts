@@ -79,6 +79,23 @@ it.live("30 days pass under faults, and each timer fires on its day", () =>
     assert.match(lines.join("\n"), /^\d{6,}\.\d+ crash runner/m)
   }))
 
+it.live("no jump comes between a timer and its commit", () => {
+  const [day, times] = [86_400_000, [] as Array<number>]
+  const note = Effect.map(
+    Clock.currentTimeMillis,
+    (now) => void times.push(Math.round((now - Date.UTC(2030, 0)) / day))
+  )
+  // The second sleep ends just before the simulation would take the silence for rest.
+  const late = Effect.sleep(day).pipe(Effect.andThen(Effect.sleep(299.9)), Effect.andThen(Counter.send("one").Add()))
+  return Simulation.run(
+    {
+      actors: Layer.merge(Counter.toLayer(() => ({ Add: () => note })), Layer.effectDiscard(Effect.forkScoped(late))),
+      load: () => Effect.void
+    },
+    { ...small, faults: [], skip: "30 days" }
+  ).pipe(Effect.map(() => assert.deepStrictEqual(times, [1])))
+})
+
 it.live("a load that only fails proves nothing, and fails the seed", () =>
   Effect.gen(function*() {
     const { message } = yield* Effect.flip(Simulation.run({ actors, load: () => Effect.fail("no") }, small))

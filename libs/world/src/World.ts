@@ -29,6 +29,8 @@ const operationsMax = 2048
 export class World {
   /** Milliseconds since the start. */
   now = 0
+  /** When a timer of `afterSkipping` has fired last. */
+  skippableFiredAt = 0
   /** Tasks run so far. */
   steps = 0
   /** A hash of all events and their times. */
@@ -132,6 +134,7 @@ export class World {
     const timer = (skippableAt < plainAt ? this.skippable : this.timers).pop()
     if (timer === undefined) return false
     this.now = Math.max(this.now, Math.min(plainAt, skippableAt))
+    if (skippableAt < plainAt) this.skippableFiredAt = this.now
     this.mix(this.now * 1000)
     this.mix(timer.sequence)
     this.run({ run: timer.task!, machine: timer.machine })

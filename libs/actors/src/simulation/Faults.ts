@@ -38,6 +38,10 @@ export class Faults {
     this.prng = stage.world.prng.fork()
   }
 
+  get arePlanned(): boolean {
+    return this.chosen.length > 0
+  }
+
   get areOver(): boolean {
     return this.affected.size === 0 && !this.isDeploying
   }
@@ -57,7 +61,7 @@ export class Faults {
 
   /** Starts a fault of the planned kinds now. */
   startOne(): void {
-    if (!this.stage.isOver && this.chosen.length > 0) this.start(this.prng.pick(this.chosen))
+    if (!this.stage.isOver && this.arePlanned) this.start(this.prng.pick(this.chosen))
   }
 
   /** Plans the rolling deploys, which begin within `millis`. That of `next` may be rolled back, also halfway, and is then made again. */

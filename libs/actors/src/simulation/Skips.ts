@@ -11,7 +11,7 @@ export interface Setting {
   readonly revision: () => number | undefined
 }
 
-/** The application is at rest after this time without a commit. Connections need longer to come back after a fault. */
+/** The application is at rest after this time without a commit or a timer. Connections need longer to come back after a fault. */
 const quietMillis = 300
 const recoveryMillis = 3000
 
@@ -25,7 +25,7 @@ export const pass = Effect.fnUntraced(function*(setting: Setting, millis: number
   while (!stage.isOver && world.skippingNow < end) {
     yield* untilRest(setting, hadFault ? recoveryMillis : quietMillis, end)
     const skipped = world.skip(end - world.skippingNow)
-    hadFault = skipped >= longMillis && world.skippingNow < end && world.prng.chance(chance)
+    hadFault = faults.arePlanned && skipped >= longMillis && world.skippingNow < end && world.prng.chance(chance)
     if (!hadFault) continue
     chance /= 4
     world.after(world.prng.exponential(quietMillis / 10), () => faults.startOne())
@@ -39,6 +39,7 @@ const untilRest = ({ faults, revision, stage }: Setting, millis: number, end: nu
   return stage.until(() => {
     const now = revision()
     if (now === undefined || now !== seen || !faults.areOver) [seen, since] = [now, world.now]
-    return stage.isOver || world.now >= since + millis || world.skippingNow >= end
+    return stage.isOver || world.now >= Math.max(since + millis, world.skippableFiredAt + quietMillis) ||
+      world.skippingNow >= end
   }, Limits.simulatedSettleMillis)
 }
