@@ -5,7 +5,7 @@ import { Effect, Layer, type Scope } from "effect"
 import { ActorsError } from "../ActorsError.ts"
 import * as Limits from "../Limits.ts"
 import * as Options from "../Options.ts"
-import { untilAnswered } from "../Retries.ts"
+import { isOutage, untilAnswered } from "../Retries.ts"
 import type * as Runtime from "../Runtime.ts"
 import { Layout } from "../store/Layout.ts"
 import * as DefaultAddress from "./DefaultAddress.ts"
@@ -45,8 +45,16 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
       )
     }
     const { client, isAlone, ...peer } = yield* openMember(store)
-    // A replica also waits here for a majority.
-    yield* untilAnswered(Predecessors.end({ client, layout: new Layout(prefix) }))
+    const takeOver = Predecessors.end({ client, layout: new Layout(prefix) })
+    yield* Effect.catchIf(
+      takeOver,
+      isOutage,
+      ({ message }) =>
+        Effect.andThen(
+          Effect.logWarning(`the application starts when a majority of its replicas runs: ${message}`),
+          untilAnswered(takeOver)
+        )
+    )
     const full = yield* located(options, DefaultAddress.beside(peer))
     // Only a lease on loopback is ended by the next start.
     const leaseTtl = full.leaseTtl ?? (isAlone && Address.isLoopback(full.address) ? Limits.soleLeaseMillis : undefined)
