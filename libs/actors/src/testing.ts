@@ -1,2 +1,3 @@
 /** Tests of actors and workflows that skip time. */
 export * as ActorsTest from "./testing/ActorsTest.ts"
+export { serveTest, type TestApp, type TestOptions } from "./testing/TestApp.ts"

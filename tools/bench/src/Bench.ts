@@ -9,6 +9,7 @@ import * as Machine from "./Machine.ts"
 import type { Options, RowName } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import type { Report, Row } from "./Report.ts"
+import * as ActorAsyncRow from "./rows/ActorAsyncRow.ts"
 import * as ActorCallsRow from "./rows/ActorCallsRow.ts"
 import * as ActorHttpRow from "./rows/ActorHttpRow.ts"
 import * as ActorsRow from "./rows/ActorsRow.ts"
@@ -81,6 +82,8 @@ const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError |
       return ActorsRow.run(options)
     case "actor-http":
       return ActorHttpRow.run(options)
+    case "actor-async":
+      return ActorAsyncRow.run(options)
     case "actor-calls":
       return ActorCallsRow.run(options)
     case "actor-failover":

@@ -51,6 +51,7 @@ export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number 
  * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
  * - `actor-calls`: calls and messages of actors, beside Restate and the baseline.
  * - `actor-http`: calls of actors over HTTP, beside Restate.
+ * - `actor-async`: calls and steps with `async` functions, over those with Effect.
  * - `actor-failover`: the time until the entities of a killed runner answer, for both.
  * - `actor-memory`: the memory of a runner with a million stored actors and timers.
  * - `workflows`: short and long workflows, beside Restate.
@@ -89,6 +90,7 @@ export const rowNames = [
   "actors",
   "actor-calls",
   "actor-http",
+  "actor-async",
   "actor-failover",
   "actor-memory",
   "workflows",

@@ -10,7 +10,18 @@ import * as Snippets from "./Snippets.ts"
 
 /** The type of each result is checked, and a wrong call is an error, so `any` does not pass. */
 const commonJs = `
+  import actors = require("dkv/actors/promise")
   import dkv = require("dkv/client/promise")
+
+  const Counter = actors.actor("Counter", {
+    initial: { total: 0 },
+    calls: { add: async (self, amount: number) => self.state.total += amount }
+  })
+  export const add = async (app: actors.App): Promise<number> => {
+    // @ts-expect-error
+    await app.call(Counter, "a").add("1")
+    return app.call(Counter, "a").add(1)
+  }
 
   const read = async (client: dkv.Client): Promise<string | undefined> => {
     // @ts-expect-error
@@ -54,8 +65,12 @@ export const tryIt = async ({ folder, newest }: Site): Promise<void> => {
   Docs.check(installed)
   await Shell.run(join(cwd, "node_modules", ".bin", "dkvctl"), ["gossip", "--help"], options)
   const firstOf = (page: string) => Docs.snippetsOf(installed, page)[0]!
+  const counter = firstOf("docs/actor-hosting.md")
+  const refusal = await Snippets.run(counter.source, options).catch(String)
+  if (!refusal?.includes("install the whole package")) throw new Error(`a data directory was not refused: ${refusal}`)
+  const remote = { ...counter, source: counter.source.replace(`dataDirectory: "data"`, `endpoints: "localhost:3000"`) }
   await Snippets.tryAll(
-    ["docs/promises.md", "libs/client/README.md"].map(firstOf),
+    [firstOf("docs/promises.md"), firstOf("libs/client/README.md"), remote],
     Project.programsOf(newest).dkv,
     options
   )

@@ -50,6 +50,7 @@ export const follow = async (name: string, { folder, newest, tarball }: Site): P
       .replaceAll("4000 + number", portOf(others.slice(3)))
     writeFileSync(join(cwd, file), text)
   }
+  for (const file of globSync("public/*", { cwd: source })) cpSync(join(source, file), join(cwd, file))
   cpSync(tarball, join(cwd, basename(tarball)))
   const options: Shell.Options = {
     cwd,

@@ -13,7 +13,7 @@ export interface Site {
   readonly tarball: string
   /** Makes an empty folder. Commands there run with the oldest Node. */
   readonly folder: (name: string) => Shell.Options
-  /** An empty project that has installed the newest `effect` that dkv accepts, and then the tarball. */
+  /** An empty project that has installed the newest `effect` that dkv accepts, Zod, and then the tarball. */
   readonly newest: Shell.Options
   /** A project with the oldest `effect`. The first call installs it. */
   readonly oldest: () => Promise<Shell.Options>
@@ -45,7 +45,7 @@ export const make = async (): Promise<Site> => {
     await Project.install(Project.create(folder("node")), `node@${Clone.oldestNode}`)
     const version = (await Shell.run("node", ["--version"], newest)).trim()
     if (version !== `v${Clone.oldestNode}`) throw new Error(`npm has not installed the oldest Node: this is ${version}`)
-    await Project.install(newest, `effect@${Clone.effectRange}`)
+    await Project.install(newest, `effect@${Clone.effectRange}`, Clone.zod)
   }
   const [tarball] = await Promise.all([pack(outside), installNodeAndEffect()])
   await Project.install(Shell.withVariables(newest, { CC: "cc", CXX: "c++", JOBS: "max" }), tarball)

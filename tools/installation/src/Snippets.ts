@@ -38,7 +38,8 @@ export const tryAll = async (
 
 /** Runs one program in a new folder of `project`, and compares what it prints with its comments. */
 export const run = async (source: string, project: Shell.Options): Promise<void> => {
-  const options = Project.below(project)
+  const [port] = await Ports.free(1)
+  const options = Shell.withVariables(Project.below(project), { DKV_LISTEN_PEER_ADDRESS: `localhost:${port}` })
   writeFileSync(join(options.cwd, "main.ts"), source)
   // The oldest Node cannot parse `await using`, as the docs say.
   const node = source.includes("await using") ? process.execPath : "node"

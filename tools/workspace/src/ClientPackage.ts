@@ -36,7 +36,12 @@ export const pack = (workspace: string, members: ReadonlyArray<Project>, destina
     type,
     bin: { dkvctl: bin.dkvctl },
     ...wanted,
-    exports: { "./actors": ofRuntime("index"), "./actors/persistence": ofRuntime("persistence"), ...wanted.exports },
+    exports: {
+      "./actors": ofRuntime("index"),
+      "./actors/persistence": ofRuntime("persistence"),
+      "./actors/promise": ofRuntime("light"),
+      ...wanted.exports
+    },
     engines
   }
   const docs = (files as ReadonlyArray<string>).filter((pattern) => !/^!?dist\b/.test(pattern))

@@ -17,3 +17,8 @@ it("the programs for watches, locks and elections have at most 25 lines each", (
   assert.isNotEmpty(programLengths("docs/coordination.md"))
   assert.isAtMost(Math.max(...programLengths("docs/coordination.md")), 25)
 })
+
+it("a durable counter has at most 12 lines in either style", () => {
+  const [withPromises, withEffect] = programLengths("docs/actor-hosting.md")
+  assert.isAtMost(Math.max(withPromises!, withEffect!), 12)
+})

@@ -7,6 +7,7 @@ import { ActorError } from "../ActorError.ts"
 import * as Codecs from "../encoding/Codecs.ts"
 import { type Message, type Timer, titleOf, type Trace, traceOf } from "../encoding/Message.ts"
 import * as Limits from "../Limits.ts"
+import { payloadError } from "../PayloadError.ts"
 import { millisOf } from "../Options.ts"
 import { untilAnswered } from "../Retries.ts"
 import * as Headroom from "../sending/Headroom.ts"
@@ -234,9 +235,7 @@ const messageOf = (
     : codecs.rpc.payloadSchema.makeEffect(payload).pipe(
       Effect.catch((issue) =>
         Effect.die(
-          new Error(
-            `the payload of ${codecs.rpc._tag} does not fit its schema: ${new Schema.SchemaError(issue).message}`
-          )
+          payloadError(codecs.rpc._tag, issue, new Schema.SchemaError(issue).message)
         )
       ),
       Effect.flatMap(codecs.payload.encode),

@@ -1,6 +1,7 @@
 /** Values as a caller from outside writes and reads them. */
-import { Effect, Predicate, Result, Schema, SchemaIssue } from "effect"
+import { Effect, Predicate, Result, Schema, type SchemaIssue } from "effect"
 import * as Limits from "../Limits.ts"
+import { payloadError } from "../PayloadError.ts"
 import type { Call, Described } from "../relay/Catalog.ts"
 import * as Problem from "../relay/Problem.ts"
 
@@ -78,14 +79,6 @@ export const validatorOf = (title: string, schema: Schema.Top): Validator => {
 }
 
 const invalid = (title: string, issue: SchemaIssue.Issue): Problem.Problem => {
-  const issues = SchemaIssue.makeFormatterStandardSchemaV1()(issue).issues.slice(0, Limits.batchMax).map((
-    { message, path = [] }
-  ) => ({
-    path: path as ReadonlyArray<string | number>,
-    message
-  }))
-  const text = issues.map(({ message, path }) => path.length === 0 ? message : `${path.join(".")}: ${message}`).join(
-    "; "
-  )
-  return { code: "invalid_argument", message: `the payload of ${title} does not fit its schema: ${text}`, issues }
+  const { issues, message } = payloadError(title, issue)
+  return { code: "invalid_argument", message, issues }
 }

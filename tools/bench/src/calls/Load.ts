@@ -3,6 +3,8 @@ export interface Load {
   readonly kind: "call" | "keyed" | "hot" | "send" | "workflow"
   /** The steps of a workflow. */
   readonly steps?: number
+  /** The call or the workflow is an `async` function. */
+  readonly isAsync?: boolean
   readonly actors: number
   readonly callers: number
   readonly millis: number

@@ -2,6 +2,7 @@
 import { Actors } from "@dkv/actors"
 import { Effect, Layer } from "effect"
 import { createServer } from "node:http"
+import * as Async from "./Async.ts"
 
 /** Exposes the actor, and serves it at this address until the process ends. */
 export const layer = (actor: Actors.Exposed, address: string): Layer.Layer<never, never, Actors.Services> => {
@@ -10,5 +11,5 @@ export const layer = (actor: Actors.Exposed, address: string): Layer.Layer<never
     Actors.handler,
     (handler) => createServer(Actors.nodeListener(handler)).listen(Number(port), hostname)
   )
-  return Layer.mergeAll(Actors.expose([actor]), Layer.effectDiscard(listen))
+  return Layer.mergeAll(Async.layer, Actors.expose([actor]), Layer.effectDiscard(listen))
 }

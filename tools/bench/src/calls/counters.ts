@@ -57,10 +57,16 @@ if ("member" in settings) {
   }
   const handled = () =>
     run(Effect.repeat(client.count({ prefix: "actors/shard/" }), { schedule, until: (count) => count === 0 }))
+  const measure = async (load: Load): Promise<number> => {
+    const operation = load.isAsync === true
+      ? (await import("./Async.ts")).operationOf(await runtime.context())
+      : operations[load.kind]
+    return rate(load, (id) => operation(id, load), load.kind === "send" ? handled : undefined)
+  }
   const { hostname, port } = new URL(`http://${address}`)
   createServer((request, response) =>
     void (json(request) as Promise<Load>)
-      .then((load) => rate(load, (id) => operations[load.kind](id, load), load.kind === "send" ? handled : undefined))
+      .then(measure)
       .then((perSecond) => response.end(String(perSecond)), (error) => response.writeHead(500).end(String(error)))
   ).listen(Number(port), hostname)
 }

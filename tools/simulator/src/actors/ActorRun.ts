@@ -1,9 +1,11 @@
 /** One seed of dkv's own actors in the simulation that users have. The seed also chooses the load and the limits. */
 import { Budget } from "@dkv/runtime/internal"
-import { Simulation } from "@dkv/actors/simulation"
+import type { ActorsError } from "@dkv/actors"
+import { type AsyncScenario, simulate, Simulation, type SimulationError, type World } from "@dkv/actors/simulation"
 import { Prng } from "@dkv/world/Prng"
-import { Effect, Layer, Option, Random } from "effect"
+import { Duration, Effect, Layer, Option, Random } from "effect"
 import * as Protocol from "../Protocol.ts"
+import * as AsyncPurchases from "./AsyncPurchases.ts"
 import { Bank } from "./Bank.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
@@ -19,6 +21,7 @@ export const events = [
   "runs with a message that ends its process",
   "runs ahead",
   "runs of the shop",
+  "runs of the async shop",
   "runs with a careless deploy"
 ] as const
 
@@ -37,10 +40,13 @@ const tiny: Budget = {
 const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000, failed: 60_000 }
 
 export const run = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome> =>
+  seed % 10 === 2 ? withAsync(seed, trace) : withEffect(seed, trace)
+
+const withEffect: typeof run = (seed, trace) =>
   Effect.suspend(() => {
     const prng = new Prng(seed)
     const [isTiny, isRemoved, shardsPerGroup] = [seed % 3 === 0, seed % 10 === 0, prng.pick([2, 6, 12])]
-    const isShop = seed % 5 === 1 || seed % 5 === 2 || seed % 20 === 0
+    const isShop = seed % 5 === 1 || seed % 10 === 7 || seed % 20 === 0
     const hasOnlyActors = prng.chance(0.35) && !isShop
     const some = prng.shuffled(hasOnlyActors ? Load.ofActors : Load.kinds).slice(
       0,
@@ -84,33 +90,88 @@ export const run = (seed: number, trace?: (line: string) => void): Effect.Effect
       runner,
       trace
     })
-    return (isTiny ? Effect.provideService(simulation, Budget, tiny) : simulation).pipe(
-      Effect.map(([report]): Protocol.Outcome => ({
-        ...report!,
-        failure: null,
-        rules: ledger.checks,
-        calls: {
-          "steps that succeeded": report!.succeeded,
-          "steps that failed": report!.failed,
-          commits: report!.commits
-        },
-        events: Object.fromEntries(
-          [isTiny, isRemoved, isDeployed, hasBomb, runsAhead, isShop, mistake !== undefined].map((
-            is,
-            at
-          ) => [events[at], Number(is)])
-        ),
-        proven: "nothing"
-      })),
-      Effect.catchTag("SimulationError", ({ failure, message }) => {
-        const rule = Object.values(rules).find((text) => failure.includes(text))
-        const text = rule === undefined ? failure : failure.slice(failure.indexOf(rule)).split("\n")[0]!
-        trace?.(message)
-        return Effect.succeed({ ...Protocol.crashed(seed, ""), failure: text })
-      }),
-      Effect.orDie
-    )
+    return outcomeOf(isTiny ? Effect.provideService(simulation, Budget, tiny) : simulation, {
+      seed,
+      trace,
+      ledger: () => ledger,
+      happened: {
+        "runs with tiny mailboxes": isTiny,
+        "runs until all is removed": isRemoved,
+        "runs with a deploy": isDeployed,
+        "runs with a message that ends its process": hasBomb,
+        "runs ahead": runsAhead,
+        "runs of the shop": isShop,
+        "runs with a careless deploy": mistake !== undefined
+      }
+    })
   })
+
+const withAsync: typeof run = (seed, trace) =>
+  Effect.suspend(() => {
+    const prng = new Prng(seed)
+    const [isDeployed, shardsPerGroup] = [prng.chance(0.5), prng.pick([2, 4])]
+    let ledger: Ledger
+    const scenario = (world: World): AsyncScenario => {
+      const bank = new Bank(ledger === undefined ? trace : undefined)
+      ledger = new Ledger(shardsPerGroup)
+      return AsyncPurchases.scenario(world, { ledger, bank, isDeployed })
+    }
+    const options: Simulation.Options = {
+      seed,
+      runners: prng.pick([1, 2, 2]),
+      callers: 1,
+      concurrency: 3,
+      duration: 5000,
+      skip: "30 days",
+      runner: { sharding: { shardsPerGroup }, retention: { workflows: Infinity } },
+      trace
+    }
+    return outcomeOf(Effect.tryPromise({ try: () => simulate(scenario, options), catch: (error) => error as Failed }), {
+      seed,
+      trace,
+      ledger: () => ledger,
+      happened: { "runs of the async shop": true, "runs with a deploy": isDeployed },
+      skippedMillis: Duration.toMillis(Duration.fromInputUnsafe(options.skip!))
+    })
+  })
+
+type Failed = SimulationError | ActorsError
+
+interface Seed {
+  readonly seed: number
+  readonly trace: ((line: string) => void) | undefined
+  readonly ledger: () => Ledger
+  readonly happened: Partial<Record<(typeof events)[number], boolean>>
+  /** It does not count for the speed of the simulator. */
+  readonly skippedMillis?: number
+}
+
+const outcomeOf = (
+  simulation: Effect.Effect<Array<Simulation.Report>, Failed>,
+  { happened, ledger, seed, skippedMillis = 0, trace }: Seed
+): Effect.Effect<Protocol.Outcome> =>
+  simulation.pipe(
+    Effect.map(([report]): Protocol.Outcome => ({
+      ...report!,
+      virtualMillis: report!.virtualMillis - skippedMillis,
+      failure: null,
+      rules: ledger().checks,
+      calls: {
+        "steps that succeeded": report!.succeeded,
+        "steps that failed": report!.failed,
+        commits: report!.commits
+      },
+      events: Object.fromEntries(events.map((event) => [event, Number(happened[event] ?? false)])),
+      proven: "nothing"
+    })),
+    Effect.catchTag("SimulationError", ({ failure, message }) => {
+      const rule = Object.values(rules).find((text) => failure.includes(text))
+      const text = rule === undefined ? failure : failure.slice(failure.indexOf(rule)).split("\n")[0]!
+      trace?.(message)
+      return Effect.succeed({ ...Protocol.crashed(seed, ""), failure: text })
+    }),
+    Effect.orDie
+  )
 
 const scenarioOf = (
   ledger: Ledger,

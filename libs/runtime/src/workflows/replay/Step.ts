@@ -1,7 +1,7 @@
 /** One durable operation of a body: an activity, a sleep, a wait, a child. Its work runs in a fiber of its own, and ends with an entry. */
 import { Context, Effect, type Fiber } from "effect"
 import type { WorkflowEngine } from "effect/workflow"
-import * as Limits from "../../Limits.ts"
+import * as Time from "../../Time.ts"
 import type { Changes } from "../../store/Changes.ts"
 import type * as Exits from "../../journal/Exits.ts"
 import * as Format from "../../journal/Format.ts"
@@ -119,9 +119,7 @@ export class Step {
       if (this.isSignalled) this.signal()
     })
     if (until === undefined) return waiting
-    const alarm = Effect.suspend(() =>
-      Effect.sleep(Math.min(Math.max(until - this.owner.now(), 0), Limits.sleepMillisMax))
-    )
+    const alarm = Time.sleepUntil(until)
     return Effect.raceFirst(waiting, Effect.andThen(Effect.map(alarm, () => this.signal()), Effect.never))
   }
 

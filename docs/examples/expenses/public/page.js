@@ -1,0 +1,63 @@
+// The page needs no library: it follows two actors with EventSource, and posts JSON.
+const $ = (selector, parent = document) => parent.querySelector(selector)
+const money = (cents) => (cents / 100).toLocaleString("en-US", { style: "currency", currency: "USD" })
+const team = new URLSearchParams(location.search).get("team") || "design"
+
+follow("Budget", ({ left, limit }) => {
+  $("#left").textContent = money(left)
+  $("#limit").textContent = money(limit)
+  $("#bar").value = left / limit
+})
+
+follow("Board", ({ claims }) => $("#claims").replaceChildren(...claims.map(rowOf)))
+
+// The id changes only with the input. So a double click, or a repetition after an error, is one claim.
+let id = crypto.randomUUID()
+$("#claim").oninput = () => id = crypto.randomUUID()
+$("#claim").onsubmit = async (event) => {
+  event.preventDefault()
+  const { dollars, title } = Object.fromEntries(new FormData(event.target))
+  if (await post("start/Expense", { id, team, title, cents: Math.round(dollars * 100) })) event.target.reset()
+}
+
+function rowOf(claim) {
+  const row = $("#row").content.cloneNode(true)
+  $(".title", row).textContent = claim.title
+  $(".note", row).textContent = claim.note
+  $(".amount", row).textContent = money(claim.cents)
+  $(".actions", row).hidden = claim.status !== "waiting"
+  setBadge($(".badge", row), claim.status)
+  for (const button of row.querySelectorAll("button")) {
+    button.onclick = () =>
+      post(`emit/Expense/${encodeURIComponent(claim.id)}/Decision`, { approved: button.value === "yes" })
+  }
+  return row
+}
+
+function setBadge(badge, status) {
+  badge.textContent = status
+  badge.className = `badge ${status}`
+}
+
+function follow(actor, show) {
+  const source = new EventSource(`/api/changes/${actor}/${encodeURIComponent(team)}`)
+  source.onopen = () => setBadge($("#connection"), "live")
+  source.onmessage = ({ data }) => show(JSON.parse(data))
+  source.onerror = () => {
+    // By itself, a browser does not connect again after an error status.
+    source.close()
+    setBadge($("#connection"), "offline")
+    setTimeout(follow, 1000, actor, show)
+  }
+}
+
+async function post(path, body) {
+  try {
+    const response = await fetch(`/api/${path}`, { method: "POST", body: JSON.stringify(body) })
+    $("#error").textContent = response.ok ? "" : (await response.json()).message
+    return response.ok
+  } catch {
+    $("#error").textContent = "The server does not answer. Try again."
+    return false
+  }
+}

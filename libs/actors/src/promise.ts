@@ -1,0 +1,14 @@
+/** Actors and workflows as `async` functions. */
+import { Serve } from "@dkv/runtime/internal"
+import type { App } from "@dkv/runtime/promise"
+import { ownMember } from "./member/Lazy.ts"
+
+export * from "@dkv/runtime/internal/light"
+
+/**
+ * Runs actors and workflows, until `close`. With `dataDirectory`, the process holds its own store and console. With variables alone, it
+ * is one of several replicas, or uses a remote cluster: see `docs/actor-hosting.md`.
+ *
+ * Rejects with `ActorsError` if it cannot start. If its member has to stop later, it ends the process.
+ */
+export const serve: (options: Serve.ServeOptions) => Promise<App> = Serve.serveWith(ownMember)

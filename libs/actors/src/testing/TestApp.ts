@@ -1,0 +1,83 @@
+/** Tests without Effect whose clock stands still until they skip time. `docs/actor-testing.md` has an example. */
+// @effect-diagnostics asyncFunction:off
+import { ActorsError } from "@dkv/runtime"
+import { App } from "@dkv/runtime/internal"
+import { Context, type Duration, Effect, Exit, Fiber, Layer, Scope } from "effect"
+import * as ActorsTest from "./ActorsTest.ts"
+import { Awaiting } from "./Awaiting.ts"
+import * as Dates from "./Dates.ts"
+import * as RealTime from "./RealTime.ts"
+import * as Runner from "./Runner.ts"
+
+export interface TestOptions extends App.Program, Runner.Options {}
+
+/** While the result of `call` or `execute` is awaited, time is skipped until it is there. */
+export interface TestApp extends App.App {
+  /** Fires the timers of this time in their order, and waits until all work is done. `skip(0)` only waits. */
+  readonly skip: (time: Duration.Input) => Promise<void>
+  /** The time of the test, in milliseconds since 1970. */
+  readonly now: () => number
+  /** Replaces the code. States, timers and waiting runs stay. */
+  readonly deploy: (program: App.Program) => Promise<void>
+}
+
+/** Runs a program on a member in memory, until `close`. It opens no port. */
+export const serveTest = async (options: TestOptions): Promise<TestApp> => {
+  const scope = Scope.makeUnsafe()
+  let now: (() => number) | undefined
+  const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
+    Dates.within(() => now?.(), () => Effect.runPromise(effect, { scheduler: RealTime.scheduler }))
+  const start = Effect.gen(function*() {
+    yield* Effect.acquireRelease(Effect.sync(Dates.install), (restore) => Effect.sync(restore))
+    // `Sharding` would stop together with the first release.
+    const context = yield* Runner.make({ ...options, sharding: { ...options.sharding, preemptiveShutdown: false } })
+    const timeline = Context.get(context, Runner.Current)!
+    now = () => timeline.clocks.program.currentTimeMillisUnsafe()
+    const deploy = deployer(yield* Scope.fork(scope))
+    yield* Effect.provideContext(deploy(options), context)
+    const { app } = yield* Effect.acquireRelease(
+      Effect.promise(() => App.open({}, Layer.succeedContext(context))),
+      ({ app }) => Effect.promise(() => app.close())
+    )
+    const awaiting = new Awaiting(timeline)
+    yield* Effect.addFinalizer(() => Effect.sync(() => awaiting.close()))
+    const whileOpen = <E>(effect: Effect.Effect<void, E, Runner.Services>): Promise<void> =>
+      scope.state._tag === "Closed"
+        ? Promise.reject(new ActorsError({ message: "the app of this test is closed" }))
+        : run(Effect.flatMap(Effect.forkIn(Effect.provideContext(effect, context), scope), Fiber.join))
+    return {
+      ...skipping(app, awaiting),
+      now,
+      skip: (time) => whileOpen(ActorsTest.skip(time)),
+      deploy: (program) => whileOpen(Effect.andThen(ActorsTest.skip(0), deploy(program))),
+      close,
+      [Symbol.asyncDispose]: close
+    } satisfies TestApp
+  })
+  const close = (): Promise<void> => run(Scope.close(scope, Exit.void))
+  return await run(Effect.onError(Scope.provide(start, scope), () => Scope.close(scope, Exit.void)))
+}
+
+/** Each program stops before the next one starts. */
+const deployer = (scope: Scope.Scope) => {
+  let release = Scope.forkUnsafe(scope)
+  return Effect.fnUntraced(function*(program: App.Program) {
+    const layer = Layer.fresh(App.layerOf(program))
+    yield* Scope.close(release, Exit.void)
+    yield* Layer.buildWithScope(layer, release = Scope.forkUnsafe(scope))
+  })
+}
+
+const skipping = (app: App.App, awaiting: Awaiting): App.App => {
+  const awaited = <F extends object>(method: F): F =>
+    new Proxy(method, { apply: (_, self, given) => awaiting.of(Reflect.apply(method as () => never, self, given)) })
+  const get = (calls: object, name: string | symbol): unknown => {
+    const found: unknown = Reflect.get(calls, name)
+    return typeof found === "function" && !(name in Object.prototype) ? awaited(found) : found
+  }
+  return {
+    ...app,
+    execute: awaited(app.execute),
+    call: new Proxy(app.call, { apply: (call, _, given) => new Proxy(Reflect.apply(call, app, given), { get }) })
+  }
+}

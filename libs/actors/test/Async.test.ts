@@ -1,0 +1,128 @@
+import { Effect, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import * as v from "valibot"
+import { expect, expectTypeOf, it, onTestFinished } from "vitest"
+import { z } from "zod"
+import { Actor } from "../src/index.ts"
+import { actor, event, Failure, PayloadError, type Run, type Self, workflow } from "../src/promise.ts"
+import { serveTest } from "../src/testing.ts"
+
+const open: typeof serveTest = async (options) => {
+  const app = await serveTest(options)
+  onTestFinished(app.close)
+  return app
+}
+
+let leaked: Self<{ items: Array<unknown> }>
+const Box = actor("Box", {
+  initial: { items: [] as Array<unknown> },
+  payloads: {
+    zod: z.object({ n: z.number().transform((n) => n * 100) }),
+    valibot: v.object({ n: v.number() }),
+    effect: Schema.toStandardSchemaV1(Schema.Struct({ n: Schema.Finite }))
+  },
+  calls: {
+    zod: (_, { n }) => n,
+    valibot: (_, { n }) => n,
+    effect: (_, { n }) => n,
+    async put(self, item: unknown) {
+      leaked = self
+      self.state.items.push(item)
+      return item
+    },
+    async spread(self, fails: boolean) {
+      self.state.items.push("own")
+      void self.send(Box, self.id).put("sent")
+      void self.timer(Box, "later").after("1 day").put("timer")
+      if (fails) throw new Failure("no", { at: new Date(5) })
+    }
+  }
+})
+
+it("a value is kept, or refused by name", async () => {
+  const box = (await open({ actors: [Box] })).call(Box, "a")
+  for (const value of [null, undefined, NaN, [undefined], { $date: 1 }, new Map([[1n, new Set([new Date(7)])]])]) {
+    expect(await box.put(value)).toStrictEqual(value)
+  }
+  await expect(box.put({ a: [/x/] })).rejects.toThrow("a.0: an instance of RegExp cannot be stored")
+})
+
+it("each library names the bad field, and a transform runs once, also over HTTP", async () => {
+  const app = await open({ actors: [Box], expose: [Box] })
+  const box = app.call(Box, "a")
+  expectTypeOf(box.zod).returns.resolves.toEqualTypeOf<number>()
+  for (const call of [box.zod, box.valibot, box.effect]) {
+    // @ts-expect-error n is a number
+    const error = await call({ n: "1" }).catch((error: unknown) => error)
+    expect(error instanceof PayloadError && error.issues[0]!.path).toEqual(["n"])
+  }
+  const post = async (body: string) =>
+    (await app.fetch(new Request("http://localhost/call/Box/a/zod", { method: "POST", body }))).json()
+  expect([await box.zod({ n: 2 }), await post(`{"n":2}`)]).toEqual([200, 200])
+  expect(await post(`{"n":"2"}`)).toMatchObject({ issues: [{ path: ["n"] }] })
+})
+
+it("state, sends and timers commit together, and only while the handler runs", async () => {
+  const app = await open({ actors: [Box] })
+  const box = app.call(Box, "a")
+  await expect(box.spread(true)).rejects.toMatchObject({ name: "Failure", data: { at: new Date(5) } })
+  await box.put("first")
+  leaked.state.items.push("late")
+  expect(leaked.signal.aborted).toBe(true)
+  await expect(leaked.send(Box, "a").put("late")).rejects.toThrow("has ended")
+  await box.spread(false)
+  await app.skip("2 days")
+  expect((await app.state(Box, "a")).items).toEqual(["first", "own", "sent", "timer"])
+})
+
+it("both styles call each other", async () => {
+  const Front = Actor.make("Front", {
+    state: Schema.Int,
+    initial: 0,
+    calls: [Rpc.make("Ask", { success: Schema.Int })]
+  })
+  const layer = Front.toLayer(() => ({ Ask: () => Effect.orDie(Box.effect.call("a").zod({ n: 1 })) }))
+  expect(await (await open({ actors: [Box], layer })).call(Front, "a").Ask()).toBe(100)
+})
+
+const Go = event("Go")
+const flowOf = <A>(run: (run: Run) => Promise<A>) => workflow("Flow", { key: ({ id }: { id: string }) => id, run })
+
+it("a race and a catch have the same outcome in each replay, and finally runs once", async () => {
+  const [winners, ends] = [[] as Array<unknown>, [] as Array<unknown>]
+  const Flow = flowOf(async (run) => {
+    const refuse = () => run.step("refuse", () => Promise.reject(new Failure("no"))).catch(String)
+    try {
+      winners.push(await Promise.race([run.sleep("long", "2 days"), run.wait(Go)]))
+      return await Promise.all([refuse(), run.sleep("more", "3 days").then(refuse)])
+    } finally {
+      void run.step("not awaited", () => ends.push("end"))
+    }
+  })
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 day")
+  await app.emit(Flow, "a", Go)
+  for (let day = 0; day < 2; day++) {
+    await app.skip("1 day")
+    await app.deploy({ workflows: [Flow] })
+  }
+  expect(await app.execute(Flow, { id: "a" })).toEqual(["Failure: no", "Failure: no"])
+  expect([winners.length > 1, new Set(winners), ends]).toEqual([true, new Set([true]), ["end"]])
+})
+
+it("an interrupt undoes steps and calls, the last one first", async () => {
+  const Flow = flowOf(async (run) => {
+    const box = run.call(Box, "a")
+    await run.step("charge", () => 5n, { undo: (cents) => box.put(cents) })
+    await box.put("reserved")
+    run.undo(() => run.sleep("first", "1 day").then(() => box.put("released")))
+    await run.wait(Go)
+  })
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 day")
+  await app.workflows.repair(Flow, "a", { action: "interrupt" })
+  await app.skip("2 days")
+  expect((await app.state(Box, "a")).items).toEqual(["reserved", "released", 5n])
+})

@@ -1,0 +1,12 @@
+/** Actors and workflows as async functions. */
+export { ActorError } from "./ActorError.ts"
+export { nodeListener } from "./Actors.ts"
+export { ActorsError } from "./ActorsError.ts"
+export { PayloadError } from "./PayloadError.ts"
+export { actor, type Self } from "./promise/Actor.ts"
+export type { App, Program } from "./promise/App.ts"
+export type { ActorType, EventType, WorkflowType } from "./promise/Caller.ts"
+export { Failure } from "./promise/Failure.ts"
+export { event, type Run, workflow } from "./promise/Workflow.ts"
+/** The declarations of a program that exports an actor need this name. */
+export type { Actor as EffectActor } from "./actor/Actor.ts"

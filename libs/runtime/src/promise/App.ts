@@ -1,0 +1,122 @@
+/** A running application, as a program without Effect sees it. */
+import { type Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
+import type { Schema } from "effect"
+import type { Workflow } from "effect/workflow"
+import type * as Actor from "../actor/Actor.ts"
+import { ActorError } from "../ActorError.ts"
+import * as InProgram from "../admin/InProgram.ts"
+import * as Exposing from "../outside/Exposing.ts"
+import * as Handler from "../outside/Handler.ts"
+import type { Services } from "../Runtime.ts"
+import type { Perform } from "./Bridge.ts"
+import * as Caller from "./Caller.ts"
+
+type Exposed =
+  | Caller.ActorType
+  | Caller.WorkflowType
+  | { readonly actor: Caller.ActorType; readonly calls?: ReadonlyArray<string>; readonly state?: boolean }
+  | { readonly workflow: Caller.WorkflowType; readonly events?: ReadonlyArray<Caller.EventType> }
+
+export interface Program {
+  readonly actors?: ReadonlyArray<Caller.ActorType> | undefined
+  readonly workflows?: ReadonlyArray<Caller.WorkflowType> | undefined
+  /** What can be reached over HTTP. */
+  readonly expose?: ReadonlyArray<Exposed> | undefined
+  /** Actors and workflows that are written with Effect. */
+  readonly layer?: Layer.Layer<never, unknown, Services> | undefined
+}
+
+type Named = string | Caller.Either<Workflow.Any>
+type Promised<F extends (...given: never) => unknown> = Promise<Effect.Success<ReturnType<F>>>
+
+export interface Calls extends Caller.Caller {
+  /** The state now, and after each change. */
+  readonly changes: <D extends Caller.Either<Caller.AnyActor>>(actor: D, id: string) => AsyncIterable<Caller.StateOf<D>>
+  /** The actors that have a stored state. */
+  readonly list: <D extends Caller.Either<Caller.AnyActor>>(
+    actor: D,
+    options?: { readonly prefix?: string | undefined }
+  ) => AsyncIterable<{ readonly id: string; readonly state: Caller.StateOf<D> }>
+  /** Finds and repairs runs. */
+  readonly workflows:
+    {
+      readonly [Name in "list" | "count" | "repairAll"]: (
+        ...given: Parameters<typeof InProgram[Name]>
+      ) => Promised<typeof InProgram[Name]>
+    } &
+    {
+      readonly show: (workflow: Named, key: string) => Promise<InProgram.Details>
+      readonly repair: (workflow: Named, key: string, action: InProgram.Action) => Promise<void>
+    }
+  /** Serves what the program exposes. */
+  readonly fetch: Handler.Handler
+}
+
+export interface App extends Calls, AsyncDisposable {
+  /** Hands the work over, and stops. Calls that still wait then fail. */
+  readonly close: () => Promise<void>
+}
+
+export const layerOf = (
+  { actors = [], expose = [], layer = Layer.empty, workflows = [] }: Program
+): Layer.Layer<never, never, Services> =>
+  Layer.provide(
+    Exposing.expose(expose.map(exposedOf)),
+    Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer))
+  )
+
+const exposedOf = (given: Exposed): Exposing.Exposed => {
+  if ("actor" in given) return { ...given, actor: given.actor.effect }
+  if (!("workflow" in given)) {
+    return Predicate.hasProperty(given, "events") ? exposedOf({ workflow: given as Caller.WorkflowType }) : given.effect
+  }
+  const { workflow, events = workflow.events } = given
+  return { ...given, workflow: workflow.effect, events: events.map(({ effect }) => effect) }
+}
+
+type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
+
+/** @param closed ends when the application has closed. */
+export const appOf = (context: Context.Context<Services>, closed: Effect.Effect<void> = Effect.never): Calls => {
+  const run = Effect.runPromiseWith(context)
+  const refusal = Effect.andThen(
+    closed,
+    Effect.failSync(() =>
+      new ActorError({ message: "the application is closed: a call that had begun may have taken effect" })
+    )
+  )
+  const perform: Perform = (effect) => run(Effect.raceFirst(refusal, effect as Effect.Effect<never>))
+  const iterate = <A, E>(
+    stream: Stream.Stream<A, E, Services>,
+    end: Effect.Effect<void, ActorError>
+  ): AsyncIterable<A> => Stream.toAsyncIterableWith(Stream.interruptWhen(stream, end), context)
+  let handler: Promise<Handler.Handler> | undefined
+  return {
+    ...Caller.make(perform),
+    changes: (actor, id) => iterate((Caller.inner<unknown>(actor) as Readable).changes(id), closed),
+    list: (actor, options) => iterate((Caller.inner<unknown>(actor) as Readable).list(options), refusal),
+    workflows: Record.map(
+      { ...InProgram },
+      (operation) => (first: unknown, ...others: ReadonlyArray<unknown>) =>
+        perform<never>(Reflect.apply(operation, undefined, [Caller.inner(first), ...others]))
+    ),
+    fetch: (request, options) => (handler ??= run(Handler.handler)).then((serve) => serve(request, options))
+  }
+}
+
+export const open = <E>(program: Program, base: Layer.Layer<Services, E>): Promise<{ readonly app: App }> => {
+  const [scope, closed] = [Scope.makeUnsafe(), Deferred.makeUnsafe<void>()]
+  const stop = Effect.ensuring(Scope.close(scope, Exit.void), Deferred.succeed(closed, undefined))
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => closing ??= Effect.runPromise(stop)
+  return Layer.buildWithScope(
+    Object.keys(program).length === 0 ? base : Layer.provideMerge(layerOf(program), base),
+    scope
+  ).pipe(
+    Effect.map((context) => ({
+      app: { ...appOf(context, Deferred.await(closed)), close, [Symbol.asyncDispose]: close }
+    })),
+    Effect.onError(() => stop),
+    Effect.runPromise
+  )
+}

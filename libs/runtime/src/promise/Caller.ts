@@ -1,0 +1,135 @@
+/** What an application, a handler and a workflow can all do. Each method takes the definitions of both styles. */
+import { Effect, type Layer, Predicate, Record, Schema } from "effect"
+import { DurableDeferred, Workflow } from "effect/workflow"
+import * as Definitions from "../actor/Definitions.ts"
+import * as Exits from "../journal/Exits.ts"
+import { payloadError } from "../PayloadError.ts"
+import type { Services } from "../Runtime.ts"
+import type { Kind, Perform } from "./Bridge.ts"
+import * as Fields from "./Fields.ts"
+
+type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
+
+export interface AnyActor {
+  readonly name: string
+  readonly call: (id: string) => object
+  readonly send: (id: string) => object
+  readonly state: (id: string) => Any
+}
+
+export interface Defined<A> {
+  /** The same definition, for programs with Effect. */
+  readonly effect: A
+  readonly layer: Layer.Layer<never, never, Services>
+}
+
+export type ActorType<A = AnyActor> = Defined<A>
+
+export interface WorkflowType<W = Workflow.Any> extends Defined<W> {
+  readonly events: ReadonlyArray<EventType>
+}
+
+export interface EventType<Input = unknown, Output = Input> {
+  readonly effect: DurableDeferred.DurableDeferred<Schema.Codec<Input, unknown>>
+  readonly parse: (input: unknown) => Output
+}
+
+export type Either<A> = A | { readonly effect: A }
+export type Inner<D> = D extends { readonly effect: infer A } ? A : D
+
+export const inner = <A>(given: Either<A>): A => Predicate.hasProperty(given, "effect") ? given.effect as A : given as A
+
+/** The methods of `call` or `send`, with promises. */
+export type Methods<D, Way extends string> = Inner<D> extends { readonly [_ in Way]: (id: string) => infer M } ? {
+    readonly [Name in keyof M]: M[Name] extends (payload: infer P, options?: infer O) => Any<infer A>
+      ? (payload: P, options?: O) => Promise<A> :
+      never
+  } :
+  never
+
+export type StateOf<D> = Inner<D> extends { readonly state: (id: string) => Any<infer S> } ? S : never
+type PayloadOf<D> = Inner<D> extends { readonly payloadSchema: { readonly Type: infer A } } ? A : never
+type ResultOf<D> = Inner<D> extends { readonly successSchema: { readonly Type: infer A } } ? A : never
+
+export interface Caller {
+  /** Calls an actor, and waits for its answer. */
+  readonly call: <D extends Either<AnyActor>>(actor: D, id: string) => Methods<D, "call">
+  /** Stores a message for an actor. In a handler, it is part of the commit. */
+  readonly send: <D extends Either<AnyActor>>(actor: D, id: string) => Methods<D, "send">
+  /** The committed state of an actor. */
+  readonly state: <D extends Either<AnyActor>>(actor: D, id: string) => Promise<StateOf<D>>
+  /** Starts a run unless its key has one, and returns that key. */
+  readonly start: <D extends Either<Workflow.Any>>(workflow: D, payload: PayloadOf<D>) => Promise<string>
+  /** Starts a run unless its key has one, and waits for its result. */
+  readonly execute: <D extends Either<Workflow.Any>>(workflow: D, payload: PayloadOf<D>) => Promise<ResultOf<D>>
+  /** Sends an event to the run with this key. */
+  readonly emit: <D extends Either<DurableDeferred.Any>>(
+    workflow: Either<Workflow.Any>,
+    key: string,
+    event: D,
+    ...value: undefined extends ResultOf<D> ? [value?: ResultOf<D>] : [value: ResultOf<D>]
+  ) => Promise<void>
+}
+
+const encoders = new WeakMap<Schema.Top, (value: unknown) => Effect.Effect<unknown, Schema.SchemaError, unknown>>()
+
+/** A checked copy with its defaults. The caller may change the original before it is stored. */
+export const accepted = (title: string, schema: Schema.Top, value: unknown): Any => {
+  if (!encoders.has(schema)) encoders.set(schema, Schema.encodeUnknownEffect(Schema.toCodecJson(schema)))
+  return encoders.get(schema)!(value).pipe(
+    Effect.flatMap(Exits.codecOf(schema).decode),
+    Effect.mapError(({ issue }) => payloadError(title, issue))
+  )
+}
+
+const checkOptions = {
+  work: Fields.known("idempotencyKey", "timeout"),
+  message: Fields.known("idempotencyKey", "delay")
+}
+
+export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, kind: Exclude<Kind, "wait">): never =>
+  Record.map(
+    methods as Record<string, (payload: unknown, options: unknown) => Any>,
+    (method, name) => (payload: unknown, options: unknown) => {
+      const checked = accepted(name, Definitions.of(actor)!.calls.get(name)!.rpc.payloadSchema, payload)
+      return perform(
+        Effect.flatMap(checked, (copy) => {
+          checkOptions[kind](name, options)
+          return method(copy, options)
+        }),
+        kind
+      )
+    }
+  ) as never
+
+const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boolean): Any<never> => {
+  const workflow = inner(given) as Workflow.Workflow<string, Workflow.AnyStructSchema, Schema.Top, Schema.Top>
+  return Effect.flatMap(
+    accepted(workflow._tag, workflow.payloadSchema, payload),
+    (copy) =>
+      Effect.map(
+        workflow.execute(copy, { discard }),
+        (result) => (discard ? workflow.idempotencyKey(copy) : result) as never
+      )
+  )
+}
+
+const Keyed = Schema.Struct({ key: Schema.String })
+
+export const make = (perform: Perform): Caller => ({
+  call: (actor: Either<AnyActor>, id) => methodsOf(perform, inner(actor), inner(actor).call(id), "work"),
+  send: (actor: Either<AnyActor>, id) => methodsOf(perform, inner(actor), inner(actor).send(id), "message"),
+  state: (actor: Either<AnyActor>, id) => perform(inner(actor).state(id) as Any<never>),
+  start: (workflow, payload) => perform(execution(workflow, payload, true), "message"),
+  execute: (workflow, payload) => perform(execution(workflow, payload, false)),
+  emit: (target, key, given, ...[value]) => {
+    const event = inner<DurableDeferred.Any>(given) as DurableDeferred.DurableDeferred<Schema.Top>
+    // The id of a run depends only on the name of its workflow and on its key.
+    const workflow = Workflow.make(inner(target)._tag, { payload: Keyed, idempotencyKey: () => key })
+    const parts = {
+      value: accepted(event.name, event.successSchema, value),
+      token: DurableDeferred.tokenFromPayload(event, { workflow, payload: { key } })
+    }
+    return perform(Effect.flatMap(Effect.all(parts), (sent) => DurableDeferred.succeed(event, sent)), "message")
+  }
+})

@@ -1,0 +1,73 @@
+/** Values without a schema as JSON. One that JSON would alter becomes an object with a single tag, such as `{ "$date": … }`. */
+// @effect-diagnostics globalDate:off
+import { Predicate } from "effect"
+
+type Path = Array<string | number>
+
+/** A value that cannot be stored. */
+export class Refused extends Error {
+  readonly path: Path = []
+}
+
+/** Effect stores "nothing" as `null`, so a `null` at the top needs a tag. */
+export const encode = (value: unknown): unknown =>
+  value === undefined ? null : value === null ? { $null: true } : write(value, [])
+
+export const decode = (json: unknown): unknown => json === null ? undefined : read(json)
+
+const write = (value: unknown, parents: Array<object>): unknown => {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return value
+  if (value === undefined) return { $undefined: true }
+  if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
+  if (typeof value === "bigint") return { $bigint: String(value) }
+  if (typeof value !== "object") throw refusal(`a ${typeof value}`)
+  if (parents.includes(value)) throw refusal("a circular reference")
+  parents.push(value)
+  const json = writeObject(value, (part, name) => {
+    try {
+      return write(part, parents)
+    } catch (error) {
+      if (error instanceof Refused) error.path.unshift(name)
+      throw error
+    }
+  })
+  parents.pop()
+  return json
+}
+
+const writeObject = (value: object, part: (value: unknown, name: Path[number]) => unknown): unknown => {
+  if (Array.isArray(value)) return Array.from(value, part)
+  if (value instanceof Date) return { $date: value.toJSON() }
+  if (value.constructor === Map) return { $map: Array.from(value as Iterable<unknown>, part) }
+  if (value.constructor === Set) return { $set: Array.from(value as Iterable<unknown>, part) }
+  if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") }
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+    throw refusal(`an instance of ${value.constructor.name}`)
+  }
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
+    .map(([name, field]) => [name, part(field, name)] as const)
+  return fields.length === 1 && tags.has(fields[0]![0]) ? { $object: fields } : Object.fromEntries(fields)
+}
+
+const refusal = (what: string): Refused => new Refused(`${what} cannot be stored: use plain data in its place`)
+
+const read = (json: unknown): unknown => {
+  if (Array.isArray(json)) return json.map(read)
+  if (!Predicate.isObject(json)) return json
+  const fields = Object.entries(json).map(([name, field]) => [name, read(field)] as const)
+  const tag = fields.length === 1 ? tags.get(fields[0]![0]) : undefined
+  return tag === undefined ? Object.fromEntries(fields) : tag(fields[0]![1] as never)
+}
+
+const tags = new Map<string, (content: never) => unknown>([
+  ["$null", () => null],
+  ["$undefined", () => undefined],
+  ["$number", Number],
+  ["$bigint", BigInt],
+  ["$date", (text: string | null) => new Date(text ?? NaN)],
+  ["$map", (pairs) => new Map(pairs)],
+  ["$set", (elements) => new Set(elements)],
+  ["$bytes", (text) => Buffer.from(String(text), "base64")],
+  ["$object", Object.fromEntries]
+])

@@ -1,0 +1,71 @@
+/** Effect's schemas for plain values, which a Standard Schema (version 1) may check. */
+import { Effect, Predicate, Result, Schema, SchemaIssue, SchemaTransformation } from "effect"
+import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
+import * as Json from "./Json.ts"
+
+export type Standard<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>
+
+const validate = (schema: Standard | undefined, value: unknown): StandardSchemaV1.Result<unknown> => {
+  const result = schema === undefined ? { value } : schema["~standard"].validate(value)
+  if (!Predicate.isPromise(result)) return result
+  // The issue below reports the mistake. A rejection would also end the process.
+  result.catch(() => {})
+  return {
+    issues: [{ message: "the schema has thrown, or is asynchronous: move that check into a handler or a step" }]
+  }
+}
+
+/** The output of a schema, for an input that has passed it. */
+export const parse = <A>(schema: Standard<unknown, A> | undefined, input: unknown): A => {
+  const result = validate(schema, input)
+  if (result.issues !== undefined) throw new Error(result.issues.map(({ message }) => message).join("; "))
+  return result.value as A
+}
+
+/** Fills in the defaults, so that a replay gets the same ones. An output that the schema would change again cannot be stored. */
+export const withDefaults = (schema: Standard | undefined, input: unknown): unknown => {
+  const once = validate(schema, input)
+  if (schema === undefined || once.issues !== undefined) return input
+  const twice = validate(schema, once.value)
+  const isStable = Result.try(() =>
+    twice.issues === undefined && JSON.stringify(Json.encode(once.value)) === JSON.stringify(Json.encode(twice.value))
+  )
+  return Result.getOrElse(isStable, () => false) ? once.value : input
+}
+
+const issueOf = (error: unknown): SchemaIssue.Issue =>
+  new SchemaIssue.Pointer(
+    error instanceof Json.Refused ? error.path : [],
+    new SchemaIssue.InvalidValue({ message: (error as Error).message })
+  )
+
+/** Its type is the input of the Standard Schema, so a value may be decoded and encoded any number of times. */
+export const of = <A>(schema?: Standard): Schema.Codec<A, unknown> => {
+  if (schema !== undefined && !Predicate.hasProperty(schema, "~standard")) {
+    throw new Error("a schema must be a Standard Schema, such as z.object({ … }) or Schema.toStandardSchemaV1(…)")
+  }
+  const checked = schema === undefined ?
+    Schema.Any :
+    Schema.Any.check(Schema.makeFilter((value) =>
+      validate(schema, value).issues?.map(({ message, path = [] }) => ({
+        path: Array.from(path, (part) => typeof part === "object" ? part.key : part),
+        issue: message
+      }))
+    ))
+  return Schema.Any.pipe(Schema.decodeTo(
+    checked,
+    SchemaTransformation.transformEffect({
+      decode: (json) => Effect.try({ try: () => withDefaults(schema, Json.decode(json)), catch: issueOf }),
+      encode: (value) => Effect.try({ try: () => Json.encode(value), catch: issueOf })
+    })
+  )).annotate({ "dkv/jsonSchema": () => describe(schema) })
+}
+
+export const any: Schema.Codec<unknown> = of()
+
+/** A library may have no JSON Schema, or none for this type. Any value is described then. */
+const describe = (schema: Standard | undefined): object => {
+  const converter = (schema?.["~standard"] as Partial<StandardJSONSchemaV1.Props> | undefined)?.jsonSchema
+  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } }
+  return Result.getOrElse(Result.try(() => converter?.input(options) ?? {}), (error) => ({ $comment: String(error) }))
+}
