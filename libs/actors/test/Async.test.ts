@@ -126,3 +126,22 @@ it("an interrupt undoes steps and calls, the last one first", async () => {
   await app.skip("2 days")
   expect((await app.state(Box, "a")).items).toEqual(["reserved", "released", 5n])
 })
+
+it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
+  ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
+  ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
+  ["completed", async (run, work) => void run.step("mail", work).catch(String)],
+  ["blocked .*before run.undo", async (run, work) => {
+    const late = run.wait(Go)
+    run.undo(async () => await late)
+    throw new Failure(String(await run.step("charge", work)))
+  }]
+])("careless code does its work once, and its run is %s", async (expected, code) => {
+  let count = 0
+  const Flow = flowOf((run) => code(run, () => ++count))
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 minute")
+  const { error, status } = await app.workflows.show(Flow, "a")
+  expect(`${count} ${status} ${error}`).toMatch(new RegExp(`^1 ${expected}`))
+})

@@ -4,7 +4,7 @@ import { Cause, Effect, Exit, type Fiber, Scheduler } from "effect"
 import { Fibers } from "../workflows/replay/Fibers.ts"
 import { Failure } from "./Failure.ts"
 
-/** At the end of the function, a `message` is always completed, `work` is if the function has not awaited it, and a `wait` never is. */
+/** When the function returns, a `message` is always completed, `work` is if the function has not awaited it, and a `wait` never is. */
 export type Kind = "message" | "work" | "wait"
 
 export type Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind?: Kind) => Promise<A>
@@ -13,16 +13,24 @@ export interface Bridge {
   readonly perform: Perform
   /** Aborted when the function is interrupted, or has ended. */
   readonly signal: () => AbortSignal
+  /** Waits for the operations that must not be cut off. */
+  readonly complete: () => Promise<void>
+  /** Ends the function with a defect. */
+  readonly die: (error: Error) => void
 }
 
 /** Mutable. `await` calls `then` only on a subclass of `Promise`. */
 class Operation<A> extends Promise<A> {
   static override readonly [Symbol.species] = Promise
   isAwaited = false
+  isHandled = false
+  onAwait: (() => void) | undefined
 
   // oxlint-disable-next-line no-thenable
   override then: Promise<A>["then"] = (onValue, onError) => {
-    this.isAwaited = true
+    this.isHandled = true
+    this.isAwaited ||= typeof onValue === "function"
+    this.onAwait?.()
     return super.then(onValue, onError)
   }
 }
@@ -30,7 +38,11 @@ class Operation<A> extends Promise<A> {
 const ended = (): Error =>
   new Error("this handler or step has ended, so it can change nothing: await its work before it returns")
 
-export const run = <A>(code: (bridge: Bridge) => A | PromiseLike<A>): Effect.Effect<A, Failure> =>
+/** @param onLateAwait is called when code awaits a promise that will stay pending. */
+export const run = <A>(
+  code: (bridge: Bridge) => A | PromiseLike<A>,
+  onLateAwait?: () => void
+): Effect.Effect<A, Failure> =>
   Effect.withFiber((parent) => Effect.callback<A, Failure>((resume) => {
     const [scheduler, fork] = [parent.getRef(Scheduler.Scheduler), Effect.runForkWith(parent.context)]
     const body = scheduler instanceof Fibers ? scheduler : undefined
@@ -55,7 +67,7 @@ export const run = <A>(code: (bridge: Bridge) => A | PromiseLike<A>): Effect.Eff
       // The end of the function reports an error that it has not awaited.
       void Promise.prototype.then.call(operation, undefined, () => {})
       // A body that leaves the memory must not run its `catch` and `finally`, so its promises stay pending.
-      const cutOff = (): void => body === undefined ? reject(ended()) : undefined
+      const cutOff = (): void => body === undefined ? reject(ended()) : void (operation.onAwait = onLateAwait)
       if (isOver) {
         cutOff()
         return operation
@@ -66,7 +78,7 @@ export const run = <A>(code: (bridge: Bridge) => A | PromiseLike<A>): Effect.Eff
         if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) end(Effect.failCause(exit.cause))
         if (isOver) return cutOff()
         body?.expectPromise()
-        if (Exit.isSuccess(exit) || operation.isAwaited) open.delete(operation)
+        if (Exit.isSuccess(exit) || operation.isHandled) open.delete(operation)
         if (Exit.isSuccess(exit)) resolve(exit.value)
         else reject(Cause.squash(exit.cause))
       })
@@ -77,12 +89,15 @@ export const run = <A>(code: (bridge: Bridge) => A | PromiseLike<A>): Effect.Eff
       if (isOver) controller.abort()
       return controller.signal
     }
-    const whole = async (): Promise<A> => {
-      const result = await code({ perform, signal })
+    const complete = async (): Promise<void> => {
       for (const [operation, { kind }] of open) {
-        if (kind !== "wait" && !operation.isAwaited) await operation
-        else if (kind === "message") await Promise.allSettled([operation])
+        if (kind === "wait" || (kind === "work" && operation.isAwaited)) continue
+        await (operation.isHandled ? Promise.allSettled([operation]) : operation)
       }
+    }
+    const whole = async (): Promise<A> => {
+      const result = await code({ perform, signal, complete, die: (error) => end(Effect.die(error)) })
+      await complete()
       return result
     }
     body?.expectPromise()

@@ -3,6 +3,8 @@ import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effe
 import { DurableDeferred, Workflow } from "effect/workflow"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as Workflows from "../Workflows.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Attempts from "../workflows/steps/Attempts.ts"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
@@ -109,8 +111,9 @@ const body = (
     Bridge.run((bridge) => {
       first ??= bridge
       return current.run(new WeakMap([[run, bridge]]), partCode, bridge)
-    })
-  const perform: Bridge.Perform = (effect, kind) => (current.getStore()?.get(run) ?? first!).perform(effect, kind)
+    }, () => caller().die(new Error("it awaits work of the body, which has ended: await that before run.undo")))
+  const caller = (): Bridge.Bridge => current.getStore()?.get(run) ?? first!
+  const perform: Bridge.Perform = (effect, kind) => caller().perform(effect, kind)
   const attempt = (given: Workflows.Attempt, work: (attempt: Attempt) => unknown): Effect.Effect<unknown, Failure> =>
     part(({ signal }) =>
       work({
@@ -129,7 +132,7 @@ const body = (
       }
       checkStep(`the step "${name}"`, options)
       const { undo } = options
-      return perform(Workflows.step(name, (given) => attempt(given, work), {
+      return perform(Workflows.step(name, (given) => storable(attempt(given, work)), {
         ...options,
         success: Schemas.any,
         error: failureSchema,
@@ -148,19 +151,36 @@ const body = (
         "wait"
       ) as Promise<never>
     },
-    undo: (compensation) =>
+    undo: (compensation) => {
+      if (caller() !== first) throw new Attempts.Mistake("run.undo belongs in the body: give a step the option undo")
       void perform(
         Workflow.withCompensation(Effect.void, () => Effect.asVoid(Effect.orDie(part(() => compensation()))))
-      ),
+      )
+    },
     since: (marker) => perform(Workflows.since(marker)),
     now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
-    continueWith: (payload) =>
+    continueWith: (payload) => caller().complete().then(() =>
       perform(
         Effect.flatMap(
           Caller.accepted(type._tag, type.payloadSchema, payload),
           (copy) => Workflows.continueWith(type, copy)
         )
       )
+    )
   }
   return part(() => code(run))
 }
+
+/** Another attempt would repeat the effect of the work, and have the same result. */
+const storable = (work: Effect.Effect<unknown, Failure>): Effect.Effect<unknown, Failure> =>
+  Effect.flatMap(
+    Effect.exit(work),
+    (exit) =>
+      Effect.matchCauseEffect(
+        Exits.storable({ successSchema: Schemas.any, errorSchema: failureSchema }, exit, "the step"),
+        {
+          onSuccess: () => exit,
+          onFailure: (cause) => Effect.die(new Attempts.Mistake(Exits.reasonOf(cause)))
+        }
+      )
+  )

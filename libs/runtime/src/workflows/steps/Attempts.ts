@@ -31,6 +31,9 @@ export const defaults: Policy = {
   atEnd: "pause"
 }
 
+/** A defect that only other code can mend. Its attempt counts as the last one. */
+export class Mistake extends Error {}
+
 /** Returns the result of the step. Any failure leads to the next attempt. */
 export type Attempt = (
   attempt: { readonly key: string; readonly attempt: number }
@@ -75,7 +78,8 @@ export const work = Effect.fnUntraced(function*(step: Step, policy: Policy, atte
       key: pass.idempotencyKeyOf(step),
       late: (before?.late ?? 0) + Number(isLate)
     }
-    if (!isLate && (count - series[1] >= policy.attemptsMax || now - series[0] >= policy.forMillis)) {
+    const isMistake = Cause.squash(exit.cause) instanceof Mistake
+    if (!isLate && (isMistake || count - series[1] >= policy.attemptsMax || now - series[0] >= policy.forMillis)) {
       const cause = Cause.die(
         new Error(`the ${step.task.kind} "${step.task.name}" has failed in attempt ${count}: ${error}`)
       )
