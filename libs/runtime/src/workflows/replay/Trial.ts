@@ -142,6 +142,8 @@ class Compensating extends Trial<boolean> {
   protected advance(): void {
     const { added, others, steps, view } = this
     if (added.size > 0 && view.scope.state._tag !== "Empty") return this.end(true)
+    // The body has refused a sample, so the real result may still lead to a compensation.
+    if (this.hasChosen && this.exit?._tag === "Failure") return this.end(true)
     if (this.exit !== undefined || added.size === others.size) return this.end(false)
     if (this.deliverNext() || this.fibers.fireTimer()) return
     const next = steps.awaited.find(({ key }) => others.has(key))
