@@ -145,3 +145,24 @@ it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
   const { error, status } = await app.workflows.show(Flow, "a")
   expect(`${count} ${status} ${error}`).toMatch(new RegExp(`^1 ${expected}`))
 })
+
+it("a child that pays beside a failure is refunded, also if that depends on its result", async () => {
+  const Pay = workflow("Pay", {
+    key: () => "a",
+    run: (run) => run.step("pay", () => run.emit(Flow, "a", Go).then(() => failed.promise))
+  })
+  const failed = Promise.withResolvers<string>()
+  const Flow = flowOf(async (run): Promise<unknown> =>
+    Promise.all([
+      run.execute(Pay, {}).then((result) => result === "paid" && run.undo(() => run.send(Box, "a").put("refund"))),
+      run.wait(Go).then(() => {
+        failed.resolve("paid")
+        throw new Failure("no")
+      })
+    ])
+  )
+  const app = await open({ actors: [Box], workflows: [Flow, Pay] })
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
+  await app.skip(0)
+  expect((await app.state(Box, "a")).items).toEqual(["refund"])
+})

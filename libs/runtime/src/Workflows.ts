@@ -180,7 +180,10 @@ const inBody = <A, E, R>(
     typeof name !== "string"
       ? mistake(`Workflows.${what} needs a name as its first argument`)
       : fiber.getRef(Within) === undefined
-      ? inRun(use)
+      ? inRun((replay) => {
+        replay.isPlainEffect = false
+        return use(replay)
+      })
       : mistake(
         `Workflows.${what} "${name}" is within another step: move it to the body, or to Workflow.withCompensation`
       )

@@ -4,6 +4,7 @@ import { DurableDeferred, Workflow } from "effect/workflow"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as Workflows from "../Workflows.ts"
 import * as Exits from "../journal/Exits.ts"
+import { inRun } from "../workflows/Engine.ts"
 import * as Attempts from "../workflows/steps/Attempts.ts"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
@@ -168,7 +169,10 @@ const body = (
       )
     )
   }
-  return part(() => code(run))
+  return inRun((replay) => {
+    replay.isPlainEffect = false
+    return part(() => code(run))
+  })
 }
 
 /** Another attempt would repeat the effect of the work, and have the same result. */

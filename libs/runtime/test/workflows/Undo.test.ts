@@ -10,6 +10,7 @@ import {
   Child,
   child,
   compensated,
+  ends,
   go,
   inOrder,
   note,
@@ -58,6 +59,25 @@ for (const [kind, pay] of Object.entries(payments)) {
     }
   )
 }
+
+const unprotected: Record<string, Body> = {
+  step: Workflows.step("pay", Effect.as(Effect.delay(note("pay"), 2000), "pay"), { success: Schema.String }),
+  activity: act("pay", 2000),
+  child
+}
+
+for (const [kind, pay] of Object.entries(unprotected)) {
+  test(`the real result of the ${kind} beside a failure decides on its compensation`, function*(flows) {
+    const branch = Effect.flatMap(pay, (result) => result === "pay" ? compensated(Effect.succeed(result)) : Effect.void)
+    yield* flows.deploy(program(inOrder(step("a"), atOnce(branch, refusal(1000))), act("pay", 2000)))
+    yield* ends(flows, "failed: no; a,pay,undo pay,undo a")
+  })
+}
+
+test("in plain Effect, a child without a compensation outlasts the failure of its parent", function*(flows) {
+  yield* flows.deploy(program(atOnce(child, refusal(1000)), inOrder(act("a", 2000), act("b"))))
+  yield* ends(flows, "failed: no; a,b")
+})
 
 for (const [status, attempts] of [["suspended", 10], ["paused", 1]] as const) {
   test(

@@ -73,6 +73,8 @@ export const release = (bank: Payments, name: Release) => {
     },
     async child(run, purpose) {
       const receipts = await run.execute(Delivery, { purpose })
+      // Only the real result leads to the compensation.
+      if (JSON.stringify(receipts) !== JSON.stringify([purpose])) return []
       run.undo(() => run.step("recall", ({ key }) => bank.refund(key, purpose), { timeout: "1 second" }))
       return receipts
     },

@@ -241,14 +241,20 @@ export class Pass extends Working {
     )
     const cause = this.fired ?? last?.entry
     if (cause === undefined || beside.length === 0) return this.stopWork()
-    const would = Trial.wouldCompensate(this.setting, Format.keyOf(cause), new Set(beside.map(({ key }) => key)))
+    // Only its real result shows whether a step has a compensation. But a timeout should end work, and so does Effect's engine.
+    const mayCutOff = this.isPlainEffect
+      ? beside.some(endsWithBody)
+      : isTimeout && beside.every((step) => step.task.kind === "step" && endsWithBody(step))
+    const would = mayCutOff
+      ? Trial.wouldCompensate(this.setting, Format.keyOf(cause), new Set(beside.map(({ key }) => key)))
+      : Effect.succeed(true)
     this.after(
       Effect.zip(would, Exits.encode(this.instance.workflow, exit)),
       ([would, failure]) => would ? this.holdFailure(cause, failure, beside) : this.stopWork()
     )
   }
 
-  /** A failure has cut off steps that have compensations. They end first, and the next pass gets their results before its cause. */
+  /** A failure has cut off steps that may have compensations. They end first, and the next pass gets their results before its cause. */
   private holdFailure(cause: Format.Entry, failure: Exits.Json, beside: ReadonlyArray<Step>): void {
     this.stopWork()
     if (cause === this.fired) this.noteTimer({ isHeld: true, failure })
@@ -302,14 +308,12 @@ export class Pass extends Working {
   }
 
   /**
-   * A defect in the code of a compensation waits for a fix. A run without `Workflows.step` fails as it does on Effect's engine, because its
+   * A defect in the code of a compensation waits for a fix. A body of plain Effect fails as it does on Effect's engine, because its
    * compensations may not expect a replay.
    */
   private onFailedFinalizer(cause: Cause.Cause<never>): void {
     const isRecorded = this.last?.entry.isUndo === true && this.last.entry.exit?._tag === "Failure"
-    if (
-      !Cause.hasDies(cause) || isRecorded || ![...this.journal.entries.values()].some(({ kind }) => kind === "step")
-    ) return
+    if (!Cause.hasDies(cause) || isRecorded || this.isPlainEffect) return
     if (this.outcome?._tag === "Again") this.outcome = undefined
     this.block(`a compensation has died: ${Exits.reasonOf(cause)}`)
   }
@@ -364,3 +368,5 @@ export class Pass extends Working {
 const mustEnd = ({ isAwaited, isProtected, task }: Step): boolean =>
   isProtected ||
   task.outlastsBody === true || (task.kind === "child" && isAwaited)
+
+const endsWithBody = ({ entry, task }: Step): boolean => entry.exit === undefined && task.outlastsBody !== true

@@ -51,6 +51,8 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   isOver = false
   /** Whether it has ended with the result of the run. */
   hasFinished = false
+  /** Whether the body has used only Effect's own operations. It may then rely on how Effect's engine ends a run. */
+  isPlainEffect = true
   abstract readonly isTrial: boolean
   protected readonly setting: Setting
   protected readonly fibers: Fibers

@@ -31,15 +31,16 @@ export const check = Effect.fnUntraced(function*(setting: Setting): Effect.fn.Re
 })
 
 /** Whether the body would register a compensation if these steps succeeded before the step `failed` fails. */
-export const wouldCompensate = (
-  setting: Setting,
-  failed: string,
-  others: ReadonlySet<string>
-): Effect.Effect<boolean> =>
-  Effect.timeoutOrElse(new Compensating(setting, failed, others).run(), {
-    duration: Limits.briefMillis,
-    orElse: () => Effect.succeed(true)
-  })
+export const wouldCompensate = Effect.fnUntraced(
+  function*(setting: Setting, failed: string, others: ReadonlySet<string>): Effect.fn.Return<boolean> {
+    for (let seed = 1;; seed++) {
+      const trial = new Compensating(setting, seed, failed, others)
+      const would = yield* trial.run()
+      if (would || !trial.hasChosen || seed === Limits.trialsMax) return would
+    }
+  },
+  Effect.timeoutOrElse({ duration: Limits.briefMillis, orElse: () => Effect.succeed(true) })
+)
 
 /** Mutable. */
 abstract class Trial<Outcome> extends Replay<Outcome> {
@@ -120,8 +121,8 @@ class Compensating extends Trial<boolean> {
   /** The instance of the body. After the recorded steps it gets an empty scope, which shows any new finalizer. */
   private readonly view = { ...this.instance, abandoned: true }
 
-  constructor(setting: Setting, failed: string, others: ReadonlySet<string>) {
-    super(setting, 1)
+  constructor(setting: Setting, seed: number, failed: string, others: ReadonlySet<string>) {
+    super(setting, seed)
     this.failed = failed
     this.others = others
   }
