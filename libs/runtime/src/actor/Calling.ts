@@ -96,7 +96,7 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   return answer.isError === true ? yield* Effect.fail(value) : value
 })
 
-const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
+export const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
 
 /** Waits until the last message of this process has left the inbox of the actor. Returns false at the timeout. */
 const afterSends = (

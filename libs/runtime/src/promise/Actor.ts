@@ -1,36 +1,13 @@
 /** Actors whose handlers are async functions. `docs/async-actors.md` is the manual. */
-// @effect-diagnostics globalDate:off globalDateInEffect:off
-import { Clock, type Duration, Effect, Record, type Schema } from "effect"
+import { Record, type Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import * as Actor from "../actor/Actor.ts"
-import * as Exits from "../journal/Exits.ts"
-import * as Bridge from "./Bridge.ts"
-import * as Caller from "./Caller.ts"
+import type * as Caller from "./Caller.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
 import * as Fields from "./Fields.ts"
 import * as Json from "./Json.ts"
 import * as Schemas from "./Schemas.ts"
-
-export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
-  readonly id: string
-  /** Change it or replace it. It is stored when the handler returns. */
-  state: State
-  /** Deletes the stored state. The actor has its initial one again. */
-  readonly clear: () => void
-  /** Aborted when the handler is interrupted, or has ended. */
-  readonly signal: AbortSignal
-  readonly now: () => Date
-  /** A timer of this actor. The first argument is its own definition, which gives the calls their types. */
-  readonly timer: <D extends Caller.ActorType>(actor: D, name: string) => Timer<Caller.Methods<D, "send">>
-}
-
-interface Timer<Calls> {
-  readonly after: (delay: Duration.Input) => Calls
-  readonly at: (time: Date | number | string) => Calls
-  readonly every: (interval: Duration.Input) => Calls
-  readonly cron: (expression: string, timeZone?: string) => Calls
-  readonly cancel: () => Promise<void>
-}
+import { handle, type Self } from "./Self.ts"
 
 type Handler<State, Payload> = (self: Self<State>, payload: Payload) => unknown
 type OutputOf<S> = S extends Schemas.Standard<unknown, infer A> ? A : never
@@ -89,7 +66,7 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
   const payloads = new Map<string, Schemas.Standard>(Object.entries(definition.payloads ?? {}))
   Fields.known(...Object.keys(calls))(`the actor ${name}, in its payloads,`, definition.payloads)
   const effect = Actor.make(name, {
-    state: Schemas.of(definition.state),
+    state: Schemas.ofState(definition.state),
     initial,
     version,
     migrate: migrate && ((stored, from) => migrate(Json.decode(stored), from)),
@@ -109,52 +86,3 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
   )
   return { effect: effect as never, layer }
 }
-
-type Own = Omit<Actor.Self<unknown, never>, "after"> & Actor.Timers<never>
-
-/** The handler works on a copy of the state, and the actor keeps another. So a handler that goes on after its end changes nothing. */
-const handle = Effect.fnUntraced(function*(
-  type: { readonly effect: Caller.AnyActor; readonly initial: unknown },
-  own: Own,
-  handler: (self: Self<unknown>) => unknown
-): Effect.fn.Return<unknown, Failure> {
-  const clock = yield* Clock.Clock
-  let [before, isCleared] = [Json.encode(own.state), false]
-  let self!: Self<unknown>
-  const result = yield* Bridge.run(({ perform, signal }) =>
-    handler(
-      self = {
-        ...Caller.make(perform),
-        id: own.id,
-        state: Json.decode(before),
-        clear: () => {
-          isCleared = true
-          self.state = Json.decode(before = type.initial)
-        },
-        get signal() {
-          return signal()
-        },
-        now: () => new Date(clock.currentTimeMillisUnsafe()),
-        timer: (actor, name) => {
-          if (actor.effect?.name !== type.effect.name) {
-            throw new Error(`a timer belongs to its own actor: write timer(${type.effect.name}, name)`)
-          }
-          const timer = own.timer(name)
-          const calls = (methods: object): never => Caller.methodsOf(perform, type.effect, methods, "message")
-          return {
-            after: (delay) => calls(timer.after(delay)),
-            at: (time) => calls(timer.at(time)),
-            every: (interval) => calls(timer.every(interval)),
-            cron: (expression, timeZone) => calls(timer.cron(expression, timeZone)),
-            cancel: () => perform(timer.cancel, "message")
-          }
-        }
-      }
-    )
-  )
-  const after = yield* Exits.codecOf(Schemas.any).encode(self.state)
-  const isChanged = JSON.stringify(after) !== JSON.stringify(before)
-  if (isCleared) yield* own.clear
-  if (isChanged) yield* own.set(Json.decode(after))
-  return result
-})

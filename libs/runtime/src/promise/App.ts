@@ -1,6 +1,7 @@
 /** A running application, as a program without Effect sees it. */
-import { type Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
-import type { Schema } from "effect"
+// @effect-diagnostics newPromise:off
+import { Cause, type Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
+import type { Fiber, Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actor/Actor.ts"
 import { ActorError } from "../ActorError.ts"
@@ -76,16 +77,26 @@ const exposedOf = (given: Exposed): Exposing.Exposed => {
 
 type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
 
+const closedError = (): ActorError =>
+  new ActorError({ message: "the application is closed: a call that had begun may have taken effect" })
+
 /** @param closed ends when the application has closed. */
 export const appOf = (context: Context.Context<Services>, closed: Effect.Effect<void> = Effect.never): Calls => {
-  const run = Effect.runPromiseWith(context)
-  const refusal = Effect.andThen(
-    closed,
-    Effect.failSync(() =>
-      new ActorError({ message: "the application is closed: a call that had begun may have taken effect" })
-    )
-  )
-  const perform: Perform = (effect) => run(Effect.raceFirst(refusal, effect as Effect.Effect<never>))
+  const refusal = Effect.andThen(closed, Effect.failSync(closedError))
+  const [fork, open] = [Effect.runForkWith(context), new Set<Fiber.Fiber<unknown>>()]
+  const closing = fork(closed)
+  closing.addObserver(() => open.forEach((fiber) => fiber.interruptUnsafe()))
+  const perform: Perform = (effect) =>
+    new Promise((resolve, reject) => {
+      if (closing.pollUnsafe() !== undefined) return reject(closedError())
+      const fiber = fork(effect as Effect.Effect<never>)
+      open.add(fiber)
+      fiber.addObserver((exit) => {
+        open.delete(fiber)
+        if (Exit.isSuccess(exit)) resolve(exit.value)
+        else reject(closing.pollUnsafe() === undefined ? Cause.squash(exit.cause) : closedError())
+      })
+    })
   const iterate = <A, E>(
     stream: Stream.Stream<A, E, Services>,
     end: Effect.Effect<void, ActorError>
@@ -100,7 +111,7 @@ export const appOf = (context: Context.Context<Services>, closed: Effect.Effect<
       (operation) => (first: unknown, ...others: ReadonlyArray<unknown>) =>
         perform<never>(Reflect.apply(operation, undefined, [Caller.inner(first), ...others]))
     ),
-    fetch: (request, options) => (handler ??= run(Handler.handler)).then((serve) => serve(request, options))
+    fetch: (request, options) => (handler ??= perform(Handler.handler)).then((serve) => serve(request, options))
   }
 }
 

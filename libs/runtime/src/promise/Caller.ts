@@ -5,6 +5,7 @@ import * as Definitions from "../actor/Definitions.ts"
 import * as Exits from "../journal/Exits.ts"
 import { payloadError } from "../PayloadError.ts"
 import type { Services } from "../Runtime.ts"
+import * as Body from "../workflows/steps/Body.ts"
 import type { Kind, Perform } from "./Bridge.ts"
 import * as Fields from "./Fields.ts"
 
@@ -106,13 +107,19 @@ const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boole
   const workflow = inner(given) as Workflow.Workflow<string, Workflow.AnyStructSchema, Schema.Top, Schema.Top>
   return Effect.flatMap(
     accepted(workflow._tag, workflow.payloadSchema, payload),
-    (copy) =>
-      Effect.map(
-        workflow.execute(copy, { discard }),
-        (result) => (discard ? workflow.idempotencyKey(copy) : result) as never
+    (copy) => {
+      const key = workflow.idempotencyKey(copy)
+      const execute = Effect.map(workflow.execute(copy, { discard }), (result) => (discard ? key : result) as never)
+      return Body.match(
+        () => execute,
+        () => key === workflow.idempotencyKey(payload) ? execute : Effect.die(new Error(randomKey(workflow._tag)))
       )
+    }
   )
 }
+
+const randomKey = (name: string): string =>
+  `the key of the child ${name} would be another one in each replay: make it from run.key, or in a step`
 
 const Keyed = Schema.Struct({ key: Schema.String })
 

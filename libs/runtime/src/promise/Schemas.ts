@@ -1,6 +1,7 @@
 /** Effect's schemas for plain values, which a Standard Schema (version 1) may check. */
 import { Effect, Predicate, Result, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
+import { isDeepStrictEqual } from "node:util"
 import * as Json from "./Json.ts"
 
 export type Standard<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>
@@ -23,9 +24,10 @@ export const parse = <A>(schema: Standard<unknown, A> | undefined, input: unknow
 }
 
 /** Fills in the defaults, so that a replay gets the same ones. An output that the schema would change again cannot be stored. */
-export const withDefaults = (schema: Standard | undefined, input: unknown): unknown => {
+const withDefaults = (schema: Standard | undefined, input: unknown): unknown => {
   const once = validate(schema, input)
   if (schema === undefined || once.issues !== undefined) return input
+  if (isDeepStrictEqual(once.value, input)) return input
   const twice = validate(schema, once.value)
   const isStable = Result.try(() =>
     twice.issues === undefined && JSON.stringify(Json.encode(once.value)) === JSON.stringify(Json.encode(twice.value))
@@ -59,6 +61,35 @@ export const of = <A>(schema?: Standard): Schema.Codec<A, unknown> => {
       encode: (value) => Effect.try({ try: () => Json.encode(value), catch: issueOf })
     })
   )).annotate({ "dkv/jsonSchema": () => describe(schema) })
+}
+
+/** A state passes its schema at each load, so that may only add to it. */
+export const ofState = (schema?: Standard): Schema.Codec<unknown> => {
+  const base = of<unknown>(schema)
+  if (schema === undefined) return base
+  return base.check(Schema.makeFilter((state) => {
+    const result = validate(schema, state)
+    const path = result.issues === undefined ? firstLoss(state, result.value) : undefined
+    return path &&
+      { path, issue: "the schema of the state drops or changes this: name the field, and move transforms to migrate" }
+  }, Schema.resolveAnnotations(base) as Schema.Annotations.Filter))
+}
+
+/** The path of the first value that the output lacks, or has changed. */
+const firstLoss = (input: unknown, output: unknown): Array<string> | undefined => {
+  if (input === undefined || Object.is(input, output)) return undefined
+  if (!Predicate.isObjectKeyword(input) || !Predicate.isObjectKeyword(output)) return []
+  const [before, after] = [input, output].map((value) =>
+    (value instanceof Map || value instanceof Set ? [...value] : value instanceof Date ? [+value] : value) as Record<
+      string,
+      unknown
+    >
+  )
+  for (const [name, field] of Object.entries(before!)) {
+    const path = firstLoss(field, after![name])
+    if (path !== undefined) return [name, ...path]
+  }
+  return undefined
 }
 
 export const any: Schema.Codec<unknown> = of()

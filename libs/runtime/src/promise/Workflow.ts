@@ -1,7 +1,6 @@
 /** Workflows whose bodies are async functions. `docs/async-workflows.md` is the manual. */
 import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
 import { DurableDeferred, Workflow } from "effect/workflow"
-import { AsyncLocalStorage } from "node:async_hooks"
 import * as Workflows from "../Workflows.ts"
 import * as Exits from "../journal/Exits.ts"
 import { inRun } from "../workflows/Engine.ts"
@@ -99,31 +98,25 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
   return { effect: effect as never, layer, events: definition.events ?? [] }
 }
 
-/** A body, its steps and its compensations use one `Run`. This has the one of them that is calling it. */
-const current = new AsyncLocalStorage<WeakMap<object, Bridge.Bridge>>()
-
 const body = (
   type: Parameters<typeof Workflows.continueWith>[0],
   key: string,
   code: (run: Run<unknown>) => unknown
 ): Effect.Effect<unknown, Failure> => {
-  let first: Bridge.Bridge | undefined
-  const part = (partCode: (bridge: Bridge.Bridge) => unknown): Effect.Effect<unknown, Failure> =>
-    Bridge.run((bridge) => {
-      first ??= bridge
-      return current.run(new WeakMap([[run, bridge]]), partCode, bridge)
-    }, () => caller().die(new Error("it awaits work of the body, which has ended: await that before run.undo")))
-  const caller = (): Bridge.Bridge => current.getStore()?.get(run) ?? first!
+  const owner = { name: type._tag, id: key }
+  let first!: Bridge.Bridge
+  /** A body, its steps and its compensations use one `Run`. This is the one of them that is calling it. */
+  const caller = (): Bridge.Bridge => Bridge.current()?.owner === owner ? Bridge.current()! : first
   const perform: Bridge.Perform = (effect, kind) => caller().perform(effect, kind)
   const attempt = (given: Workflows.Attempt, work: (attempt: Attempt) => unknown): Effect.Effect<unknown, Failure> =>
-    part(({ signal }) =>
+    Bridge.run(owner, (bridge) =>
       work({
-        ...given,
+        key: given.key,
+        attempt: given.attempt,
         get signal() {
-          return signal()
+          return bridge.signal
         }
-      })
-    )
+      }))
   const run: Run<unknown> = {
     ...Caller.make(perform),
     key,
@@ -155,7 +148,10 @@ const body = (
     undo: (compensation) => {
       if (caller() !== first) throw new Attempts.Mistake("run.undo belongs in the body: give a step the option undo")
       void perform(
-        Workflow.withCompensation(Effect.void, () => Effect.asVoid(Effect.orDie(part(() => compensation()))))
+        Workflow.withCompensation(
+          Effect.void,
+          () => Effect.asVoid(Effect.orDie(Bridge.run(owner, () => compensation())))
+        )
       )
     },
     since: (marker) => perform(Workflows.since(marker)),
@@ -171,7 +167,10 @@ const body = (
   }
   return inRun((replay) => {
     replay.isPlainEffect = false
-    return part(() => code(run))
+    return Bridge.run(owner, (bridge) => {
+      first = bridge
+      return code(run)
+    })
   })
 }
 

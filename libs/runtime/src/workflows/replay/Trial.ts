@@ -4,11 +4,12 @@
  * A new step before recorded ones may be added, or may be one of them with another name. Only what follows shows which. So a trial gives
  * it a sample of its schema as its result, and looks whether the body then takes all recorded steps.
  */
-import { Arbitrary, Context, Effect, Exit, References, Scope } from "effect"
+import { Context, Effect, Exit, References, Scope } from "effect"
 import { WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../Limits.ts"
 import * as Changes from "../../store/Changes.ts"
 import { Replay, type Setting } from "./Replay.ts"
+import * as Samples from "./Samples.ts"
 import type { Step } from "./Step.ts"
 
 export interface Finding {
@@ -76,9 +77,9 @@ abstract class Trial<Outcome> extends Replay<Outcome> {
     const [{ successSchema }, seed] = [task, this.seed + Limits.trialsMax * this.added.size]
     this.hasChosen ||= successSchema.ast._tag !== "Void"
     return Effect.matchCauseEffect(
-      Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(successSchema), { count: 1, seed })),
+      Samples.of(successSchema, seed),
       {
-        onSuccess: ([value]) => Effect.succeed(Exit.succeed(value)),
+        onSuccess: (value) => Effect.succeed(Exit.succeed(value)),
         onFailure: () => super.sample(task)
       }
     )

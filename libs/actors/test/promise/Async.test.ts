@@ -1,43 +1,9 @@
 import { Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import * as v from "valibot"
-import { expect, expectTypeOf, it, onTestFinished } from "vitest"
-import { z } from "zod"
-import { Actor } from "../src/index.ts"
-import { actor, event, Failure, PayloadError, type Run, type Self, workflow } from "../src/promise.ts"
-import { serveTest } from "../src/testing.ts"
-
-const open: typeof serveTest = async (options) => {
-  const app = await serveTest(options)
-  onTestFinished(app.close)
-  return app
-}
-
-let leaked: Self<{ items: Array<unknown> }>
-const Box = actor("Box", {
-  initial: { items: [] as Array<unknown> },
-  payloads: {
-    zod: z.object({ n: z.number().transform((n) => n * 100) }),
-    valibot: v.object({ n: v.number() }),
-    effect: Schema.toStandardSchemaV1(Schema.Struct({ n: Schema.Finite }))
-  },
-  calls: {
-    zod: (_, { n }) => n,
-    valibot: (_, { n }) => n,
-    effect: (_, { n }) => n,
-    async put(self, item: unknown) {
-      leaked = self
-      self.state.items.push(item)
-      return item
-    },
-    async spread(self, fails: boolean) {
-      self.state.items.push("own")
-      void self.send(Box, self.id).put("sent")
-      void self.timer(Box, "later").after("1 day").put("timer")
-      if (fails) throw new Failure("no", { at: new Date(5) })
-    }
-  }
-})
+import { expect, expectTypeOf, it } from "vitest"
+import { Actor } from "../../src/index.ts"
+import { Failure, PayloadError, workflow } from "../../src/promise.ts"
+import { Box, flowOf, Go, leaked, open } from "./Programs.ts"
 
 it("a value is kept, or refused by name", async () => {
   const box = (await open({ actors: [Box] })).call(Box, "a")
@@ -85,9 +51,6 @@ it("both styles call each other", async () => {
   expect(await (await open({ actors: [Box], layer })).call(Front, "a").Ask()).toBe(100)
 })
 
-const Go = event("Go")
-const flowOf = <A>(run: (run: Run) => Promise<A>) => workflow("Flow", { key: ({ id }: { id: string }) => id, run })
-
 it("a race and a catch have the same outcome in each replay, and finally runs once", async () => {
   const [winners, ends] = [[] as Array<unknown>, [] as Array<unknown>]
   const Flow = flowOf(async (run) => {
@@ -127,25 +90,6 @@ it("an interrupt undoes steps and calls, the last one first", async () => {
   expect((await app.state(Box, "a")).items).toEqual(["reserved", "released", 5n])
 })
 
-it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
-  ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
-  ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
-  ["completed", async (run, work) => void run.step("mail", work).catch(String)],
-  ["blocked .*before run.undo", async (run, work) => {
-    const late = run.wait(Go)
-    run.undo(async () => await late)
-    throw new Failure(String(await run.step("charge", work)))
-  }]
-])("careless code does its work once, and its run is %s", async (expected, code) => {
-  let count = 0
-  const Flow = flowOf((run) => code(run, () => ++count))
-  const app = await open({ workflows: [Flow] })
-  await app.start(Flow, { id: "a" })
-  await app.skip("1 minute")
-  const { error, status } = await app.workflows.show(Flow, "a")
-  expect(`${count} ${status} ${error}`).toMatch(new RegExp(`^1 ${expected}`))
-})
-
 it("a child that pays beside a failure is refunded, also if that depends on its result", async () => {
   const Pay = workflow("Pay", {
     key: () => "a",
@@ -165,4 +109,24 @@ it("a child that pays beside a failure is refunded, also if that depends on its 
   await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
   await app.skip(0)
   expect((await app.state(Box, "a")).items).toEqual(["refund"])
+})
+
+it("an old run takes an added step whose result the body uses", async () => {
+  const release = (isNew: boolean) =>
+    flowOf(async (run) => {
+      const check = isNew ? await run.step("check", () => ({ risk: { level: "LOW" }, isOk: true })) : undefined
+      if (isNew && (!check!.isOk || check!.risk.level.toLowerCase() === "high")) throw new Failure("fraud")
+      await run.call(Box, "a").put("paid")
+      return await run.wait(Go) && check?.risk
+    })
+  const [Old, New] = [release(false), release(true)]
+  const app = await open({ actors: [Box], workflows: [Old] })
+  await app.start(Old, { id: "a" })
+  await app.skip("1 day")
+  await app.deploy({ actors: [Box], workflows: [New] })
+  await app.emit(New, "a", Go)
+  expect([await app.execute(New, { id: "a" }), await app.state(Box, "a")]).toEqual([
+    { level: "LOW" },
+    { items: ["paid"] }
+  ])
 })

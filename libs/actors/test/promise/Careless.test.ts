@@ -1,0 +1,109 @@
+/** Careless code does what its author expects, or gets a message that names the cause. */
+import { spawnSync } from "node:child_process"
+import { expect, it } from "vitest"
+import { z } from "zod"
+import { actor, Failure, type Run, workflow } from "../../src/promise.ts"
+import { Box, flowOf, Go, open } from "./Programs.ts"
+
+const Random = workflow("Random", {
+  payload: z.object({ id: z.string().default(() => crypto.randomUUID()) }),
+  key: ({ id }) => id,
+  async run() {}
+})
+
+it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
+  ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
+  ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
+  ["failed .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
+  ["completed", async (run, work) => void run.step("mail", work).catch(String)],
+  ["blocked .*before run.undo", async (run, work) => {
+    const late = run.wait(Go)
+    run.undo(async () => await late)
+    throw new Failure(String(await run.step("charge", work)))
+  }]
+])("careless code does its work once, and its run is %s", async (expected, code) => {
+  let count = 0
+  const Flow = flowOf((run) => code(run, () => ++count))
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 minute")
+  const { error, status } = await app.workflows.show(Flow, "a")
+  expect(`${count} ${status} ${JSON.stringify(error)}`).toMatch(new RegExp(`^1 ${expected}`))
+})
+
+it("a send that a body does not await before it throws takes effect", async () => {
+  const Flow = flowOf(async (run) => {
+    void run.send(Box, "a").put("sorry")
+    throw new Failure("no")
+  })
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
+  await app.skip(0)
+  expect((await app.state(Box, "a")).items).toEqual(["sorry"])
+})
+
+it("a body that awaits a foreign promise goes on, although it has begun a wait", async () => {
+  const foreign = Promise.withResolvers<void>()
+  const Flow = flowOf(async (run) => {
+    const answer = run.wait(Go)
+    await foreign.promise
+    await run.emit(Flow, "a", Go)
+    return await answer
+  })
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 second")
+  foreign.resolve()
+  expect(await app.execute(Flow, { id: "a" })).toBe(true)
+})
+
+const Careless = actor("Careless", {
+  initial: { count: 0 } as { count: number; note?: string; cents?: number | undefined },
+  state: z.object({ count: z.number(), cents: z.number().transform((euros) => 100 * euros).optional() }),
+  calls: {
+    merge: (self, fields: object) => void Object.assign(self.state, fields),
+    loop: (self): Promise<void> => self.call(Careless, self.id).merge({}),
+    notify(self) {
+      const all = async () => {
+        for (let item = 0; item < 20; item++) await self.send(Box, "a").put(item)
+      }
+      void all()
+    }
+  }
+})
+
+it("all sends of a helper that the handler does not await are in its commit", async () => {
+  const app = await open({ actors: [Box, Careless] })
+  await app.call(Careless, "a").notify()
+  await app.skip(0)
+  expect((await app.state(Box, "a")).items).toHaveLength(20)
+})
+
+it("a state that its schema would alter is refused, and so is a call of the own actor", async () => {
+  const careless = (await open({ actors: [Careless] })).call(Careless, "a")
+  await careless.merge({ count: 1 })
+  await expect(careless.merge({ note: "lost" })).rejects.toThrow(/drops or changes.*note/s)
+  await expect(careless.merge({ cents: 1 })).rejects.toThrow(/drops or changes.*cents/s)
+  await expect(careless.loop()).rejects.toThrow(/^a handler calls its own actor/)
+})
+
+it("a branch that fails before it is awaited does not end the process, and a rejection elsewhere does", () => {
+  const program = `
+    import { Failure, workflow } from "../../src/promise.ts"
+    import { serveTest } from "../../src/testing.ts"
+    const Flow = workflow("Flow", { key: () => "a", async run(run) {
+      const branch = (async () => await run.step("refuse", () => Promise.reject(new Failure("no"))))()
+      await run.sleep("nap", "1 day")
+      return await branch.catch(String)
+    } })
+    const app = await serveTest({ workflows: [Flow] })
+    console.log("result:", await app.execute(Flow, {}))
+    Promise.reject(new Error("elsewhere"))`
+  const { status, stderr, stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
+    cwd: import.meta.dirname,
+    encoding: "utf8",
+    timeout: 60_000
+  })
+  expect(stdout).toMatch(/Flow "a" has not awaited.*result: Failure: no/s)
+  expect([status, stderr]).toEqual([1, expect.stringContaining("Error: elsewhere")])
+})

@@ -1,0 +1,43 @@
+/** An actor and a workflow for the tests of async functions. */
+import { Schema } from "effect"
+import * as v from "valibot"
+import { onTestFinished } from "vitest"
+import { z } from "zod"
+import { actor, event, Failure, type Run, type Self, workflow } from "../../src/promise.ts"
+import { serveTest } from "../../src/testing.ts"
+
+export const open: typeof serveTest = async (options) => {
+  const app = await serveTest(options)
+  onTestFinished(app.close)
+  return app
+}
+
+export let leaked: Self<{ items: Array<unknown> }>
+export const Box = actor("Box", {
+  initial: { items: [] as Array<unknown> },
+  payloads: {
+    zod: z.object({ n: z.number().transform((n) => n * 100) }),
+    valibot: v.object({ n: v.number() }),
+    effect: Schema.toStandardSchemaV1(Schema.Struct({ n: Schema.Finite }))
+  },
+  calls: {
+    zod: (_, { n }) => n,
+    valibot: (_, { n }) => n,
+    effect: (_, { n }) => n,
+    async put(self, item: unknown) {
+      leaked = self
+      self.state.items.push(item)
+      return item
+    },
+    async spread(self, fails: boolean) {
+      self.state.items.push("own")
+      void self.send(Box, self.id).put("sent")
+      void self.timer(Box, "later").after("1 day").put("timer")
+      if (fails) throw new Failure("no", { at: new Date(5) })
+    }
+  }
+})
+
+export const Go = event("Go")
+export const flowOf = <A>(run: (run: Run) => Promise<A>) =>
+  workflow("Flow", { key: ({ id }: { id: string }) => id, run })

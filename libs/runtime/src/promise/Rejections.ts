@@ -1,0 +1,17 @@
+/** Node ends the process at an unhandled rejection. This takes some of them, and leaves all others to Node. */
+
+/** Returns a function that starts to listen. `take` runs in the asynchronous context of the rejection. */
+export const catcher = (take: (error: unknown) => boolean): () => void => {
+  let isListening = false
+  const listener = (error: unknown): void => {
+    if (take(error) || process.listenerCount("unhandledRejection") > 1) return
+    // Node applies `--unhandled-rejections` only without a listener.
+    process.off("unhandledRejection", listener)
+    setImmediate(() => isListening = false)
+    void Promise.reject(error)
+  }
+  return () => {
+    if (!isListening) process.on("unhandledRejection", listener)
+    isListening = true
+  }
+}

@@ -1,0 +1,119 @@
+/** What an async handler gets, and how its state is stored. */
+// @effect-diagnostics globalDate:off
+import { Clock, type Duration, Effect } from "effect"
+import type * as Actor from "../actor/Actor.ts"
+import { ownCall } from "../actor/Calling.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Bridge from "./Bridge.ts"
+import * as Caller from "./Caller.ts"
+import type { Failure } from "./Failure.ts"
+import * as Json from "./Json.ts"
+import * as Schemas from "./Schemas.ts"
+
+export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
+  readonly id: string
+  /** Change it or replace it. It is stored when the handler returns. */
+  state: State
+  /** Deletes the stored state. The actor has its initial one again. */
+  readonly clear: () => void
+  /** Aborted when the handler is interrupted, or has ended. */
+  readonly signal: AbortSignal
+  readonly now: () => Date
+  /** A timer of this actor. The first argument is its own definition, which gives the calls their types. */
+  readonly timer: <D extends Caller.ActorType>(actor: D, name: string) => Timer<Caller.Methods<D, "send">>
+}
+
+interface Timer<Calls> {
+  readonly after: (delay: Duration.Input) => Calls
+  readonly at: (time: Date | number | string) => Calls
+  readonly every: (interval: Duration.Input) => Calls
+  readonly cron: (expression: string, timeZone?: string) => Calls
+  readonly cancel: () => Promise<void>
+}
+
+type Own = Omit<Actor.Self<unknown, never>, "after"> & Actor.Timers<never>
+
+interface Type {
+  readonly effect: Caller.AnyActor
+  readonly initial: unknown
+}
+
+/** The handler works on a copy of the state, and the actor keeps another. So a handler that goes on after its end changes nothing. */
+export const handle = Effect.fnUntraced(
+  function*(type: Type, own: Own, handler: (self: Self<unknown>) => unknown): Effect.fn.Return<unknown, Failure> {
+    const clock = yield* Clock.Clock
+    let self!: Turn
+    const result = yield* Bridge.run(
+      { name: type.effect.name, id: own.id },
+      (bridge) => handler(self = new Turn(type, own, bridge, clock))
+    )
+    yield* self.store()
+    return result
+  }
+)
+
+/** Mutable. Its functions work without `this`, so a handler may destructure it. */
+class Turn implements Self<unknown> {
+  readonly id: string
+  state: unknown
+  readonly call: Caller.Caller["call"]
+  readonly send: Caller.Caller["send"]
+  readonly start: Caller.Caller["start"]
+  readonly emit: Caller.Caller["emit"]
+  readonly now: () => Date
+  readonly #type: Type
+  readonly #own: Own
+  readonly #bridge: Bridge.Bridge
+  #before: unknown
+  #isCleared = false
+
+  constructor(type: Type, own: Own, bridge: Bridge.Bridge, clock: Clock.Clock) {
+    const caller = Caller.make(bridge.perform)
+    this.#type = type
+    this.#own = own
+    this.#bridge = bridge
+    this.id = own.id
+    this.state = Json.decode(this.#before = Json.encode(own.state))
+    this.send = caller.send
+    this.start = caller.start
+    this.emit = caller.emit
+    this.now = () => new Date(clock.currentTimeMillisUnsafe())
+    this.call = (actor, id) => {
+      if (id === own.id && Caller.inner<Caller.AnyActor>(actor).name === type.effect.name) throw new Error(ownCall)
+      return caller.call(actor, id)
+    }
+  }
+
+  get signal(): AbortSignal {
+    return this.#bridge.signal
+  }
+
+  readonly clear = (): void => {
+    this.#isCleared = true
+    this.state = Json.decode(this.#before = this.#type.initial)
+  }
+
+  readonly timer: Self<unknown>["timer"] = (actor, name) => {
+    const [{ effect }, { perform }] = [this.#type, this.#bridge]
+    if (actor.effect?.name !== effect.name) {
+      throw new Error(`a timer belongs to its own actor: write timer(${effect.name}, name)`)
+    }
+    const timer = this.#own.timer(name)
+    const calls = (methods: object): never => Caller.methodsOf(perform, effect, methods, "message")
+    return {
+      after: (delay) => calls(timer.after(delay)),
+      at: (time) => calls(timer.at(time)),
+      every: (interval) => calls(timer.every(interval)),
+      cron: (expression, timeZone) => calls(timer.cron(expression, timeZone)),
+      cancel: () => perform(timer.cancel, "message")
+    }
+  }
+
+  store(): Effect.Effect<void> {
+    return Effect.flatMap(Exits.codecOf(Schemas.any).encode(this.state), (after) =>
+      Effect.andThen(
+        this.#isCleared ? this.#own.clear : Effect.void,
+        JSON.stringify(after) === JSON.stringify(this.#before) ? Effect.void : this.#own.set(Json.decode(after))
+      ))
+  }
+}
