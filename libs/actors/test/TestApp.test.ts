@@ -68,6 +68,20 @@ it("a result skips time only while it is awaited", async () => {
   await expect(late).rejects.toThrow("not approved")
 })
 
+it("a result that cannot come fails the test, and can be awaited again after a repair", async () => {
+  const Order = order()
+  const app = await open({ patience: 50 })
+  const result = app.execute(Order, { id: "a" })
+  await expect(result).rejects.toThrow("no timer is left")
+  await app.deploy({ workflows: [Order] })
+  await expect(result).rejects.toThrow("not approved")
+})
+
+it("the timeout of a call names an actor that the program lacks", async () => {
+  const app = await open({})
+  await expect(app.call(diary(), "ann").note()).rejects.toThrow(/has no actor.* Diary/)
+})
+
 it("a call waits for the retry of an earlier message", async () => {
   const Diary = diary(vi.fn().mockRejectedValueOnce(new Error("down")))
   const app = await open({ actors: [Diary] })

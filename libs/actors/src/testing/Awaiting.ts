@@ -1,12 +1,15 @@
 /** Skips time while a test awaits a result. A promise that it only keeps for later skips nothing. */
+// @effect-diagnostics newPromise:off
+import { ActorsError } from "@dkv/runtime"
 import { Effect, type Fiber } from "effect"
 import type { Timeline } from "./Timeline.ts"
 
 /** Mutable. */
 export class Awaiting {
-  private readonly awaited = new Set<Promise<unknown>>()
+  /** Each rejects one awaited result. */
+  private readonly awaited = new Set<() => void>()
   private readonly timeline: Timeline
-  private skipping: Fiber.Fiber<never> | undefined
+  private skipping: Fiber.Fiber<void> | undefined
   private isClosed = false
 
   constructor(timeline: Timeline) {
@@ -32,9 +35,17 @@ export class Awaiting {
 
   private add<A>(result: Promise<A>): Promise<A> {
     if (this.isClosed) return result
-    this.awaited.add(result)
-    this.skipping ??= Effect.runFork(this.timeline.skipOn())
-    return result.finally(() => this.awaited.delete(result) && this.awaited.size === 0 && this.stop())
+    let fail: () => void
+    this.skipping ??= Effect.runFork(Effect.map(this.timeline.skipOn(), () => this.failAll()))
+    return new Promise<A>((resolve, reject) => {
+      this.awaited.add(fail = () => reject(new ActorsError({ message: noTimer })))
+      result.then(resolve, reject)
+    }).finally(() => this.awaited.delete(fail) && this.awaited.size === 0 && this.stop())
+  }
+
+  private failAll(): void {
+    this.skipping = undefined
+    for (const fail of this.awaited) fail()
   }
 
   private stop(): void {
@@ -42,3 +53,7 @@ export class Awaiting {
     this.skipping = undefined
   }
 }
+
+const noTimer =
+  "the test awaits a result, but no timer is left: the run waits for an event, or is paused or blocked. " +
+  "app.workflows.show has the reason. If the test sends the event later, raise the option patience"

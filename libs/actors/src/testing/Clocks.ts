@@ -48,15 +48,26 @@ export class Clocks implements Time.Clocks {
   /** The services of that runtime, as the program gets them. The timeout of a call ends by either clock. */
   forProgram<R>(services: Context.Context<R | Actors>): Context.Context<R | Actors> {
     const parts = Context.get(services, Actors)
+    const types = new Set<string>()
+    const register: typeof parts.register = (behaviour, shardGroup) =>
+      Effect.tap(
+        parts.register(behaviour, shardGroup),
+        Effect.acquireRelease(
+          Effect.sync(() => types.add(behaviour.name)),
+          () => Effect.sync(() => types.delete(behaviour.name))
+        )
+      )
+    const whyLate = (type: string): string =>
+      types.has(type) ? "the clock of the test has passed that time" : `the program of the test has no actor ${type}`
     const call: typeof parts.router.call = (request) =>
       Effect.flatMap(Monotonic.now, (now) => {
         const duration = Math.round(request.deadline - now)
         const answer = parts.router.call({ ...request, deadline: Monotonic.millis(this.runtime) + duration })
-        const orElse = () => Effect.succeed({ wait: "the clock of the test has passed that time" })
+        const orElse = () => Effect.succeed({ wait: whyLate(request.address.entityType) })
         return this.counted("calls", Effect.timeoutOrElse(answer, { duration, orElse }))
       })
     return services.pipe(
-      Context.add(Actors, { ...parts, router: { ...parts.router, call } }),
+      Context.add(Actors, { ...parts, register, router: { ...parts.router, call } }),
       Context.add(Clock.Clock, this.program),
       Context.add(Time.Skipping, this)
     )

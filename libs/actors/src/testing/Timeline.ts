@@ -18,6 +18,9 @@ const strideMillis = 20
 const quietStrides = 2
 const quietStridesOfCalls = 55
 
+/** However small the patience is, a stored result needs time to reach the test. */
+const idleMillisMin = 250
+
 /** Mutable. */
 export class Timeline {
   readonly clocks: Clocks
@@ -54,15 +57,14 @@ export class Timeline {
     return this.moveTo(() => this.base.currentTimeMillisUnsafe() + millis)
   }
 
-  /** Skips from timer to timer until it is interrupted. */
-  skipOn(): Effect.Effect<never> {
+  /** Skips from timer to timer. It ends when the program has had no timer and no work for the time of its patience. */
+  skipOn(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      for (let ticks = 0;;) {
-        if (yield* this.alone(this.fireNext(Infinity))) ticks = 0
-        else {
-          yield* RealTime.sleep(tickMillis)
-          if (++ticks === Math.ceil(this.patienceMillis / tickMillis / 2)) yield* Effect.logWarning(noTimer)
-        }
+      for (let idleMillis = 0; idleMillis < Math.max(this.patienceMillis, idleMillisMin);) {
+        const before = this.activity.operations
+        const hasFired = yield* this.alone(this.fireNext(Infinity))
+        if (!hasFired) yield* RealTime.sleep(tickMillis)
+        idleMillis = !hasFired && this.activity.operations === before ? idleMillis + tickMillis : 0
       }
     }).pipe(Effect.provideContext(this.context))
   }
@@ -115,5 +117,3 @@ export class Timeline {
     )
   }
 }
-
-const noTimer = "the test awaits a result, but no timer is left: the run waits for an event, or is paused or blocked"
