@@ -2,6 +2,7 @@
 import { assert, describe, it } from "vitest"
 import * as Draft from "../src/pages/keys/Draft.ts"
 import * as Bytes from "../src/text/Bytes.ts"
+import * as Data from "../src/text/Data.ts"
 import * as Format from "../src/text/Format.ts"
 import * as Json from "../src/text/Json.ts"
 
@@ -73,3 +74,15 @@ it("a length of time has two units", () =>
     [0, 1490, 59_999, 60_000, 10_799_000, 90_000_000].map(Format.span),
     ["0 ms", "1.4 s", "59 s", "1 min", "2 h 59 min", "1 d 1 h"]
   ))
+
+it.each([
+  [{ $null: true }, "null"],
+  [[{ $undefined: true }, { $number: "-Infinity" }, { $bigint: "12" }], "[undefined, -Infinity, 12n]"],
+  [
+    { $set: [{ $date: "2030-01-01T00:00:00.000Z" }, { $date: null }] },
+    "Set {Date(2030-01-01T00:00:00Z), Date(invalid)}"
+  ],
+  [{ $map: [["a", { $bytes: "AQ==" }]] }, `Map {"a" => Base64(AQ==)}`],
+  [{ $object: [["$date", "soon"]] }, `{"$date": "soon"}`],
+  [[{ $object: [1] }, { $number: "7" }], `[{"$object": [1]}, {"$number": "7"}]`]
+])("the stored value %j reads as %s", (json, text) => assert.strictEqual(Data.line(json), text))

@@ -7,7 +7,7 @@ export const indented = (json: unknown): string => textOf(json, 0, true)
 
 /** The text of an error or a defect, if it has one. */
 export const messageOf = (json: unknown): string | undefined => {
-  const { _tag, message } = Object(Object(json).$error ?? json)
+  const { _tag, message } = Object(json)
   return [json, message, _tag].find((text) => typeof text === "string" && text !== "")
 }
 
@@ -28,10 +28,18 @@ const textOf = (json: unknown, depth: number, hasLines: boolean): string => {
   if (typeof content === "string") {
     if (tag === "$date") return `Date(${content.replace(".000Z", "Z")})`
     if (tag === "$bigint") return `${content}n`
+    if (tag === "$bytes") return `Base64(${content})`
+    if (tag === "$number" && /^(NaN|-?Infinity)$/.test(content)) return content
   }
+  if (tag === "$date" && content === null) return "Date(invalid)"
+  if ((tag === "$null" || tag === "$undefined") && content === true) return tag.slice(1)
   if (tag === "$set" && Array.isArray(content)) return block("Set {", content.map(inner), "}")
-  if (tag === "$map" && Array.isArray(content) && content.every(Array.isArray)) {
+  if (tag === "$map" && isPairs(content)) {
     return block("Map {", content.map((pair) => pair.map(inner).join(" => ")), "}")
   }
-  return block("{", entries.map(([name, each]) => `${JSON.stringify(name)}: ${inner(each)}`), "}")
+  const fields = tag === "$object" && isPairs(content) ? content : entries
+  return block("{", fields.map(([name, each]) => `${JSON.stringify(name)}: ${inner(each)}`), "}")
 }
+
+const isPairs = (json: unknown): json is Array<[unknown, unknown]> =>
+  Array.isArray(json) && json.every((pair) => Array.isArray(pair) && pair.length === 2)
