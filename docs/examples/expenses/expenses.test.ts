@@ -3,7 +3,7 @@ import { serveTest } from "dkv/actors/testing"
 import assert from "node:assert/strict"
 import { test, type TestContext } from "node:test"
 import { bank } from "./bank.ts"
-import { Board, Budget, Decision, Expense, program } from "./expenses.ts"
+import { Board, Decision, Expense, program } from "./expenses.ts"
 
 const ticket = { id: "1", team: "design", title: "Conference ticket", cents: 450_00 }
 
@@ -11,7 +11,7 @@ async function setUp(t: TestContext) {
   const pay = t.mock.method(bank, "pay", async () => "R1").mock
   const app = await serveTest(program)
   t.after(() => app.close())
-  const left = async () => (await app.state(Budget, "design")).left
+  const left = async () => (await app.state(Board, "design")).budget.left
   const statuses = async () => (await app.state(Board, "design")).claims.map(({ status }) => status)
   return { app, left, pay, statuses }
 }

@@ -13,25 +13,32 @@ const Claim = z.object({
 type Status = "waiting" | "paying" | "paid" | "rejected"
 type Row = z.infer<typeof Claim> & { status: Status; note: string }
 
+const fullBudget = { limit: 5000_00, left: 5000_00 }
+
 /** An actor handles one call at a time, so two claims cannot spend the same money. */
 export const Budget = actor("Budget", {
-  initial: { limit: 5000_00, left: 5000_00 },
+  initial: fullBudget,
   calls: {
     async reserve(self, cents: number) {
       if (cents > self.state.left) return false
       self.state.left -= cents
+      await self.send(Board, self.id).showBudget(self.state) // in one commit with the new state
       return true
     },
     async release(self, cents: number) {
       self.state.left += cents
+      await self.send(Board, self.id).showBudget(self.state)
     }
   }
 })
 
-/** What the page shows: the last 50 claims, and older ones that are still open. */
+/** What the page shows: the budget, the last 50 claims, and older ones that are still open. */
 export const Board = actor("Board", {
-  initial: { claims: [] as Array<Row> },
+  initial: { budget: fullBudget, claims: [] as Array<Row> },
   calls: {
+    async showBudget(self, budget: typeof fullBudget) {
+      self.state.budget = budget
+    },
     async show(self, row: Row) {
       const { claims } = self.state
       const at = claims.findIndex(({ id }) => id === row.id)
@@ -84,6 +91,6 @@ export const Expense = workflow("Expense", {
 export const program = {
   actors: [Budget, Board],
   workflows: [Expense],
-  // Over HTTP, the actors can only be read.
-  expose: [Expense, { actor: Budget, calls: [] }, { actor: Board, calls: [] }]
+  // Over HTTP, the board can only be read.
+  expose: [Expense, { actor: Board, calls: [] }]
 }

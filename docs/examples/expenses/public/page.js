@@ -1,15 +1,12 @@
-// The page needs no library: it follows two actors with EventSource, and posts JSON.
+// The page needs no library: it follows an actor with EventSource, and posts JSON.
 const $ = (selector, parent = document) => parent.querySelector(selector)
 const money = (cents) => (cents / 100).toLocaleString("en-US", { style: "currency", currency: "USD" })
 const team = new URLSearchParams(location.search).get("team") || "design"
 
-follow("Budget", ({ left, limit }) => {
-  $("#left").textContent = money(left)
-  $("#limit").textContent = money(limit)
-  $("#bar").value = left / limit
-})
-
-follow("Board", ({ claims }) => $("#claims").replaceChildren(...claims.map(rowOf)))
+// A browser has only six connections to a server, so a hidden tab closes its stream.
+let source
+document.onvisibilitychange = follow
+follow()
 
 // The id changes only with the input. So a double click, or a repetition after an error, is one claim.
 let id = crypto.randomUUID()
@@ -18,6 +15,13 @@ $("#claim").onsubmit = async (event) => {
   event.preventDefault()
   const { dollars, title } = Object.fromEntries(new FormData(event.target))
   if (await post("start/Expense", { id, team, title, cents: Math.round(dollars * 100) })) event.target.reset()
+}
+
+function show({ budget: { left, limit }, claims }) {
+  $("#left").textContent = money(left)
+  $("#limit").textContent = money(limit)
+  $("#bar").value = left / limit
+  $("#claims").replaceChildren(...claims.map(rowOf))
 }
 
 function rowOf(claim) {
@@ -39,15 +43,17 @@ function setBadge(badge, status) {
   badge.className = `badge ${status}`
 }
 
-function follow(actor, show) {
-  const source = new EventSource(`/api/changes/${actor}/${encodeURIComponent(team)}`)
+function follow() {
+  source?.close()
+  if (document.hidden) return
+  source = new EventSource(`/api/changes/Board/${encodeURIComponent(team)}`)
   source.onopen = () => setBadge($("#connection"), "live")
   source.onmessage = ({ data }) => show(JSON.parse(data))
   source.onerror = () => {
     // By itself, a browser does not connect again after an error status.
     source.close()
     setBadge($("#connection"), "offline")
-    setTimeout(follow, 1000, actor, show)
+    setTimeout(follow, 1000)
   }
 }
 
