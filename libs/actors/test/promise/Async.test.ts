@@ -1,7 +1,10 @@
+import { App } from "@dkv/runtime/internal"
 import { Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { once } from "node:events"
 import { expect, expectTypeOf, it } from "vitest"
-import { Actor } from "../../src/index.ts"
+import { z } from "zod"
+import { Actor, Actors } from "../../src/index.ts"
 import { Failure, PayloadError, workflow } from "../../src/promise.ts"
 import { Box, flowOf, Go, leaked, open } from "./Programs.ts"
 
@@ -31,9 +34,9 @@ it("each library names the bad field, and a transform runs once, also over HTTP"
 it("state, sends and timers commit together, and only while the handler runs", async () => {
   const app = await open({ actors: [Box] })
   const box = app.call(Box, "a")
-  await expect(box.spread(true)).rejects.toMatchObject({ name: "Failure", data: { at: new Date(5) } })
   await box.put("first")
   leaked.state.items.push("late")
+  await expect(box.spread(true)).rejects.toMatchObject({ name: "Failure", data: { at: new Date(5) } })
   expect(leaked.signal.aborted).toBe(true)
   await expect(leaked.send(Box, "a").put("late")).rejects.toThrow("has ended")
   await box.spread(false)
@@ -129,4 +132,53 @@ it("an old run takes an added step whose result the body uses", async () => {
     { level: "LOW" },
     { items: ["paid"] }
   ])
+})
+
+it("the timeout of a step aborts its signal, and its later calls change nothing", async () => {
+  const errors: Array<unknown> = []
+  const Flow = flowOf((run) =>
+    run.step("slow", async ({ attempt, signal }) => {
+      if (attempt > 1) return attempt
+      await once(signal, "abort")
+      return await run.send(Box, "a").put("late").catch((error) => errors.push(error))
+    }, { timeout: "1 second" })
+  )
+  const app = await open({ actors: [Box], workflows: [Flow], patience: 50 })
+  expect([await app.execute(Flow, { id: "a" }), await app.state(Box, "a")]).toEqual([2, { items: [] }])
+  expect(String(errors)).toMatch("has ended")
+})
+
+it("a default is the same in each replay, and a send before continueWith takes effect", async () => {
+  const drawn = new Set<number>()
+  const Flow = workflow("Flow", {
+    payload: z.object({ lot: z.number().default(Math.random), isLast: z.boolean() }),
+    key: () => "a",
+    async run(run, { isLast, lot }) {
+      drawn.add(lot)
+      await run.sleep("replay", "1 day")
+      void run.send(Box, "a").put(isLast)
+      if (!isLast) await run.continueWith({ lot, isLast: true })
+    }
+  })
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  await app.execute(Flow, { isLast: false })
+  await app.skip(0)
+  expect([drawn.size, await app.state(Box, "a")]).toEqual([1, { items: [false, true] }])
+})
+
+it("a cleared actor has no stored state", async () => {
+  const app = await open({ actors: [Box] })
+  for (const id of ["a", "b"]) await app.call(Box, id).put(id)
+  await app.call(Box, "a").empty()
+  expect(await Array.fromAsync(app.list(Box))).toEqual([{ id: "b", state: { items: ["b"] } }])
+})
+
+it("a call fails if the application closes before or during it", async () => {
+  const Flow = flowOf((run) => run.wait(Go))
+  const { app } = await App.open({ workflows: [Flow] }, Actors.layerMemory)
+  const waiting = app.execute(Flow, { id: "a" }).catch(String)
+  await app.start(Flow, { id: "a" })
+  await app.close()
+  expect(await waiting).toMatch("is closed")
+  await expect(app.start(Flow, { id: "b" })).rejects.toThrow("is closed")
 })

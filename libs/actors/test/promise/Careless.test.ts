@@ -15,6 +15,13 @@ it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
   ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
   ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
   ["failed .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
+  [
+    "paused .*fetch failed: refused",
+    (run, work) =>
+      run.step("a", () => work() && Promise.reject(new Error("fetch failed", { cause: new Error("refused") })), {
+        retry: { attempts: 1 }
+      })
+  ],
   ["completed", async (run, work) => void run.step("mail", work).catch(String)],
   ["blocked .*before run.undo", async (run, work) => {
     const late = run.wait(Go)
@@ -84,7 +91,8 @@ it("a state that its schema would alter is refused, and so is a call of the own 
   await careless.merge({ count: 1 })
   await expect(careless.merge({ note: "lost" })).rejects.toThrow(/drops or changes.*note/s)
   await expect(careless.merge({ cents: 1 })).rejects.toThrow(/drops or changes.*cents/s)
-  await expect(careless.loop()).rejects.toThrow(/^a handler calls its own actor/)
+  const stack = await careless.loop().catch((error: Error) => error.stack)
+  expect(stack).toMatch(/^Error: a handler calls its own actor.*loop .*Careless.test.ts/s)
 })
 
 it("a branch that fails before it is awaited does not end the process, and a rejection elsewhere does", () => {

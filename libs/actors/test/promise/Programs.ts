@@ -24,6 +24,7 @@ export const Box = actor("Box", {
     zod: (_, { n }) => n,
     valibot: (_, { n }) => n,
     effect: (_, { n }) => n,
+    empty: (self) => self.clear(),
     async put(self, item: unknown) {
       leaked = self
       self.state.items.push(item)

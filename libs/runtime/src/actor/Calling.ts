@@ -9,7 +9,7 @@ import { type Message, type Timer, titleOf, type Trace, traceOf } from "../encod
 import * as Limits from "../Limits.ts"
 import { payloadError } from "../PayloadError.ts"
 import { millisOf } from "../Options.ts"
-import { untilAnswered } from "../Retries.ts"
+import { isFull, untilAnswered } from "../Retries.ts"
 import * as Headroom from "../sending/Headroom.ts"
 import * as NamedTimers from "../sending/NamedTimers.ts"
 import { Actors, type Parts } from "../Service.ts"
@@ -244,8 +244,8 @@ const messageOf = (
 
 const failure = (target: Target, cause: Error): ActorError =>
   new ActorError({
-    message: `${titleOf(target, { name: target.codecs.rpc._tag })} may or may not have taken effect: ${
-      cause.message || cause.name
-    }`,
+    message: `${titleOf(target, { name: target.codecs.rpc._tag })} ${
+      isFull(cause.cause) ? "was not stored" : "may or may not have taken effect"
+    }: ${cause.message || cause.name}`,
     cause
   })

@@ -26,6 +26,8 @@ import * as Waits from "../workflows/steps/Waits.ts"
 export interface Problem {
   readonly type: string
   readonly id: string
+  /** The own key of a run. */
+  readonly key?: string | undefined
   /** The id of a message or a timer. Without it, the problem is the state or the run. */
   readonly message?: string
   readonly reason: string
@@ -134,6 +136,6 @@ const checkRun = Effect.fnUntraced(
     const reason = definition === undefined
       ? `the program has no actor, entity or workflow ${run.entityType}`
       : (yield* Trial.check({ ...setting, definition, context: definition.context })).mismatch
-    return reason === undefined ? [] : [{ type: run.entityType, id: run.entityId, reason }]
+    return reason === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: journal.start.ownKey, reason }]
   }
 )

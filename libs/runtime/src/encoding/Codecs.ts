@@ -57,4 +57,10 @@ export const encodeDefect = (defect: unknown): unknown => {
     : exit.value
 }
 
+/** For an answer that is not stored. The caller then sees where the handler has thrown. */
+export const encodeDefectWithStack = (defect: unknown): unknown =>
+  defect instanceof Error
+    ? { ...encodeDefect(defect) as object, stack: defect.stack?.slice(0, Limits.defectLengthMax) }
+    : encodeDefect(defect)
+
 export const decodeDefect: (json: unknown) => unknown = Schema.decodeUnknownSync(Defect)

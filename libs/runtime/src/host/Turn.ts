@@ -49,7 +49,7 @@ export const run = (setting: Setting, job: Job): Effect.Effect<Turn, Blocked> =>
 
 /** It writes nothing, but waits for the commit: the defect may depend on a state that is not current. */
 export const ofDefect = (job: Call, defect: unknown): Turn =>
-  turnOf(job, new Changes.Changes(), JSON.stringify({ defect: Codecs.encodeDefect(defect) }))
+  turnOf(job, new Changes.Changes(), JSON.stringify({ defect: Codecs.encodeDefectWithStack(defect) }))
 
 const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.fn.Return<Turn, Blocked> {
   const { instance: { address }, result, sender, settled } = setting

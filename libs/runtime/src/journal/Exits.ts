@@ -81,7 +81,10 @@ export const storable = (schemas: Schemas, exit: Any, title: string): Effect.Eff
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string => {
   const [error] = Cause.prettyErrors(cause)
-  return (error?.message || error?.name || "it was interrupted").slice(0, Limits.reasonLengthMax)
+  let reason = error?.message || error?.name || "it was interrupted"
+  // `fetch` has the details only in its cause.
+  if (error?.cause instanceof Error && !reason.includes(error.cause.message)) reason += `: ${error.cause.message}`
+  return reason.slice(0, Limits.reasonLengthMax)
 }
 
 const codecs = new WeakMap<Schema.Top, Codecs.Codec>()

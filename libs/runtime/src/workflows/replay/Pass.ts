@@ -345,7 +345,7 @@ export class Pass extends Working {
     const { hasRecorded, isStopping, journal: { entries, events, head }, steps, waits } = this
     const added = waits.find(({ isAdded, task }) => isAdded && task.kind === "event")
     if (added !== undefined) {
-      return `its code waits for the event "${added.task.name}" before recorded steps: send it, or guard the wait with Workflows.since`
+      return `its code waits for the event "${added.task.name}" before recorded steps: send it, or guard the wait with since()`
     }
     if (hasRecorded || isStopping || !waits.some(({ task }) => task.kind === "event")) return undefined
     const ignored = head?.waits?.flatMap((key) => steps.taken.has(key) ? [] : entries.get(key) ?? [])

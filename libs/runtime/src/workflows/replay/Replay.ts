@@ -154,7 +154,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
 
   /** A made-up result. Only a trial has one. */
   sample({ name }: Exits.Schemas & { readonly name: string }): Effect.Effect<Exits.Any> {
-    this.block(`"${name}" has no stored result, and stands before recorded steps: guard it with Workflows.since`)
+    this.block(this.mismatch ?? `"${name}" has no stored result`)
     return halt
   }
 
@@ -231,7 +231,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     const [missing, [other]] = [this.steps.missing(this.isUndoing), this.steps.in.new]
     return missing && `its code does not take the recorded ${missing.kind} "${missing.name}"` +
         (other === undefined ? "" : `, and asks for the ${other.task.kind} "${other.task.name}"`) +
-        ": deploy code that has it, behind Workflows.since or with the option formerly. " +
+        ": deploy code that has it, behind since() or with the option formerly. " +
         "If the code is the same, its body depends on the time, on chance or on a cache: move that into a step"
   }
 
