@@ -137,6 +137,8 @@ const failureOf = (isChange: boolean) => (error: Application.Failure | Failure) 
     error :
     error instanceof AdminError
     ? Failure.of(exitCodes[error.reason], Cells.text(error.message))
+    : error.detail === "NoSpace"
+    ? Failure.of(ExitCode.failed, `the command has stopped at a write that needs room: ${Cells.text(error.message)}`)
     : isChange && error.detail !== "PermissionDenied"
     ? Failure.of(ExitCode.unknown, `the change may be done, or a part of it: ${Cells.text(error.message)}`)
     : fromClient(error)

@@ -28,7 +28,7 @@ const layer = Layer.mergeAll(
 
 it.live("exposed actors and workflows are called, and each outcome has its exit code", () =>
   Effect.gen(function*() {
-    const { dkvctl, exitCode, runner } = yield* Application.make
+    const { client, dkvctl, exitCode, runner } = yield* Application.make
     yield* runner(layer)
     for (
       const [line, expected] of [
@@ -55,4 +55,8 @@ it.live("exposed actors and workflows are called, and each outcome has its exit 
       )
     }
     expect((yield* dkvctl("actors", "schemas")).text).toContain(`event\tOrder\tApproved\t{"type":"string"}\n`)
+
+    yield* dkvctl("workflows", "start", "Order", `{"id":"p"}`)
+    yield* client.raiseAlarm({ kind: "NoSpace" })
+    for (const action of ["kill", "interrupt"]) expect(yield* exitCode("workflows", action, "Order", "p")).toBe(1)
   }).pipe(Effect.scoped, Effect.provide(world)))
