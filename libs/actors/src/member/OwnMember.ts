@@ -32,7 +32,9 @@ export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: D
   )
   const member = Context.get(context, Dkv.Dkv)
   yield* Effect.forkScoped(Effect.catch(member.stopped, (error) => Effect.uninterruptible(endProcess(error, scope))))
-  const isAlone = others.length === 0 && (yield* member.status).configuration.voters.length <= 1
+  const { configuration } = yield* member.status
+  if (!isListed) yield* Alone.checkStarted(config, configuration)
+  const isAlone = others.length === 0 && configuration.voters.length <= 1
   yield* say(config, greeting(config, isAlone))
   const { listenPeerAddress, peerAddress } = config
   return { client: Context.get(context, Client.Client), isAlone, listenPeerAddress, peerAddress }

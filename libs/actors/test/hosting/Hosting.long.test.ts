@@ -45,50 +45,62 @@ const setUp = async ({ onTestFinished }: TestContext) => {
   return { cwd, ports, start, addresses: ports.map((port) => `localhost:${port}`) as [string, string, string] }
 }
 
-it.concurrent("one process keeps its data through a kill, a signal and authorization", { timeout }, async (test) => {
-  const { addresses: [endpoints, unused], cwd, ports: [port, otherPort], start } = await setUp(test)
-  // The next start cannot wait for the end of this lease.
-  const first = start({ DKV_ACTORS_LEASE_TTL: "1h", DKVCTL_ENDPOINT: unused })
-  expect(await first.ask("add")).toBe("1")
-  await first.stop("SIGKILL")
+it.concurrent(
+  "one process keeps its data through a kill, a full store, a signal and logins",
+  { timeout },
+  async (test) => {
+    const { addresses: [endpoints, unused], cwd, ports: [port, otherPort], start } = await setUp(test)
+    // The next start cannot wait for the end of this lease.
+    const first = start({ DKV_ACTORS_LEASE_TTL: "1h", DKVCTL_ENDPOINT: unused })
+    expect(await first.ask("add")).toBe("1")
+    const client = await Promises.connect({ endpoints: [endpoints], timeout: 60_000 })
+    await client.raiseAlarm({ kind: "NoSpace" })
+    await first.stop("SIGKILL")
 
-  const second = start()
-  expect(await second.ask("block")).toBe("2")
-  expect(second.log()).toMatch(new RegExp(`^dkv: console at http://${endpoints}/ui, data in .*data\n`))
-  expect(second.log()).not.toMatch(/INFO|lease/)
-  const actors = [Counter]
-  await expect(serve({ actors, port, dataDirectory: join(cwd, "other") })).rejects.toThrow(
-    /is taken .* the option port/
-  )
-  await expect(serve({ actors, port: otherPort, dataDirectory: join(cwd, "data") })).rejects.toThrow(
-    /in use by process/
-  )
+    const second = start()
+    await Promise.race([
+      second.ready,
+      test.expect.poll(second.log, { timeout }).toContain("when its store takes writes")
+    ])
+    await client.disarmAlarm({ kind: "NoSpace" })
+    await client.close()
+    expect(await second.ask("block")).toBe("2")
+    expect(second.log()).toMatch(new RegExp(`^dkv: console at http://${endpoints}/ui, data in .*data\n`))
+    expect(second.log()).not.toMatch(/INFO|lease/)
+    const actors = [Counter]
+    await expect(serve({ actors, port, dataDirectory: join(cwd, "other") })).rejects.toThrow(
+      /is taken .* the option port/
+    )
+    await expect(serve({ actors, port: otherPort, dataDirectory: join(cwd, "data") })).rejects.toThrow(
+      /in use by process/
+    )
 
-  const caller = await connect({ endpoints })
-  expect(await caller.call(Counter, "a").add()).toBe(3)
-  await caller.close()
-  expect(await checkStored({ actors, endpoints })).toEqual([])
-  const Renamed = actor("Tally", { initial: {}, calls: {} })
-  expect(await checkStored({ actors: [Renamed], endpoints })).toMatchObject([{ type: "Counter", id: "a" }])
+    const caller = await connect({ endpoints })
+    expect(await caller.call(Counter, "a").add()).toBe(3)
+    await caller.close()
+    expect(await checkStored({ actors, endpoints })).toEqual([])
+    const Renamed = actor("Tally", { initial: {}, calls: {} })
+    expect(await checkStored({ actors: [Renamed], endpoints })).toMatchObject([{ type: "Counter", id: "a" }])
 
-  await Effect.runPromise(Effect.scoped(Effect.flatMap(webOf(endpoints), ({ ok }) =>
-    Effect.promise(async () => {
-      expect(await ok("GET /v1/actors")).toEqual({ prefixes: ["actors/"] })
-      await ok("POST /v1/users", { name: "root", password: "secret" })
-      await ok("PUT /v1/users/root/roles/root")
-      await ok("PATCH /v1/access", { enabled: true }, { authorization: `Basic ${btoa("root:secret")}` })
-    }))))
-  await expect(connect({ endpoints })).rejects.toThrow(/cannot start on this cluster/)
-  expect(await second.ask("addAfterSignal")).toBe("handling")
-  expect(await second.ended).toBe(0)
+    await Effect.runPromise(Effect.scoped(Effect.flatMap(webOf(endpoints), ({ ok }) =>
+      Effect.promise(async () => {
+        expect(await ok("GET /v1/actors")).toEqual({ prefixes: ["actors/"] })
+        await ok("POST /v1/users", { name: "root", password: "secret" })
+        await ok("PUT /v1/users/root/roles/root")
+        await ok("PATCH /v1/access", { enabled: true }, { authorization: `Basic ${btoa("root:secret")}` })
+      }))))
+    await expect(connect({ endpoints })).rejects.toThrow(/cannot start on this cluster/)
+    expect(await second.ask("addAfterSignal")).toBe("handling")
+    expect(await second.ended).toBe(0)
 
-  // If that handler had not committed, it would now run again.
-  const third = start()
-  expect(await third.ask("add")).toBe("5")
-  const remote = start({ DKV_ACTORS_ENDPOINTS: endpoints, DKVCTL_USER: "root:secret" })
-  expect(await remote.ask("add")).toBe("6")
-  expect([await remote.close(), await third.close()]).toEqual([0, 0])
-})
+    // If that handler had not committed, it would now run again.
+    const third = start()
+    expect(await third.ask("add")).toBe("5")
+    const remote = start({ DKV_ACTORS_ENDPOINTS: endpoints, DKVCTL_USER: "root:secret" })
+    expect(await remote.ask("add")).toBe("6")
+    expect([await remote.close(), await third.close()]).toEqual([0, 0])
+  }
+)
 
 it.concurrent("variables grow one process to three, and a removed one ends", { timeout }, async (test) => {
   const { addresses, cwd, ports: [port], start } = await setUp(test)
@@ -124,4 +136,20 @@ it.concurrent("an Effect program ends by itself", { timeout }, async (test) => {
   const { addresses, start } = await setUp(test)
   const program = start({ DKV_LISTEN_PEER_ADDRESS: addresses[0] }, "effect.ts")
   expect([await program.ready, await program.ended]).toEqual(["1", 0])
+})
+
+it.concurrent("a founder that others have joined is refused on another address", { timeout }, async (test) => {
+  const { addresses, cwd, ports, start } = await setUp(test)
+  const founder = start()
+  await founder.ready
+  const other = start({
+    DKV_NAME: "b",
+    DKV_DATA_DIR: "b",
+    DKV_JOIN: addresses[0],
+    DKV_LISTEN_PEER_ADDRESS: addresses[1]
+  })
+  await other.ready
+  await Promise.all([founder.stop("SIGKILL"), other.stop("SIGKILL")])
+  await expect(serve({ actors: [Counter], port: ports[2], dataDirectory: join(cwd, "data") }))
+    .rejects.toThrow(`other members reach under ${addresses[0]}`)
 })

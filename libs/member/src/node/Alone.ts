@@ -3,6 +3,7 @@
  * member that others know under another address, they could not reach it there, so the start is refused.
  */
 import { Address } from "@dkv/protocol"
+import type { Configuration } from "@dkv/raft"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect, FileSystem, Option, Result } from "effect"
 import { type MemberConfig, MemberConfigError } from "../config/MemberConfig.ts"
@@ -29,8 +30,20 @@ export const check = Effect.fnUntraced(function*({ dataDirectory, peerAddress }:
   if (returns && known.some((each) => ids.includes(each.id) && each.peerAddress === peerAddress)) return
   const own = known.find(({ id }) => id === memberId)?.peerAddress ?? peerAddress
   if (known.every(({ id }) => id === memberId) && (own === peerAddress || Address.isLoopback(own))) return
-  return yield* new MemberConfigError({
-    message: `the data in ${dataDirectory} belongs to ${name}, which other members reach under ${own}: ` +
+  return yield* refusal(dataDirectory, name, own)
+}, Effect.provide(NodeFileSystem.layer))
+
+/** The record of a member that was founded alone lacks the later members. Its configuration has them once it has started. */
+export const checkStarted = (
+  { dataDirectory, name, peerAddress }: MemberConfig,
+  { members }: Configuration.Configuration
+): Effect.Effect<void, MemberConfigError> => {
+  const own = members.find((member) => member.name === name)?.peerAddress ?? peerAddress
+  return members.length <= 1 || own === peerAddress ? Effect.void : Effect.fail(refusal(dataDirectory, name, own))
+}
+
+const refusal = (dataDirectory: string, name: string, address: string): MemberConfigError =>
+  new MemberConfigError({
+    message: `the data in ${dataDirectory} belongs to ${name}, which other members reach under ${address}: ` +
       "start it with its former --name and --initial-cluster"
   })
-}, Effect.provide(NodeFileSystem.layer))

@@ -1,11 +1,11 @@
 /** A runner or a caller together with its store, from options and variables. */
 import { Client } from "@dkv/client"
 import { Address } from "@dkv/protocol"
-import { Effect, Layer, type Scope } from "effect"
+import { Effect, Layer, Schedule, type Scope } from "effect"
 import { ActorsError } from "../ActorsError.ts"
 import * as Limits from "../Limits.ts"
 import * as Options from "../Options.ts"
-import { isOutage, untilAnswered } from "../Retries.ts"
+import { isFull, isOutage, untilAnswered } from "../Retries.ts"
 import type * as Runtime from "../Runtime.ts"
 import { Layout } from "../store/Layout.ts"
 import * as DefaultAddress from "./DefaultAddress.ts"
@@ -58,8 +58,19 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
     const full = yield* located(options, DefaultAddress.beside(peer))
     // Only a lease on loopback is ended by the next start.
     const leaseTtl = full.leaseTtl ?? (isAlone && Address.isLoopback(full.address) ? Limits.soleLeaseMillis : undefined)
-    return Layer.provideMerge(overTcp({ ...full, leaseTtl }, true), Layer.succeed(Client.Client, client))
+    return Layer.provideMerge(whenRoom({ ...full, leaseTtl }), Layer.succeed(Client.Client, client))
   }))
+
+/** A runner cannot start on a full store. Its process must stay up, because only a running member can make room. */
+const whenRoom = (options: Options.Options): ReturnType<typeof overTcp> => {
+  const start = Effect.suspend(() => Layer.build(overTcp(options, true)))
+  const lacksRoom = ({ cause }: ActorsError): boolean => isFull(cause)
+  return Layer.effectContext(Effect.catchIf(start, lacksRoom, ({ cause }) =>
+    Effect.andThen(
+      Effect.logWarning(`the application starts when its store takes writes: ${(cause as Error).message}`),
+      Effect.retry(start, { while: lacksRoom, schedule: Schedule.spaced(Limits.fullRetryMillis) })
+    )))
+}
 
 /** It never holds a member, so it can run with the variables of a runner. */
 export const caller = (given: Settings.RemoteOptions): Durable =>
