@@ -6,11 +6,12 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { once } from "node:events"
 import { createServer, type RequestListener } from "node:http"
 import type { AddressInfo } from "node:net"
 import { json, text } from "node:stream/consumers"
-import { Actor, Actors } from "../src/index.ts"
+import { Actor, Actors, Limits } from "../src/index.ts"
 
 const Counter = Actor.make("Counter", {
   state: Schema.Int,
@@ -18,9 +19,13 @@ const Counter = Actor.make("Counter", {
   calls: [Rpc.make("Add", { payload: { by: Schema.Int }, success: Schema.Int })]
 })
 
-const live = Layer.merge(
+const Approved = DurableDeferred.make("Approved")
+const Order = Workflow.make("Order", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
+
+const live = Layer.mergeAll(
+  Order.toLayer(() => DurableDeferred.await(Approved)),
   Counter.toLayer((self) => ({ Add: ({ by }) => Effect.map(self.set(self.state + by), () => self.state) })),
-  Actors.expose([Counter])
+  Actors.expose([Counter, { workflow: Order, events: [Approved] }])
 )
 
 const inMemory = Layer.provideMerge(live, Actors.layerMemory)
@@ -90,22 +95,28 @@ it("events end with their request, and with the application", async () => {
   )
   expect(await lasting.text()).toContain("event: ended")
   expect((await handler(new Request(url))).status).toBe(503)
+  const forBrowser = await handler(new Request(url, { headers: { accept: "text/event-stream" } }))
+  expect([forBrowser.status, await forBrowser.text()]).toEqual([200, expect.stringContaining("event: ended")])
+})
+
+const member = Effect.gen(function*() {
+  const dataDirectory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
+  const address = `127.0.0.1:${yield* FreePorts.one}`
+  yield* Layer.build(live.pipe(
+    Layer.provide(Actors.layer({ address: `127.0.0.1:${yield* FreePorts.one}`, prefix: "shop/", leaseTtl: 30_000 })),
+    Layer.provide(
+      DkvNode.layer({ name: "dkv-0", dataDirectory, listenPeerAddress: "127.0.0.1:0", listenClientAddress: address })
+    ),
+    Layer.provide(Actors.layerRest)
+  ))
+  return yield* webOf(address)
 })
 
 const as = (user: string) => ({ authorization: `Basic ${btoa(`${user}:secret`)}` })
 
-it.live("a member lets writers of the prefix call, and readers follow, until they lose the right", () =>
+it.live("a member lets writers of the prefix call, and readers follow, until they lose the right or log out", () =>
   Effect.gen(function*() {
-    const dataDirectory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
-    const address = `127.0.0.1:${yield* FreePorts.one}`
-    yield* Layer.build(live.pipe(
-      Layer.provide(Actors.layer({ address: `127.0.0.1:${yield* FreePorts.one}`, prefix: "shop/", leaseTtl: 30_000 })),
-      Layer.provide(
-        DkvNode.layer({ name: "dkv-0", dataDirectory, listenPeerAddress: "127.0.0.1:0", listenClientAddress: address })
-      ),
-      Layer.provide(Actors.layerRest)
-    ))
-    const { ok, open, status } = yield* webOf(address)
+    const { ok, open, status } = yield* member
     yield* Effect.promise(async () => {
       const add = "POST /v1/actors/call/Counter/%C3%BC/Add?prefix=shop/"
       const read = (route: string) => `GET /v1/actors/${route}/Counter/%C3%BC?prefix=shop/`
@@ -138,5 +149,29 @@ it.live("a member lets writers of the prefix call, and readers follow, until the
       expect(await text(body)).toMatch(/^data: 2\n\nevent: ended\n.*permission_denied/)
       await ok("PUT /v1/users/ann/roles/ann", "", as("root"))
       expect(await ok(add, { by: 1 }, as("ann"))).toBe(3)
+
+      const token = { authorization: `Bearer ${(await ok("POST /v1/login", {}, as("ann"))).token}` }
+      const events = await open(read("changes"), "", token)
+      const waiting = status("POST /v1/actors/execute/Order?prefix=shop/&timeout=1h", { id: "a" }, token)
+      const progress = () => status("GET /v1/actors/result/Order/a?prefix=shop/&timeout=0", "", as("ann"))
+      await expect.poll(progress, { timeout: 60_000 }).toBe(202)
+      await ok("POST /v1/logout", "", token)
+      await ok(add, { by: 1 }, as("ann"))
+      await ok("POST /v1/actors/emit/Order/a/Approved?prefix=shop/", "", as("ann"))
+      expect(await waiting).toBe(401)
+      expect(await text(events.body)).toMatch(/^data: 3\n\n(:\n\n)*event: ended\n.*unauthenticated/)
     })
   }).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])])))
+
+it.live("a member at its limit of users refuses a further one, and serves the others", () =>
+  Effect.flatMap(member, ({ ask, ok, status }) =>
+    Effect.promise(async () => {
+      const schemas = (at: number) => `GET /v1/actors/schemas?prefix=${at}/`
+      const create = (at: number) => ok(`PUT /v1/kv/${at}/settings`, { value: `{"layout":1}` })
+      expect(await status(schemas(-1))).toBe(404)
+      for (let from = 0; from < Limits.relaysMax; from += 32) {
+        await Promise.all(Array.from({ length: 32 }, (_, at) => create(from + at).then(() => ok(schemas(from + at)))))
+      }
+      expect(await ask(schemas(-1))).toMatchObject({ status: 503, json: { message: expect.stringContaining("limit") } })
+      expect(await status(schemas(0))).toBe(200)
+    })).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])])))

@@ -23,7 +23,8 @@ export const make = (gateways: Gateways.Gateways["Service"]): Effect.Effect<Rest
     const path = call.target.path.startsWith(`${basePath}/`) ? textOf(call.target.path.slice(basePath.length)) : ""
     const route = Requests.routeOf(path)
     if (route === undefined) return undefined
-    if (route === "changes" || route === "execute" || route === "result") call.markLasting()
+    const isLasting = route === "changes" || route === "execute" || route === "result"
+    if (isLasting) call.markLasting()
     const [user, query] = [userOf(caller), new URLSearchParams(textOf(call.target.query))]
     const prefix = query.get("prefix") ?? undefined
     if (prefix !== undefined) query.delete("prefix", prefix)
@@ -31,19 +32,33 @@ export const make = (gateways: Gateways.Gateways["Service"]): Effect.Effect<Rest
     const incoming = { method, basePath, path, query, body, idempotencyKey: headers.get("idempotency-key") }
     return open({ user, prefix }).pipe(
       Effect.flatMap((target) => Routes.serve(target, incoming)),
-      // A stream ends with the token of its reader.
-      Effect.map((response) =>
-        typeof response.body === "string"
-          ? response
-          : { ...response, body: Stream.takeWhile(response.body, () => userOf(caller) === user) }
-      ),
+      (served) => isLasting ? whileLoggedIn(served, () => userOf(caller) === user) : served,
       Effect.catch((problem) =>
-        problem.code === "permission_denied"
-          ? Effect.fail(Apis.statusOf(errorOf({ reason: "PermissionDenied", message: problem.message }, user)))
-          : Effect.succeed(Routes.failure(problem, path))
+        problem.code === "permission_denied" || problem.code === "unauthenticated"
+          ? Effect.fail(
+            Apis.statusOf(errorOf({ reason: "PermissionDenied", message: problem.message }, userOf(caller)))
+          )
+          : Effect.succeed(Routes.failure(problem, path, headers.get("accept")))
       )
     )
   })
+
+/** The shared client has the rights of a user, and outlasts a logout. So each late answer needs a check of its own. */
+const whileLoggedIn = (served: Outside.Routes.Served, isLoggedIn: () => boolean): Outside.Routes.Served => {
+  const check = Effect.suspend(() => isLoggedIn() ? Effect.void : Effect.fail(loggedOut))
+  return Effect.exit(served).pipe(
+    Effect.flatMap((outcome) => Effect.andThen(check, outcome)),
+    Effect.map(({ body, ...response }) => ({
+      ...response,
+      body: typeof body === "string" ? body : body.pipe(
+        Stream.tap(() => check),
+        Stream.catch((problem) => Stream.succeed(Buffer.from(Routes.lastEvent(problem))))
+      )
+    }))
+  )
+}
+
+const loggedOut = Problem.make("unauthenticated", "the login has ended during this request: log in, and repeat it")
 
 /** The target of a request has one character for each byte. */
 const textOf = (raw: string): string => raw.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)

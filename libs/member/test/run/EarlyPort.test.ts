@@ -45,6 +45,8 @@ it.live("the port opens once, answers /livez in each step of the start, and neve
     assert.match(yield* members, /^503 a is starting/)
     // It cannot check a login yet.
     assert.match(yield* ask("/v1/status"), /^503 a is starting/)
+    const asEventSource = { headers: { accept: "text/event-stream" } }
+    assert.match(yield* ask("/v1/actors/changes/Counter/a", asEventSource), /^200 : a is starting.*\n\n$/)
 
     const session = yield* Effect.acquireRelease(
       Effect.sync(() => Http2.connect(`http://${address}`)),

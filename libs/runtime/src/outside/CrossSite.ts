@@ -1,5 +1,5 @@
 /**
- * Keeps pages of other sites from calling through their visitor's browser (Fetch Standard §3.2, "CORS protocol"; Fetch Metadata §2.3).
+ * Keeps pages of other sites from calling through their visitor's browser (Fetch Standard, "CORS protocol"; Fetch Metadata §2.3).
  * A body counts as JSON whatever its type, so a plain form could otherwise call an actor with the visitor's cookies.
  */
 import * as Problem from "../relay/Problem.ts"

@@ -1,5 +1,7 @@
 /** The schemas and the operations of an exposed actor. */
+import { ClientError } from "@dkv/client"
 import { Effect, Exit } from "effect"
+import { ClusterError } from "effect/cluster"
 import * as Calling from "../actor/Calling.ts"
 import type { Known } from "../actor/Definitions.ts"
 import { ActorError } from "../ActorError.ts"
@@ -75,6 +77,8 @@ export const make = Effect.fnUntraced(
   }
 )
 
-/** Only a refusal has no cause. */
+/** A refusal of the runtime has no cause. A send is one write, so its outcome is that of the write. */
 const problemOf = ({ cause, message }: ActorError): Problem.Problem =>
-  Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message)
+  cause instanceof ClusterError.PersistenceError && cause.cause instanceof ClientError
+    ? Problem.ofClient(cause.cause)
+    : Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message)

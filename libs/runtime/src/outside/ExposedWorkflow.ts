@@ -11,6 +11,7 @@ import type * as Format from "../journal/Format.ts"
 import type * as Catalog from "../relay/Catalog.ts"
 import type { Operation } from "../relay/Operation.ts"
 import * as Problem from "../relay/Problem.ts"
+import { isFull } from "../Retries.ts"
 import * as Headroom from "../sending/Headroom.ts"
 import { Actors } from "../Service.ts"
 import * as Records from "../store/Records.ts"
@@ -62,9 +63,11 @@ const start = (
     Effect.map((id) => ({ id, key: String(workflow.idempotencyKey(payload)) })),
     Effect.catchDefect((defect) => {
       if (!(defect instanceof ClusterError.PersistenceError)) return Effect.die(defect)
-      const { message } = defect
+      const { cause, message } = defect
       return Effect.fail(
-        message.includes(Headroom.refusal) ? Problem.make("unavailable", message) : Problem.unknown(message)
+        isFull(cause) || message.includes(Headroom.refusal)
+          ? Problem.make("unavailable", message)
+          : Problem.unknown(message)
       )
     })
   )

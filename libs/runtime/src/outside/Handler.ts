@@ -39,7 +39,7 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
         const served = Routes.serve(exposed, { method, basePath, path, query: url.searchParams, idempotencyKey, body })
         return method === "GET" ? served : capacity(body.length, served)
       }),
-      Effect.catch((problem) => Effect.succeed(Routes.failure(problem, path)))
+      Effect.catch((problem) => Effect.succeed(Routes.failure(problem, path, request.headers.get("accept"))))
     )
   }
 

@@ -42,8 +42,12 @@ class Components {
     return { $ref: moved("#") }
   }
 
+  /** A body is optional by default (§4.8.13.1). A schema without a type may belong to a call without a payload. */
   body(title: string, payload: Described): object | undefined {
-    return payload.type === "null" ? undefined : content("The payload", this.add(`${title}.payload`, payload))
+    return payload.type === "null" ? undefined : {
+      ...content("The payload", this.add(`${title}.payload`, payload)),
+      required: "type" in payload || "$ref" in payload
+    }
   }
 
   failed(title: string, error: Described): object {

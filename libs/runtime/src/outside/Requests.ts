@@ -99,12 +99,21 @@ export const read = Effect.fnUntraced(function*(incoming: Incoming): Effect.fn.R
     id,
     name,
     payload: yield* Values.parse(decoder.decode(body)),
-    // The header is a quoted string by draft-ietf-httpapi-idempotency-key-header §2.1, and most clients leave the quotes out.
-    idempotencyKey: yield* keyOf(incoming.idempotencyKey?.replace(/^"(.*)"$/, "$1")),
+    idempotencyKey: yield* keyOf(incoming.idempotencyKey && keyIn(incoming.idempotencyKey)),
     timeoutMillis: (yield* timeOf("timeout", query.get("timeout") ?? undefined)) ?? Limits.callMillis,
     delayMillis: yield* timeOf("delay", query.get("delay") ?? undefined)
   }
 })
+
+/**
+ * The header is a quoted string (draft-ietf-httpapi-idempotency-key-header §2.1), and most clients leave the quotes out. It has one
+ * character for each byte: curl sends UTF-8, and `fetch` Latin-1. All must give the key that code and `dkvctl` use.
+ */
+const keyIn = (header: string): string => {
+  const bytes = Buffer.from(header, "latin1")
+  const text = isUtf8(bytes) ? bytes.toString() : header
+  return /^"(.*)"$/.exec(text)?.[1]!.replace(/\\(["\\])/g, "$1") ?? text
+}
 
 export const keyOf = (text: string | undefined): Effect.Effect<string | undefined, Problem.Problem> =>
   text === undefined || (text !== "" && text.length <= Limits.outsideNameLengthMax)

@@ -16,7 +16,7 @@ export interface Response {
   readonly body: string | Stream.Stream<Uint8Array>
 }
 
-type Served = Effect.Effect<Response, Problem.Problem, Scope.Scope>
+export type Served = Effect.Effect<Response, Problem.Problem, Scope.Scope>
 
 /** The scope must last until the body is sent. */
 export const serve = (target: Target.Target, incoming: Requests.Incoming): Served =>
@@ -25,11 +25,21 @@ export const serve = (target: Target.Target, incoming: Requests.Incoming): Serve
     Effect.mapError((problem) => disclosed(target, problem))
   )
 
-export const failure = (problem: Problem.Problem, path: string): Response => ({
-  ...json(Problem.statuses[problem.code], problem),
-  // RFC 9110 §15.5.6
-  ...problem.code === "unimplemented" && { headers: { allow: Requests.routes[Requests.routeOf(path)!].method } }
-})
+/** `EventSource` stops for good at an error status (HTML Standard §9.2.2). So during an outage, it gets a stream that ends at once. */
+export const failure = (problem: Problem.Problem, path: string, accept?: string | null): Response =>
+  problem.code === "unavailable" && accept === eventStream && Requests.routeOf(path) === "changes"
+    ? { status: 200, type: eventStream, body: lastEvent(problem) }
+    : {
+      ...json(Problem.statuses[problem.code], problem),
+      // RFC 9110 §15.5.6
+      ...problem.code === "unimplemented" && { headers: { allow: Requests.routes[Requests.routeOf(path)!].method } }
+    }
+
+export const lastEvent = (problem: Problem.Problem): string => `event: ended\n${dataOf(problem)}`
+
+const dataOf = (value: unknown): string => `data: ${JSON.stringify(value)}\n\n`
+
+const eventStream = "text/event-stream"
 
 const answer = (target: Target.Target, { route, ...request }: Requests.Request, basePath: string): Served => {
   const { id, payload, timeoutMillis, type } = request
@@ -72,17 +82,16 @@ const ofProgress = (progress: Runs.Progress): Response => json(progress.status =
 /** Server-sent events (HTML Standard §9.2.6). Each has the whole state, so they need no ids. A comment keeps proxies waiting (§9.2.7). */
 const changes = Effect.fnUntraced(function*(target: Target.Target, type: string, id: string) {
   const { next, view } = yield* ActorStates.follow(target, type, id)
-  const dataOf = (value: unknown): string => `data: ${JSON.stringify(value)}\n\n`
   const later = Effect.flatMap(
     Effect.timeoutOption(next, Limits.keepAliveMillis),
     (stored) => Option.isNone(stored) ? Effect.succeed(":\n\n") : Effect.map(view(stored.value), dataOf)
   )
   const body = Stream.succeed(dataOf(yield* Effect.flatMap(next, view))).pipe(
     Stream.concat(Stream.fromEffectRepeat(later)),
-    Stream.catch((problem) => Stream.succeed(`event: ended\n${dataOf(disclosed(target, problem))}`)),
+    Stream.catch((problem) => Stream.succeed(lastEvent(disclosed(target, problem)))),
     Stream.encodeText
   )
-  return { status: 200, type: "text/event-stream", body }
+  return { status: 200, type: eventStream, body }
 })
 
 /** The message of a defect may have secrets. A member's user may read the whole prefix, but a program's server may be public. */

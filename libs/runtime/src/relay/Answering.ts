@@ -6,6 +6,7 @@ import { persistently } from "../Retries.ts"
 import type { Session } from "../runners/Session.ts"
 import * as Records from "../store/Records.ts"
 import type { Store } from "../store/Store.ts"
+import * as Warnings from "../Warnings.ts"
 import * as Capacity from "./Capacity.ts"
 import { type Provider, readRequests, type Reply, type Request } from "./Operation.ts"
 import * as Outbox from "./Outbox.ts"
@@ -23,9 +24,9 @@ export const serve = Effect.fnUntraced(function*(
   const post = yield* Outbox.make((to: string, text) =>
     Effect.catch(
       Effect.asVoid(client.put(layout.relayedReplies(to), text, { ttl })),
-      ({ message }) => Effect.logWarning(`could not answer requests from outside, so they time out: ${message}`)
+      (error) => Warnings.warn(error, `could not answer requests from outside, so they time out: ${error.message}`)
     )
-  )
+  ).pipe(Warnings.limited)
   const [working, capacity] = [yield* FiberSet.make(), Capacity.make()]
   const [watching, drained] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
 

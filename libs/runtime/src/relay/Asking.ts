@@ -3,8 +3,8 @@
  * other side watches. So the store checks the rights of the user, and a member never connects to an address that it has read in a key.
  */
 import { Client, type ClientError, Transaction, type Watch } from "@dkv/client"
-import { Array as Arr, Deferred, Effect, Order, type Scope, Stream } from "effect"
-import { hash, randomBytes } from "node:crypto"
+import { Deferred, Effect, type Scope, Stream } from "effect"
+import { randomBytes } from "node:crypto"
 import * as Limits from "../Limits.ts"
 import type { Keys } from "../runners/View.ts"
 import type { Store } from "../store/Store.ts"
@@ -14,7 +14,7 @@ import * as Outbox from "./Outbox.ts"
 import * as Problem from "./Problem.ts"
 
 export interface Runners {
-  /** The newest release first, with its runners in an order that differs for each connection. Equal catalogs are the same object. */
+  /** The newest release first, in the same order on all members. Equal catalogs are the same object. */
   readonly providers: Effect.Effect<ReadonlyArray<Provider>, Problem.Problem>
   /** Succeeds when a watch has failed, as after a loss of rights. From then on all requests fail. */
   readonly broken: Effect.Effect<unknown>
@@ -54,8 +54,6 @@ export const connect = Effect.fnUntraced(
     const abandon = (some: ReadonlyArray<Pending>, why: string): Effect.Effect<void> =>
       Effect.forEach(some, ({ reply }) => Deferred.fail(reply, Problem.unknown(why)), { discard: true })
 
-    const rankOf = ({ key }: Client.KeyValue): string => hash("sha256", from + Client.keyText(key))
-
     const onRunners = (keys: Keys): Effect.Effect<unknown> => {
       const newest = [...keys.values()].sort((one, other) => other.createRevision - one.createRevision)
       const releases = [...Map.groupBy(newest, ({ value }) => Client.text(value)).values()]
@@ -63,7 +61,7 @@ export const connect = Effect.fnUntraced(
         const catalog = readCatalog(runners[0]!)
         return catalog === undefined
           ? []
-          : Arr.sortWith(runners, rankOf, Order.String).map((runner) => ({ catalog, perform: ask(runner) }))
+          : runners.map((runner) => ({ catalog, perform: ask(runner) }))
       }))
       const lost = [...pending.values()].filter(({ runner }) => !keys.has(Client.keyText(runner.key)))
       // Its last replies come by the other watch, which may be later.

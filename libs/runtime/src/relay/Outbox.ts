@@ -10,20 +10,32 @@ interface Item<To, E> {
 
 export type Write<To, E> = (to: To, text: string) => Effect.Effect<void, E>
 
+/** An interrupt removes a text that still waits. So requests that time out during an outage do not pile up, or run after it. */
 export const make = Effect.fnUntraced(
   function*<To, E>(write: Write<To, E>): Effect.fn.Return<Write<To, E>, never, Scope.Scope> {
-    const queue = yield* Queue.unbounded<Item<To, E>>()
+    const [waiting, filled] = [new Set<Item<To, E>>(), yield* Queue.dropping<void>(1)]
+    const takeAll = Effect.map(Queue.take(filled), () => {
+      const all = [...waiting]
+      waiting.clear()
+      return all
+    })
     const flush = (batch: ReadonlyArray<Item<To, E>>): Effect.Effect<void> =>
       Effect.map(
         Effect.exit(write(batch[0]!.to, `[${batch.map(({ text }) => text).join(",")}]`)),
         (exit) => batch.forEach(({ resume }) => resume(exit))
       )
-    yield* Queue.takeAll(queue).pipe(
+    yield* takeAll.pipe(
       Effect.flatMap((all) => Effect.forEach(batchesOf(all), flush, { concurrency: "unbounded" })),
       Effect.forever,
       Effect.forkScoped
     )
-    return (to, text) => Effect.callback((resume) => void Queue.offerUnsafe(queue, { to, text, resume }))
+    return (to, text) =>
+      Effect.callback((resume) => {
+        const item = { to, text, resume }
+        waiting.add(item)
+        Queue.offerUnsafe(filled, undefined)
+        return Effect.sync(() => waiting.delete(item))
+      })
   }
 )
 

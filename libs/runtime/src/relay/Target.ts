@@ -1,5 +1,6 @@
 /** An application as requests from outside reach it: within its own process, or through the store. */
 import { Effect, type Scope } from "effect"
+import { crc32 } from "node:zlib"
 import * as Limits from "../Limits.ts"
 import type { Store } from "../store/Store.ts"
 import * as Asking from "./Asking.ts"
@@ -60,16 +61,21 @@ export const perform = (target: Target, operation: Operation): Effect.Effect<unk
     orElse: () => Effect.fail(Problem.unknown(`it has no answer after ${operation.timeoutMillis} ms`))
   })
 
-/** Requests stay with one runner, so they share commits, and a call does not overtake a send. */
+/** All members choose the same runner for an actor. That runner keeps a call from overtaking a send. A start has no id. */
+const choose = (able: ReadonlyArray<Provider>, { id, payload }: Operation): Provider => {
+  const newest = able.filter(({ catalog }) => catalog === able[0]!.catalog)
+  return newest[crc32(id || JSON.stringify(payload ?? null)) % newest.length]!
+}
+
 const attempt = (able: ReadonlyArray<Provider>, operation: Operation): Effect.Effect<unknown, Problem.Problem> => {
-  const chosen = able[0]!
+  const chosen = choose(able, operation)
   return Effect.catch(chosen.perform(operation), (first) => {
     const isUnknown = first.code === "deadline_exceeded"
     // During a deploy, the schemas of the other release may accept the payload.
     const others = first.code === "invalid_argument"
       ? able.filter(({ catalog }) => catalog !== chosen.catalog)
       : first.code === "unavailable" || (isUnknown && isRepeatable(operation))
-      ? able.slice(1)
+      ? able.filter((other) => other !== chosen)
       : []
     return others.length === 0 ? Effect.fail(first) : Effect.mapError(
       attempt(others, operation),

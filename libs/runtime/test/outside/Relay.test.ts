@@ -6,6 +6,7 @@ import { Actor, Actors, Limits } from "../../src/index.ts"
 import { Layout } from "../../src/internal.ts"
 import { Target } from "../../src/outside/Remote.ts"
 import * as Capacity from "../../src/relay/Capacity.ts"
+import * as Outbox from "../../src/relay/Outbox.ts"
 import * as Runners from "../Runners.ts"
 import { failureOf, test } from "../Virtual.ts"
 import * as Shop from "./Shop.ts"
@@ -134,5 +135,30 @@ test(
       Effect.scoped(Effect.replicateEffect(follow("key"), Limits.followersMax + 1, { discard: true }))
     ]) expect(yield* Effect.flip(excess)).toMatchObject({ code: "unavailable" })
     yield* capacity(Limits.outsideBytesMax, Effect.asVoid(follow("key")))
+  })
+)
+
+test(
+  "a call does not overtake a send through another member",
+  Effect.fnUntraced(function*() {
+    const { ask, process, store } = yield* start
+    yield* Effect.replicateEffect(process(Shop.layer), 2)
+    yield* process(Shop.layer, {}, { watchDelay: Effect.sleep(200) })
+    for (const id of "abcdefghijklmnopqrstuvwxyz") {
+      const other = Shop.callerOf(yield* Target.remote(store))
+      yield* ask(`POST /send/Counter/${id}/Add`, { by: 3 })
+      expect(yield* other.ask(`POST /call/Counter/${id}/Add`, { by: 0 })).toEqual([200, 3])
+    }
+  })
+)
+
+test(
+  "a request that has timed out behind a slow write is not sent later",
+  Effect.fnUntraced(function*() {
+    const written: Array<string> = []
+    const post = yield* Outbox.make((_: string, text) => Effect.delay(Effect.sync(() => void written.push(text)), 1000))
+    for (const text of ["1", "2"]) yield* Effect.timeoutOption(post("runner", text), 100)
+    yield* post("runner", "3")
+    expect(written).toEqual(["[1]", "[3]"])
   })
 )

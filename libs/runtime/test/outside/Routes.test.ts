@@ -24,7 +24,9 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
       const { ask, run, status } = yield* start
       const add = "/Counter/a%2F%C3%BC/Add"
       for (const key of ["k", `"k"`]) expect(yield* ask(`POST /call${add}`, { by: 2 }, key)).toEqual([200, 2])
-      for (const key of ["s", "s"]) expect(yield* ask(`POST /send${add}`, { by: 3 }, key)).toEqual([202, {}])
+      for (const key of ["ü\\", "\xc3\xbc\\", `"ü\\\\"`]) {
+        expect(yield* ask(`POST /send${add}`, { by: 3 }, key)).toEqual([202, {}])
+      }
       yield* ask(`POST /send${add}?delay=1s`, { by: 10 })
       expect(yield* ask(`POST /call${add}`, { by: 0 })).toEqual([200, 5])
       yield* Runners.until(run(Shop.Counter.state("a/ü")), (state) => state === 15)
@@ -98,6 +100,25 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
   )
 
   test(
+    "refuse a write to a full store with a known outcome, and still read",
+    Effect.fnUntraced(function*() {
+      const { ask, client, status } = yield* start
+      yield* ask("POST /execute/Order?timeout=1s", { id: "a" })
+      const writes = Effect.all([
+        status("POST /send/Counter/a/Add", { by: 1 }),
+        status("POST /start/Order", { id: "b" }),
+        status("POST /emit/Order/a/Approved", { by: 1 })
+      ])
+      yield* client.raiseAlarm({ kind: "NoSpace" })
+      expect(yield* writes).toEqual([503, 503, 503])
+      expect(yield* ask("GET /state/Counter/a")).toEqual([200, 0])
+      yield* client.disarmAlarm({ kind: "NoSpace" })
+      expect(yield* writes).toEqual([202, 202, 202])
+      expect(yield* ask("POST /call/Counter/a/Add", { by: 0 })).toEqual([200, 1])
+    })
+  )
+
+  test(
     "follow a migrated state, give a slow reader the newest, and keep the connection alive",
     Effect.fnUntraced(function*() {
       const { ask, client, events } = yield* start
@@ -118,6 +139,7 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
       const [, document] = yield* (yield* start).ask("GET /openapi.json")
       const text = JSON.stringify(document)
       expect(Object.keys(document.paths)).toContain("/emit/Order/{key}/Approved")
+      expect(document.paths["/start/Order"].post.requestBody.required).toBe(true)
       expect(text).not.toMatch(/Reset|Vault/)
       expect(document.components.schemas["Counter.Add.payload"]).toMatchObject({
         properties: { by: { type: "integer" } }

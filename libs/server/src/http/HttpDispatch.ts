@@ -49,7 +49,7 @@ export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | S
       const served = connection.onlyHealth === true ? forProbes : [...routes.segments(), ...rest.keys()]
       const handler = served.includes(segment) ? routes.find(segment) : undefined
       const { notYet } = connection
-      if (handler === undefined && notYet !== undefined) return Effect.succeed(text(503, `${notYet}\n`))
+      if (handler === undefined && notYet !== undefined) return Effect.succeed(tooEarly(incoming, notYet))
       return handler === undefined
         ? Effect.succeed(text(404, `not found: try ${served.map((each) => `/${each}`).join(" ")}\n`))
         : handler({ method: incoming.method ?? "", url, rest: after, incoming })
@@ -75,6 +75,12 @@ export const make: Effect.Effect<HttpDispatch, never, HttpRoutes | Endpoints | S
 
   return { answer, fork, handle, isApi }
 })
+
+/** `EventSource` stops for good at an error status (HTML Standard §9.2.2). It connects again after a stream that has only a comment. */
+const tooEarly = ({ headers: { accept }, method }: IncomingMessage, why: string): Answer =>
+  method === "GET" && accept === "text/event-stream"
+    ? { status: 200, type: accept, headers: { "cache-control": "no-store" }, body: `: ${why}\n\n` }
+    : text(503, `${why}\n`)
 
 /** A complete request of HTTP/2, as handlers of `HttpRoutes` take it. */
 const incomingOf = ({ body, exchange: { headers }, peer }: RestCall): IncomingMessage => {
