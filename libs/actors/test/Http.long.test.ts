@@ -120,7 +120,7 @@ it.live("a member lets writers of the prefix call, and readers follow, until the
     yield* Effect.promise(async () => {
       const add = "POST /v1/actors/call/Counter/%C3%BC/Add?prefix=shop/"
       const read = (route: string) => `GET /v1/actors/${route}/Counter/%C3%BC?prefix=shop/`
-      expect(await ok(add, { by: 1 })).toBe(1)
+      for (const key of ["k", `"k"`]) expect(await ok(add, { by: 1 }, { "idempotency-key": key })).toBe(1)
       expect(await status(add, { by: 1 }, { origin: "https://other.example" })).toBe(403)
       expect(await status(`${add}none/`, { by: 1 })).toBe(404)
       for (const [name, kind, prefix] of [

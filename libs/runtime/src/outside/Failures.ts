@@ -16,10 +16,10 @@ export const ofAdmin = (failure: Failure): Problem.Problem =>
   failure._tag === "AdminError" ? Problem.make(codes[failure.reason], failure.message) : Problem.ofClient(failure)
 
 export const ofDefect = (title: string, defect: unknown): Problem.Problem =>
-  Problem.make("internal", `${title} has ended with a defect: ${reasonOf(Cause.die(defect))}`)
+  Problem.make("internal", `${title} has ended with an unexpected error: ${reasonOf(Cause.die(defect))}`)
 
 export const logged = (title: string, defect: unknown): Effect.Effect<never, Problem.Problem> =>
   Effect.andThen(
-    Effect.logError(`a request from outside for ${title} has ended with a defect`, Cause.die(defect)),
+    Effect.logError(`a request from outside for ${title} has ended with an unexpected error`, Cause.die(defect)),
     Effect.fail(ofDefect(title, defect))
   )

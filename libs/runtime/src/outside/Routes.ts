@@ -97,5 +97,5 @@ const changes = Effect.fnUntraced(function*(target: Target.Target, type: string,
 /** The message of a defect may have secrets. A member's user may read the whole prefix, but a program's server may be public. */
 const disclosed = ({ isLocal }: Target.Target, problem: Problem.Problem): Problem.Problem =>
   isLocal && problem.code === "internal"
-    ? Problem.make("internal", "the request has ended with a defect: see the log of the application")
+    ? Problem.make("internal", "the request has ended with an unexpected error: see the log of the application")
     : problem

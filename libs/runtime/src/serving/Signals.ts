@@ -30,12 +30,12 @@ const onSignal = (signal: NodeJS.Signals): void => {
 
 const end = async (hasOtherListeners: boolean): Promise<void> => {
   const notice = setTimeout(
-    () => Effect.runSync(Console.error("dkv: stopping in order. Press Ctrl-C again to stop at once")),
+    () => Effect.runSync(Console.error("dkv: finishing the work in progress. Press Ctrl-C again to stop at once")),
     2 * Limits.sameSignalMillis
   )
   for (const outcome of await Promise.allSettled(Array.from(closers, (close) => close()))) {
     if (outcome.status === "fulfilled") continue
-    Effect.runSync(Console.error("dkv: the application could not stop in order:", outcome.reason))
+    Effect.runSync(Console.error("dkv: the application could not stop cleanly:", outcome.reason))
     process.exitCode = 1
   }
   clearTimeout(notice)

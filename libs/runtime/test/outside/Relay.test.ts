@@ -1,5 +1,5 @@
 import { expect } from "@effect/vitest"
-import { Effect, Fiber, Layer, Schema } from "effect"
+import { Effect, Fiber, Layer, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Signals } from "../../src/admin.ts"
 import { Actor, Actors, Limits } from "../../src/index.ts"
@@ -94,6 +94,7 @@ test(
       for (const key of [`relay/request/${id}`, "exposed/other"]) yield* client.put(`actors/${key}`, text)
     }
     expect(yield* Effect.delay(ask("POST /call/Counter/a/Add", { by: 1 }), 100)).toEqual([200, 2])
+    expect(Option.getOrThrow(yield* client.getString("actors/relay/reply/x"))).toContain("not_found")
   })
 )
 
