@@ -14,6 +14,7 @@ const Random = workflow("Random", {
 it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
   ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
   ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
+  ["paused .*move that to the body", (run, work) => run.step("outer", async () => [work(), await run.now()])],
   ["failed .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
   [
     "paused .*fetch failed: refused",
@@ -114,4 +115,9 @@ it("a branch that fails before it is awaited does not end the process, and a rej
   })
   expect(stdout).toMatch(/Flow "a" has not awaited.*result: Failure: no/s)
   expect([status, stderr]).toEqual([1, expect.stringContaining("Error: elsewhere")])
+})
+
+it("a step that returns -0 has the result that a replay would have", async () => {
+  const Flow = flowOf(async (run) => 1 / await run.step("round", () => Math.round(-0.1)))
+  expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBe(Infinity)
 })

@@ -116,13 +116,22 @@ export class Bridge {
   }
 
   /** Waits for the operations that must not be cut off, and for those that follow them at once. */
-  async complete(): Promise<void> {
+  complete(): Promise<void> {
+    return this.follow((operation) => {
+      if (operation.kind === "work" && operation.isAwaited) return undefined
+      return operation.isHandled ? Promise.allSettled([operation]) : operation
+    })
+  }
+
+  /** Waits until each branch has the results of its work. */
+  settle(): Promise<void> {
+    return this.follow((operation) => Promise.allSettled([operation]))
+  }
+
+  private async follow(endOf: (operation: Operation<unknown>) => Promise<unknown> | undefined): Promise<void> {
     for (let known = -1; known !== this.operations;) {
       known = this.operations
-      for (const operation of this.open) {
-        if (operation.kind === "wait" || (operation.kind === "work" && operation.isAwaited)) continue
-        await (operation.isHandled ? Promise.allSettled([operation]) : operation)
-      }
+      for (const operation of this.open) if (operation.kind !== "wait") await endOf(operation)
       this.body?.expectPromise()
       await new Promise((next) => process.nextTick(next))
     }

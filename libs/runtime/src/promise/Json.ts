@@ -18,6 +18,8 @@ export const decode = (json: unknown): unknown => json === null ? undefined : re
 const write = (value: unknown, parents: Array<object>): unknown => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value
   if (value === undefined) return { $undefined: true }
+  // JSON has no -0, and a replay must get what the first pass has got.
+  if (value === 0) return 0
   if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
   if (typeof value === "bigint") return { $bigint: String(value) }
   if (typeof value !== "object") throw refusal(`a ${typeof value}`)

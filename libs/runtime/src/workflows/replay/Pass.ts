@@ -101,11 +101,12 @@ export class Pass extends Working {
     if (this.needsReplay && exit === undefined) return this.stop({ _tag: "Again" })
     if (this.isUndoing || !this.isStopping || [...steps.in.waiting].some(mustEnd)) return this.rest()
     if (exit !== undefined) return this.undo()
-    // A held success may have a compensation of its own.
-    const held = steps.awaited.find(({ entry }) =>
-      entry.isHeld && (entry.exit?._tag === "Success" || !this.journal.isInterrupted)
-    )
-    if (held !== undefined) this.deliver(held)
+    // A held success may have a compensation of its own. The earliest one has won its race, and must win it again.
+    const held = steps.awaited.filter(({ entry }) => entry.isHeld)
+    const [success] = held.filter(({ entry }) => entry.exit?._tag === "Success")
+      .sort((one, other) => one.entry.position! - other.entry.position!)
+    const next = success ?? (this.journal.isInterrupted ? undefined : held[0])
+    if (next !== undefined) this.deliver(next)
     // Another branch may be between a result and its compensation.
     else if (steps.open.size > 0 && this.isQuiet(Limits.restMillis)) this.undo()
   }
@@ -267,7 +268,7 @@ export class Pass extends Working {
     const { instance, journal } = this
     const isContinued = this.nextPayload !== undefined && !journal.isInterrupted
     const own = isContinued ? Exit.void : this.exit ?? Exit.interrupt()
-    const failure = [...journal.entries.values()].find(({ failure }) => failure !== undefined)?.failure
+    const failure = this.heldFailure
     if (failure === undefined) {
       this.finalize(journal.isUndoing && Exit.isSuccess(own) ? Exit.interrupt() : own, isContinued)
     } else this.after(Effect.orDie(Exits.decode(instance.workflow, failure)), (exit) => this.finalize(exit, false))

@@ -109,6 +109,15 @@ export abstract class Replay<Outcome = unknown> implements Owner {
     })
   }
 
+  /** Whether the run has its failure already, and so needs no result of its body. */
+  get isDoomed(): boolean {
+    return this.heldFailure !== undefined
+  }
+
+  protected get heldFailure(): Exits.Json | undefined {
+    return this.journal.entries.values().find(({ failure }) => failure !== undefined)?.failure
+  }
+
   now(): number {
     return this.clock.currentTimeMillisUnsafe()
   }
