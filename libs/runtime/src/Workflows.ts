@@ -184,8 +184,8 @@ const inBody = <A, E, R>(
         replay.isPlainEffect = false
         return use(replay)
       })
-      : mistake(
-        `Workflows.${what} "${name}" is within another step: move it to the body, or to Workflow.withCompensation`
+      : Effect.die(
+        new Attempts.Mistake(`${what} "${name}" is within another step: move it to the body, or to a compensation`)
       )
   )
 

@@ -5,7 +5,6 @@ import { DurableDeferred, Workflow } from "effect/workflow"
 import * as Workflows from "../Workflows.ts"
 import * as Exits from "../journal/Exits.ts"
 import { inRun } from "../workflows/Engine.ts"
-import { Within } from "../workflows/replay/Step.ts"
 import * as Attempts from "../workflows/steps/Attempts.ts"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
@@ -110,14 +109,6 @@ const body = (
   /** A body, its steps and its compensations use one `Run`. This is the one of them that is calling it. */
   const caller = (): Bridge.Bridge => Bridge.current()?.owner === owner ? Bridge.current()! : first
   const perform: Bridge.Perform = (effect, kind) => caller().perform(effect, kind)
-  /** Another attempt of the outer step would repeat its effect, and fail in the same way. */
-  const inBody: Bridge.Perform = (effect, kind) =>
-    perform(
-      Effect.withFiber((fiber) =>
-        fiber.getRef(Within) === undefined ? effect : Effect.die(new Attempts.Mistake(nested))
-      ),
-      kind
-    )
   const attempt = (given: Workflows.Attempt, work: (attempt: Attempt) => unknown): Effect.Effect<unknown, Failure> =>
     Bridge.run(owner, (bridge) =>
       work({
@@ -136,18 +127,18 @@ const body = (
       }
       checkStep(`the step "${name}"`, options)
       const { undo } = options
-      return inBody(Workflows.step(name, (given) => storable(attempt(given, work)), {
+      return perform(Workflows.step(name, (given) => storable(attempt(given, work)), {
         ...options,
         success: Schemas.any,
         error: failureSchema,
         undo: undo && ((result, given) => attempt(given, (next) => undo(result as never, next)))
       })) as Promise<never>
     },
-    sleep: (name, time) => inBody(Workflows.sleep(name, time), "wait"),
+    sleep: (name, time) => perform(Workflows.sleep(name, time), "wait"),
     wait: ({ effect, parse }: Caller.EventType, options?: Parameters<typeof Workflows.wait>[1]) => {
       checkWait("wait", options)
       const received = (value: unknown = true): unknown => value
-      return inBody(
+      return perform(
         Effect.map(
           Workflows.wait(effect, options),
           (sent) => Option.isNone(sent) ? undefined : received(parse(sent.value))
@@ -159,10 +150,10 @@ const body = (
       if (caller() !== first) throw new Attempts.Mistake("run.undo belongs in the body: give a step the option undo")
       void perform(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
     },
-    since: (marker) => inBody(Workflows.since(marker)),
-    now: () => inBody(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
+    since: (marker) => perform(Workflows.since(marker)),
+    now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
     continueWith: (payload) => caller().complete().then(() =>
-      inBody(
+      perform(
         Effect.flatMap(
           Caller.accepted(type._tag, type.payloadSchema, payload),
           (copy) => Workflows.continueWith(type, copy)
@@ -198,8 +189,6 @@ const compensate = (owner: Bridge.Owner, compensation: () => unknown): Effect.Ef
     ({ message }) =>
       Effect.logError(`a compensation of the workflow ${owner.name} "${owner.id}" has failed: ${message}`)
   ) as Effect.Effect<void>
-
-const nested = "a step cannot contain run.step, sleep, wait, now, since or continueWith: move that to the body"
 
 /** Another attempt would repeat the effect of the work, and have the same result. */
 const storable = (work: Effect.Effect<unknown, Failure>): Effect.Effect<unknown, Failure> =>
