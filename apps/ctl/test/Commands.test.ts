@@ -25,7 +25,7 @@ describe("get and set", () => {
       assert.deepStrictEqual((yield* type(cluster, ["get", "k"])).output, input)
     }))
 
-  it.effect("001.19: the empty value can be set, and a value that begins with - after --", () =>
+  it.effect("the empty value can be set, and a value that begins with - after --", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster()
       assert.strictEqual((yield* type(cluster, ["set", "k", ""])).exitCode, 0)
@@ -730,7 +730,7 @@ describe("exit codes", () => {
     [["--cacert=/nowhere/ca.pem", "get", "k"], /--cacert "\/nowhere\/ca.pem" cannot be read/]
   ]
   for (const [args, message] of wrong) {
-    it.effect(`001.19: 2 for ${args.join(" ")}, in one line`, () =>
+    it.effect(`2 for ${args.join(" ")}, in one line`, () =>
       Effect.gen(function*() {
         const ran = yield* type(new FakeCluster(), args)
         assert.strictEqual(ran.exitCode, 2)

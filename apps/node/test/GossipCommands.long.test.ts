@@ -8,7 +8,7 @@ import { clientOf, eventually, keys, place, printed, stop, textAt } from "./Goss
 const { friend, root, stranger } = keys
 
 describe.concurrent("dkv gossip", () => {
-  it.live("004.1: keygen writes an RSA pair as PEM, the private file with mode 0600, and never overwrites", () =>
+  it.live("keygen writes an RSA pair as PEM, the private file with mode 0600, and never overwrites", () =>
     Effect.gen(function*() {
       const { path, run } = yield* place
       yield* run("dkv gossip keygen --type rsa --priv a.pem --public a_pub.pem")
@@ -21,7 +21,7 @@ describe.concurrent("dkv gossip", () => {
       assert.strictEqual(Fs.readFileSync(path("root.pem"), "utf8"), Entity.toPem(root))
     }))
 
-  it.live("004.2: an agent joins the given address, and works with gossip turned off", () =>
+  it.live("an agent joins the given address, and works with gossip turned off", () =>
     Effect.gen(function*() {
       const { client, control, port, ports, run, serve } = yield* place
       yield* run("dkvctl gossip keyring create")
@@ -38,7 +38,7 @@ describe.concurrent("dkv gossip", () => {
       assert.include(yield* run("dkvctl gossip members"), `${name}\t127.0.0.1:${port}\talive`)
     }))
 
-  it.live("004.32: sync exchanges a database with a peer once, in both directions", () =>
+  it.live("sync exchanges a database with a peer once, in both directions", () =>
     Effect.gen(function*() {
       const { agent, client, control, port, ports, run, serve } = yield* place
       const second = `dkv gossip -d second agent -p ${ports[0]} -c ${ports[1]} --serfrpc=`
@@ -56,7 +56,7 @@ describe.concurrent("dkv gossip", () => {
       assert.deepEqual([yield* textAt(other, "/a"), yield* textAt(client, "/b")], ["1", "2"])
     }))
 
-  it.live("004.33: control grants, writes and revokes, and reads raw bytes without a private key", () =>
+  it.live("control grants, writes and revokes, and reads raw bytes without a private key", () =>
     Effect.gen(function*() {
       const { agent, control, path, run, serve, start } = yield* place
       yield* serve(agent)
@@ -81,7 +81,7 @@ describe.concurrent("dkv gossip", () => {
 })
 
 describe.concurrent("dkvctl gossip", () => {
-  it.live("004.33: revoke refuses an ambiguous prefix, and a dry run only lists what would be unset", () =>
+  it.live("revoke refuses an ambiguous prefix, and a dry run only lists what would be unset", () =>
     Effect.gen(function*() {
       const { agent, client, run, serve } = yield* place
       yield* serve(agent)

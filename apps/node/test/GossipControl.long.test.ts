@@ -18,7 +18,7 @@ const { friend, root } = keys
 const quiet = Effect.provide(Logger.layer([]))
 
 describe.concurrent("the control port", () => {
-  it.live("004.21: grpc-js finds the eight calls by reflection, and uses each", () =>
+  it.live("grpc-js finds the eight calls by reflection, and uses each", () =>
     Effect.gen(function*() {
       const { agent, control, serve } = yield* place
       yield* serve(agent)
@@ -65,7 +65,7 @@ describe.concurrent("the control port", () => {
       assert.isUndefined((yield* first(method.getKey, { key })).transaction)
     }))
 
-  it.effect("004.36: control is on loopback by default, and any other address needs TLS and logins", () =>
+  it.effect("control is on loopback by default, and any other address needs TLS and logins", () =>
     Effect.gen(function*() {
       assert.deepEqual(yield* ControlPort.check({}), { host: "127.0.0.1", port: 9022, isOpen: false })
       const tls = { certFile: "cert", keyFile: "key" }
@@ -77,7 +77,7 @@ describe.concurrent("the control port", () => {
       }
     }))
 
-  it.live("004.36: an agent with TLS admits only trusted certificates, and a revocation ends a watch", () =>
+  it.live("an agent with TLS admits only trusted certificates, and a revocation ends a watch", () =>
     Effect.gen(function*() {
       const { agent, port, run, serve, start } = yield* place
       yield* run("dkvctl cert create a=127.0.0.1")
@@ -95,7 +95,7 @@ describe.concurrent("the control port", () => {
       yield* logged(watch, /refuses the client: its certificate was revoked/)
     }))
 
-  it.live("004.36: the open address of a member admits only users, and a watch ends with its login", () =>
+  it.live("the open address of a member admits only users, and a watch ends with its login", () =>
     Effect.gen(function*() {
       const { client: plain, control, path, port, ports, run, start } = yield* place
       yield* run("dkvctl cert create a=127.0.0.1")
@@ -161,7 +161,7 @@ describe.concurrent("the control port", () => {
       yield* logged(watch, /has ended/)
     }).pipe(Effect.scoped, quiet))
 
-  it.live("004.36: on loopback, a member asks for a login once authorization is on, also while it restarts", () =>
+  it.live("on loopback, a member asks for a login once authorization is on, also while it restarts", () =>
     Effect.gen(function*() {
       const { client, control, member, run, serve, start } = yield* place
       const first = yield* serve(member)

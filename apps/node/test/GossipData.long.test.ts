@@ -8,7 +8,7 @@ import { logged } from "./Process.ts"
 const { friend, root, stranger } = keys
 
 describe.concurrent("the gossip data", () => {
-  it.live("004.34: acknowledged values, grants, revocations and the digest survive kill -9, and each value is whole", () =>
+  it.live("acknowledged values, grants, revocations and the digest survive kill -9, and each value is whole", () =>
     Effect.gen(function*() {
       const { agent, client, serve } = yield* place
       const first = yield* serve(agent)

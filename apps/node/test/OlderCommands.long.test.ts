@@ -29,7 +29,7 @@ const curl = (line: string): string => execFileSync("curl", ["-sS", ...line.spli
 const variableOf = (prefix: string, flag: string): string => `${prefix}_${flag.toUpperCase().replaceAll("-", "_")}`
 
 describe("dkv.v0", { timeout: 90_000 }, () => {
-  it.live("003.1, 003.4, 003.17: six variables start three members, which log at their level and stop on a signal", (test) =>
+  it.live("six variables start three members, which log at their level and stop on a signal", (test) =>
     Effect.gen(function*() {
       need(test, "curl")
       const cwd = yield* temporaryDirectory
@@ -67,7 +67,7 @@ describe("dkv.v0", { timeout: 90_000 }, () => {
 })
 
 describe("dkv.v1", { timeout: 90_000 }, () => {
-  it.live("001.6: both programs have all flags, variables, defaults and commands", () =>
+  it.live("both programs have all flags, variables, defaults and commands", () =>
     Effect.gen(function*() {
       const cwd = yield* temporaryDirectory
       const server = yield* start(["h"], { cwd })
@@ -101,7 +101,7 @@ describe("dkv.v1", { timeout: 90_000 }, () => {
       })
     }))
 
-  it.live("001.6: the example of three members runs, and .env.local wins over .env in both programs", () =>
+  it.live("the example of three members runs, and .env.local wins over .env in both programs", () =>
     Effect.gen(function*() {
       const cwd = yield* temporaryDirectory
       const ports = yield* FreePorts.take(6)

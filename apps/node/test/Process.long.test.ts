@@ -106,7 +106,7 @@ describe("a data directory without its log and state", () => {
 describe("signals", () => {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     it.live(
-      `001.22: ${signal} stops the member gracefully, with exit code 0, and the same command continues with the same data`,
+      `${signal} stops the member gracefully, with exit code 0, and the same command continues with the same data`,
       () =>
         Effect.gen(function*() {
           const directory = yield* temporaryDirectory

@@ -4,7 +4,7 @@ import { Effect, Option } from "effect"
 import { passing, setUp, text } from "./Parts.ts"
 
 describe("the client", () => {
-  it.effect("001.23: does every operation, and returns bytes unchanged", () =>
+  it.effect("does every operation, and returns bytes unchanged", () =>
     Effect.gen(function*() {
       const { client } = yield* setUp(["a"])
       const value = Uint8Array.of(0, 13, 10, 255)
@@ -94,7 +94,7 @@ describe("the client", () => {
       assert.strictEqual((yield* passing(Effect.flip(client.put("k", "v")))).reason, "Unavailable")
     }).pipe(Effect.scoped))
 
-  it.effect("002.24: skips an endpoint without a server", () =>
+  it.effect("skips an endpoint without a server", () =>
     Effect.gen(function*() {
       const { client, kvs } = yield* setUp(["b"], ["a", "b"])
       yield* passing(client.put("k", "v"))

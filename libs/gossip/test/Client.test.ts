@@ -42,7 +42,7 @@ const states = (stream: Stream.Stream<GossipClient.KeyState, GossipError>) =>
   )
 
 describe("subscriptions", () => {
-  it.effect("004.24: value, has-value and dirty through changes and reconnects", () =>
+  it.effect("value, has-value and dirty through changes and reconnects", () =>
     Effect.gen(function*() {
       const { calls, client: writer } = yield* node()
       const { cut, mend, ...connection } = line(calls)
@@ -63,7 +63,7 @@ describe("subscriptions", () => {
       assert.deepStrictEqual(yield* next, ["3, dirty", "absent"])
     }))
 
-  it.effect("004.25: those of one key share a watch, which ends a little after the last; closing ends all", () =>
+  it.effect("those of one key share a watch, which ends a little after the last; closing ends all", () =>
     Effect.gen(function*() {
       const { calls, counts } = line((yield* node()).calls)
       const scope = yield* Scope.make()
@@ -79,7 +79,7 @@ describe("subscriptions", () => {
       assert.deepStrictEqual(counts, { opened: 2, closed: 2 })
     }))
 
-  it.effect("004.26: they fail over and keep their state, and a released connection calls back once", () =>
+  it.effect("they fail over and keep their state, and a released connection calls back once", () =>
     Effect.gen(function*() {
       const { calls, client: writer } = yield* node()
       const client = yield* clientOf()
@@ -114,7 +114,7 @@ describe("subscriptions", () => {
       assert.deepStrictEqual(yield* Effect.andThen(pass(Limits.probeMillis), next), ["unknown, dirty", "absent"])
     }))
 
-  it.effect("004.27: a list gives a snapshot, then Add, Update and Remove, also after a reconnect", () =>
+  it.effect("a list gives a snapshot, then Add, Update and Remove, also after a reconnect", () =>
     Effect.gen(function*() {
       const { calls, client: writer } = yield* node()
       const { cut, mend, ...connection } = line(calls)

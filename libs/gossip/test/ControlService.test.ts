@@ -30,7 +30,7 @@ const served = Effect.fnUntraced(function*(options?: Options) {
 
 const reader = <A, E>(stream: Stream.Stream<A, E>) => Effect.map(Stream.toQueue(stream, { capacity: 16 }), Queue.take)
 
-it.effect("004.20, 004.21: BuildTransaction gives a shortest chain, the ended grants, and whether there is access", () =>
+it.effect("BuildTransaction gives a shortest chain, the ended grants, and whether there is access", () =>
   Effect.gen(function*() {
     const { remote } = yield* served()
     const [direct, ...chain] = [grant(root, bob, "/k"), grant(root, alice, "/*", passOn), grant(alice, bob, "/k")]
@@ -46,7 +46,7 @@ it.effect("004.20, 004.21: BuildTransaction gives a shortest chain, the ended gr
     assert.deepStrictEqual([yield* build(root), yield* build(stranger)], [[true, [], [], []], [false, [], [], []]])
   }))
 
-it.effect("004.21, 004.22: ListKeys filters in order, has a limit, and uses the same filters for its tail", () =>
+it.effect("ListKeys filters in order, has a limit, and uses the same filters for its tail", () =>
   Effect.gen(function*() {
     const { client, remote } = yield* served()
     const write = (value: string) =>
@@ -68,7 +68,7 @@ it.effect("004.21, 004.22: ListKeys filters in order, has a limit, and uses the 
     assert.deepStrictEqual(yield* Effect.andThen(client.delete(root, "/a/y"), next), ["/a/y", "", true])
   }))
 
-it.effect("004.21, 004.23: SubscribeKeyVer sends the present verification, then each change, without the value", () =>
+it.effect("SubscribeKeyVer sends the present verification, then each change, without the value", () =>
   Effect.gen(function*() {
     const { raw, remote } = yield* served()
     const subscribe = reader(raw.streaming(Pb.ControlService.method.subscribeKeyVer, Stream.succeed({ key: "/list" })))
@@ -84,7 +84,7 @@ it.effect("004.21, 004.23: SubscribeKeyVer sends the present verification, then 
     assert.strictEqual(yield* outcome(remote.getKey("")), "Invalid")
   }))
 
-it.effect("004.11, 004.19: a time of 64 bits is refused, and a malformed grant beside a chain is left out", () =>
+it.effect("a time of 64 bits is refused, and a malformed grant beside a chain is left out", () =>
   Effect.gen(function*() {
     const { raw } = yield* served()
     const given = grant(root, alice, "/k")
@@ -100,7 +100,7 @@ it.effect("004.11, 004.19: a time of 64 bits is refused, and a malformed grant b
     yield* put(BigInt(start))
   }))
 
-it.effect("004.21: GetGrants returns more grants than one answer holds", () =>
+it.effect("GetGrants returns more grants than one answer holds", () =>
   Effect.gen(function*() {
     const { calls, remote } = yield* served({ signatures: trusting })
     for (let at = 0; at <= Limits.pageGrants; at++) yield* calls.putGrants([grant(root, alice, `/${at}`)])

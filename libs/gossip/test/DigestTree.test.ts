@@ -10,7 +10,7 @@ const digestOf = (entries: Iterable<Entry>) => {
   return tree.digest()
 }
 
-it("004.29: the digest depends on the content, not on its history", () => {
+it("the digest depends on the content, not on its history", () => {
   const roll = dice(4)
   for (const names of [32, 520]) {
     const tree = new DigestTree()
@@ -23,7 +23,7 @@ it("004.29: the digest depends on the content, not on its history", () => {
   }
 })
 
-it("004.29: key, value, time, delete mark and signer each change the digest", () => {
+it("key, value, time, delete mark and signer each change the digest", () => {
   const values = [
     signed(root, "/a", ""),
     signed(root, "/b", ""),

@@ -28,7 +28,7 @@ const valueOf = ({ key, signature, signer, time, value }: any): Proof.Proven => 
 const faultOf = <A>(result: Result.Result<A, string>) => Result.isFailure(result) ? result.failure : "no fault"
 
 describe("the test vectors", () => {
-  it("004.3: rules have exactly these bodies and signatures", () => {
+  it("rules have exactly these bodies and signatures", () => {
     const same = (vector: any, made: Result.Result<Rule.Rule, string>) => {
       assert.deepStrictEqual(Result.getOrThrow(made), ruleOf(vector))
       assert.strictEqual(hex(ruleOf(vector).id), vector.hash)
@@ -42,7 +42,7 @@ describe("the test vectors", () => {
     for (const one of vectors.cutOffs) same(one, Rule.cutOff(issueOf(one), one.pattern))
   })
 
-  it("004.4: values and rules are verified with the root's public key alone, and with no other", () => {
+  it("values and rules are verified with the root's public key alone, and with no other", () => {
     for (const one of vectors.values) {
       assert.deepStrictEqual(Value.encodeBody(valueOf(one)), bytes(one.body))
       assert.isUndefined(Proof.fault(publicOf("root"), valueOf(one), start))
@@ -67,7 +67,7 @@ describe("the test vectors", () => {
 })
 
 describe("parsers", () => {
-  it("004.3: a grant to its own issuer, with a bad pattern or with a bad key is refused", () => {
+  it("a grant to its own issuer, with a bad pattern or with a bad key is refused", () => {
     const terms = { holder: alice.publicKey, pattern: "/a" }
     assert.include(faultOf(Rule.grant(by(alice), terms)), "cannot be its holder")
     assert.include(faultOf(Rule.grant(by(root), { ...terms, pattern: "/[a" })), "without a ]")
@@ -75,7 +75,7 @@ describe("parsers", () => {
     assert.include(faultOf(Rule.grant(by(root), { ...terms, expiry: start })), "expires before")
   })
 
-  it("004.16: a revocation that is not later than its grant is refused", () => {
+  it("a revocation that is not later than its grant is refused", () => {
     const { body, signature } = revocation(root, grant(root, alice, "/a"))
     const early = Buffer.from(body)
     early.writeUIntBE(start, 1, 6)

@@ -19,16 +19,16 @@ it.each([
   ["/a[+-9]c", "/a.c", "/a/c"],
   ["/{a,b{c,},*x}", "/a /bc /b /yx", "/ab /y/x"],
   ["/a\\*", "/a*", "/ab"]
-])("004.12: %s matches %s, and not %s", (pattern, yes, no) => {
+])("%s matches %s, and not %s", (pattern, yes, no) => {
   assert.strictEqual(`${yes} ${no}`.trim().split(" ").filter((key) => Pattern.matches(pattern, key)).join(" "), yes)
 })
 
-it("004.12: malformed patterns are refused", () => {
+it("malformed patterns are refused", () => {
   const bad = ["", "/", "a", "/a/", "/a//b", "/[", "/[]", "/[b-a]", "/{a", "/{a/b}", "/a\\", `/${"é".repeat(128)}`]
   assert.deepStrictEqual(bad.filter(passes(Pattern.check)), [])
 })
 
-it("004.13: a key is one or more segments without blanks", () => {
+it("a key is one or more segments without blanks", () => {
   const good = ["/a", "/my/Key/v1.2", "/..", "/a_b-c", "/größe", `/${"a".repeat(511)}`]
   const bad = ["", "/", "a/b", "/a/", "//a", "/a b", "/a\n", "/\ud800", `/${"a".repeat(512)}`]
   assert.deepStrictEqual([...good, ...bad].filter(passes(Key.check)), good)

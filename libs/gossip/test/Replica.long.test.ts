@@ -43,36 +43,36 @@ describe("a write", () => {
     Array.from({ length }, (_, at) => grant(entity(at + 1), entity(at + 2), "/**", passOn))
   for (
     const [name, value, expected] of [
-      ["004.5: with key, signature, time and chain in order", good, "ok"],
-      ["004.5: with a malformed key", { ...good, key: "/a/x/" }, "Invalid"],
-      ["004.5: with a wrong signature", forged(good), "Invalid"],
-      ["004.5: with a gap in its chain", { ...good, grants: [toBob] }, "Denied"],
-      ["004.3, 004.5: with a forged grant", { ...good, grants: [forged(toAlice), toBob] }, "Denied"],
-      ["004.5, 004.11: more than 10 s ahead", signed(root, "/a", "v", [], start + 10_001), "Ahead"],
-      ["004.11: 10 s ahead", signed(root, "/a", "v", [], start + 10_000), "ok"],
-      ["004.11: at the last time there is", signed(root, "/a", "v", [], Limits.timeMax), "Ahead"],
-      ["004.11: at the time 2^63", { ...good, time: 2 ** 63 }, "Invalid"],
-      ["004.6: by a stranger with the grants of another", signed(stranger, "/a/x", "v", good.grants), "Denied"],
-      ["004.6: by a stranger in the name of a holder", {
+      ["with key, signature, time and chain in order", good, "ok"],
+      ["with a malformed key", { ...good, key: "/a/x/" }, "Invalid"],
+      ["with a wrong signature", forged(good), "Invalid"],
+      ["with a gap in its chain", { ...good, grants: [toBob] }, "Denied"],
+      ["with a forged grant", { ...good, grants: [forged(toAlice), toBob] }, "Denied"],
+      ["more than 10 s ahead", signed(root, "/a", "v", [], start + 10_001), "Ahead"],
+      ["10 s ahead", signed(root, "/a", "v", [], start + 10_000), "ok"],
+      ["at the last time there is", signed(root, "/a", "v", [], Limits.timeMax), "Ahead"],
+      ["at the time 2^63", { ...good, time: 2 ** 63 }, "Invalid"],
+      ["by a stranger with the grants of another", signed(stranger, "/a/x", "v", good.grants), "Denied"],
+      ["by a stranger in the name of a holder", {
         ...signed(stranger, "/a/x", "v", good.grants),
         signer: good.signer
       }, "Invalid"],
-      ["004.7: under a widened grant", signed(bob, "/b/x", "v", [toAlice, grant(alice, bob, "/b/**")]), "Denied"],
+      ["under a widened grant", signed(bob, "/b/x", "v", [toAlice, grant(alice, bob, "/b/**")]), "Denied"],
       [
-        "004.7: outside the middle grant",
+        "outside the middle grant",
         signed(carol, "/a/x", "v", [toAlice, grant(alice, bob, "/a/y", passOn), toCarol]),
         "Denied"
       ],
-      ["004.8: under a grant that may not be passed on", {
+      ["under a grant that may not be passed on", {
         ...good,
         grants: [grant(root, alice, "/a/**"), grant(root, alice, "/b", passOn), toBob]
       }, "Denied"],
-      ["004.9: by the root, without a grant", signed(root, "/any/key", "v"), "ok"],
-      ["004.10: moved to another key", { ...good, key: "/a/y" }, "Invalid"],
-      ["004.10: moved to another time", { ...good, time: start + 1 }, "Invalid"],
-      ["004.10: with another value", { ...good, value: Buffer.from("w") }, "Invalid"],
-      ["004.10: turned into a delete", { ...signed(root, "/a", ""), isDeleted: true }, "Invalid"],
-      ["004.19: with junk beside its chain", {
+      ["by the root, without a grant", signed(root, "/any/key", "v"), "ok"],
+      ["moved to another key", { ...good, key: "/a/y" }, "Invalid"],
+      ["moved to another time", { ...good, time: start + 1 }, "Invalid"],
+      ["with another value", { ...good, value: Buffer.from("w") }, "Invalid"],
+      ["turned into a delete", { ...signed(root, "/a", ""), isDeleted: true }, "Invalid"],
+      ["with junk beside its chain", {
         ...good,
         grants: [forged(toAlice), grant(stranger, bob, "/**"), toBob, toAlice]
       }, "ok"],
@@ -98,7 +98,7 @@ describe("a write", () => {
       }))
   }
 
-  it.effect("004.14: the later time wins, and equal times end the same in each order", () =>
+  it.effect("the later time wins, and equal times end the same in each order", () =>
     Effect.gen(function*() {
       const [one, two] = [yield* node(), yield* node()]
       const values = ["x", "y", "z"].map((text) => signed(root, "/k", text))
@@ -112,7 +112,7 @@ describe("a write", () => {
 })
 
 describe("the end of a grant", () => {
-  it.effect("004.16, 004.19: a revoked grant is refused from then on, and a new one is accepted beside it", () =>
+  it.effect("a revoked grant is refused from then on, and a new one is accepted beside it", () =>
     Effect.gen(function*() {
       const { calls, put } = yield* node()
       const revoked = revocation(root, toAlice)
@@ -125,7 +125,7 @@ describe("the end of a grant", () => {
       )
     }))
 
-  it.effect("004.16: only the root and the issuers up to a grant can revoke it", () =>
+  it.effect("only the root and the issuers up to a grant can revoke it", () =>
     Effect.gen(function*() {
       const cases = [
         [root, toCarol, true],
@@ -152,7 +152,7 @@ describe("the end of a grant", () => {
       assert.strictEqual(yield* read(good.key), "v")
     }))
 
-  it.effect("004.17: values with another chain stay, the others are unset, and subscribers see it", () =>
+  it.effect("values with another chain stay, the others are unset, and subscribers see it", () =>
     Effect.gen(function*() {
       const { calls, client, put, read, replica } = yield* node()
       const direct = grant(root, bob, "/a/{x,y}")
@@ -211,7 +211,7 @@ describe("the end of a grant", () => {
       assert.deepStrictEqual(yield* Stream.runCollect(Rows.spares(storage)), [])
     }))
 
-  it.effect("004.15: a deleted value does not come back when a later writer of its key is revoked", () =>
+  it.effect("a deleted value does not come back when a later writer of its key is revoked", () =>
     Effect.gen(function*() {
       const first = yield* node()
       const old = signed(root, good.key, "old", [], 1)
@@ -370,7 +370,7 @@ describe("signatures", () => {
 })
 
 describe("the storage", () => {
-  it.effect("004.34: all that was acknowledged survives a power failure, with the same digests", () =>
+  it.effect("all that was acknowledged survives a power failure, with the same digests", () =>
     Effect.gen(function*() {
       const medium = MemoryStorage.makeMedium({ crashes: true })
       const { client, put, replica } = yield* node({ storage: yield* MemoryStorage.makeOf(medium) })
@@ -474,7 +474,7 @@ describe("the storage", () => {
       assert.include((yield* Effect.flip(node({ storage }))).message, "belongs to the root")
     }))
 
-  it.effect("004.35: 10 000 writes pass without a peer, with stuck subscribers and with filtered watches", () =>
+  it.effect("10 000 writes pass without a peer, with stuck subscribers and with filtered watches", () =>
     Effect.gen(function*() {
       const { calls, client, fill } = yield* node({ peers: {}, signatures: trusting })
       const stuck: Array<Stream.Stream<unknown, unknown>> = [

@@ -23,7 +23,7 @@ const pair = Effect.fnUntraced(function*(options: Options & { gossips?: boolean 
 })
 
 describe("a session", () => {
-  it.effect("004.30, 004.31: moves 1000 differences in each direction", () =>
+  it.effect("moves 1000 differences in each direction", () =>
     Effect.gen(function*() {
       const { a, assertEqual, b, once } = yield* pair({ signatures: trusting })
       yield* Effect.all([a.fill("/a", 500), a.fill("/x", 500, 2), a.fill("/y", 500, 1)])
@@ -63,7 +63,7 @@ describe("a session", () => {
       }
     }))
 
-  it.effect("004.15: brings the tombstone to a lagging member, and never the old value back", () =>
+  it.effect("brings the tombstone to a lagging member, and never the old value back", () =>
     Effect.gen(function*() {
       const { a, b, once } = yield* pair()
       const old = signed(root, "/k", "v")
@@ -103,7 +103,7 @@ describe("a session", () => {
       assert.deepStrictEqual(yield* withTime(Fiber.join(session)), ["ok", 24, 0])
     }))
 
-  it.effect("004.31: ends after 5 s of silence", () =>
+  it.effect("ends after 5 s of silence", () =>
     Effect.gen(function*() {
       const { sessions } = yield* node()
       const session = yield* Effect.forkChild(Effect.flip(sessions.sync("silent")))
@@ -113,7 +113,7 @@ describe("a session", () => {
       assert.include((yield* Fiber.join(session)).message, "silent for 5 s")
     }))
 
-  it.effect("004.28: a member serves one for each peer, and four in all", () =>
+  it.effect("a member serves one for each peer, and four in all", () =>
     Effect.gen(function*() {
       const { once, wires } = yield* pair()
       const isBusy = Effect.fnUntraced(function*(name: string) {
@@ -151,7 +151,7 @@ describe("a session", () => {
       }
     }))
 
-  it.effect("004.31: the answering side ends it after 5 s of silence, and after 30 s in all", () =>
+  it.effect("the answering side ends it after 5 s of silence, and after 30 s in all", () =>
     Effect.gen(function*() {
       const { wires } = yield* pair()
       for (const [gapMillis, answerCount] of [[5100, 1], [4000, 8]] as const) {
@@ -165,7 +165,7 @@ describe("a session", () => {
       }
     }))
 
-  it.effect("004.28: of two members that dial each other at once, one goes on", () =>
+  it.effect("of two members that dial each other at once, one goes on", () =>
     Effect.gen(function*() {
       const { a, b } = yield* pair()
       const both = [a.sessions.once("b", new Tally()), b.sessions.once("a", new Tally())]
@@ -174,7 +174,7 @@ describe("a session", () => {
 })
 
 describe("gossip", () => {
-  it.effect("004.18: pushes values and revocations at once, without a session", () =>
+  it.effect("pushes values and revocations at once, without a session", () =>
     Effect.gen(function*() {
       const { a, b, wires } = yield* pair({ gossips: true })
       const given = grant(root, alice, "/k")
@@ -184,7 +184,7 @@ describe("gossip", () => {
       assert.deepStrictEqual([yield* b.read("/k"), wires.dials], [undefined, []])
     }))
 
-  it.effect("004.18: a member that offers a value under a revoked grant gets the revocation, and applies it", () =>
+  it.effect("a member that offers a value under a revoked grant gets the revocation, and applies it", () =>
     Effect.gen(function*() {
       const { a, b, wires } = yield* pair({ gossips: true })
       const chain = [grant(root, alice, "/k", passOn), grant(alice, bob, "/k")]
@@ -215,7 +215,7 @@ describe("gossip", () => {
       assertEqual()
     }))
 
-  it.effect("004.30: two sides with 1000 writes each converge after healing, without a new write", () =>
+  it.effect("two sides with 1000 writes each converge after healing, without a new write", () =>
     Effect.gen(function*() {
       const { a, assertEqual, b, wires } = yield* pair({ gossips: true, signatures: trusting })
       wires.isCut = () => true
@@ -226,7 +226,7 @@ describe("gossip", () => {
       assert.strictEqual((yield* a.calls.status).keyCount, 2000)
     }))
 
-  it.effect("004.28: digests go out at the start and after changes, at most once a second", () =>
+  it.effect("digests go out at the start and after changes, at most once a second", () =>
     Effect.gen(function*() {
       const { a, wires } = yield* pair({ gossips: true })
       const count = (type: number) =>
@@ -255,7 +255,7 @@ describe("gossip", () => {
       assert.deepStrictEqual(wires.packets, [announcement, announcement])
     }))
 
-  it.effect("004.28: of the members that differ, the nearest come first, two at a time", () =>
+  it.effect("of the members that differ, the nearest come first, two at a time", () =>
     Effect.gen(function*() {
       const wires = new Wires()
       const peers = { far: 90, near: 1, middle: 20 }

@@ -80,7 +80,7 @@ const temporaryDirectory = Effect.acquireRelease(
 const rocksDb = (directory: string) =>
   Effect.map(Layer.build(RocksDbStorage.layer({ directory })), (context) => Context.get(context, Storage.Storage))
 
-describe("001.18, 001.23: KvStateMachine over RocksDB", () => {
+describe("KvStateMachine over RocksDB", () => {
   for (const { name, run } of StateMachineContract.cases) {
     it.live(name, () =>
       Effect.gen(function*() {

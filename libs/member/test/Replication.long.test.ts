@@ -12,7 +12,7 @@ const smallLog = { logMaxBytes: 1024 * 1024, logRetainEntries: 10 }
 
 describe("three members", () => {
   for (const [offset, victim] of ["the leader", "one follower", "the other follower"].entries()) {
-    it.effect(`000.3, 000.4, 001.16, 003.9, 003.10: keep the writes of each, and take more within 15 s, without ${victim}`, () =>
+    it.effect(`keep the writes of each, and take more within 15 s, without ${victim}`, () =>
       Effect.gen(function*() {
         const { kill, leader, members, remote, restart } = yield* three()
         for (const [at, { store }] of members.entries()) {
@@ -28,7 +28,7 @@ describe("three members", () => {
       }).pipe(virtual))
   }
 
-  it.effect("000.5, 001.5: fail a forwarded write within 10 s if the leader does not answer", () =>
+  it.effect("fail a forwarded write within 10 s if the leader does not answer", () =>
     Effect.gen(function*() {
       const { isolate, leader, members } = yield* three()
       const follower = ((yield* leader) + 1) % 3
@@ -38,7 +38,7 @@ describe("three members", () => {
       assert.strictEqual(yield* Effect.timeout(outcomeOf(put), "10 seconds"), "Unknown")
     }).pipe(virtual))
 
-  it.effect("001.17: keep each acknowledged write when all lose power", () =>
+  it.effect("keep each acknowledged write when all lose power", () =>
     Effect.gen(function*() {
       const disks = yield* Effect.forEach(positions, () => makeFaultyDisk)
       const { kill, leader, remote, restart } = yield* three(disks)
@@ -58,7 +58,7 @@ describe("three members", () => {
       }
     }).pipe(virtual))
 
-  it.effect("001.18: restore each byte from a snapshot", () =>
+  it.effect("restore each byte from a snapshot", () =>
     Effect.gen(function*() {
       const { kill, leader, members, remote, restart } = yield* three(undefined, smallLog)
       const leads = yield* leader
@@ -79,7 +79,7 @@ describe("three members", () => {
 })
 
 describe("the log", () => {
-  it.live("003.12: stays short while one key is overwritten a million times", () =>
+  it.live("stays short while one key is overwritten a million times", () =>
     Effect.gen(function*() {
       const client = yield* Client.Client
       const dkv = yield* Dkv.Dkv

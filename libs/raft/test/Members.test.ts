@@ -9,7 +9,7 @@ import type { Members, Running } from "./support/Members.ts"
 const { passing } = Cluster
 
 describe("peers", () => {
-  it.effect("000.17: frames that cannot be decoded are dropped without harm", () =>
+  it.effect("frames that cannot be decoded are dropped without harm", () =>
     Effect.gen(function*() {
       const cluster = yield* Cluster.make([1, 2, 3])
       const leader = yield* cluster.elected

@@ -100,7 +100,7 @@ describe("LogStore: a log that never syncs", () => {
   }
 })
 
-describe("001.23: LogStore: SegmentLog over the operating system's disk", () => {
+describe("LogStore: SegmentLog over the operating system's disk", () => {
   for (const { name, run } of LogStoreContract.cases) {
     it.live(
       name,
@@ -129,7 +129,7 @@ describe("Storage: MemoryStorage", () => {
   }
 })
 
-describe("001.23: Storage: RocksDB", () => {
+describe("Storage: RocksDB", () => {
   for (const { name, run } of StorageContract.cases) {
     it.live(name, () =>
       Effect.gen(function*() {

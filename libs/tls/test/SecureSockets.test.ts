@@ -20,7 +20,7 @@ const whyNot = (connecting: ReturnType<SecureSockets.SecureSockets["connect"]>) 
   Effect.map(Effect.flip(Effect.scoped(connecting)), messageOf)
 
 describe("a connection with TLS", () => {
-  it.live("001.15: is accepted from each side's authority only", () =>
+  it.live("is accepted from each side's authority only", () =>
     Effect.gen(function*() {
       const write = yield* directory
       const [ours, theirs] = [
@@ -139,7 +139,7 @@ describe("a connection with TLS", () => {
       assert.match(yield* whyNotTo(new Uint8Array()), /^the other side closed the connection during the TLS handshake/)
     }))
 
-  it.live("001.15: checks names even if the environment turns off the checks of Node", () =>
+  it.live("checks names even if the environment turns off the checks of Node", () =>
     Effect.gen(function*() {
       const write = yield* directory
       const authority = yield* Certificate.makeAuthority({ name: "a" })

@@ -288,7 +288,7 @@ describe("versions", () => {
 })
 
 describe("a peer that was accepted", () => {
-  it.effect("000.17: is disconnected when it sends garbage, a wrong checksum, an oversized frame or a frame of a wrong type", () =>
+  it.effect("is disconnected when it sends garbage, a wrong checksum, an oversized frame or a frame of a wrong type", () =>
     quiet(Effect.gen(function*() {
       const to = yield* member()
       const damaged = message("damaged")

@@ -24,7 +24,7 @@ const allows = (text: string, place: At, seed = 1, nowMillis = 0): boolean => {
 }
 
 describe("authorized_keys", () => {
-  it("000.13: lets in the keys that it lists, and no others", () => {
+  it("lets in the keys that it lists, and no others", () => {
     const text = `\ufeff# members\r\n\r\n  ${lineOf(1)}\r\n\t${lineOf(2, "no-pty,environment=\"A=\\\"a b\\\"\"")}\r\n`
     const place = { address: "10.0.0.9" }
     assert.isTrue(allows(text, place, 1))
@@ -32,7 +32,7 @@ describe("authorized_keys", () => {
     assert.isFalse(allows(text, place, 3))
   })
 
-  it("000.15: binds a key to the addresses after from", () => {
+  it("binds a key to the addresses after from", () => {
     const cases: ReadonlyArray<readonly [from: string, place: At, isAllowed: boolean]> = [
       ["10.0.0.1", { address: "10.0.0.1" }, true],
       ["10.0.0.1", { address: "::ffff:10.0.0.1" }, true],

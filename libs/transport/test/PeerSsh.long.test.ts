@@ -47,7 +47,7 @@ const portOf = (port: PeerPort.PeerPort["Service"]) => Number(port.addresses[0]!
 const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 
 describe("a peer port over SSH", () => {
-  it.live("000.12: makes its key and authorized_keys on the first start, and uses them again", () =>
+  it.live("makes its key and authorized_keys on the first start, and uses them again", () =>
     quiet(Effect.gen(function*() {
       const directory = `${yield* temporary}/ssh`
       yield* Effect.scoped(open(directory))
@@ -77,7 +77,7 @@ describe("a peer port over SSH", () => {
     })))
 
   it.live(
-    "000.13, 000.15: connects only to members whose key it has, in both directions",
+    "connects only to members whose key it has, in both directions",
     () =>
       quiet(Effect.gen(function*() {
         const [one, two] = [`${yield* temporary}/ssh`, `${yield* temporary}/ssh`]
@@ -144,7 +144,7 @@ describe("a peer port over SSH", () => {
     30_000
   )
 
-  it.live("000.14: refuses other users, passwords and subsystems", () =>
+  it.live("refuses other users, passwords and subsystems", () =>
     quiet(Effect.gen(function*() {
       const directory = `${yield* temporary}/ssh`
       const port = yield* open(directory)

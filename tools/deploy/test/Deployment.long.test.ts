@@ -7,14 +7,14 @@ import * as Files from "./Files.ts"
 import * as Pods from "./Pods.ts"
 
 describe("the files of the deployment", () => {
-  it("001.21: have a valid container file, whose user is that of the pods and not root", () => {
+  it("have a valid container file, whose user is that of the pods and not root", () => {
     assert.deepStrictEqual(validate(Files.dockerfile), [])
     const { runAsGroup, runAsUser } = Files.pod.securityContext!
     assert.isAbove(runAsUser!, 0)
     assert.strictEqual(Files.instruction("USER"), `${runAsUser}:${runAsGroup}`)
   })
 
-  it("001.21: need only native modules that exist for both architectures", () => {
+  it("need only native modules that exist for both architectures", () => {
     for (const platform of ["linux-x64", "linux-arm64"]) {
       assert.include(Files.read("../../package-lock.json"), `node_modules/@node-rs/crc32-${platform}-gnu`)
       for (const name of ["rocksdb-native", "fs-native-extensions"]) {
@@ -23,7 +23,7 @@ describe("the files of the deployment", () => {
     }
   })
 
-  it("001.21: match the schemas, and let three members find each other before they are ready", () => {
+  it("match the schemas, and let three members find each other before they are ready", () => {
     for (const resource of Files.resources) resource.validate()
     const { serviceName, template } = Files.statefulSet.spec!
     assert.include(Files.statefulSet.spec, { replicas: 3, podManagementPolicy: "Parallel" })
@@ -58,13 +58,13 @@ describe("the files of the deployment", () => {
 
 // Other systems have only one loopback address.
 describe.skipIf(process.platform !== "linux")("the pods of the StatefulSet", () => {
-  it("001.21: become ready under the user id of the image", async ({ skip }) => {
+  it("become ready under the user id of the image", async ({ skip }) => {
     const pods = await Pods.make()
     skip(!pods.hasUser, "needs root, and a clone that other users can read")
     await Pods.started(pods)
   })
 
-  it("001.7, 001.14, 001.19, 001.21, 001.23: form a cluster with mutual TLS that survives new addresses, a removal and a lost leader", async () => {
+  it("form a cluster with mutual TLS that survives new addresses, a removal and a lost leader", async () => {
     const pods = await Pods.make()
     await Pods.started(pods)
     await pods.ctl("dkv-1", "set", "k", "first")

@@ -44,14 +44,14 @@ describe("a change selects the tests", () => {
 })
 
 describe("the npm scripts", () => {
-  it("001.20: exist for each job, and name programs that exist", () => {
+  it("exist for each job, and name programs that exist", () => {
     assert.containsAllKeys(scripts, ["build", "unit", "integration", "check", "fix", "protos", "certs", "clean"])
     for (const file of Object.values(scripts).join(" ").match(/\btools\/\S+/g)!) {
       assert.isTrue(existsSync(join(root, file)), file)
     }
   })
 
-  it("001.20: unit and integration divide all tests between them", () => {
+  it("unit and integration divide all tests between them", () => {
     const parts = [scripts.unit!, scripts.integration!].map((script) => script.match(/--(projects|exclude)=\S+/g)!)
     assert.sameMembers(parts.flatMap((flags) => projectsWith("test", ...flags)), projectsWith("test"))
   })
@@ -65,7 +65,7 @@ describe("the npm scripts", () => {
     }
   })
 
-  it("001.20: certs makes the certificates of three members and a user", () => {
+  it("certs makes the certificates of three members and a user", () => {
     const directory = temporary()
     run("node", ["tools/workspace/certs.mjs", "--dir", directory])
     assert.sameMembers(
@@ -74,7 +74,7 @@ describe("the npm scripts", () => {
     )
   })
 
-  it("001.20: clean removes outputs, and keeps data, keys and settings", () => {
+  it("clean removes outputs, and keeps data, keys and settings", () => {
     const directory = temporary()
     const kept = [
       ".data/certs/ca.key",

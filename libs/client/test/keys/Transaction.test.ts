@@ -26,7 +26,7 @@ const textOf = (found: Option.Option<Client.KeyValue>) =>
 
 describe("a transaction", () => {
   it.live(
-    "002.24: takes one path, in one revision, with a typed result for each operation",
+    "takes one path, in one revision, with a typed result for each operation",
     () =>
       Effect.gen(function*() {
         const client = yield* Client.Client

@@ -122,7 +122,7 @@ const cases: Record<string, Case> = {
 
 describe("a Store", () => {
   for (const [name, run] of Object.entries(cases)) {
-    it.effect(`002.5, 002.6, 002.8: passes ${name} on each member and remotely, before and after the leader is killed`, () =>
+    it.effect(`passes ${name} on each member and remotely, before and after the leader is killed`, () =>
       Effect.gen(function*() {
         const { kill, leader, members, remote, restart } = yield* three()
         const round = (title: string, without?: number) => {

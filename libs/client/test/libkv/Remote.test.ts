@@ -15,7 +15,7 @@ const answering = (bytes: Uint8Array): Duplex => {
 
 describe("a remote Store", () => {
   for (const seconds of [1, 5, 10, 30, 60]) {
-    it.effect(`002.23: dials with growing pauses, and fails after a retry timeout of ${seconds} s`, () =>
+    it.effect(`dials with growing pauses, and fails after a retry timeout of ${seconds} s`, () =>
       Effect.gen(function*() {
         const times: Array<number> = []
         const dial: Store.Dial = () =>
@@ -33,7 +33,7 @@ describe("a remote Store", () => {
       }).pipe(virtual))
   }
 
-  it.live("002.6: reports another kind of server, and closes its connection", () =>
+  it.live("reports another kind of server, and closes its connection", () =>
     Effect.gen(function*() {
       const stream = answering(new TextEncoder().encode("HTTP/1.1 400 Bad Request\r\n\r\n"))
       const store = yield* Store.makeRemote({ endpoints: ["a"], dial: () => Effect.succeed(stream) })
@@ -42,7 +42,7 @@ describe("a remote Store", () => {
       assert.isTrue(stream.destroyed)
     }))
 
-  it.live("002.6: reports a member that is too old for a call", () => {
+  it.live("reports a member that is too old for a call", () => {
     const hello = Hello.encodeServer("batch", { _tag: "Accepted", version: 1 })
     const client = Client.layerConnector({ endpoints: ["a"], exactlyOnce: false }).pipe(
       Layer.provide(Connector.layerDial(() => Effect.sync(() => answering(hello))))

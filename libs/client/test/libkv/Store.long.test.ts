@@ -14,7 +14,7 @@ const millisOf = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E
 })
 
 describe("the keys of a Store", () => {
-  it.effect("002.7, 002.9, 002.10: have a growing index, on which one of many atomic calls succeeds", () =>
+  it.effect("have a growing index, on which one of many atomic calls succeeds", () =>
     Effect.gen(function*() {
       const { members, remote } = yield* three()
       const stores = upTo(12).map((at) => members[at % 3]!.store)
@@ -43,7 +43,7 @@ describe("the keys of a Store", () => {
       yield* (yield* remote.newLock("lock", null)).lock()
     }).pipe(virtual))
 
-  it.effect("002.11, 002.24: are paths, which are listed in order and deleted by whole segments", () =>
+  it.effect("are paths, which are listed in order and deleted by whole segments", () =>
     Effect.gen(function*() {
       const { remote: store } = yield* three()
       for (const key of ["/a/z", "a/b/c", "/ab", "a", "a/b/", "a.b"]) yield* store.put(key, "")
@@ -59,7 +59,7 @@ describe("the keys of a Store", () => {
       assert.strictEqual(yield* outcomeOf(Stream.runHead(store.watch("/"))), "Invalid")
     }).pipe(virtual))
 
-  it.effect("002.12: end within a second after their time on all members, also under a new leader", () =>
+  it.effect("end within a second after their time on all members, also under a new leader", () =>
     Effect.gen(function*() {
       const { kill, leader, members, remote, restart } = yield* three()
       const old = yield* leader
@@ -81,7 +81,7 @@ describe("the keys of a Store", () => {
       for (const { store } of members) assert.strictEqual(keysOf(yield* store.list("")), "kept")
     }).pipe(virtual))
 
-  it.effect("002.12: do not get their full time again when all members restart", () =>
+  it.effect("do not get their full time again when all members restart", () =>
     Effect.gen(function*() {
       const { kill, leader, remote, restart } = yield* three()
       yield* remote.put("k", "", { ttl: "20 seconds" })
@@ -94,7 +94,7 @@ describe("the keys of a Store", () => {
       assert.isFalse(yield* remote.exists("k"))
     }).pipe(virtual))
 
-  it.effect("002.17: are written without delay during ten minutes of puts and expiry", () =>
+  it.effect("are written without delay during ten minutes of puts and expiry", () =>
     Effect.gen(function*() {
       const { members, remote } = yield* three(undefined, { heartbeatInterval: 1000, electionTimeout: 10_000 })
       for (const at of upTo(600)) {
@@ -112,7 +112,7 @@ describe("the keys of a Store", () => {
 })
 
 describe("the watches of a Store", () => {
-  it.effect("002.13, 002.14: deliver the present state and then each change once, also under a new leader", () =>
+  it.effect("deliver the present state and then each change once, also under a new leader", () =>
     Effect.gen(function*() {
       const { kill, leader, members, remote } = yield* three()
       const old = yield* leader
@@ -137,7 +137,7 @@ describe("the watches of a Store", () => {
       }
     }).pipe(virtual))
 
-  it.effect("002.15: stop at once, also after close, and writes do not wait for 1000 that never read", () =>
+  it.effect("stop at once, also after close, and writes do not wait for 1000 that never read", () =>
     Effect.gen(function*() {
       const { members, remote } = yield* three()
       const writes = millisOf(Effect.forEach(upTo(30), () => remote.put("k", new Uint8Array(1000))))
@@ -165,7 +165,7 @@ describe("the watches of a Store", () => {
 })
 
 describe("the locks of a Store", () => {
-  it.effect("002.16: have one holder at a time, in order of arrival, for longer than their time to live", () =>
+  it.effect("have one holder at a time, in order of arrival, for longer than their time to live", () =>
     Effect.gen(function*() {
       const { members, remote } = yield* three()
       const seen: Array<string> = []
@@ -184,7 +184,7 @@ describe("the locks of a Store", () => {
     }).pipe(virtual))
 
   for (const event of ["its member is cut off", "its store closes", "its key is deleted"] as const) {
-    it.effect(`002.16: interrupt a holder before the next one begins, when ${event}`, () =>
+    it.effect(`interrupt a holder before the next one begins, when ${event}`, () =>
       Effect.gen(function*() {
         const { isolate, members } = yield* three()
         const [one, other] = [members[0]!.store, members[1]!.store]
@@ -266,7 +266,7 @@ describe("the locks of a Store", () => {
 })
 
 describe("a Store without a quorum", () => {
-  it.effect("002.18: fails each call within its timeout", () =>
+  it.effect("fails each call within its timeout", () =>
     Effect.gen(function*() {
       const { isolate, members, remote } = yield* three()
       yield* Effect.forEach(upTo(3), isolate)
@@ -288,7 +288,7 @@ describe("a Store without a quorum", () => {
       assert.deepStrictEqual(outcomes, calls.map(() => "NotReachable"))
     }).pipe(virtual))
 
-  it.effect("002.19: serves no old value on a deposed leader, and reports its write as unknown", () =>
+  it.effect("serves no old value on a deposed leader, and reports its write as unknown", () =>
     Effect.gen(function*() {
       const { isolate, leader, members } = yield* three()
       for (const [at, writer] of members.entries()) {

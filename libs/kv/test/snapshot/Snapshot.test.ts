@@ -86,7 +86,7 @@ describe("snapshots", () => {
       assert.isTrue(to.rows.has("Klate"))
     }))
 
-  it.effect("001.18: with any one bit changed are refused, and the state is unchanged", () =>
+  it.effect("with any one bit changed are refused, and the state is unchanged", () =>
     Effect.gen(function*() {
       const from = yield* open(new MapStorage())
       yield* from.apply([put("a", "1"), del("a"), put("b", "\0")])
@@ -225,7 +225,7 @@ describe("snapshots", () => {
       }
     }))
 
-  it.effect("001.18: whose commit fails stop the member", () =>
+  it.effect("whose commit fails stop the member", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
       const chunks = yield* chunksOf(yield* filled(new MapStorage()))

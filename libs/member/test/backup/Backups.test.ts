@@ -43,7 +43,7 @@ const withMember = Effect.gen(function*() {
 })
 
 describe("backups at intervals", () => {
-  it.effect("002.22: a crash at any step leaves at least five copies, and each is whole", () =>
+  it.effect("a crash at any step leaves at least five copies, and each is whole", () =>
     Effect.gen(function*() {
       for (let step = 0, isDone = false; !isDone; step++) {
         for (let seed = 0; seed < 10; seed++) {

@@ -17,12 +17,12 @@ const v0 = {
 }
 
 describe("the variables of dkv.v0", () => {
-  it.effect("003.4: each missing variable is an error that names it", () =>
+  it.effect("each missing variable is an error that names it", () =>
     Effect.gen(function*() {
       for (const name of Object.keys(v0)) assert.include(yield* refusal({ ...v0, [name]: "" }), `${name} is missing`)
     }))
 
-  it.effect("003.16: the port for members is on loopback, or it needs TLS, SSH or --insecure-peers", () =>
+  it.effect("the port for members is on loopback, or it needs TLS, SSH or --insecure-peers", () =>
     Effect.gen(function*() {
       assert.deepInclude(yield* from(v0), {
         listenPeerAddress: "localhost:7070",

@@ -89,7 +89,7 @@ const remove = ({ client }: Cluster.Cluster, name: string) =>
 
 describe("Cluster", { timeout: 90_000 }, () => {
   for (const [name, making] of [["pipes in memory", pipes], ["TLS", tls]] as const) {
-    it.live(`002.2, 002.3, 002.4, 002.20: over ${name}, three members join, serve clients, restart and leave`, () =>
+    it.live(`over ${name}, three members join, serve clients, restart and leave`, () =>
       Effect.gen(function*() {
         const network = yield* making
         const places = yield* Effect.all([placeIn(network), placeIn(network), placeIn(network)])
@@ -115,7 +115,7 @@ describe("Cluster", { timeout: 90_000 }, () => {
       }).pipe(quiet))
   }
 
-  it.live("002.1: the result has store, address, home, errors and a notice of shutdown, and the logger gets the log", () =>
+  it.live("the result has store, address, home, errors and a notice of shutdown, and the logger gets the log", () =>
     Effect.gen(function*() {
       const place = yield* placeIn(yield* pipes)
       const lines: Array<unknown> = []
@@ -192,7 +192,7 @@ describe("Cluster", { timeout: 90_000 }, () => {
       assert.strictEqual(yield* read(root, "/k"), "v")
     }).pipe(quiet))
 
-  it.live("002.22: the log and the last five copies persist in private directories, and a copy can be restored", () =>
+  it.live("the log and the last five copies persist in private directories, and a copy can be restored", () =>
     Effect.gen(function*() {
       const network = yield* pipes
       const [place, other] = yield* Effect.all([placeIn(network), placeIn(network)])

@@ -31,7 +31,7 @@ const three = Effect.fnUntraced(function*(options: Partial<DistKv.Options> = {})
 })
 
 describe("the calls of distkv", { timeout: 90_000 }, () => {
-  it.live("000.2, 000.6: any bytes come back; a missing key can be deleted, and is not found", () =>
+  it.live("any bytes come back; a missing key can be deleted, and is not found", () =>
     Effect.gen(function*() {
       const store = yield* opened(yield* place, true)
       for (const bytes of [Array.from({ length: 256 }, (_, byte) => byte), []]) {
@@ -44,7 +44,7 @@ describe("the calls of distkv", { timeout: 90_000 }, () => {
       assert.strictEqual(yield* tagOf(store.get("missing")), "KeyNotFoundError")
     }))
 
-  it.live("000.8: a second open is \"already opened\", and every call after close is \"shut down\"", () =>
+  it.live("a second open is \"already opened\", and every call after close is \"shut down\"", () =>
     Effect.gen(function*() {
       const options = yield* place
       const store = yield* DistKv.make(options)
@@ -66,7 +66,7 @@ describe("the calls of distkv", { timeout: 90_000 }, () => {
       }
     }))
 
-  it.live("000.1, 000.7: three stores join; get is local, and getConsistent is current after a change of leader", () =>
+  it.live("three stores join; get is local, and getConsistent is current after a change of leader", () =>
     Effect.gen(function*() {
       const { places, stores } = yield* three()
       const leader = (yield* stores[0].members).members.find(({ isLeader }) => isLeader)!
@@ -82,7 +82,7 @@ describe("the calls of distkv", { timeout: 90_000 }, () => {
       assert.notStrictEqual(yield* tagOf(Effect.timeout(c.getConsistent("k"), 300)), "success")
     }))
 
-  it.live("000.16: the log is truncated, copies are kept, and the state survives restarts of one and of all", () =>
+  it.live("the log is truncated, copies are kept, and the state survives restarts of one and of all", () =>
     Effect.gen(function*() {
       const { open, places, stores: [a, b, c] } = yield* three({
         backupInterval: 100,
@@ -108,7 +108,7 @@ describe("the calls of distkv", { timeout: 90_000 }, () => {
       }
     }))
 
-  it.live("000.18: bad addresses, directories, keys and joins are errors that the program can handle", () =>
+  it.live("bad addresses, directories, keys and joins are errors that the program can handle", () =>
     Effect.gen(function*() {
       const [one, other] = yield* Effect.all([place, place])
       const first = yield* opened(one, true)
@@ -134,7 +134,7 @@ describe("the calls of distkv", { timeout: 90_000 }, () => {
       assert.strictEqual(yield* tagOf((yield* DistKv.make(one)).open(true)), "MemberRecordError")
     }))
 
-  it.live("000.19: the store logs with debug, and is silent without", () =>
+  it.live("the store logs with debug, and is silent without", () =>
     Effect.gen(function*() {
       for (const debug of [true, false]) {
         let lines = 0

@@ -62,7 +62,7 @@ describe("member-join", () => {
 })
 
 describe("join", () => {
-  it.effect("000.9, 000.10: lets a new member in through any member, and says why if it cannot", () =>
+  it.effect("lets a new member in through any member, and says why if it cannot", () =>
     Effect.gen(function*() {
       const { members, start } = yield* running
       const joining = (name: string, join: ReadonlyArray<string>) => start(name, listOf([name]), { join })

@@ -44,7 +44,7 @@ describe("a member with options beyond the limits", () => {
 })
 
 describe("founding", () => {
-  it.effect("001.7: the first listed member founds the cluster once all others have answered, and all get the same cluster and configuration", () =>
+  it.effect("the first listed member founds the cluster once all others have answered, and all get the same cluster and configuration", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster(names)
       const first = yield* cluster.start("dkv-0")
@@ -77,7 +77,7 @@ describe("founding", () => {
       assert.deepStrictEqual(cluster.sent, [])
     }))
 
-  it.effect("001.7: a member that is not the first never founds a cluster", () =>
+  it.effect("a member that is not the first never founds a cluster", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster(names)
       const second = yield* cluster.start("dkv-1")
@@ -189,7 +189,7 @@ describe("founding", () => {
       assert.strictEqual(yield* clusterOf(again), yield* clusterOf(first))
     }))
 
-  it.effect("001.7: a cluster is not founded twice: a restart with the same flags and all disks changes nothing", () =>
+  it.effect("a cluster is not founded twice: a restart with the same flags and all disks changes nothing", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster(names)
       const processes = yield* Effect.forEach(names, (name) => cluster.start(name))

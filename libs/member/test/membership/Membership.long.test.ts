@@ -244,14 +244,14 @@ describe("a member that the cluster does not have", () => {
     return { start, first, third: members[2]!, disk, hasVoters }
   })
 
-  it.effect("001.8: is a voter within 5 s if it lists the cluster", () =>
+  it.effect("is a voter within 5 s if it lists the cluster", () =>
     Effect.gen(function*() {
       const { hasVoters, start } = yield* three
       yield* start("dkv-3", four)
       yield* until(hasVoters(4), 5)
     }))
 
-  it.effect("001.8: with the state `existing`, is let in once a running member lists it", () =>
+  it.effect("with the state `existing`, is let in once a running member lists it", () =>
     Effect.gen(function*() {
       const { disk, first, hasVoters, start, third } = yield* three
       yield* start("dkv-3", four, { initialClusterState: "existing" })
@@ -262,7 +262,7 @@ describe("a member that the cluster does not have", () => {
       yield* until(hasVoters(4), 5)
     }))
 
-  it.effect("001.9: stays out after a removal, also without its data and with --join, until member-join", () =>
+  it.effect("stays out after a removal, also without its data and with --join, until member-join", () =>
     Effect.gen(function*() {
       const { first, hasVoters, start } = yield* three
       let fourth = yield* start("dkv-3", four)

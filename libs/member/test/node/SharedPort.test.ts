@@ -36,7 +36,7 @@ const httpGet = (address: string, path: string) =>
 
 describe("members and clients on one port", { timeout: 60_000 }, () => {
   for (const security of ["no encryption", "TLS", "SSH"]) {
-    it.live(`002.3: one port carries replication, joins and clients, with ${security}`, () =>
+    it.live(`one port carries replication, joins and clients, with ${security}`, () =>
       Effect.gen(function*() {
         const root = yield* temporary
         const [a, b, more] = yield* Effect.all([freeAddress, freeAddress, freeAddress])
@@ -56,7 +56,7 @@ describe("members and clients on one port", { timeout: 60_000 }, () => {
       }).pipe(quiet))
   }
 
-  it.live("003.16: only a certificate for members gets through to replication, and it is no user", () =>
+  it.live("only a certificate for members gets through to replication, and it is no user", () =>
     Effect.gen(function*() {
       const root = yield* temporary
       const address = yield* freeAddress

@@ -288,7 +288,7 @@ describe("a member with damaged data", () => {
       assert.deepStrictEqual(yield* passing(read(member, "k7")), ["v7"])
     }))
 
-  it.effect("001.9, 001.11: that was removed waits until it is added again, and then returns without its old data", () =>
+  it.effect("that was removed waits until it is added again, and then returns without its old data", () =>
     Effect.gen(function*() {
       const { again, disks, members } = yield* founded(names)
       const { dkv } = yield* services(members[2]!)

@@ -77,7 +77,7 @@ describe("a member without a cluster", () => {
 })
 
 describe("the peer port", () => {
-  it.effect("000.17: answers an invalid message with a refusal", () =>
+  it.effect("answers an invalid message with a refusal", () =>
     Effect.gen(function*() {
       const cluster = new FakeCluster(["dkv-0", "dkv-1"])
       yield* cluster.start("dkv-1")

@@ -18,7 +18,7 @@ const held = Effect.fnUntraced(function*(client: Client.Client["Service"]) {
 })
 
 describe("a lease", () => {
-  it.effect("002.24: is renewed through a follower, outlives the leader, and goes with its holder", () =>
+  it.effect("is renewed through a follower, outlives the leader, and goes with its holder", () =>
     Effect.gen(function*() {
       const { all, leads, network } = yield* running
       const old = yield* leads

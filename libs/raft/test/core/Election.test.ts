@@ -35,7 +35,7 @@ describe("election", () => {
     assert.strictEqual(script.core(3).leader, idOf(1))
   })
 
-  it("001.17: a vote is answered only after term and vote are durable", () => {
+  it("a vote is answered only after term and vote are durable", () => {
     const script = three()
     script.stalled.add(2)
     script.isolated.add(3)

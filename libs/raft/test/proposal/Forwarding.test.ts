@@ -114,7 +114,7 @@ describe("forwarding", () => {
       assert.deepStrictEqual(told, ["NoLeader", "NoLeader"])
     }))
 
-  it.effect("000.5, 001.5: if the leader refuses a call, its caller gets the leader's reason", () =>
+  it.effect("if the leader refuses a call, its caller gets the leader's reason", () =>
     Effect.gen(function*() {
       const cluster = yield* Cluster.make([1, 2, 3])
       const leader = yield* cluster.elected

@@ -93,7 +93,7 @@ const isServed = (name: string, peer: Peer): boolean =>
 const openWith = (tls: PortSecurity.Options) => open({ tls })
 
 describe("the client port with TLS", () => {
-  it.effect("001.15, GHSA-3wh4-j44w-pg92: asks for a certificate in every protocol", () =>
+  it.effect("GHSA-3wh4-j44w-pg92: asks for a certificate in every protocol", () =>
     Effect.gen(function*() {
       const { ca, client, files, refused } = yield* certificates
       const port = yield* openWith(files)

@@ -245,7 +245,7 @@ onBothVersions((test) => {
     }
   )
 
-  test("000.20: the routes below /key", async ({ ask, ok, status }) => {
+  test("the routes below /key", async ({ ask, ok, status }) => {
     assert.lengthOf((await ask("POST /key", `{"k": "v", "__proto__": "", "a/b": "c"}`)).bytes, 0)
     assert.deepStrictEqual([await ok("GET /key/k"), await ok("GET /key/a/b")], [{ k: "v" }, { "a/b": "c" }])
     assert.strictEqual(String((await ask("GET /key/__proto__")).bytes).trim(), `{"__proto__":""}`)
@@ -264,7 +264,7 @@ onBothVersions((test) => {
     for (const [line, code] of Object.entries(expected)) assert.strictEqual(await status(line), code, line)
   })
 
-  test("003.1, 003.5, 003.13: /v0 takes any bytes in base64, and refuses other keys before the log", async ({ ask, ok, status }) => {
+  test("/v0 takes any bytes in base64, and refuses other keys before the log", async ({ ask, ok, status }) => {
     const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte))
     const pair = { key: bytes.toString("base64"), value: bytes.toString("base64") }
     assert.deepStrictEqual(await ok("POST /v0/kv", pair), { message: "success" })

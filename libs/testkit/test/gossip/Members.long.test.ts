@@ -239,7 +239,7 @@ describe("a channel", () => {
     return { a, attempt, cluster, got, send }
   }
 
-  it("004.36: is encrypted, and refuses changed, repeated and recorded bytes", () => {
+  it("is encrypted, and refuses changed, repeated and recorded bytes", () => {
     const { attempt } = open()
     const recorded: Array<Uint8Array> = []
     assert.deepEqual(attempt((bytes, index) => recorded[index] = bytes), ["node-1: a secret"])
@@ -253,7 +253,7 @@ describe("a channel", () => {
     }
   })
 
-  it("004.36: opens only between holders of the same ring and root", () => {
+  it("opens only between holders of the same ring and root", () => {
     const { cluster, send } = open()
     const [other, none] = [[key(2)], []]
     for (const options of [{ keys: () => other }, { keys: () => none }, { cluster: key(2) }]) {

@@ -126,7 +126,7 @@ describe("damaged processes", () => {
   )
 
   it.live(
-    "003.15: a member with an old copy of its data, which lacks entries that it has acknowledged, is rebuilt under a new id and never exits",
+    "a member with an old copy of its data, which lacks entries that it has acknowledged, is rebuilt under a new id and never exits",
     () =>
       Effect.gen(function*() {
         const cluster = yield* started(3)

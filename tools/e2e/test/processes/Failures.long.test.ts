@@ -18,7 +18,7 @@ const started = Effect.fnUntraced(function*(members: number, args: ReadonlyArray
 })
 
 describe("a cluster of three processes", () => {
-  it.live("003.10: loses nothing when the leader is killed, and still works", () =>
+  it.live("loses nothing when the leader is killed, and still works", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3)
       const client = yield* Driver.clientOf(cluster.seats)
@@ -33,7 +33,7 @@ describe("a cluster of three processes", () => {
       yield* Driver.grow(ledger, 50)
     }).pipe(Effect.scoped), minutes(3))
 
-  it.live("003.8: loses nothing when all three are killed at once and started again", () =>
+  it.live("loses nothing when all three are killed at once and started again", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3)
       const client = yield* Driver.clientOf(cluster.seats)
@@ -47,7 +47,7 @@ describe("a cluster of three processes", () => {
     }).pipe(Effect.scoped), minutes(3))
 
   it.live(
-    "003.15: a member that lost its data directory returns by itself, under a new id",
+    "a member that lost its data directory returns by itself, under a new id",
     () =>
       Effect.gen(function*() {
         const cluster = yield* started(3)
@@ -163,7 +163,7 @@ describe("a cluster of three processes", () => {
     }).pipe(Effect.scoped), minutes(3))
 
   it.live(
-    "003.11: a new member joins under load and is promoted by itself, and a removed one stays out",
+    "a new member joins under load and is promoted by itself, and a removed one stays out",
     () =>
       Effect.gen(function*() {
         const cluster = yield* started(3)
@@ -218,7 +218,7 @@ describe("a cluster of three processes", () => {
     minutes(4)
   )
 
-  it.live("001.18, 003.9: a member far behind catches up with a snapshot", () =>
+  it.live("a member far behind catches up with a snapshot", () =>
     Effect.gen(function*() {
       const cluster = yield* started(3, ["--log-max-bytes=1048576", "--log-retain-entries=100"])
       const client = yield* Driver.clientOf(cluster.seats)

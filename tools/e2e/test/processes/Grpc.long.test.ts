@@ -62,7 +62,7 @@ const three = Effect.gen(function*() {
 })
 
 describe("three members", () => {
-  it.live("001.1, 001.3, 001.4, 001.13, 001.23, 003.2, 003.3, 003.6, 003.7, 003.14: each serves every call, and confirms no write without a majority", () =>
+  it.live("each serves every call, and confirms no write without a majority", () =>
     Effect.gen(function*() {
       const { cluster, follower, leader, other } = yield* three
       for (const [writer, reader] of [[follower, other], [leader, follower], [other, leader]] as const) {
@@ -116,7 +116,7 @@ describe("three members", () => {
       yield* until("a put succeeds", call(leader, V0.KVStore.method.put, pair))
     }))
 
-  it.live("001.10, 001.12: a follower adds, moves and removes a member", () =>
+  it.live("a follower adds, moves and removes a member", () =>
     Effect.gen(function*() {
       const { cluster, follower, other } = yield* three
       const [added, elsewhere] = [yield* cluster.addSeat, yield* cluster.addSeat]
@@ -150,7 +150,7 @@ describe("three members", () => {
     }))
 })
 
-it.live("001.1, 001.2: grpc-js, curl and h2load work on one port, with TLS and without", (test) =>
+it.live("grpc-js, curl and h2load work on one port, with TLS and without", (test) =>
   Effect.gen(function*() {
     need(test, "curl", "h2load")
     const cluster = yield* ProcessCluster.make({ members: 1 })

@@ -37,7 +37,7 @@ const root = (cluster: ProcessCluster.ProcessCluster) => {
 const logOf = (seat: ProcessCluster.Seat) => Fs.readFileSync(seat.logFile, "utf8")
 
 describe("three members with mutual TLS", () => {
-  it.live("001.15: lose nothing when the leader is killed", () =>
+  it.live("lose nothing when the leader is killed", () =>
     Effect.gen(function*() {
       const cluster = yield* ProcessCluster.make({ members: 3 })
       yield* create(cluster)
@@ -55,7 +55,7 @@ describe("three members with mutual TLS", () => {
     }).pipe(Effect.scoped), minutes(2))
 
   it.live(
-    "000.11, 000.13: keep out a member without their authority, or without an allowed name",
+    "keep out a member without their authority, or without an allowed name",
     () =>
       Effect.gen(function*() {
         const cluster = yield* ProcessCluster.make({ members: 2 })
@@ -128,7 +128,7 @@ describe("a running cluster", () => {
 })
 
 describe("three members over SSH", () => {
-  it.live("000.11, 000.12: work once each has the keys of the others", () =>
+  it.live("work once each has the keys of the others", () =>
     Effect.gen(function*() {
       const cluster = yield* ProcessCluster.make({ members: 3 })
       const sshOf = ({ name }: ProcessCluster.Seat) => Path.join(cluster.directory, `${name}-ssh`)

@@ -22,7 +22,7 @@ const scrape = (address: string) =>
   }))
 
 it.live(
-  "001.24: members show what the manual lists, count calls, and show a member that is lost",
+  "members show what the manual lists, count calls, and show a member that is lost",
   () =>
     Effect.gen(function*() {
       const cluster = yield* ProcessCluster.make({ members: 3 })

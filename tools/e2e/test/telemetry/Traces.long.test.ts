@@ -42,7 +42,7 @@ const send = (url: string, traceparent: string, init: RequestInit = {}) =>
   )
 
 it.live(
-  "001.24: a collector gets the spans of one put from the client, a follower and the leader",
+  "a collector gets the spans of one put from the client, a follower and the leader",
   () =>
     Effect.gen(function*() {
       const collector = yield* Collector.make
