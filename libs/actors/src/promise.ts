@@ -7,7 +7,7 @@ export * from "@dkv/runtime/internal/light"
 
 /**
  * Runs actors and workflows, until `close`. With `dataDirectory`, the process holds its own store and console. With variables alone, it
- * is one of several replicas, or uses a remote cluster: see `docs/actor-hosting.md`.
+ * is one of several replicas, or uses a remote cluster: see `docs/guides/actors/hosting.md`.
  *
  * Rejects with `ActorsError` if it cannot start. If its member has to stop later, it ends the process.
  */

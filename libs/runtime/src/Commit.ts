@@ -90,7 +90,7 @@ const write = Effect.fnUntraced(function*(key: string, value: Uint8Array | undef
 })
 
 /**
- * An attempt without an answer may arrive late. The session of the client refuses it after a later write (docs/consistency.md). The
+ * An attempt without an answer may arrive late. The session of the client refuses it after a later write (docs/concepts/consistency.md). The
  * condition also keeps it from overwriting a newer value of another writer.
  */
 const writeAlone = Effect.fnUntraced(function*(key: string, value: Uint8Array | undefined) {

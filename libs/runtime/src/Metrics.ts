@@ -1,4 +1,4 @@
-/** The metrics of a runner or a caller (`docs/metrics.md`). Effect's `ClusterMetrics` has the shards and the entities. */
+/** The metrics of a runner or a caller (`docs/reference/metrics.md`). Effect's `ClusterMetrics` has the shards and the entities. */
 import { Monotonic } from "@dkv/protocol"
 import { Durations, Metrics } from "@dkv/telemetry"
 import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"

@@ -132,7 +132,10 @@ const bench = Command.make(
       command: "bench --only cluster --callers 100,1000 --json bench.json",
       description: "The comparison, at two loads"
     },
-    { command: "bench --only cluster --seconds 4 --chart docs/benchmarks.svg", description: "The chart of the docs" },
+    {
+      command: "bench --only cluster --seconds 4 --chart docs/reference/benchmarks.svg",
+      description: "The chart of the docs"
+    },
     { command: "bench --only failover", description: "Time without a leader after its death" }
   ])
 )

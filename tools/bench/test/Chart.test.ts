@@ -25,7 +25,7 @@ const widths = (svg: string, system: string): ReadonlyArray<number> =>
   Array.from(svg.matchAll(new RegExp(`<rect class="${system}".* width="(\\d+)"`, "g")), ([, width]) => Number(width))
 
 describe("Chart", () => {
-  it("docs/benchmarks.svg shows the figures of the table in docs/benchmarks.md", async () => {
+  it("docs/reference/benchmarks.svg shows the figures of the table in docs/reference/benchmarks.md", async () => {
     assert.isNotEmpty(documentedBars())
     await expect(Chart.render(documentedBars())).toMatchFileSnapshot(join(docs, "benchmarks.svg"))
   })

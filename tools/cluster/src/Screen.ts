@@ -134,7 +134,7 @@ const footer = (plan: Plan.Plan, rows: ReadonlyArray<Row>): ReadonlyArray<string
   return [
     logs,
     `Console: ${plan.options.tls === true ? "https" : "http"}://${Plan.clientAddress(first)}/ui/${
-      plan.options.tls === true ? " (the browser needs a certificate: see docs/console.md)" : ""
+      plan.options.tls === true ? " (the browser needs a certificate: see docs/guides/operations/console.md)" : ""
     }`,
     "Ready. Try, in another terminal:",
     `  npx dkvctl${certs} --endpoint=${Plan.clientAddress(first)} set greeting hello`,

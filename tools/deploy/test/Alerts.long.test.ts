@@ -36,7 +36,7 @@ describe("the alert rules", () => {
   })
 
   it("and the dashboard use only series that the manual lists", () => {
-    const listed = read("../../docs/metrics.md").match(/(?<=`)\w+(?=[`{])/g)!
+    const listed = read("../../docs/reference/metrics.md").match(/(?<=`)\w+(?=[`{])/g)!
     const used = Monitoring.seriesOf(Monitoring.expressions).map((name) => name.replace(/_bucket$/, ""))
     assert.includeMembers(used, ["dkv_peer_active", "dkv_raft_term", "dkv_limit_items"])
     assert.deepStrictEqual(used.filter((name) => !listed.includes(name)), [])

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/production.md on this machine. These things differ from the page:
+ * Runs the commands of docs/guides/operations/production.md on this machine. These things differ from the page:
  *
  * - A machine is a directory and a loopback address. Its paths, host name and ports are replaced in the commands.
  * - `machine.sh` replaces `apt-get`, `hostname`, `npm`, `scp`, `systemctl` and `useradd`.
@@ -48,7 +48,7 @@ export interface Machines {
 /** The blocks of commands of the page, each with the machines that its first line names. */
 export const blocks: ReadonlyArray<{ readonly machines: ReadonlyArray<string>; readonly commands: string }> = Array
   .from(
-    Files.read("../../docs/production.md").matchAll(/^```.*\n(.*)\n([^]*?)^```$/gm),
+    Files.read("../../docs/guides/operations/production.md").matchAll(/^```.*\n(.*)\n([^]*?)^```$/gm),
     ([, first, commands]) => ({
       machines: /^# on (.*?)(?:, as root)?$/.exec(first!)![1]!.replace("your machine", own).split(/, | and /),
       commands: commands!

@@ -28,7 +28,7 @@ const query = async (expression: string): Promise<ReadonlyArray<Machines.Labels>
 }
 
 // Other systems have only one loopback address.
-describe.skipIf(process.platform !== "linux")("the commands of docs/production.md", () => {
+describe.skipIf(process.platform !== "linux")("the commands of docs/guides/operations/production.md", () => {
   // The tests share one cluster, and each leaves all members running.
   beforeEach(async (context) => {
     need(context, "prometheus", "promtool")

@@ -1,4 +1,4 @@
-# Replaces the programs of docs/production.md that would change this machine or reach another one.
+# Replaces the programs of docs/guides/operations/production.md that would change this machine or reach another one.
 # Each machine is the directory $MACHINES/NAME, and $MACHINE is the name of this one.
 set -euo pipefail
 

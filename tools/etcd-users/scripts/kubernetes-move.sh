@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Moves a kube-apiserver with its objects from a real etcd to the store, by the steps of docs/moving-from-etcd.md.
+# Moves a kube-apiserver with its objects from a real etcd to the store, by the steps of docs/guides/operations/moving-from-etcd.md.
 # See lib.sh for the environment. The store must be empty.
 . "$(dirname "$0")/lib.sh"
 need kube-apiserver kubectl etcd dkvctl curl jq openssl

@@ -44,7 +44,13 @@ export const command = (page: string, start: string): string => {
 
 /** Fails if a page or a `.proto` file of the clone is missing, or a link leads to no file or heading of the package. */
 export const check = (installed: string): void => {
-  const wanted = globSync(["*.md", "docs/*.md", "libs/*/README.md", "libs/*/proto/**/*.proto"], { cwd: Clone.root })
+  const wanted = globSync([
+    "*.md",
+    "docs/*.md",
+    "docs/{tutorials,guides,reference,concepts}/**/*.md",
+    "libs/*/README.md",
+    "libs/*/proto/**/*.proto"
+  ], { cwd: Clone.root })
   const problems = [
     ...wanted.filter((file) => !existsSync(join(installed, file))).map((file) => `${file} is not in the package`),
     ...filesIn(installed, "**/*.md").flatMap((page) =>

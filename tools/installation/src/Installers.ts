@@ -82,4 +82,4 @@ const projectWith = async (tool: keyof typeof versions, { folder }: Site): Promi
 }
 
 const runDocumented = (start: string, options: Shell.Options): Promise<string> =>
-  Shell.run("sh", ["-c", Docs.command("docs/embedding.md", start)], options)
+  Shell.run("sh", ["-c", Docs.command("docs/guides/store/embedding.md", start)], options)

@@ -1,4 +1,4 @@
-/** Tests with Effect whose clock stands still until they skip time. `docs/actor-testing.md` has an example. */
+/** Tests with Effect whose clock stands still until they skip time. `docs/guides/actors/testing.md` has an example. */
 import { ActorsError } from "@dkv/runtime"
 import { millisOf } from "@dkv/runtime/internal"
 import { type Duration, Effect, Layer } from "effect"

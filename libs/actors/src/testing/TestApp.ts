@@ -1,4 +1,4 @@
-/** Tests without Effect whose clock stands still until they skip time. `docs/actor-testing.md` has an example. */
+/** Tests without Effect whose clock stands still until they skip time. `docs/guides/actors/testing.md` has an example. */
 // @effect-diagnostics asyncFunction:off
 import { ActorsError } from "@dkv/runtime"
 import { App } from "@dkv/runtime/internal"

@@ -1,4 +1,4 @@
-/** The metrics of the state (`docs/metrics.md`). */
+/** The metrics of the state (`docs/reference/metrics.md`). */
 import type { Entry } from "@dkv/raft"
 import { Metrics, Sampling } from "@dkv/telemetry"
 import { Effect } from "effect"

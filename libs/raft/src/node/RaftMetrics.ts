@@ -1,4 +1,4 @@
-/** The metrics of a member (`docs/metrics.md`). */
+/** The metrics of a member (`docs/reference/metrics.md`). */
 import { Metrics } from "@dkv/telemetry"
 import { Effect } from "effect"
 import type { Scope } from "effect"

@@ -1,4 +1,4 @@
-/** Chooses the actors and workflows that can be reached from outside. `docs/actor-http.md` is the manual. */
+/** Chooses the actors and workflows that can be reached from outside. `docs/guides/actors/http.md` is the manual. */
 import { Effect, Layer, Predicate } from "effect"
 import type { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Definitions from "../actor/Definitions.ts"

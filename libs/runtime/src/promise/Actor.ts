@@ -1,4 +1,4 @@
-/** Actors whose handlers are async functions. `docs/async-actors.md` is the manual. */
+/** Actors whose handlers are async functions. `docs/guides/actors/actors.md` is the manual. */
 import { Record, type Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import * as Actor from "../actor/Actor.ts"

@@ -1,4 +1,4 @@
-/** Workflows whose bodies are async functions. `docs/async-workflows.md` is the manual. */
+/** Workflows whose bodies are async functions. `docs/guides/workflows/workflows.md` is the manual. */
 // @effect-diagnostics asyncFunction:off
 import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
 import { DurableDeferred, Workflow } from "effect/workflow"

@@ -1,4 +1,4 @@
-/** The keys of actors below their prefix. `docs/formats.md` describes them. */
+/** The keys of actors below their prefix. `docs/reference/formats.md` describes them. */
 import { createHash } from "node:crypto"
 import * as Limits from "../Limits.ts"
 

@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import * as Fs from "node:fs"
 
-const manual = Fs.readFileSync(new URL("../../../../docs/metrics.md", import.meta.url), "utf8")
+const manual = Fs.readFileSync(new URL("../../../../docs/reference/metrics.md", import.meta.url), "utf8")
 const listed = new Set([...manual.matchAll(/`((?:etcd|dkv|process|os|grpc_server)_\w+)/g)].map(([, name]) => name!))
 
 /** Their own tests turn these parts on. */
