@@ -21,7 +21,7 @@ describe("the systemd unit", () => {
 
   it("gives a member what the manual asks for", () => {
     const unit = Files.read(path)
-    const manual = Files.read("../../docs/guides/operations/start.md")
+    const manual = Files.read("../../docs/guides/operations/service.md")
     assert.include(manual, `\`RestartPreventExitStatus=${setting(unit, "RestartPreventExitStatus")}\``)
     assert.isAtLeast(Number(setting(unit, "LimitNOFILE")), Number(/Allow (\d+) open files/.exec(manual)![1]))
     assert.isAbove(Number(setting(unit, "TimeoutStopSec")), Files.stopSecondsMax)

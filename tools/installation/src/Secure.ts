@@ -1,5 +1,5 @@
 /**
- * Moves a running cluster to TLS, and then to users, under load and by the steps of `docs/guides/operations/security.md`. No write may fail.
+ * Moves a running cluster to TLS, and then to users, under load and by the steps of `docs/guides/operations/tls.md` and `users.md`. No write may fail.
  */
 import { clusterMillisMax } from "./Limits.ts"
 import { expect, startLoad, until } from "./Load.ts"
