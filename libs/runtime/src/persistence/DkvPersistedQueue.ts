@@ -1,4 +1,4 @@
-/** Effect's `PersistedQueue` over a dkv cluster, and so `DurableQueue`. `docs/guides/actors/effect-stores.md` has an example and the keys. */
+/** Effect's `PersistedQueue` over a dkv cluster, and so `DurableQueue`. `docs/guides/actors/effect-stores.md` has an example. */
 import { Client } from "@dkv/client"
 import { Clock, Duration, Effect, Layer, RcMap } from "effect"
 import type { Scope } from "effect"

@@ -1,4 +1,4 @@
-/** The keys of queues, and the value of an element. `docs/guides/actors/effect-stores.md` describes them. */
+/** The keys of queues, and the value of an element. `docs/reference/effect-store-keys.md` describes them. */
 import type { Client } from "@dkv/client"
 import { Schema } from "effect"
 import { part, timePart } from "../../store/Layout.ts"
