@@ -123,7 +123,7 @@ export const bundleConsole = async () => {
   mkdirSync(folder, { recursive: true })
   const { build } = await import("vite")
   const inputs = readdirSync(join(root, sources), { recursive: true }).map((path) => join(sources, path))
-  const before = [...common, "libs/protocol/src/Phrases.ts", ...inputs].map((path) => [path, stampOf(path)])
+  const before = [...common, "libs/protocol/src/text/Phrases.ts", ...inputs].map((path) => [path, stampOf(path)])
   const { output } = await build({
     root: join(root, sources),
     configFile: false,

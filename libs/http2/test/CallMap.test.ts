@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { CallMap } from "../src/CallMap.ts"
+import { CallMap } from "../src/connection/CallMap.ts"
 import * as Limits from "../src/Limits.ts"
 
 it("a map of calls that is copied during a pass keeps its entries and leaves out deleted ones", () => {

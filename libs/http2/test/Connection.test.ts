@@ -1,12 +1,12 @@
 /** The rules of RFC 9113 and RFC 7541, and the limits, with frames that no library would send. */
 import { assert, describe, it } from "vitest"
-import { ClientConnection } from "../src/ClientConnection.ts"
-import { type Handler, ignore } from "../src/Exchange.ts"
-import { ErrorCode, Flag, int31Max, preface, Setting, Type } from "../src/Frame.ts"
-import { HeaderBlock } from "../src/HeaderBlock.ts"
+import { ClientConnection } from "../src/connection/ClientConnection.ts"
+import { type Handler, ignore } from "../src/exchange/Exchange.ts"
+import { ErrorCode, Flag, int31Max, preface, Setting, Type } from "../src/frames/Frame.ts"
+import { HeaderBlock } from "../src/hpack/HeaderBlock.ts"
 import * as Limits from "../src/Limits.ts"
-import { Account } from "../src/Memory.ts"
-import { ServerConnection } from "../src/ServerConnection.ts"
+import { Account } from "../src/exchange/Memory.ts"
+import { ServerConnection } from "../src/connection/ServerConnection.ts"
 import { block, credit, data, frame, headers, RawPeer, reset, seeded, setting, u32 } from "./RawPeer.ts"
 
 /** `/N` gets N bytes after the end of its request, `/early` an answer at once, `/wait` none. `/pause` reads nothing. */

@@ -1,11 +1,11 @@
 /** Hand-made frames for a connection in memory, whose time passes only on request. */
 import { Duplex } from "node:stream"
 import { setImmediate } from "node:timers/promises"
-import type { Connection, Options } from "../src/Connection.ts"
-import { Flag, Type } from "../src/Frame.ts"
-import { type Fields, HeaderBlock } from "../src/HeaderBlock.ts"
+import type { Connection, Options } from "../src/connection/Connection.ts"
+import { Flag, Type } from "../src/frames/Frame.ts"
+import { type Fields, HeaderBlock } from "../src/hpack/HeaderBlock.ts"
 import * as Limits from "../src/Limits.ts"
-import { Account } from "../src/Memory.ts"
+import { Account } from "../src/exchange/Memory.ts"
 
 export const u32 = (value: number): Array<number> => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255)
 

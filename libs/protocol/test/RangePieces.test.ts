@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { Bytes, type Operation, RangePieces } from "../src/index.ts"
-import { SortedRuns } from "../src/SortedRuns.ts"
+import { SortedRuns } from "../src/ranges/SortedRuns.ts"
 
 it.effect("a piece in the order of versions does not keep the pages of the whole range in memory", () =>
   Effect.gen(function*() {

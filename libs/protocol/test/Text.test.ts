@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Address from "../src/Address.ts"
-import * as TimeText from "../src/TimeText.ts"
+import * as Address from "../src/text/Address.ts"
+import * as TimeText from "../src/text/TimeText.ts"
 
 describe("an address that a user typed", () => {
   const table: ReadonlyArray<readonly [text: string, address: string | undefined]> = [

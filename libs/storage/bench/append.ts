@@ -29,7 +29,7 @@ import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
 import { NodeDisk } from "../src/node.ts"
-import * as SegmentLog from "../src/SegmentLog.ts"
+import * as SegmentLog from "../src/log/SegmentLog.ts"
 
 const seconds = Number(process.argv[2] ?? 1)
 const rounds = 5

@@ -1,2 +1,2 @@
 /** The entry point `@dkv/storage/rocksdb`: ordered storage in RocksDB. */
-export * as RocksDbStorage from "./RocksDbStorage.ts"
+export * as RocksDbStorage from "./rocksdb/RocksDbStorage.ts"

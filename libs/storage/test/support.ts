@@ -3,8 +3,8 @@ import { Context, Effect, Layer } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
-import { Disk } from "../src/Disk.ts"
-import * as SegmentLog from "../src/SegmentLog.ts"
+import { Disk } from "../src/disk/Disk.ts"
+import * as SegmentLog from "../src/log/SegmentLog.ts"
 
 export const temporaryDirectory = Effect.acquireRelease(
   Effect.sync(() => Fs.mkdtempSync(Path.join(Os.tmpdir(), "dkv-storage-"))),

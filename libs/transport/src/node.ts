@@ -1,4 +1,4 @@
 /** Connections between members over Node's sockets. */
-export * as PeerPortTcp from "./PeerPortTcp.ts"
-export type * as PeerTls from "./PeerTls.ts"
-export * as SharedPort from "./SharedPort.ts"
+export * as PeerPortTcp from "./tcp/PeerPortTcp.ts"
+export type * as PeerTls from "./tcp/PeerTls.ts"
+export * as SharedPort from "./tcp/SharedPort.ts"

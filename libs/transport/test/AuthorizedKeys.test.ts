@@ -1,8 +1,8 @@
 /** The file `authorized_keys`, as people write it. */
 import { assert, describe, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
-import * as AuthorizedKeys from "../src/AuthorizedKeys.ts"
-import type { Place } from "../src/HostPatterns.ts"
+import * as AuthorizedKeys from "../src/ssh/AuthorizedKeys.ts"
+import type { Place } from "../src/ssh/HostPatterns.ts"
 
 /** A key that SSH would send, made from a number. */
 const blobOf = (seed: number): Buffer => {

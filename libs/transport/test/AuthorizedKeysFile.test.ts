@@ -1,7 +1,7 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem, Logger } from "effect"
-import * as AuthorizedKeysFile from "../src/AuthorizedKeysFile.ts"
+import * as AuthorizedKeysFile from "../src/ssh/AuthorizedKeysFile.ts"
 
 const line = (blob: string) => {
   const type = Buffer.from("ssh-ed25519")

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as HostAddresses from "../src/HostAddresses.ts"
+import * as HostAddresses from "../src/ssh/HostAddresses.ts"
 import { nameMillisMax, nameRestMillis } from "../src/Limits.ts"
 
 describe("the addresses of a host name", () => {

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { failedLoginsMax, handshakeMillisMax, unauthenticatedMax } from "../src/Limits.ts"
-import { LoginLimit } from "../src/LoginLimit.ts"
+import { LoginLimit } from "../src/ssh/LoginLimit.ts"
 
 /** Begins logins that never succeed, at all addresses in turn, and returns how many were not refused. */
 const attack = (limit: LoginLimit, addresses: ReadonlyArray<string>, seconds: number): number => {

@@ -13,7 +13,7 @@ import {
   PeerTransport,
   TransportMemory
 } from "../src/index.ts"
-import * as MemorySocket from "../src/MemorySocket.ts"
+import * as MemorySocket from "../src/memory/MemorySocket.ts"
 
 const clusterId = "00000000000000c1"
 const quiet = Effect.provideService(References.MinimumLogLevel, "None")

@@ -3,7 +3,7 @@ import { Cause, Effect, Exit } from "effect"
 import { NetAddress } from "effect/net"
 import * as Socket from "effect/socket/Socket"
 import * as SocketServer from "effect/socket/SocketServer"
-import { handshakeFailed, secure } from "../src/PeerSecurity.ts"
+import { handshakeFailed, secure } from "../src/tcp/PeerSecurity.ts"
 
 describe("a secure port", () => {
   it.effect("never serves a connection that it cannot check", () =>

@@ -3,11 +3,11 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { Duplex } from "node:stream"
 import * as Tls from "node:tls"
-import * as Caller from "../src/Caller.ts"
+import * as Caller from "../src/tcp/Caller.ts"
 import * as Limits from "../src/Limits.ts"
-import { MemoryNetwork } from "../src/MemoryNetwork.ts"
-import * as MemorySocket from "../src/MemorySocket.ts"
-import * as SharedPort from "../src/SharedPort.ts"
+import { MemoryNetwork } from "../src/memory/MemoryNetwork.ts"
+import * as MemorySocket from "../src/memory/MemorySocket.ts"
+import * as SharedPort from "../src/tcp/SharedPort.ts"
 
 /** The first bytes that Node's TLS client writes. */
 const helloWith = (ALPNProtocols: Array<string>): Effect.Effect<Buffer> =>

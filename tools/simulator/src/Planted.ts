@@ -120,7 +120,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "skip a sync",
     breaks: [...restarts, ...logs, "one vote per term", ...elections, ...liveness, stops],
-    file: "libs/storage/src/SegmentWriter.ts",
+    file: "libs/storage/src/log/SegmentWriter.ts",
     find: "{ access: \"write\", durableWrites: true }",
     replace: "{ access: \"write\" }"
   },
@@ -358,7 +358,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "trust data that a failed sync left readable",
     breaks: [...liveness, ...restarts, stops],
-    file: "libs/storage/src/LogRecovery.ts",
+    file: "libs/storage/src/log/LogRecovery.ts",
     find: "for (let at = Math.max(markOffset, segment.headerBytes); at < segment.bytes;",
     replace: "for (let at = segment.bytes; at < segment.bytes;"
   },
@@ -454,14 +454,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "treat damage as an interrupted write",
     breaks: [...restarts, ...logs, stops],
-    file: "libs/storage/src/LogRecovery.ts",
+    file: "libs/storage/src/log/LogRecovery.ts",
     find: "if (rest.mark !== undefined) {",
     replace: "if (rest.mark === -1) {"
   },
   {
     name: "ignore the checksum of entries that are read",
     breaks: ["a log returns entries as they were written", ...logs, answers, stops],
-    file: "libs/storage/src/SegmentReader.ts",
+    file: "libs/storage/src/log/SegmentReader.ts",
     find:
       "view.getUint32(record + 4) === length &&\n      LogFormat.isSound(bytes, view, record, length, segment.salt)",
     replace: "view.getUint32(record + 4) === length"

@@ -44,7 +44,7 @@ describe("a pool of workers", () => {
       Effect.gen(function*() {
         const worker = yield* Patched.program({
           name: "throw",
-          file: "libs/testkit/src/simulator/Run.ts",
+          file: "libs/testkit/src/simulator/run/Run.ts",
           find: "const drawn = draw(prng)",
           replace: "if (seed === 2) throw new Error(\"planted\")\n  const drawn = draw(prng)"
         })

@@ -11,7 +11,7 @@ const said = Effect.fnUntraced(
     const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
     const main = yield* Patched.program({
       name: "throw",
-      file: "libs/testkit/src/simulator/Run.ts",
+      file: "libs/testkit/src/simulator/run/Run.ts",
       find: "      cluster.look()\n",
       replace: "      cluster.look()\n      if (world.now > 2000) throw new Error(\"planted\")\n"
     }, "main.ts")

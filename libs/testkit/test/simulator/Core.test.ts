@@ -1,7 +1,7 @@
 /** The members that recover together at the end of a run. */
 import { Configuration } from "@dkv/raft"
 import { assert, describe, it } from "vitest"
-import * as Core from "../../src/simulator/Core.ts"
+import * as Core from "../../src/simulator/run/Core.ts"
 import { Prng } from "@dkv/world/Prng"
 
 const idOf = (number: number) => number.toString(16).padStart(16, "0")
