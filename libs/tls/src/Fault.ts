@@ -1,7 +1,7 @@
 /** Why a certificate, or a whole connection, is not accepted: one sentence that says what to do. */
 import type * as Crypto from "node:crypto"
 import * as Chain from "./Chain.ts"
-import type { Material } from "./Credentials.ts"
+import type { Material } from "./Material.ts"
 import * as Names from "./Names.ts"
 import * as RevocationList from "./RevocationList.ts"
 

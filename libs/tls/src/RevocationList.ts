@@ -9,15 +9,11 @@ import type * as Crypto from "node:crypto"
 import * as Authority from "./Authority.ts"
 import * as Der from "./Der.ts"
 import * as ListReader from "./ListReader.ts"
+import type { RevocationList } from "./Material.ts"
 import type { TlsError } from "./TlsError.ts"
 import { algorithm, extension, issuerKey, pem, signed } from "./X509.ts"
 
-export interface RevocationList {
-  /** The authority that has signed it. */
-  readonly authority: Crypto.X509Certificate
-  /** Serial numbers, as `X509Certificate` has them. */
-  readonly serials: ReadonlySet<string>
-}
+export type { RevocationList }
 
 const numberOf = (serial: string): bigint =>
   serial.startsWith("-") ? -BigInt(`0x${serial.slice(1)}`) : BigInt(`0x${serial}`)

@@ -4,7 +4,7 @@ import type * as Crypto from "node:crypto"
 import * as Tls from "node:tls"
 import type { Use } from "./Certificate.ts"
 import * as Chain from "./Chain.ts"
-import type { Files, Material } from "./Credentials.ts"
+import type { Files, Material } from "./Material.ts"
 import * as Names from "./Names.ts"
 import { identifiers } from "./X509.ts"
 

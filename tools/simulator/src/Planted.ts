@@ -134,7 +134,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "send a vote before its sync",
     breaks: [...votes, "the term of a reply is durable"],
-    file: `${core}/Core.ts`,
+    file: `${core}/CoreState.ts`,
     find: "after = this.hardStateWrite",
     replace: "after = 0"
   },
@@ -310,7 +310,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "let a witness stand for election",
     breaks: [...witnesses, ...liveness, stops],
-    file: `${core}/Core.ts`,
+    file: `${core}/CoreState.ts`,
     find: "return this.witness ? \"Witness\" : this.isElectable",
     replace: "return this.isElectable"
   },
@@ -331,7 +331,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "match completions by index alone",
     breaks: [...syncs, ...logs, stops],
-    file: `${core}/Core.ts`,
+    file: `${core}/CoreState.ts`,
     find: "    for (const pending of this.pendingAppends) pending.lastIndex = Math.min(pending.lastIndex, index - 1)\n",
     replace: "",
     and: [{

@@ -1,10 +1,26 @@
 /** One stream of a connection: its state (RFC 9113 §5.1), its two windows (§5.2), and the data that waits for credit. */
-import type { Connection } from "./Connection.ts"
+import type { Output } from "../frames/Output.ts"
 import { type Exchange, type Headers, ignore, type Listener } from "../exchange/Exchange.ts"
 import { empty, ErrorCode, Flag, Type } from "../frames/Frame.ts"
 import type { Fields, HeaderBlock } from "../hpack/HeaderBlock.ts"
 import * as Limits from "../Limits.ts"
 import type { Account } from "../exchange/Memory.ts"
+
+/** The part of a `Connection` that its streams use. */
+interface Connection {
+  readonly output: Output
+  readonly account: Account
+  readonly now: number
+  readonly initialWindow: number
+  readonly room: number
+  encodeHead(head: HeaderBlock): Uint8Array
+  sendData(id: number, bytes: Uint8Array, flags: number): void
+  charge(points: number): void
+  schedule(stream: Http2Stream): void
+  forget(stream: Http2Stream): void
+  onSent(stream: Http2Stream): void
+  onReceived(stream: Http2Stream): void
+}
 
 export const noHeaders: Headers = new Map()
 

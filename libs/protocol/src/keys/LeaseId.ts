@@ -5,7 +5,7 @@
  * Higher numbers are the store's own, for example for keys with a time to live. They differ from the bigints of the same
  * value.
  */
-import { withJson } from "./KeyValues.ts"
+import { withJson } from "./WideLeaseJson.ts"
 import * as Limits from "../Limits.ts"
 
 export type LeaseId = number | bigint

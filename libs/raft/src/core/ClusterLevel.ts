@@ -11,7 +11,7 @@
  *   can be reserved and claimed.
  */
 import type { Configuration } from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { MemberId } from "./Entry.ts"
 import type { Announced } from "./Input.ts"
 
@@ -25,13 +25,13 @@ export const ofReservations = 3
 
 export const of = (configuration: Configuration): number => configuration.level ?? lowest
 
-export const onAnnounced = (core: Core, { level, peer }: Announced): void => {
+export const onAnnounced = (core: CoreState, { level, peer }: Announced): void => {
   if (level === undefined) core.announced.delete(peer)
   else core.announced.set(peer, level)
 }
 
 /** Of a leader at a level below `known`: the members, itself included, that are not ready for the next one. */
-export const heldBackBy = (core: Core): ReadonlyArray<MemberId> => {
+export const heldBackBy = (core: CoreState): ReadonlyArray<MemberId> => {
   const level = of(core.configuration)
   return level >= known
     ? []
@@ -39,7 +39,7 @@ export const heldBackBy = (core: Core): ReadonlyArray<MemberId> => {
 }
 
 /** The configuration of a leader, with the highest level that all members are ready for. */
-export const raised = (core: Core): Configuration => {
+export const raised = (core: CoreState): Configuration => {
   const { configuration, settings: { levelMax = 0 } } = core
   let level = of(configuration)
   while (level < levelMax && configuration.members.every(({ id }) => readiness(core, id) > level)) level++
@@ -47,10 +47,10 @@ export const raised = (core: Core): Configuration => {
 }
 
 /** Whether the last change, which is not committed yet, raises the level. */
-export const isRising = ({ commitIndex, configurationIndex, configurations }: Core): boolean =>
+export const isRising = ({ commitIndex, configurationIndex, configurations }: CoreState): boolean =>
   configurationIndex > commitIndex && configurations.length > 1 &&
   of(configurations.at(-1)!.configuration) > of(configurations.at(-2)!.configuration)
 
 /** A member that is not connected counts as not ready. */
-const readiness = (core: Core, id: MemberId): number =>
+const readiness = (core: CoreState, id: MemberId): number =>
   (id === core.id ? core.settings.levelMax : core.announced.get(id)) ?? 0

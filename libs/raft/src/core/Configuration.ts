@@ -3,7 +3,7 @@
  * appended, and is undone when it is truncated (Raft paper §6; dissertation §4.3).
  */
 import * as ClusterSettings from "./ClusterSettings.ts"
-import type { MemberId } from "./Entry.ts"
+import type { MemberId } from "./MemberId.ts"
 
 /** A member and its addresses. A host name is resolved at each dial. */
 export interface Member {

@@ -7,11 +7,11 @@
  * member. A leader that was itself stopped for a while starts to count again, since it could not receive answers.
  */
 import * as Configuration from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { MemberId } from "./Entry.ts"
 
 /** Runs once per election timeout on a leader that a quorum answers. `lateMillis` is how late the timer fired. */
-export const onQuorum = (core: Core, lateMillis: number): void => {
+export const onQuorum = (core: CoreState, lateMillis: number): void => {
   const { configuration, now, settings } = core
   const { deadMemberMillis, deadMembers } = configuration.settings
   const wasStopped = lateMillis >= settings.electionTimeoutMillis
@@ -27,5 +27,5 @@ export const onQuorum = (core: Core, lateMillis: number): void => {
 }
 
 /** Whether the member counts as dead, and has not answered within the last election timeout. */
-export const isDead = (core: Core, id: MemberId): boolean =>
+export const isDead = (core: CoreState, id: MemberId): boolean =>
   core.progress.get(id)?.isSilent === true && !core.answers(id)

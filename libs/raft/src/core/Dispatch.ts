@@ -1,7 +1,7 @@
 /**
  * The rule for each input in each role: one table per role, one entry per kind of input. All inputs go through here.
  */
-import type { Core, RoleName } from "./Core.ts"
+import type { CoreState, RoleName } from "./CoreState.ts"
 import * as ClusterLevel from "./ClusterLevel.ts"
 import * as Election from "./Election.ts"
 import type { FromPeer, Input } from "./Input.ts"
@@ -14,8 +14,8 @@ import * as StateDamage from "./StateDamage.ts"
 import * as Transfer from "./Transfer.ts"
 
 type Columns =
-  & { readonly [M in Message as M["_tag"]]: (core: Core, input: FromPeer<M>) => void }
-  & { readonly [I in Exclude<Input, FromPeer> as I["_tag"]]: (core: Core, input: I) => void }
+  & { readonly [M in Message as M["_tag"]]: (core: CoreState, input: FromPeer<M>) => void }
+  & { readonly [I in Exclude<Input, FromPeer> as I["_tag"]]: (core: CoreState, input: I) => void }
 
 /** For inputs that have no effect in this role. */
 const ignore = () => {}
@@ -108,8 +108,8 @@ const table: { readonly [Role in RoleName]: Columns } = {
   Witness: witness
 }
 
-export const dispatch = (core: Core, input: Input): void => {
+export const dispatch = (core: CoreState, input: Input): void => {
   const column = input._tag === "Message" ? input.message._tag : input._tag
-  const rule = table[core.role][column] as (core: Core, input: Input) => void
+  const rule = table[core.role][column] as (core: CoreState, input: Input) => void
   rule(core, input)
 }

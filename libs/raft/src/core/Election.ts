@@ -5,7 +5,7 @@
  * are dkv's addition: they only lengthen timers.
  */
 import * as Configuration from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { Term } from "./Entry.ts"
 import type { FromPeer, Written } from "./Input.ts"
 import * as Lease from "./Lease.ts"
@@ -23,14 +23,14 @@ export { becomeFollower, followConfiguration, onLeaderUnreachable, restartElecti
  * No message from a leader for an election timeout. A pre-vote finds out whether this member could win, without
  * disturbing the others.
  */
-export const onElectionTimer = (core: Core): void => {
+export const onElectionTimer = (core: CoreState): void => {
   if (core.now < core.electionDeadline) return
   if (Lease.isBound(core)) core.electionDeadline = Lease.boundUntil(core)
   else becomePreCandidate(core)
 }
 
 /** A learner or a witness never starts an election. It only forgets a leader that is silent. */
-export const onContactTimer = (core: Core): void => {
+export const onContactTimer = (core: CoreState): void => {
   if (core.now < core.electionDeadline) return
   core.leader = ""
   RoleChange.restartElectionTimer(core)
@@ -40,7 +40,7 @@ export const onContactTimer = (core: Core): void => {
  * The leader asked this member to take over. It skips the pre-vote, which members that still receive heartbeats would
  * ignore.
  */
-export const onTimeoutNow = (core: Core, { from, message }: FromPeer<TimeoutNow>): void => {
+export const onTimeoutNow = (core: CoreState, { from, message }: FromPeer<TimeoutNow>): void => {
   if (message.term !== core.term || from !== core.leader || core.stateDamaged) return
   becomeCandidate(core, true)
 }
@@ -50,7 +50,7 @@ export const onTimeoutNow = (core: Core, { from, message }: FromPeer<TimeoutNow>
  * just started. That is safe: the leader gave up its lease for the rest of its term before it asked, and a member that
  * has answered a later leader has a later term on disk.
  */
-export const onVoteRequest = (core: Core, { from, message }: FromPeer<VoteRequest>): void => {
+export const onVoteRequest = (core: CoreState, { from, message }: FromPeer<VoteRequest>): void => {
   const refuse = () => core.send(from, { _tag: "VoteReply", term: core.term, preVote: message.preVote, granted: false })
   if (message.term < core.term) return refuse()
   if (!message.transfer && (hasLiveLeader(core) || Lease.isBound(core))) return
@@ -69,7 +69,7 @@ export const onVoteRequest = (core: Core, { from, message }: FromPeer<VoteReques
   core.send(from, { _tag: "VoteReply", term: core.term, preVote: false, granted: true })
 }
 
-export const onVoteReply = (core: Core, { from, message }: FromPeer<VoteReply>): void => {
+export const onVoteReply = (core: CoreState, { from, message }: FromPeer<VoteReply>): void => {
   if (!message.granted && message.term > core.term) return RoleChange.becomeFollower(core, message.term, "")
   if (message.preVote !== (core.role === "PreCandidate")) return
   if (message.granted && message.term !== core.term + (message.preVote ? 1 : 0)) return
@@ -79,12 +79,12 @@ export const onVoteReply = (core: Core, { from, message }: FromPeer<VoteReply>):
 }
 
 /** A late reply may still carry a higher term. */
-export const onLateVoteReply = (core: Core, { message }: FromPeer<VoteReply>): void => {
+export const onLateVoteReply = (core: CoreState, { message }: FromPeer<VoteReply>): void => {
   if (!message.granted && message.term > core.term) RoleChange.becomeFollower(core, message.term, "")
 }
 
 /** A candidate counts its own vote only once that vote is durable. */
-export const onWritten = (core: Core, input: Written): void => {
+export const onWritten = (core: CoreState, input: Written): void => {
   Replication.onWritten(core, input)
   if (core.writtenNumber < core.hardStateWrite || core.votes.has(core.id)) return
   core.votes.set(core.id, true)
@@ -95,11 +95,11 @@ export const onWritten = (core: Core, input: Written): void => {
  * Leader stickiness: a member that received a message from the leader within the shortest election timeout ignores vote
  * requests.
  */
-const hasLiveLeader = (core: Core): boolean =>
+const hasLiveLeader = (core: CoreState): boolean =>
   core.role === "Leader" ||
   (core.leader !== "" && !core.contactBroken && core.now - core.contactAt < core.settings.electionTimeoutMillis)
 
-const becomePreCandidate = (core: Core): void => {
+const becomePreCandidate = (core: CoreState): void => {
   core.leader = ""
   core.transferring = false
   RoleChange.enter(core, "PreCandidate")
@@ -111,7 +111,7 @@ const becomePreCandidate = (core: Core): void => {
   tally(core)
 }
 
-const becomeCandidate = (core: Core, transferring: boolean): void => {
+const becomeCandidate = (core: CoreState, transferring: boolean): void => {
   core.leader = ""
   core.term++
   core.vote = core.id
@@ -126,7 +126,7 @@ const becomeCandidate = (core: Core, transferring: boolean): void => {
   requestVotes(core, core.term, false)
 }
 
-const requestVotes = (core: Core, term: Term, preVote: boolean): void => {
+const requestVotes = (core: CoreState, term: Term, preVote: boolean): void => {
   const message: VoteRequest = {
     _tag: "VoteRequest",
     term,
@@ -140,7 +140,7 @@ const requestVotes = (core: Core, term: Term, preVote: boolean): void => {
   }
 }
 
-const tally = (core: Core): void => {
+const tally = (core: CoreState): void => {
   const outcome = Quorum.voteOutcome(core.configuration, (id) => core.votes.get(id))
   if (outcome === "pending") return
   if (outcome === "lost") return RoleChange.becomeFollower(core, core.term, "")
@@ -148,7 +148,7 @@ const tally = (core: Core): void => {
   else becomeLeader(core)
 }
 
-const becomeLeader = (core: Core): void => {
+const becomeLeader = (core: CoreState): void => {
   RoleChange.enter(core, "Leader")
   core.leader = core.id
   core.electionDeadline = Infinity

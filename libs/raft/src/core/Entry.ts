@@ -6,17 +6,13 @@
  */
 import type { Configuration } from "./Configuration.ts"
 
+export { isMemberId, type MemberId } from "./MemberId.ts"
+
 /** Position of an entry in the log. The first entry has index 1; 0 means "before the log". */
 export type LogIndex = number
 
 /** Leadership period, increasing; 0 means "before the first election". */
 export type Term = number
-
-/** Identity of a member: 64 random bits as 16 lower-case hex digits. It is generated once and never reused. */
-export type MemberId = string
-
-/** Ids are stored as 64 bits. Any other text would come back as a different id. */
-export const isMemberId = (id: string): boolean => /^(?!0{16})[0-9a-f]{16}$/.test(id)
 
 /** What an entry is for. The numbers are on disk and on the wire: never reuse one. */
 export const EntryKind = {

@@ -10,7 +10,7 @@
  *
  * Sources: dissertation §6.4.1; openraft `docs/data/leader-lease.md`.
  */
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import * as Quorum from "./Quorum.ts"
 
 /** How much faster or slower than real time a member's clock may run. */
@@ -20,12 +20,12 @@ export const clockDriftMax = 0.05
 export const roundsRememberedMax = 64
 
 /** Stores when round `core.round` of heartbeats was sent. */
-export const roundSent = (core: Core): void => {
+export const roundSent = (core: CoreState): void => {
   core.roundsSentAt[core.round % roundsRememberedMax] = core.now
 }
 
 /** When round `round` of this leadership was sent; -Infinity if its time is no longer stored. */
-export const sentAt = (core: Core, round: number): number =>
+export const sentAt = (core: CoreState, round: number): number =>
   round > core.round - roundsRememberedMax ? core.roundsSentAt[round % roundsRememberedMax]! : -Infinity
 
 /**
@@ -38,7 +38,7 @@ export const sentAt = (core: Core, round: number): number =>
  * - A leader that has asked another member to start an election has no lease for the rest of its term. The request may
  *   arrive at any later time, and members grant the votes it leads to in spite of leases.
  */
-export const holds = (core: Core, now: number): boolean => {
+export const holds = (core: CoreState, now: number): boolean => {
   const { configuration, settings } = core
   if (core.role !== "Leader" || !configuration.settings.leaderLeases) return false
   if (core.sentTimeoutNow || core.transfer !== undefined || core.commitIndex < core.leaderSince) return false
@@ -58,9 +58,9 @@ export const holds = (core: Core, now: number): boolean => {
  * is also at least one election timeout after the start: this member may have answered just before it stopped. A member
  * that does not know the configuration does not know whether leases are on.
  */
-export const boundUntil = (core: Core): number =>
+export const boundUntil = (core: CoreState): number =>
   core.configuration.settings.leaderLeases || core.lacksConfiguration
     ? Math.max(core.contactAt, core.startedAt) + core.settings.electionTimeoutMillis
     : -Infinity
 
-export const isBound = (core: Core): boolean => core.now < boundUntil(core)
+export const isBound = (core: CoreState): boolean => core.now < boundUntil(core)

@@ -8,7 +8,7 @@
 import * as ClusterLevel from "./ClusterLevel.ts"
 import * as ClusterSettings from "./ClusterSettings.ts"
 import * as Configuration from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import * as DeadMembers from "./DeadMembers.ts"
 import { isMemberId } from "./Entry.ts"
 import type { LogIndex, MemberId } from "./Entry.ts"
@@ -23,7 +23,7 @@ import * as Transfer from "./Transfer.ts"
 
 export { adopt, mistaken } from "./OwnEntry.ts"
 
-export const onChange = (core: Core, input: ChangeMembership): void => {
+export const onChange = (core: CoreState, input: ChangeMembership): void => {
   const { change, id } = input
   const refuse = (refusal: ChangeRefusal | undefined) => void core.out.settled.push({ id, refusal, leader: core.id })
   if (isOutOfBounds(core, change)) return refuse("Invalid")
@@ -37,7 +37,7 @@ export const onChange = (core: Core, input: ChangeMembership): void => {
 }
 
 /** Starts a transfer, unless it prepares a removal that would be refused. */
-export const onTransfer = (core: Core, input: TransferInput): void => {
+export const onTransfer = (core: CoreState, input: TransferInput): void => {
   const { before, id } = input
   if (before === undefined) return Transfer.onTransfer(core, input)
   const isEarly = core.commitIndex < core.leaderSince || ClusterLevel.isRising(core)
@@ -47,7 +47,7 @@ export const onTransfer = (core: Core, input: TransferInput): void => {
 }
 
 /** Only the leader decides, but any member can refuse an invalid change at once. */
-export const onChangeElsewhere = (core: Core, { change, id }: ChangeMembership): void => {
+export const onChangeElsewhere = (core: CoreState, { change, id }: ChangeMembership): void => {
   const isForLeader = change._tag === "Update" && change.swap === true
   const refusal = isOutOfBounds(core, change) ? "Invalid" : isForLeader ? "NotReady" : "NoLeader"
   core.out.settled.push({ id, refusal, leader: core.leader })
@@ -57,7 +57,7 @@ export const onChangeElsewhere = (core: Core, { change, id }: ChangeMembership):
  * The leader's commit index has moved. Finishes a joint change and answers its caller. A leader that is no longer a
  * voter asks a successor to start an election, and steps down.
  */
-export const onCommitted = (core: Core): void => {
+export const onCommitted = (core: CoreState): void => {
   if (core.commitIndex < core.leaderSince || isUncommitted(core)) return
   const configuration = core.configuration
   if (Configuration.isJoint(configuration)) {
@@ -81,7 +81,7 @@ export const onCommitted = (core: Core): void => {
  * Catching up goes in rounds: each covers what the log grew by during the round before. A learner is caught up when a
  * round took at most an election timeout (dissertation §4.2.1).
  */
-export const onProgress = (core: Core, progress: Progress): void => {
+export const onProgress = (core: CoreState, progress: Progress): void => {
   if (progress.match < progress.catchUpIndex) return
   progress.caughtUp = core.now - progress.catchUpSince <= core.settings.electionTimeoutMillis
   progress.catchUpIndex = core.log.lastIndex
@@ -89,7 +89,7 @@ export const onProgress = (core: Core, progress: Progress): void => {
 }
 
 /** While nothing is written, a learner that has the whole log stays caught up. */
-export const onHeartbeat = (core: Core): void => {
+export const onHeartbeat = (core: CoreState): void => {
   for (const progress of core.progress.values()) {
     if (core.answers(progress.id) && progress.match === core.log.lastIndex) onProgress(core, progress)
   }
@@ -99,7 +99,7 @@ export const onHeartbeat = (core: Core): void => {
  * Part of `Core.settle` of a leader. Promotes all learners that are ready in one joint change. If there are none, it
  * may replace a dead voter, or raise the level of the cluster.
  */
-export const settle = (core: Core): void => {
+export const settle = (core: CoreState): void => {
   if (core.waitingChange !== undefined && !isChanging(core)) {
     const waiting = core.waitingChange
     core.waitingChange = undefined
@@ -124,7 +124,7 @@ export const settle = (core: Core): void => {
  * replace another member. Learners with `autoPromote` have been promoted before. One voter at a time. A voter is only
  * removed when another one takes its place, or the cluster could shrink until one member has the only copy.
  */
-const replaced = (core: Core): Configuration.Configuration => {
+const replaced = (core: CoreState): Configuration.Configuration => {
   const { configuration } = core
   if (configuration.settings.deadMembers !== "replace") return configuration
   const dead = configuration.voters.find((id) => DeadMembers.isDead(core, id))
@@ -135,7 +135,7 @@ const replaced = (core: Core): Configuration.Configuration => {
   return spare === undefined ? configuration : promoted(without(configuration, dead), spare.id)
 }
 
-const propose = (core: Core, next: Configuration.Configuration): LogIndex =>
+const propose = (core: CoreState, next: Configuration.Configuration): LogIndex =>
   OwnEntry.appendOwn(
     core,
     changesVoters(core.configuration, next) ? joint(core.configuration, next) : next
@@ -162,14 +162,14 @@ const settled = (joint: Configuration.Configuration): Configuration.Configuratio
 })
 
 /** The configuration after a change. Its quorum has to answer, unless the change is forced. */
-const checked = (core: Core, change: Change): Configuration.Configuration | ChangeRefusal => {
+const checked = (core: CoreState, change: Change): Configuration.Configuration | ChangeRefusal => {
   const next = plan(core, change)
   const forced = (change._tag === "Promote" || change._tag === "Leave") && change.force
   if (typeof next === "string" || forced) return next
   return changesVoters(core.configuration, next) && !answers(core, next) ? "NoQuorum" : next
 }
 
-const plan = (core: Core, change: Change): Configuration.Configuration | ChangeRefusal => {
+const plan = (core: CoreState, change: Change): Configuration.Configuration | ChangeRefusal => {
   const configuration = core.configuration
   const { members, voters } = configuration
   switch (change._tag) {
@@ -240,7 +240,7 @@ const plan = (core: Core, change: Change): Configuration.Configuration | ChangeR
 const withData = (next: Configuration.Configuration): Configuration.Configuration | ChangeRefusal =>
   Configuration.hasFullVoter(next) ? next : "LastVoter"
 
-const isOutOfBounds = (core: Core, change: Change): boolean => {
+const isOutOfBounds = (core: CoreState, change: Change): boolean => {
   switch (change._tag) {
     case "Join":
       return !isMemberId(change.member.id) || !isPriority(change.member.priority)
@@ -310,19 +310,19 @@ const withMembers = (
   return { ...configuration, members, ...isKept && { removed } }
 }
 
-const isReady = (core: Core, id: MemberId): boolean => {
+const isReady = (core: CoreState, id: MemberId): boolean => {
   const progress = core.progress.get(id)
   return progress !== undefined && Configuration.isLearner(core.configuration, id) && core.answers(id) &&
     progress.state === "Replicate" && progress.caughtUp
 }
 
-const isUncommitted = (core: Core): boolean => core.configurationIndex > core.commitIndex
+const isUncommitted = (core: CoreState): boolean => core.configurationIndex > core.commitIndex
 
-const isChanging = (core: Core): boolean => isUncommitted(core) || Configuration.isJoint(core.configuration)
+const isChanging = (core: CoreState): boolean => isUncommitted(core) || Configuration.isJoint(core.configuration)
 
 const changesVoters = (from: Configuration.Configuration, to: Configuration.Configuration): boolean =>
   from.voters.length !== to.voters.length || from.voters.some((id) => !to.voters.includes(id))
 
 /** Whether a new quorum answers now, with enough members among them that hold data. */
-const answers = (core: Core, next: Configuration.Configuration): boolean =>
+const answers = (core: CoreState, next: Configuration.Configuration): boolean =>
   Quorum.isQuorum(next, (id) => core.answers(id)) && Quorum.copiedValue(next, (id) => core.answers(id) ? 1 : 0) === 1

@@ -1,12 +1,12 @@
 /** Entries that a leader appends by itself, and configurations that take effect. */
 import * as Configuration from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { LogIndex } from "./Entry.ts"
 import { invariant } from "./Invariant.ts"
 import * as Tracker from "./Tracker.ts"
 
 /** Appends a configuration, or a no-op. A new leader commits the entries of earlier terms with a no-op. */
-export const appendOwn = (core: Core, configuration: Configuration.Configuration | undefined): LogIndex => {
+export const appendOwn = (core: CoreState, configuration: Configuration.Configuration | undefined): LogIndex => {
   const index = core.log.lastIndex + 1
   core.log.append(core.term, 1)
   core.appended(core.write({ _tag: "Own", index, term: core.term, configuration }))
@@ -15,7 +15,7 @@ export const appendOwn = (core: Core, configuration: Configuration.Configuration
 }
 
 /** Puts the configuration that was just appended at `index` in force. */
-export const adopt = (core: Core, index: LogIndex, configuration: Configuration.Configuration): void => {
+export const adopt = (core: CoreState, index: LogIndex, configuration: Configuration.Configuration): void => {
   core.configurations.push({ index, configuration })
   core.out.configurationChanged = true
   const own = Configuration.find(configuration, core.id)

@@ -10,7 +10,7 @@
  * two of three voters, then there was no later leader, and every write that was acknowledged before the read is
  * committed here. The read needs no round.
  */
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { FromPeer, Read } from "./Input.ts"
 import * as Lease from "./Lease.ts"
 import type { HeartbeatReply, ReadIndex, ReadIndexReply } from "./Message.ts"
@@ -21,14 +21,14 @@ import * as Tracker from "./Tracker.ts"
 
 export { abandon, make, type Reads, waitingReadsMax } from "./PendingReads.ts"
 
-export const onRead = (core: Core, { id }: Read): void => PendingReads.wait(core, { from: "", id })
+export const onRead = (core: CoreState, { id }: Read): void => PendingReads.wait(core, { from: "", id })
 
-export const onReadElsewhere = (core: Core, { id }: Read): void => {
+export const onReadElsewhere = (core: CoreState, { id }: Read): void => {
   if (core.leader === "") core.out.reads.push({ id, index: -1 })
   else core.send(core.leader, { _tag: "ReadIndex", term: core.term, id })
 }
 
-export const onReadIndex = (core: Core, { from, message }: FromPeer<ReadIndex>): void => {
+export const onReadIndex = (core: CoreState, { from, message }: FromPeer<ReadIndex>): void => {
   const read = { from, id: message.id }
   const isConfirmed = core.commitIndex >= core.leaderSince &&
     Quorum.isQuorum(core.configuration, (id) => id === core.id || id === from)
@@ -36,7 +36,7 @@ export const onReadIndex = (core: Core, { from, message }: FromPeer<ReadIndex>):
   else PendingReads.wait(core, read)
 }
 
-export const onReadIndexElsewhere = (core: Core, { from, message }: FromPeer<ReadIndex>): void => {
+export const onReadIndexElsewhere = (core: CoreState, { from, message }: FromPeer<ReadIndex>): void => {
   core.send(from, { _tag: "ReadIndexReply", term: core.term, id: message.id, index: -1 })
 }
 
@@ -45,7 +45,7 @@ export const onReadIndexElsewhere = (core: Core, { from, message }: FromPeer<Rea
  * also contains the commit index. This member commits as far as its log is known to agree with the leader's, and needs
  * no heartbeat for that.
  */
-export const onReadIndexReply = (core: Core, { from, message }: FromPeer<ReadIndexReply>): void => {
+export const onReadIndexReply = (core: CoreState, { from, message }: FromPeer<ReadIndexReply>): void => {
   if (message.term === core.term && from === core.leader) {
     core.commitTo(Math.min(message.index, core.matchedIndex))
     if (core.out.configurationChanged) RoleChange.followConfiguration(core)
@@ -53,7 +53,7 @@ export const onReadIndexReply = (core: Core, { from, message }: FromPeer<ReadInd
   core.out.reads.push({ id: message.id, index: message.index })
 }
 
-export const onHeartbeatReply = (core: Core, input: FromPeer<HeartbeatReply>): void => {
+export const onHeartbeatReply = (core: CoreState, input: FromPeer<HeartbeatReply>): void => {
   const progress = Tracker.onReply(core, input)
   if (progress === undefined) return
   const { message } = input
@@ -73,7 +73,7 @@ export const onHeartbeatReply = (core: Core, input: FromPeer<HeartbeatReply>): v
  * no other member could commit anything, so this leader's commit index was that of the cluster. That makes the read
  * linearizable, even if the process stops for a long time before the answers leave.
  */
-export const settle = (core: Core): void => {
+export const settle = (core: CoreState): void => {
   const reads = core.reads
   // the members that had not answered may have left, and then no further answer would trigger this
   if (core.out.configurationChanged && reads.confirming.length > 0) confirm(core)
@@ -90,7 +90,7 @@ export const settle = (core: Core): void => {
   confirm(core)
 }
 
-const confirm = (core: Core): void => {
+const confirm = (core: CoreState): void => {
   const confirmed = Quorum.reachedValue(
     core.configuration,
     (id) => id === core.id ? core.round : core.progress.get(id)?.round ?? 0

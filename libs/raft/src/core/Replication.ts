@@ -4,7 +4,7 @@
  * Sources: Raft paper §5.3, §5.4.2; etcd-raft `tracker/` (probe, replicate, snapshot; windows) and
  * `findConflictByTerm`.
  */
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import * as DeadMembers from "./DeadMembers.ts"
 import type { LogIndex, MemberId, Term } from "./Entry.ts"
 import { overheadBytes } from "./Entry.ts"
@@ -33,7 +33,7 @@ export { broadcastHeartbeat, followConfiguration, onHeartbeatReply, onReply } fr
 export const unappliedEntriesMax = 500_000
 export const unappliedBytesMax = 64 * 1024 * 1024
 
-export const onPropose = (core: Core, { bytes, count, group }: Propose): void => {
+export const onPropose = (core: CoreState, { bytes, count, group }: Propose): void => {
   if (core.transfer !== undefined) return void core.out.refusals.push({ group, reason: "Refused" })
   // the overhead counts too, or empty commands could pile up without limit
   const cost = bytes + count * overheadBytes
@@ -52,12 +52,12 @@ export const onPropose = (core: Core, { bytes, count, group }: Propose): void =>
   core.unapplied.push({ lastIndex: core.log.lastIndex, bytes: cost })
 }
 
-export const onProposeElsewhere = (core: Core, { group }: Propose): void => {
+export const onProposeElsewhere = (core: CoreState, { group }: Propose): void => {
   if (core.leader === "") core.out.refusals.push({ group, reason: "NoLeader" })
   else core.out.forwards.push(group)
 }
 
-export const onAppendReply = (core: Core, input: FromPeer<AppendReply>): void => {
+export const onAppendReply = (core: CoreState, input: FromPeer<AppendReply>): void => {
   const progress = Tracker.onReply(core, input)
   if (progress === undefined) return
   const { message } = input
@@ -66,7 +66,7 @@ export const onAppendReply = (core: Core, input: FromPeer<AppendReply>): void =>
   else refused(core, progress, message)
 }
 
-const accepted = (core: Core, progress: Progress, index: LogIndex): void => {
+const accepted = (core: CoreState, progress: Progress, index: LogIndex): void => {
   invariant(index <= core.log.lastIndex, `member ${progress.id} acknowledges entry ${index}, which was never sent`)
   progress.window.free(index, core.now)
   if (index > progress.match) {
@@ -80,13 +80,13 @@ const accepted = (core: Core, progress: Progress, index: LogIndex): void => {
   }
 }
 
-const refused = (core: Core, progress: Progress, message: AppendReply): void => {
+const refused = (core: CoreState, progress: Progress, message: AppendReply): void => {
   if (message.index <= progress.match) return
   if (progress.state === "Snapshot" || (progress.state === "Probe" && message.index !== progress.next - 1)) return
   progress.probe(core.log.lastWithTermAtMost(Math.min(message.hintIndex, message.index - 1), message.hintTerm) + 1)
 }
 
-export const onSent = (core: Core, { bytes, peer, permit, to }: Sent): void => {
+export const onSent = (core: CoreState, { bytes, peer, permit, to }: Sent): void => {
   const progress = core.progress.get(peer)
   if (progress === undefined || !progress.permitted || progress.permit !== permit) return
   progress.permitted = false
@@ -103,7 +103,7 @@ export const onSent = (core: Core, { bytes, peer, permit, to }: Sent): void => {
  * Messages that were sent are lost, or could not be sent. A probe keeps its position, because nothing new is known
  * about the member's log. If a new leader started again at `match`, which is 0, it would send every member a snapshot.
  */
-export const onUnreachable = (core: Core, { peer }: Unreachable | Unsent): void => {
+export const onUnreachable = (core: CoreState, { peer }: Unreachable | Unsent): void => {
   const progress = core.progress.get(peer)
   if (progress === undefined || progress.state === "Snapshot") return
   progress.probe(progress.state === "Probe" ? progress.next : progress.match + 1)
@@ -111,14 +111,14 @@ export const onUnreachable = (core: Core, { peer }: Unreachable | Unsent): void 
   progress.probedAt = core.now
 }
 
-export const onConnected = (core: Core, { peer }: Connected): void => {
+export const onConnected = (core: CoreState, { peer }: Connected): void => {
   const progress = core.progress.get(peer)
   if (progress === undefined) return
   if (progress.state === "Probe") progress.probed = false
 }
 
 /** Heartbeats for readers do not delay this timer, because the other work here must happen under any load. */
-export const onHeartbeatTimer = (core: Core): void => {
+export const onHeartbeatTimer = (core: CoreState): void => {
   if (core.now < core.heartbeatDeadline) return
   core.heartbeatDeadline = core.now + core.settings.heartbeatMillis
   Tracker.broadcastHeartbeat(core)
@@ -126,7 +126,7 @@ export const onHeartbeatTimer = (core: Core): void => {
   forgetLeavers(core)
 }
 
-const forgetLeavers = (core: Core): void => {
+const forgetLeavers = (core: CoreState): void => {
   const longAgo = core.now - core.settings.electionTimeoutMillis
   for (const [id, { leavingSince, match, sentCommit }] of core.progress) {
     const knows = leavingSince <= core.now && Math.min(match, sentCommit) >= core.configurationIndex
@@ -140,7 +140,7 @@ const forgetLeavers = (core: Core): void => {
  * Check-quorum: a leader steps down if a quorum does not answer it, so that clients do not wait for it (dissertation
  * §6.2).
  */
-export const onQuorumTimer = (core: Core): void => {
+export const onQuorumTimer = (core: CoreState): void => {
   if (core.now < core.quorumDeadline) return
   const lateMillis = core.now - core.quorumDeadline
   core.quorumDeadline = core.now + core.settings.electionTimeoutMillis
@@ -156,14 +156,14 @@ export const onQuorumTimer = (core: Core): void => {
  * election timeout. The leader can apply and answer nothing, and its heartbeats keep the others from an election
  * (hashicorp/raft #503). It cannot win again before its disk has written its vote.
  */
-const isWedged = (core: Core): boolean => {
+const isWedged = (core: CoreState): boolean => {
   const oldest = core.pendingAppends[0]
   return oldest !== undefined && core.commitIndex > core.durableIndex &&
     core.now - oldest.at >= core.settings.electionTimeoutMillis
 }
 
 /** Ends a batch on a leader. The commit index comes first, since everything else depends on it. */
-export const settle = (core: Core): void => {
+export const settle = (core: CoreState): void => {
   if (core.matchChanged) advanceCommit(core)
   if (core.role !== "Leader") return
   Membership.settle(core)
@@ -182,14 +182,14 @@ export const settle = (core: Core): void => {
 }
 
 /** The highest index at which a member's log is known to be durable and to agree with this leader's. */
-const durableIndexOf = (core: Core, id: MemberId): LogIndex =>
+const durableIndexOf = (core: CoreState, id: MemberId): LogIndex =>
   id === core.id ? core.durableIndex : core.progress.get(id)?.match ?? 0
 
 /**
  * An entry is committed when a quorum has it durably and it is of the leader's own term. Earlier entries are committed
  * with it (Raft paper §5.4.2).
  */
-const advanceCommit = (core: Core): void => {
+const advanceCommit = (core: CoreState): void => {
   core.matchChanged = false
   const index = Quorum.committedValue(
     core.configuration,
@@ -211,12 +211,12 @@ const advanceCommit = (core: Core): void => {
  * (`Quorum.copiedValue`). If only witnesses had an entry, no member could win: witnesses do not lead, and would refuse
  * their votes to all others.
  */
-const sendableIndex = (core: Core, progress: Progress): LogIndex =>
+const sendableIndex = (core: CoreState, progress: Progress): LogIndex =>
   progress.witness
     ? Math.min(Quorum.copiedValue(core.configuration, (id) => durableIndexOf(core, id)), core.log.lastIndex)
     : core.log.lastIndex
 
-const feed = (core: Core, progress: Progress): void => {
+const feed = (core: CoreState, progress: Progress): void => {
   if (progress.permitted || progress.state === "Snapshot") return
   if (progress.next <= core.log.previousIndex) {
     if (!core.answers(progress.id)) return
@@ -244,11 +244,11 @@ const feed = (core: Core, progress: Progress): void => {
   })
 }
 
-const needsCommit = (core: Core, progress: Progress): boolean =>
+const needsCommit = (core: CoreState, progress: Progress): boolean =>
   progress.state === "Replicate" && Math.min(progress.match, core.commitIndex) > progress.sentCommit
 
 /** Sends the commit index to members that got it with no append. Under load there are few of them. */
-export const onCommitTimer = (core: Core): void => {
+export const onCommitTimer = (core: CoreState): void => {
   if (core.now < core.commitDeadline) return
   core.commitDeadline = Infinity
   for (const progress of core.progress.values()) {
@@ -261,7 +261,7 @@ export const onCommitTimer = (core: Core): void => {
 /** Limits what a follower accepts before its disk has written anything: the full windows of this many leaders. */
 export const leadersAtOnce = 4
 
-export const onAppend = (core: Core, { from, message }: FromPeer<Append>): void => {
+export const onAppend = (core: CoreState, { from, message }: FromPeer<Append>): void => {
   if (!acceptLeader(core, from, message.term)) return
   const { entries, previousIndex } = message
   if (previousIndex < core.commitIndex) return acknowledge(core, from, core.commitIndex)
@@ -301,7 +301,7 @@ export const onAppend = (core: Core, { from, message }: FromPeer<Append>): void 
 }
 
 /** Position of the first entry that this log does not have, or has with another term. */
-const firstFresh = (core: Core, entries: Append["entries"]): number => {
+const firstFresh = (core: CoreState, entries: Append["entries"]): number => {
   let position = 0
   while (position < entries.length) {
     const entry = entries[position]!
@@ -312,11 +312,11 @@ const firstFresh = (core: Core, entries: Append["entries"]): number => {
 }
 
 /** Records one answer for all appends of a batch. It leaves once everything ordered so far is durable. */
-const acknowledge = (core: Core, to: MemberId, index: LogIndex): void => {
+const acknowledge = (core: CoreState, to: MemberId, index: LogIndex): void => {
   if (core.ack === undefined || core.ack.to !== to || core.ack.index < index) core.ack = { to, index }
 }
 
-export const sendAck = (core: Core): void => {
+export const sendAck = (core: CoreState): void => {
   const { index, to } = core.ack!
   core.ack = undefined
   core.send(
@@ -326,7 +326,7 @@ export const sendAck = (core: Core): void => {
   )
 }
 
-export const onHeartbeat = (core: Core, { from, message }: FromPeer<Heartbeat>): void => {
+export const onHeartbeat = (core: CoreState, { from, message }: FromPeer<Heartbeat>): void => {
   if (!acceptLeader(core, from, message.term)) return
   core.commitTo(message.commit)
   if (core.out.configurationChanged) RoleChange.followConfiguration(core)
@@ -338,7 +338,7 @@ export const onHeartbeat = (core: Core, { from, message }: FromPeer<Heartbeat>):
  * A message from the leader of `term`. Restarts the election timer. The leader of an earlier term gets the present term
  * as an answer, so that it steps down (etcd-raft `prevote_checkquorum`).
  */
-export const acceptLeader = (core: Core, from: MemberId, term: Term): boolean => {
+export const acceptLeader = (core: CoreState, from: MemberId, term: Term): boolean => {
   if (term < core.term) {
     core.send(from, {
       _tag: "AppendReply",
@@ -376,7 +376,7 @@ export const heardLeader = acceptLeader
 // Both sides.
 
 /** Durable writes. Truncated entries no longer count, even if their write completes later. */
-export const onWritten = (core: Core, { number }: Written): void => {
+export const onWritten = (core: CoreState, { number }: Written): void => {
   if (number <= core.writtenNumber) return
   core.writtenNumber = number
   let done = 0
@@ -388,7 +388,7 @@ export const onWritten = (core: Core, { number }: Written): void => {
   core.matchChanged = true
 }
 
-export const onApplied = (core: Core, { index }: Applied): void => {
+export const onApplied = (core: CoreState, { index }: Applied): void => {
   core.appliedIndex = Math.max(core.appliedIndex, index)
   let done = 0
   while (done < core.unapplied.length && core.unapplied[done]!.lastIndex <= index) {
@@ -398,6 +398,6 @@ export const onApplied = (core: Core, { index }: Applied): void => {
   if (done > 0) core.unapplied.splice(0, done)
 }
 
-export const onLinkLost = (core: Core, { peer }: Unreachable): void => {
+export const onLinkLost = (core: CoreState, { peer }: Unreachable): void => {
   if (peer === core.leader) RoleChange.onLeaderUnreachable(core)
 }

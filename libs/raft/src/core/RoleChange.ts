@@ -3,13 +3,13 @@
  *
  * Source: Raft paper §5.1, §5.2.
  */
-import type { Core, RoleName } from "./Core.ts"
+import type { CoreState, RoleName } from "./CoreState.ts"
 import type { MemberId, Term } from "./Entry.ts"
 import * as PendingReads from "./PendingReads.ts"
 import * as Transfer from "./Transfer.ts"
 
 /** Becomes a follower, learner or witness, as the configuration says. A higher term clears the vote. */
-export const becomeFollower = (core: Core, term: Term, leader: MemberId): void => {
+export const becomeFollower = (core: CoreState, term: Term, leader: MemberId): void => {
   const deposed = core.role === "Leader"
   if (term > core.term) {
     core.term = term
@@ -28,7 +28,7 @@ export const becomeFollower = (core: Core, term: Term, leader: MemberId): void =
 }
 
 /** Changes the role after a configuration was added or removed. A learner may have become a voter, or the reverse. */
-export const followConfiguration = (core: Core): void => {
+export const followConfiguration = (core: CoreState): void => {
   if (core.role === "Leader" || core.witness) return
   if (core.isElectable === (core.role !== "Learner")) return
   enter(core, core.restingRole)
@@ -36,7 +36,7 @@ export const followConfiguration = (core: Core): void => {
 }
 
 /** Restarts the election timer. Each message from the leader and each granted vote does this. */
-export const restartElectionTimer = (core: Core): void => {
+export const restartElectionTimer = (core: CoreState): void => {
   core.electionDeadline = core.now + core.electionTimeout + core.deferenceMillis
 }
 
@@ -46,7 +46,7 @@ export const restartElectionTimer = (core: Core): void => {
  * that still receive heartbeats refuse the pre-vote. With leader leases on, the whole timeout stays in force, because
  * the leader may rely on it.
  */
-export const onLeaderUnreachable = (core: Core): void => {
+export const onLeaderUnreachable = (core: CoreState): void => {
   if (core.contactBroken) return
   core.contactBroken = true
   if (core.configuration.settings.leaderLeases) return
@@ -56,7 +56,7 @@ export const onLeaderUnreachable = (core: Core): void => {
 }
 
 /** Clears the state of a leader. Callers get their answer now, or later from the log. */
-const resign = (core: Core): void => {
+const resign = (core: CoreState): void => {
   core.heartbeatDeadline = Infinity
   core.quorumDeadline = Infinity
   core.commitDeadline = Infinity
@@ -74,7 +74,7 @@ const resign = (core: Core): void => {
   }
 }
 
-export const enter = (core: Core, role: RoleName): void => {
+export const enter = (core: CoreState, role: RoleName): void => {
   if (core.role === role) return
   core.role = role
   core.epoch++

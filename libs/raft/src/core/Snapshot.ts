@@ -4,14 +4,14 @@
  *
  * Source: Raft paper §7.
  */
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { Compacted, FromPeer, SnapshotInstalled, SnapshotSent } from "./Input.ts"
 import type { SnapshotOffer } from "./Message.ts"
 import * as OwnEntry from "./OwnEntry.ts"
 import * as Replication from "./Replication.ts"
 import * as RoleChange from "./RoleChange.ts"
 
-export const onSnapshotOffer = (core: Core, { from, message }: FromPeer<SnapshotOffer>): void => {
+export const onSnapshotOffer = (core: CoreState, { from, message }: FromPeer<SnapshotOffer>): void => {
   if (!Replication.acceptLeader(core, from, message.term)) return
   const isWanted = core.stateDamaged && message.index >= core.log.previousIndex
   if (message.index > core.commitIndex || isWanted) {
@@ -26,7 +26,7 @@ export const onSnapshotOffer = (core: Core, { from, message }: FromPeer<Snapshot
 }
 
 /** Delivered or not, the leader now probes where the member's log ends. The member may be far ahead of this report. */
-export const onSnapshotSent = (core: Core, { delivered, index, peer }: SnapshotSent): void => {
+export const onSnapshotSent = (core: CoreState, { delivered, index, peer }: SnapshotSent): void => {
   const progress = core.progress.get(peer)
   if (progress === undefined || progress.state !== "Snapshot") return
   progress.probe(delivered ? Math.max(progress.match, index) + 1 : progress.match + 1)
@@ -36,7 +36,7 @@ export const onSnapshotSent = (core: Core, { delivered, index, peer }: SnapshotS
  * Keeps the log if it agrees with the snapshot. Otherwise the log starts again after the snapshot. The commit index and
  * the applied index never move back.
  */
-export const onSnapshotInstalled = (core: Core, input: SnapshotInstalled): void => {
+export const onSnapshotInstalled = (core: CoreState, input: SnapshotInstalled): void => {
   const { configuration, configurationIndex, index, term } = input
   core.stateDamaged = false
   if (index > core.commitIndex) {
@@ -75,6 +75,6 @@ export const onSnapshotInstalled = (core: Core, input: SnapshotInstalled): void 
   )
 }
 
-export const onCompacted = (core: Core, { index }: Compacted): void => {
+export const onCompacted = (core: CoreState, { index }: Compacted): void => {
   core.log.compact(Math.min(index, core.appliedIndex))
 }

@@ -4,7 +4,7 @@
  * Source: etcd-raft `tracker/`.
  */
 import type * as Configuration from "./Configuration.ts"
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { MemberId, Term } from "./Entry.ts"
 import type { FromPeer } from "./Input.ts"
 import * as Lease from "./Lease.ts"
@@ -15,7 +15,7 @@ import * as RoleChange from "./RoleChange.ts"
  * Makes the set of members that this leader replicates to match the configuration. A member that leaves stays
  * in the set until it has the commit index of its removal, but at most for one election timeout.
  */
-export const followConfiguration = (core: Core): void => {
+export const followConfiguration = (core: CoreState): void => {
   const { windowBytesMax, windowMessagesMax } = core.settings
   const kept = new Map<MemberId, Configuration.Member>()
   for (const { configuration } of core.configurations) {
@@ -39,14 +39,14 @@ export const followConfiguration = (core: Core): void => {
   }
 }
 
-export const broadcastHeartbeat = (core: Core): void => {
+export const broadcastHeartbeat = (core: CoreState): void => {
   core.round++
   Lease.roundSent(core)
   for (const progress of core.progress.values()) sendHeartbeat(core, progress)
 }
 
 /** The commit index in a heartbeat never exceeds what the member is known to have (rule 16 in `tools/e2e/test/known/Rules.md`). */
-export const sendHeartbeat = (core: Core, progress: Progress): void => {
+export const sendHeartbeat = (core: CoreState, progress: Progress): void => {
   const commit = Math.min(progress.match, core.commitIndex)
   progress.sentCommit = Math.max(progress.sentCommit, commit)
   core.send(progress.id, { _tag: "Heartbeat", term: core.term, commit, round: core.round })
@@ -54,7 +54,7 @@ export const sendHeartbeat = (core: Core, progress: Progress): void => {
 
 /** Any reply. A leader steps down on a higher term, and ignores replies of a lower one. */
 export const onReply = (
-  core: Core,
+  core: CoreState,
   { from, message }: FromPeer<{ readonly term: Term } & FromPeer["message"]>
 ): Progress | undefined => {
   if (message.term > core.term) {
@@ -72,7 +72,7 @@ export const onReply = (
  * probe again, and also pipelined messages if none of them is acknowledged any more. While some still are, the others
  * wait in the queue of a slow disk or link, and to send them again would make it slower.
  */
-export const onHeartbeatReply = (core: Core, progress: Progress): void => {
+export const onHeartbeatReply = (core: CoreState, progress: Progress): void => {
   const longAgo = core.now - 2 * core.settings.heartbeatMillis
   if (progress.state === "Probe" && progress.probed && progress.probedAt <= longAgo) progress.probed = false
   if (progress.state === "Replicate" && !progress.window.isEmpty && progress.window.waitingSince <= longAgo) {

@@ -4,13 +4,13 @@
  *
  * Source: dissertation §3.10. After one election timeout the transfer fails, and the leader continues.
  */
-import type { Core } from "./Core.ts"
+import type { CoreState } from "./CoreState.ts"
 import type { MemberId } from "./Entry.ts"
 import type { Transfer } from "./Input.ts"
 import type { ChangeRefusal } from "./Output.ts"
 import type { Progress } from "./Progress.ts"
 
-export const onTransfer = (core: Core, { id, to }: Transfer): void => {
+export const onTransfer = (core: CoreState, { id, to }: Transfer): void => {
   const refuse = (refusal: ChangeRefusal) => core.out.settled.push({ id, refusal, leader: "" })
   if (core.transfer !== undefined) return void refuse("Pending")
   const target = to === "" ? mostUpToDate(core) : to
@@ -23,7 +23,7 @@ export const onTransfer = (core: Core, { id, to }: Transfer): void => {
 }
 
 /** Starts a transfer to the best successor that no caller asked for. Returns false if there is no successor. */
-export const handOver = (core: Core): boolean => {
+export const handOver = (core: CoreState): boolean => {
   const to = mostUpToDate(core)
   if (to === "") return false
   core.transfer = { id: ownId, to, deadline: core.now + core.settings.electionTimeoutMillis, asked: false }
@@ -33,12 +33,12 @@ export const handOver = (core: Core): boolean => {
 /** The id of a transfer that no caller waits for. */
 const ownId = 0
 
-export const onTransferElsewhere = (core: Core, { id }: Transfer): void => {
+export const onTransferElsewhere = (core: CoreState, { id }: Transfer): void => {
   core.out.settled.push({ id, refusal: "NoLeader", leader: core.leader })
 }
 
 /** Part of `Core.settle` of a leader. */
-export const settle = (core: Core): void => {
+export const settle = (core: CoreState): void => {
   const transfer = core.transfer
   if (transfer === undefined) return
   const progress = core.progress.get(transfer.to)
@@ -53,24 +53,24 @@ export const settle = (core: Core): void => {
 }
 
 /** A leader that cannot continue asks the best successor to start an election. */
-export const giveWay = (core: Core): void => {
+export const giveWay = (core: CoreState): void => {
   const successor = mostUpToDate(core)
   if (successor !== "") sendTimeoutNow(core, successor)
 }
 
-const sendTimeoutNow = (core: Core, to: MemberId): void => {
+const sendTimeoutNow = (core: CoreState, to: MemberId): void => {
   core.sentTimeoutNow = true
   core.send(to, { _tag: "TimeoutNow", term: core.term })
 }
 
 /** A transfer succeeds when the former leader learns which member leads now. */
-export const onLeaderKnown = (core: Core): void => {
+export const onLeaderKnown = (core: CoreState): void => {
   if (core.transfer === undefined || core.leader === "") return
   core.out.settled.push({ id: core.transfer.id, refusal: undefined, leader: core.leader })
   core.transfer = undefined
 }
 
-const mostUpToDate = (core: Core): MemberId => {
+const mostUpToDate = (core: CoreState): MemberId => {
   let best = ""
   let match = -1
   for (const progress of core.progress.values()) {
@@ -82,4 +82,5 @@ const mostUpToDate = (core: Core): MemberId => {
   return best
 }
 
-const mayLead = (core: Core, { id, witness }: Progress): boolean => !witness && core.configuration.voters.includes(id)
+const mayLead = (core: CoreState, { id, witness }: Progress): boolean =>
+  !witness && core.configuration.voters.includes(id)

@@ -2,6 +2,8 @@
  * The operator of a simulated cluster. Members join, leave and are replaced. A member that lost its disk, or has damage
  * on it, is replaced by one with a new id.
  */
+import type { Prng } from "@dkv/world/Prng"
+import type { World } from "@dkv/world/World"
 import { Configuration, Limits, RaftNode } from "@dkv/raft"
 import type { MemberId, MembershipError } from "@dkv/raft"
 import { Cause, Context, Exit, Option } from "effect"
@@ -9,9 +11,21 @@ import type { Effect } from "effect"
 import * as Deadline from "../rules/Deadline.ts"
 import { memberOf, name, numberOf } from "../Names.ts"
 import type { Options } from "./Options.ts"
-import type { SimCluster } from "./SimCluster.ts"
+import type { Watch } from "../rules/Watch.ts"
 import type { SimDisk } from "../devices/SimDisk.ts"
 import type { SimMember } from "./SimMember.ts"
+
+/** The part of a cluster that its operator uses. */
+interface Operated<Services> {
+  readonly world: World
+  readonly prng: Prng
+  readonly watch: Watch
+  readonly members: ReadonlyArray<SimMember<Services>>
+  readonly leader: SimMember<Services> | undefined
+  add(founding: Option.Option<never>, witness: boolean): SimMember<Services>
+  retire(member: SimMember<Services>): void
+  say(line: string): void
+}
 
 /** The most members of a cluster, and the interval at which the operator repeats a request. */
 const membersMax = 7
@@ -33,7 +47,7 @@ const lateMillis = 200
 type Answer = "done" | MembershipError["reason"] | "Defect"
 
 export class Operator<Services> {
-  private readonly cluster: SimCluster<Services>
+  private readonly cluster: Operated<Services>
   private readonly options: Options
   private readonly restarting = new Set<MemberId>()
   /**
@@ -47,7 +61,7 @@ export class Operator<Services> {
   private readonly changesUnderWay = new Set<RaftNode.MembershipChange>()
   private readonly tally = new Map<string, number>()
 
-  constructor(cluster: SimCluster<Services>, options: Options) {
+  constructor(cluster: Operated<Services>, options: Options) {
     this.cluster = cluster
     this.options = options
   }

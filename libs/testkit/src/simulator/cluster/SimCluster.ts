@@ -10,10 +10,18 @@ import type { SimClient } from "./SimClient.ts"
 import { SimMember } from "./SimMember.ts"
 import { SimNetwork } from "../devices/SimNetwork.ts"
 import { SimSockets } from "@dkv/world/SimSockets"
-import type { Stack } from "../run/Stack.ts"
+import type { Load } from "./Load.ts"
+import type { Parts } from "./Parts.ts"
 import { Watch } from "../rules/Watch.ts"
 import type { Machine } from "@dkv/world/World"
 import { World } from "@dkv/world/World"
+
+/** `Services` are the services that the load uses besides `RaftNode`. */
+export interface Stack<Services = never> extends Parts<Services> {
+  readonly load: (cluster: SimCluster<Services>, options: Options) => Load<Services>
+  /** Changes the options that a seed has drawn, for a hard case of this load. */
+  readonly adapt?: (options: Options, prng: Prng) => Options
+}
 
 /** Mean time that a removed member still runs. */
 const removalMeanMillis = 1000

@@ -12,7 +12,7 @@ import { join } from "../devices/SimNetwork.ts"
 import { name } from "../Names.ts"
 import type { SimStorage } from "../devices/SimStorage.ts"
 import type { SimSockets } from "@dkv/world/SimSockets"
-import type { Log, Port, Stack, State } from "../run/Stack.ts"
+import type { Log, Parts, Port, State } from "./Parts.ts"
 import type { Watch } from "../rules/Watch.ts"
 import type { Machine, World } from "@dkv/world/World"
 
@@ -82,7 +82,7 @@ export class SimMember<Services = never> {
   private readonly network: SimNetwork
   private readonly sockets: SimSockets
   private readonly watch: Watch
-  private readonly stack: Stack<Services>
+  private readonly stack: Parts<Services>
   private readonly options: MemberOptions
   private readonly prng: Prng
   private running: Fiber.Fiber<unknown, unknown> | undefined
@@ -97,7 +97,7 @@ export class SimMember<Services = never> {
     network: SimNetwork,
     sockets: SimSockets,
     watch: Watch,
-    stack: Stack<Services>,
+    stack: Parts<Services>,
     options: MemberOptions
   ) {
     this.world = world

@@ -5,7 +5,7 @@ import { Context, type Effect, Exit } from "effect"
 import { ask } from "../cluster/Ask.ts"
 import { name } from "../Names.ts"
 import type { Prng } from "@dkv/world/Prng"
-import type { Served } from "./Workload.ts"
+import type { Served } from "./Served.ts"
 
 type Member = Served["members"][number]
 type Service = Required<Kv.Kv["Service"]>

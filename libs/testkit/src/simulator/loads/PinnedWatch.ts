@@ -5,7 +5,7 @@
 import { Cause, Effect, Exit, Stream } from "effect"
 import { againMillis } from "./ClientLoad.ts"
 import { SimClient } from "../cluster/SimClient.ts"
-import type { Served } from "./Workload.ts"
+import type { Served } from "./Served.ts"
 
 export const begin = ({ say, sockets, watch: { rules }, world }: Served, address: string): void => {
   const name = `watcher of ${address}`

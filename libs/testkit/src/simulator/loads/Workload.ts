@@ -24,11 +24,8 @@ import type { Prng } from "@dkv/world/Prng"
 import { SimClient } from "../cluster/SimClient.ts"
 import type { Service } from "../cluster/SimClient.ts"
 import * as StaleReads from "../model/StaleReads.ts"
-import type { SimMember } from "../cluster/SimMember.ts"
-import type { SimSockets } from "@dkv/world/SimSockets"
-import type { Watch } from "../rules/Watch.ts"
-import type { World } from "@dkv/world/World"
 import * as Names from "../Names.ts"
+import type { Served } from "./Served.ts"
 
 /**
  * A call may end this much after its deadline, by the client's clock, because the client checks deadlines at intervals.
@@ -41,19 +38,6 @@ const calmAfterMillis = 2000
 
 /** The time after which a caller tries again if its client is down. */
 const downMillis = 100
-
-/** The part of a cluster that the load uses. */
-export interface Served {
-  readonly world: World
-  readonly sockets: SimSockets
-  readonly watch: Watch
-  readonly members: ReadonlyArray<
-    & Pick<SimMember<Kv.Kv>, "id" | "address" | "witness">
-    & Partial<Pick<SimMember<Kv.Kv>, "machine" | "services" | "storage">>
-  >
-  clients: ReadonlyArray<SimClient>
-  readonly say: (line: string) => void
-}
 
 /** How long a write of the storage takes while a tombstone is compacted. */
 const tombstoneMillis = 60

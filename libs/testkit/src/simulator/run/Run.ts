@@ -5,47 +5,20 @@
  */
 import * as FinalChecks from "./FinalChecks.ts"
 import * as DkvRun from "./DkvRun.ts"
-import type { Event } from "../rules/Events.ts"
 import { Faults } from "../faults/Faults.ts"
 import { Healing } from "./Healing.ts"
 import type { Load } from "../cluster/Load.ts"
-import type { FaultKind, MemberFaultKind, Options, Part } from "../cluster/Options.ts"
+import type { Options } from "../cluster/Options.ts"
 import { draw, without } from "../cluster/Options.ts"
 import { Prng } from "@dkv/world/Prng"
 import { SimCluster } from "../cluster/SimCluster.ts"
 import * as Stack from "./Stack.ts"
+import type { Report, RunOptions } from "./Report.ts"
 
-export interface Report {
-  readonly seed: number
-  /** What went wrong, or `undefined`. */
-  readonly failure: string | undefined
-  readonly virtualMillis: number
-  readonly steps: number
-  readonly acknowledged: number
-  /** How many calls and membership changes ended in each way. */
-  readonly outcomes: ReadonlyMap<string, number>
-  /** How much of the history was proven to be linearizable. */
-  readonly proven: string
-  readonly picture: string | undefined
-  readonly faults: ReadonlyMap<FaultKind | MemberFaultKind, number>
-  readonly frames: { readonly lost: number; readonly doubled: number; readonly overtaking: number }
-  readonly looks: ReadonlyMap<string, number>
-  readonly events: ReadonlyMap<Event, number>
-  /** A hash of all events. */
-  readonly hash: number
-}
+export type { Report, RunOptions }
 
 /** The time that the recovered members have to serve again. */
 const recoverMillis = 60_000
-
-export interface RunOptions<Services = never> {
-  /** The parts of the members. The default is `Stack.kv`, with witnesses in some clusters. */
-  readonly stack?: Stack.Stack<Services>
-  /** Faults and other parts to leave out of what the seed draws. */
-  readonly without?: ReadonlyArray<Part>
-  /** Called with a line per event. */
-  readonly trace?: (line: string) => void
-}
 
 /** Runs a seed and returns the report. It is a plain synchronous function: the run takes place in virtual time. */
 export const run = <Services = never>(seed: number, options: RunOptions<Services> = {}): Report =>

@@ -4,97 +4,24 @@
  */
 import { Kv } from "@dkv/kv"
 import { VolatileStateMachine, WitnessStateMachine } from "@dkv/raft"
-import type { LogStore, MemberId, RaftError, RaftNode, SnapshotStore, StateMachine, Transport } from "@dkv/raft"
+import type { LogStore, RaftNode, SnapshotStore } from "@dkv/raft"
 import type { Disk, Storage } from "@dkv/storage"
 import { MemorySnapshot, MemoryStorage, SegmentLog, SnapshotFile } from "@dkv/storage"
 import { Context, Effect, Layer } from "effect"
 import * as LeaseLoad from "../loads/LeaseLoad.ts"
-import type { Load } from "../cluster/Load.ts"
 import * as LockLoad from "../loads/LockLoad.ts"
-import type { Options } from "../cluster/Options.ts"
-import type { Prng } from "@dkv/world/Prng"
 import * as RangeLoad from "../loads/RangeLoad.ts"
 import * as RightsLoad from "../loads/RightsLoad.ts"
-import type { SimCluster } from "../cluster/SimCluster.ts"
+import type { Log, Medium, Place, Port, State } from "../cluster/Parts.ts"
+import type { Stack } from "../cluster/SimCluster.ts"
 import * as SimClientPort from "../cluster/SimClientPort.ts"
-import type { SimDisk } from "../devices/SimDisk.ts"
-import type { SimNetwork } from "../devices/SimNetwork.ts"
 import { SimStorage } from "../devices/SimStorage.ts"
-import type { SimSockets } from "@dkv/world/SimSockets"
 import { name } from "../Names.ts"
 import * as StoreOptions from "../cluster/StoreOptions.ts"
 import * as WatchLoad from "../loads/WatchLoad.ts"
 import { Workload } from "../loads/Workload.ts"
-import type { Machine } from "@dkv/world/World"
 
-/** Storage that outlives the machines that use it. Its random numbers come from Effect's `Random`. */
-export interface Medium {
-  /** The machine has crashed. Data that was not made durable may be lost. Nothing uses the storage meanwhile. */
-  readonly crash: Effect.Effect<void>
-  /** Only the process has ended. */
-  readonly kill: Effect.Effect<void>
-}
-
-export interface Log extends Medium {
-  /** Built again at each start. */
-  readonly layer: Layer.Layer<LogStore.LogStore, LogStore.LogStoreError>
-  /**
-   * The disk below the log. Without it, no disk fault strikes. The log must detect damage when it opens, as far as
-   * `SimDisk` says that this is possible.
-   */
-  readonly disk?: SimDisk
-}
-
-/** The errors with which a member may fail to start. */
-type BootError = Layer.Error<ReturnType<typeof RaftNode.layer>>
-
-export interface State<Services> extends Medium {
-  /**
-   * Provides the state machine to raft, and adds the services that clients use. Built again at each start. Without such
-   * services, it is `Layer.provide(stateMachine)`.
-   */
-  readonly layer: (
-    raft: Layer.Layer<RaftNode.RaftNode, BootError, StateMachine.StateMachine>,
-    port: Port
-  ) => Layer.Layer<RaftNode.RaftNode | Services, BootError>
-  /** The storage below the state. Without it, no storage fault strikes. */
-  readonly storage?: SimStorage
-  /**
-   * Returns the content of the state machine as text. Members that applied the same entries must return the same text.
-   */
-  readonly contents?: (services: Context.Context<RaftNode.RaftNode | Services>) => Effect.Effect<string, RaftError>
-}
-
-/** The member that a part is created for. */
-export interface Place extends Pick<Options, "segmentBytes" | "syncMillis"> {
-  readonly id: MemberId
-  /** Whether it is a witness. Only `kv` without replaced parts has witnesses. */
-  readonly witness: boolean
-  /** The member's own disk, for any part that needs one. */
-  readonly disk: SimDisk
-}
-
-/** One boot of a member, with its connections: the network between members, and byte streams to clients. */
-export interface Port {
-  readonly id: MemberId
-  /** The address for clients. */
-  readonly address: string
-  readonly machine: Machine
-  /** The highest cluster level that the member's program knows. */
-  readonly level: number
-  readonly network: SimNetwork
-  readonly sockets: SimSockets
-}
-
-/** `Services` are the services that the load uses besides `RaftNode`. */
-export interface Stack<Services = never> {
-  readonly log: (place: Place) => Log
-  readonly state: (place: Place) => State<Services>
-  readonly transport: (port: Port) => Layer.Layer<Transport.Transport>
-  readonly load: (cluster: SimCluster<Services>, options: Options) => Load<Services>
-  /** Changes the options that a seed has drawn, for a hard case of this load. */
-  readonly adapt?: (options: Options, prng: Prng) => Options
-}
+export type { Log, Medium, Place, Port, Stack, State }
 
 /** For a part that loses nothing in a crash. */
 export const durable: Medium = { crash: Effect.void, kill: Effect.void }
