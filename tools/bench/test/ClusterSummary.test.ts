@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Chart from "../src/Chart.ts"
 import type { Operation } from "../src/load/Workload.ts"
-import type { Sample, System } from "../src/rows/ClusterRow.ts"
+import type { Sample, System } from "../src/rows/ClusterSummary.ts"
 import * as ClusterSummary from "../src/rows/ClusterSummary.ts"
 
 const sample = (

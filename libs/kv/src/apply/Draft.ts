@@ -2,6 +2,7 @@
  * The store as the commands of a batch have changed it so far, and the rows to write. Readers do not see it before the batch
  * is complete. Mutable.
  */
+import type { Operation } from "@dkv/protocol"
 import type { Storage } from "@dkv/storage"
 import { Effect } from "effect"
 import { levels } from "../command/Features.ts"
@@ -25,7 +26,14 @@ import * as Values from "../mvcc/Values.ts"
 import type { KeptHistory } from "../Types.ts"
 import type { Access } from "../users/Access.ts"
 import { AccessDraft } from "../users/AccessDraft.ts"
-import type { Removal } from "./Removal.ts"
+
+/** What is left of a delete in slices (`Removal.ts`). */
+export interface Removal {
+  /** The delete of a range, or the end of a lease. */
+  readonly step: Extract<Operation.Step, { readonly _tag: "Delete" | "Revoke" }>
+  /** The sub revision of its next change. */
+  readonly sub: number
+}
 
 type Row = CurrentRow.CurrentRow
 

@@ -8,21 +8,13 @@
  *
  * Layout of the row: the next sub revision u32, then a transaction with the one step that deletes the rest (`Command`).
  */
-import type { Operation } from "@dkv/protocol"
 import * as Command from "../command/Command.ts"
 import { fromText, getUint32, putUint32 } from "../format/Bytes.ts"
 import { boundsOf } from "../format/KeyRange.ts"
 import type { Work } from "../mvcc/Rows.ts"
-import type { Draft } from "./Draft.ts"
+import type { Draft, Removal } from "./Draft.ts"
 
 export const rowKey: Uint8Array = fromText("Mremoval")
-
-export interface Removal {
-  /** The delete of a range, or the end of a lease. */
-  readonly step: Extract<Operation.Step, { readonly _tag: "Delete" | "Revoke" }>
-  /** The sub revision of its next change. */
-  readonly sub: number
-}
 
 /**
  * Deletes the keys in the present revision of the draft. If there are `keysMax` or more, it deletes that many, and sets

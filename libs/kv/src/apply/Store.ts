@@ -72,7 +72,7 @@ export class Store {
   readonly arena = new Arena()
   readonly removalKeysMax: number
   /** What the last command has left to delete. */
-  private removal: Removal.Removal | undefined
+  private removal: Draft["removal"]
   private removalFailure: Failure | undefined
   /** Raised when the index is empty. */
   private readonly cleared = new Signal()
@@ -322,7 +322,7 @@ export class Store {
   }
 
   /** Reads that are under way begin again after the last slice, and watches get its revision from the history. */
-  private setRemoval(removal: Removal.Removal | undefined, writes: Array<Storage.Write>): void {
+  private setRemoval(removal: Draft["removal"], writes: Array<Storage.Write>): void {
     const key = Removal.rowKey
     writes.push(removal === undefined ? { _tag: "Delete", key } : { _tag: "Put", key, value: Removal.encode(removal) })
     if (this.removal === undefined) {

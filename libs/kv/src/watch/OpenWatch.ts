@@ -1,13 +1,27 @@
 /** One watch of a client, and where it is. Mutable; changed by its stream and the hub. */
-import type { Watch } from "@dkv/protocol"
+import type { Signal, Watch } from "@dkv/protocol"
 import { toText } from "../format/Bytes.ts"
 import type { Change } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
 import { endOfKeys, type Range } from "../format/KeyRange.ts"
-import type { WatchStream } from "./WatchStream.ts"
+
+/** The stream of a watch, as the hub uses it. `WatchStream` implements it. */
+export interface Subscriber {
+  readonly filled: Signal
+  readonly behind: Set<OpenWatch>
+  readonly revision: number
+  readonly isOpen: boolean
+  beginRevision(revision: number): void
+  add(change: Change, watch: OpenWatch): void
+  endRevision(): void
+  fallBehind(revision: number): void
+  noteProgress(): void
+  checkRights(): void
+  stop(): void
+}
 
 export class OpenWatch {
-  readonly stream: WatchStream
+  readonly stream: Subscriber
   readonly request: Watch.Watch
   readonly range: Range
   /** The next revision that it has to get. A live watch gets all after `WatchHub.begun`, too. */
@@ -16,7 +30,7 @@ export class OpenWatch {
   /** False after it has ended. */
   isOpen = true
 
-  constructor(stream: WatchStream, request: Watch.Watch, next: number) {
+  constructor(stream: Subscriber, request: Watch.Watch, next: number) {
     const { end, key } = request
     const from = toText(key, 0, key.length)
     this.stream = stream

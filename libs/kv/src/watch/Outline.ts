@@ -7,8 +7,6 @@ import { endOfKeys, type Range } from "../format/KeyRange.ts"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
 import type * as Changes from "./Changes.ts"
-import * as StoredHistory from "./StoredHistory.ts"
-import type { WatchedStore } from "./WatchedStore.ts"
 
 /** The changes with the sub revisions in `[start, end)`. Their keys are in the range. */
 export interface Section extends Range {
@@ -30,11 +28,11 @@ export class Outline {
    * Reads one more section, unless another stream does so first. The outline of a huge revision takes seconds, and a client has to
    * get its progress meanwhile. Returns whether the outline is complete.
    */
-  advance(store: WatchedStore): Effect.Effect<boolean, Failure> {
+  advance(readSection: (sub: number) => Effect.Effect<Changes.Stored, Failure>): Effect.Effect<boolean, Failure> {
     const start = this.end
     return this.isComplete ?
       Effect.succeed(true) :
-      Effect.map(StoredHistory.section(store, this.revision, start), ({ changes }) => {
+      Effect.map(readSection(start), ({ changes }) => {
         if (changes.length === 0) this.isComplete = true
         else if (start === this.end) this.sections.push({ start, end: changes.at(-1)!.sub + 1, ...rangeOf(changes) })
         return this.isComplete

@@ -3,11 +3,16 @@ import { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
+import type { Change } from "./Changes.ts"
 import type { OpenWatch } from "./OpenWatch.ts"
 import type { Section } from "./Outline.ts"
 import * as StoredHistory from "./StoredHistory.ts"
-import type { Revision } from "./WatchBatch.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
+
+interface Target {
+  readonly revision: number
+  add(change: Change, watch: OpenWatch): void
+}
 
 /** Mutable; part of a `Revision`. */
 export class RevisionPages {
@@ -34,7 +39,7 @@ export class RevisionPages {
    */
   readonly read = Effect.fnUntraced(
     { self: this },
-    function*(store: WatchedStore, target: Revision): Effect.fn.Return<void, Failure> {
+    function*(store: WatchedStore, target: Target): Effect.fn.Return<void, Failure> {
       const { revision } = target
       const { end, start } = this.sections[this.at]!
       const from = Math.max(start, this.sub)

@@ -3,7 +3,12 @@
  * they go on as one, as in etcd's `syncWatchers`. In order of arrival they would stay apart, and each would read the same pages.
  */
 import { Deferred, Effect } from "effect"
-import type { Page } from "./StoredHistory.ts"
+import type { Stored } from "./Changes.ts"
+
+/** All changes of the revisions in `[first, next)`. In a section of a large revision, both are that revision. */
+export interface Page extends Stored {
+  readonly first: number
+}
 
 /** One of so many turns goes to the stream that has waited longest, so that none starves. */
 const fairTurns = 8

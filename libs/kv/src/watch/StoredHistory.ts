@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Failure } from "../format/StoreFailure.ts"
 import * as Limits from "../Limits.ts"
 import * as Changes from "./Changes.ts"
-import { covers } from "./ScanTurns.ts"
+import { covers, type Page } from "./ScanTurns.ts"
 import type { WatchedStore } from "./WatchedStore.ts"
 
 /** Runs `read`, and again if a snapshot or a delete in slices has begun meanwhile. */
@@ -21,11 +21,6 @@ export const read: <A>(store: WatchedStore, read: Effect.Effect<A, Failure>) => 
       if (!store.replacing && store.replacements === replacements) return result
     }
   })
-
-/** All changes of the revisions in `[first, next)`. In a section of a large revision, both are that revision. */
-export interface Page extends Changes.Stored {
-  readonly first: number
-}
 
 /** Changes from the revision `first` on, and maybe some before. */
 export const page = (store: WatchedStore, first: number): Effect.Effect<Page, Failure> => {

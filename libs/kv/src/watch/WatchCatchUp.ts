@@ -13,7 +13,24 @@ import type { Outline } from "./Outline.ts"
 import { RevisionPages } from "./RevisionPages.ts"
 import * as StoredHistory from "./StoredHistory.ts"
 import { Found, Revision } from "./WatchBatch.ts"
-import type { WatchStream } from "./WatchStream.ts"
+import type { WatchedStore } from "./WatchedStore.ts"
+import type { WatchQueue } from "./WatchQueue.ts"
+
+/** A stream of watches, as a reader of the history. */
+export interface Reader {
+  readonly store: WatchedStore
+  readonly queue: WatchQueue
+  readonly behind: ReadonlySet<OpenWatch>
+  /** The outline that it waits for. The hub may drop that before it is complete. */
+  outline: Outline | undefined
+  /** The pages of the history that it reads before it asks the index whether few changes are left. */
+  pagesUntilIndex: number
+  /** The page whose changes wait in its queue, and whether there was no room for the last one (`PageLoans`). */
+  loan: Stored | undefined
+  lacksRoom: boolean
+  rejoin(watch: OpenWatch): void
+  endCompacted(watch: OpenWatch, revision: number): void
+}
 
 /** If the index shows many changes, a stream reads so many pages before it asks again. */
 const pagesBetweenLooks = 256
@@ -21,7 +38,7 @@ const pagesBetweenLooks = 256
 const retryMillis = 100
 
 /** Gives the watches that are behind their next changes. A watch that has all of them becomes live. */
-export const step: (stream: WatchStream) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(stream) {
+export const step: (stream: Reader) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(stream) {
   const { watches: hub } = stream.store
   if (stream.behind.values().some(({ next }) => next <= hub.begun && next >= hub.recent!.first)) yield* hub.turn
   const far: Array<OpenWatch> = []
@@ -36,7 +53,7 @@ export const step: (stream: WatchStream) => Effect.Effect<void, Failure> = Effec
   yield* stream.pagesUntilIndex-- > 0 ? fromStorage(stream, far) : fromIndex(stream, far)
 })
 
-const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): void => {
+const fromMemory = (stream: Reader, watches: ReadonlyArray<OpenWatch>): void => {
   const { begun, recent } = stream.store.watches
   const found = new Found(watches)
   let next = begun + 1
@@ -58,7 +75,7 @@ const fromMemory = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): voi
   }
 }
 
-const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
+const fromStorage = Effect.fnUntraced(function*(stream: Reader, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
   const page = yield* StoredHistory.page(store, firstOf(watches))
   const { isNextLarge, next } = page
@@ -69,7 +86,7 @@ const fromStorage = Effect.fnUntraced(function*(stream: WatchStream, watches: Re
   give(stream, watches, page)
 })
 
-const fromIndex = Effect.fnUntraced(function*(stream: WatchStream, watches: ReadonlyArray<OpenWatch>) {
+const fromIndex = Effect.fnUntraced(function*(stream: Reader, watches: ReadonlyArray<OpenWatch>) {
   const { store } = stream
   const read = StoredHistory.read(
     store,
@@ -84,7 +101,7 @@ const fromIndex = Effect.fnUntraced(function*(stream: WatchStream, watches: Read
   else if (notCompacted(stream, watches).length > 0) stream.pagesUntilIndex = pagesBetweenLooks
 })
 
-const give = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>, page: Stored): void => {
+const give = (stream: Reader, watches: ReadonlyArray<OpenWatch>, page: Stored): void => {
   const { changes, next } = page
   const { loans } = stream.store.watches
   const left = notCompacted(stream, watches)
@@ -103,13 +120,14 @@ const firstOf = (watches: ReadonlyArray<OpenWatch>): number =>
 
 /** Takes the watches past a large revision. Its changes are read later, as fast as the client takes them. */
 const throughLarge = Effect.fnUntraced(function*(
-  stream: WatchStream,
+  stream: Reader,
   watches: ReadonlyArray<OpenWatch>,
   outline: Outline
 ) {
   const { revision } = outline
   const before = notCompacted(stream, watches).filter(({ next }) => next <= revision)
-  if (before.length === 0 || !(yield* outline.advance(stream.store))) return
+  if (before.length === 0) return
+  if (!(yield* outline.advance((sub) => StoredHistory.section(stream.store, revision, sub)))) return
   stream.outline = undefined
   const sections = outline.sectionsOf(before.map(({ range }) => range))
   const left = notCompacted(stream, before)
@@ -118,7 +136,7 @@ const throughLarge = Effect.fnUntraced(function*(
 })
 
 /** Ends the watches whose next changes are compacted, and returns the other open ones. */
-const notCompacted = (stream: WatchStream, watches: ReadonlyArray<OpenWatch>): ReadonlyArray<OpenWatch> => {
+const notCompacted = (stream: Reader, watches: ReadonlyArray<OpenWatch>): ReadonlyArray<OpenWatch> => {
   const { compactedRevision: revision } = stream.store.meta
   return watches.filter((watch) => {
     if (!watch.isOpen || watch.next >= revision) return watch.isOpen

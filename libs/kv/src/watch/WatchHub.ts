@@ -13,23 +13,21 @@ import { getUint64 } from "../format/Bytes.ts"
 import { Change, each } from "./Changes.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
-import type { OpenWatch } from "./OpenWatch.ts"
+import type { OpenWatch, Subscriber } from "./OpenWatch.ts"
 import { Outline } from "./Outline.ts"
 import { RangeIndex } from "../mvcc/RangeIndex.ts"
 import { PageLoans } from "./PageLoans.ts"
 import { makeBlock, RecentChanges } from "./RecentChanges.ts"
 import type { Row } from "./RecentChanges.ts"
-import { ScanTurns } from "./ScanTurns.ts"
+import { type Page, ScanTurns } from "./ScanTurns.ts"
 import { SharedReads } from "./SharedReads.ts"
-import type { Page } from "./StoredHistory.ts"
-import type { WatchStream } from "./WatchStream.ts"
 
 export class WatchHub {
   /** What was given to the live watches. Undefined while there are no clients with watches. */
   recent: RecentChanges | undefined
   /** It outlasts the watches. A new one for each short watch would keep the garbage collector busy. */
   private block: Buffer | undefined
-  readonly streams = new Set<WatchStream>()
+  readonly streams = new Set<Subscriber>()
   /** The number of watches of all streams. */
   watches = 0
   /** Changes that wait for clients. */
@@ -62,18 +60,18 @@ export class WatchHub {
   private last = 0
   private readonly found: Array<OpenWatch> = []
   /** The streams that get changes of the present revision, and the live watches that have fallen behind. */
-  private touched: Array<WatchStream> = []
+  private touched: Array<Subscriber> = []
   private fallen: Array<OpenWatch> = []
-  private readonly woken = new Set<WatchStream>()
+  private readonly woken = new Set<Subscriber>()
   private isProgressWanted = false
 
   /** `revision` is the present one of the store. */
-  open(stream: WatchStream, revision: number): void {
+  open(stream: Subscriber, revision: number): void {
     if (this.recent === undefined) this.restart(revision)
     this.streams.add(stream)
   }
 
-  close(stream: WatchStream): void {
+  close(stream: Subscriber): void {
     this.dropFallen()
     this.streams.delete(stream)
     this.woken.delete(stream)
@@ -151,7 +149,7 @@ export class WatchHub {
   })
 
   /** Wakes the stream when `done` has grown. */
-  wakeLater(stream: WatchStream): void {
+  wakeLater(stream: Subscriber): void {
     this.woken.add(stream)
   }
 

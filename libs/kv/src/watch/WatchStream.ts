@@ -17,7 +17,7 @@ import * as Denial from "../rights/Denial.ts"
 import { Revision } from "./WatchBatch.ts"
 import * as Layout from "../format/Layout.ts"
 import * as Limits from "../Limits.ts"
-import { OpenWatch } from "./OpenWatch.ts"
+import { OpenWatch, type Subscriber } from "./OpenWatch.ts"
 import type { Outline } from "./Outline.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Failure } from "../format/StoreFailure.ts"
@@ -28,7 +28,7 @@ import type { StateWatchStream } from "./Watches.ts"
 import type { Rights } from "../users/Rights.ts"
 import { type News, WatchQueue } from "./WatchQueue.ts"
 
-export class WatchStream implements StateWatchStream {
+export class WatchStream implements StateWatchStream, Subscriber, WatchCatchUp.Reader {
   /** Raised when there is something to do for `next`. */
   readonly filled = new Signal()
   readonly behind = new Set<OpenWatch>()
@@ -37,12 +37,8 @@ export class WatchStream implements StateWatchStream {
   /** The revision whose changes are being added, and whether there is room for them. */
   revision = 0
   isOpen = true
-  /** The outline that it waits for. The hub may drop that before it is complete. */
   outline: Outline | undefined
-
-  /** The pages of the history that it reads before it asks the index whether few changes are left. */
   pagesUntilIndex = 0
-  /** The page whose changes wait in its queue, and whether there was no room for the last one (`PageLoans`). */
   loan: Changes.Stored | undefined
   lacksRoom = false
   private readonly watches = new Map<number, OpenWatch>()

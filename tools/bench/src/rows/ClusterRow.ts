@@ -13,16 +13,15 @@ import * as DkvCluster from "../clusters/DkvCluster.ts"
 import * as EtcdCluster from "../clusters/EtcdCluster.ts"
 import { connectionsPerMemberMax, generatorCoresMax, restMillis, warmupCallers, warmupMillis } from "../Limits.ts"
 import * as Generator from "../load/Generator.ts"
-import type { Command, Measurement, Target } from "../load/Protocol.ts"
+import type { Command, Target } from "../load/Protocol.ts"
 import type { Operation } from "../load/Workload.ts"
 import type { Options } from "../Options.ts"
 import * as Processes from "../Processes.ts"
 import { Progress } from "../Progress.ts"
-import type { Cell, Row } from "../Report.ts"
+import type { Row } from "../Report.ts"
 import * as Table from "../Table.ts"
 import * as ClusterSummary from "./ClusterSummary.ts"
-
-export type System = Cell["system"]
+import type { Sample, System } from "./ClusterSummary.ts"
 
 type Requirements = FileSystem.FileSystem | ChildProcessSpawner.ChildProcessSpawner | Scope.Scope
 
@@ -35,17 +34,6 @@ const starters: Record<Target["system"], (directory: string) => Effect.Effect<Cl
 /** The ceiling can only put. */
 const operationsOf = (system: System, { operations }: Options): ReadonlyArray<Operation> =>
   operations.filter((operation) => operation === "put" || system !== "ceiling")
-
-/** One measurement with its system, operation, number of callers and round. */
-export interface Sample {
-  readonly system: System
-  readonly operation: Operation
-  readonly callers: number
-  readonly connections: number
-  readonly round: number
-  readonly measurement: Measurement
-  readonly peakRssBytes: ReadonlyArray<number | null>
-}
 
 /** Starts a cluster in a new directory, and a generator that has written each key. */
 const prepared = Effect.fnUntraced(function*(system: System, options: Options) {

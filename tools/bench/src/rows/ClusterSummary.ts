@@ -5,7 +5,19 @@ import type { Operation } from "../load/Workload.ts"
 import type { Cell, Ratio, Row } from "../Report.ts"
 import * as Statistics from "../Statistics.ts"
 import * as Table from "../Table.ts"
-import type { Sample, System } from "./ClusterRow.ts"
+
+export type System = Cell["system"]
+
+/** One measurement with its system, operation, number of callers and round. */
+export interface Sample {
+  readonly system: System
+  readonly operation: Operation
+  readonly callers: number
+  readonly connections: number
+  readonly round: number
+  readonly measurement: Measurement
+  readonly peakRssBytes: ReadonlyArray<number | null>
+}
 
 /** Returns one cell for each system, operation and number of callers, in the order of their first measurement. */
 export const cells = (samples: ReadonlyArray<Sample>): ReadonlyArray<Cell> => {

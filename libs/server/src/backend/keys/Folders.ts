@@ -3,7 +3,6 @@ import { Bytes, KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { BackendError } from "../../BackendError.ts"
-import type { Keys } from "./Keys.ts"
 
 /** A key without its value, or the prefix of a folder, which ends with a slash. */
 export type Entry = { readonly kv: Operation.KeyValue } | { readonly folder: Uint8Array }
@@ -22,12 +21,16 @@ export interface Page {
   readonly more: boolean
 }
 
+interface Ranges {
+  run(range: Operation.Range, consistency?: Operation.Consistency): Effect.Effect<Operation.RangeResult, BackendError>
+}
+
 const slash = 0x2f
 
 /** `first` makes the first read, and `others` the rest, at the same revision. */
 export const list = Effect.fnUntraced(function*(
-  first: Keys,
-  others: Keys,
+  first: Ranges,
+  others: Ranges,
   { after, consistency, limit, prefix }: Query
 ): Effect.fn.Return<Page, BackendError> {
   const all = KeyBounds.ofPrefix(prefix)
