@@ -5,7 +5,8 @@
  */
 import { posix } from "node:path"
 import { dependenciesOf, packageOf } from "./Project.ts"
-import type { Import, Project, Source } from "./Project.ts"
+import type { Project, Source } from "./Project.ts"
+import type { Import } from "./Syntax.ts"
 
 export interface Problem {
   /** `file:line` or a file, relative to the root of the workspace. */

@@ -10,6 +10,7 @@ import { dirname, join, posix } from "node:path"
 import * as Package from "./Package.ts"
 import { packageOf } from "./Project.ts"
 import type { Manifest, Project } from "./Project.ts"
+import { importsOf } from "./Syntax.ts"
 
 /** Libraries that the package holds only for the others. They are no entry points, and neither is `./internal` of any library. */
 const internal: ReadonlyArray<string> = ["runtime", "telemetry", "world"]
@@ -97,13 +98,14 @@ export const assemble = (
  */
 export const relocate = (text: string, file: string, members: ReadonlyArray<Project>): string =>
   (file.endsWith(".d.ts") && /["']node:/.test(text) ? "/// <reference types=\"node\" />\n" : "") +
-  text
-    .replaceAll(/^\s*\/?\*.*@dkv\/.*$/gm, (comment) => renamed(comment, members))
-    .replaceAll(
-      /((?:^|[};\s])from\s*|^import\s*|\bimport\()(["'])(@dkv\/[^"']+)\2/gm,
-      (_, before: string, quote: string, specifier: string) =>
-        `${before}${quote}${relative(file, targetOf(specifier, members))}${quote}`
+  importsOf(file, text)
+    .filter(({ specifier }) => specifier.startsWith("@dkv/"))
+    .reduceRight(
+      (text, { specifier, start }) =>
+        text.slice(0, start) + relative(file, targetOf(specifier, members)) + text.slice(start + specifier.length),
+      text
     )
+    .replaceAll(/^\s*\/?\*.*@dkv\/.*$/gm, (comment) => renamed(comment, members))
     .replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n")
 
 const renamed = (comment: string, members: ReadonlyArray<Project>): string =>

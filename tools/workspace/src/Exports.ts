@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import * as Project from "./Project.ts"
+import { exportsOf } from "./Syntax.ts"
 
 /** The names by module: `@dkv/raft/core/Core` for an entry point, `@dkv/kv Command` for a namespace in one. */
 export type Exports = ReadonlyMap<string, ReadonlyArray<string>>
@@ -53,39 +54,20 @@ export const without = (exports: Exports, others: Exports): ReadonlyArray<string
   )
 
 /** The names that a source file exports. It follows re-exports through all projects. */
-const namesOf = (file: string | undefined): Origins => {
-  const found = new Map<string, Origin>()
-  if (file === undefined) return found
-  const text = readFileSync(file, "utf8")
-  const fileOf = (path: string): string | undefined =>
-    /^(?:\.|@dkv\/)/.test(path) ? createRequire(file).resolve(path) : undefined
-  const originOf = (path: string, name: string): Origin =>
-    name === "*" ? { file: fileOf(path), name } : namesOf(fileOf(path)).get(name) ?? { file: undefined, name }
-  const imported = new Map<string, readonly [path: string, name: string]>()
-  for (const [, list, path] of text.matchAll(/^import (?:type )?(\{[^}]*\}|\* as \w+) from "([^"]+)"/gm)) {
-    for (const [original, name] of namesIn(list!)) imported.set(name, [path!, original])
+const namesOf = (file: string): Origins => {
+  const inherited: Array<readonly [string, Origin]> = []
+  const own = new Map<string, Origin>()
+  for (const { from, name } of exportsOf(file, readFileSync(file, "utf8"))) {
+    const target = from && /^(?:\.|@dkv\/)/.test(from.specifier)
+      ? createRequire(file).resolve(from.specifier)
+      : undefined
+    if (name === undefined) inherited.push(...target === undefined ? [] : namesOf(target))
+    else if (from === undefined) own.set(name, { file, name })
+    else if (from.name === "*" || target === undefined) own.set(name, { file: target, name: from.name })
+    else own.set(name, namesOf(target).get(from.name) ?? { file: undefined, name: from.name })
   }
-  for (const [, path] of text.matchAll(/^export (?:type )?\* from "([^"]+)"/gm)) {
-    for (const [name, origin] of namesOf(fileOf(path!))) found.set(name, origin)
-  }
-  const declared =
-    /^export (?:declare |abstract |async )?(?:const|let|class|interface|type|namespace|function\*?) (\w+)/gm
-  for (const [, name] of text.matchAll(declared)) found.set(name!, { file, name: name! })
-  for (const [, list, path] of text.matchAll(/^export (?:type |const )?(\{[^}]*\}|\* as \w+)(?: from "([^"]+)")?/gm)) {
-    for (const [original, name] of namesIn(list!)) {
-      const source = path === undefined ? imported.get(original) : [path, original] as const
-      found.set(name, source === undefined ? { file, name } : originOf(...source))
-    }
-  }
-  return found
+  return new Map([...inherited, ...own])
 }
-
-/** Reads `{ a, b as c }` and `* as d`. */
-const namesIn = (list: string): ReadonlyArray<readonly [original: string, name: string]> =>
-  Array.from(
-    list.replace(/\/\*.*?\*\//gs, "").matchAll(/(?:(\w+|\*) as )?(\w+)\s*(?:[,}]|$)/g),
-    ([, original, name]) => [original ?? name!, name!]
-  )
 
 const entryPoints = (
   workspaceRoot: string,

@@ -1,6 +1,7 @@
 /** Reads the projects of the workspace for the checks: their package.json, their sources and the imports. */
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { basename, join } from "node:path"
+import { type Import, importsOf } from "./Syntax.ts"
 
 export type Kind = "apps" | "libs" | "tools"
 
@@ -15,12 +16,6 @@ export interface Manifest {
   readonly devDependencies?: Readonly<Record<string, string>>
   readonly peerDependencies?: Readonly<Record<string, string>>
   readonly optionalDependencies?: Readonly<Record<string, string>>
-}
-
-export interface Import {
-  readonly specifier: string
-  /** Line number, from 1. */
-  readonly line: number
 }
 
 export interface Source {
@@ -72,7 +67,7 @@ export const load = (workspaceRoot: string, kind: Kind, name: string): Project =
   const path = join(workspaceRoot, root)
   const sources = sourceFiles(path, "").map((file) => ({
     path: file,
-    imports: importsOf(readFileSync(join(path, file), "utf8"))
+    imports: importsOf(`${root}/${file}`, readFileSync(join(path, file), "utf8"))
   }))
   const folders = sourceFolders.filter((folder) => sources.some((source) => source.path.startsWith(`${folder}/`)))
   const read = (file: string) => existsSync(join(path, file)) ? readFileSync(join(path, file), "utf8") : undefined
@@ -101,24 +96,6 @@ const sourceFiles = (root: string, folder: string): ReadonlyArray<string> =>
       }
       return /\.(?:[cm]?ts|tsx|[cm]?js)$/.test(entry.name) ? [path] : []
     })
-
-/**
- * What a source imports: static imports and exports, which the formatter puts at the start of a line, and dynamic
- * imports with a literal. Lines of a comment are skipped, so an example in documentation does not count.
- */
-export const importsOf = (text: string): ReadonlyArray<Import> => {
-  const found: Array<Import> = []
-  const lineOf = (offset: number) => text.slice(0, offset).split("\n").length
-  const add = (pattern: RegExp) => {
-    for (const match of text.matchAll(pattern)) {
-      found.push({ specifier: match[1]!, line: lineOf(match.index) })
-    }
-  }
-  add(/^(?:import|export)\b[^"';=(]*?\bfrom\s*["']([^"']+)["']/gm)
-  add(/^import\s*["']([^"']+)["']/gm)
-  add(/^(?!\s*(?:\*|\/\/|\/\*)).*?\bimport\s*\(\s*["']([^"']+)["']/gm)
-  return found.sort((a, b) => a.line - b.line)
-}
 
 /** Returns the package of an import: `effect` for `effect/Queue`, `@dkv/storage` for `@dkv/storage/rocksdb`. */
 export const packageOf = (specifier: string): string =>

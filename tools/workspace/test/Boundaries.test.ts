@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Boundaries from "../src/Boundaries.ts"
-import * as Project from "../src/Project.ts"
+import type * as Project from "../src/Project.ts"
+import { importsOf } from "../src/Syntax.ts"
 
 interface Sketch {
   readonly dependencies?: ReadonlyArray<string>
@@ -21,7 +22,7 @@ const project = (root: string, sketch: Sketch = {}): Project.Project => {
       dependencies: Object.fromEntries((sketch.dependencies ?? []).map((name) => [name, "0.1.0"])),
       devDependencies: Object.fromEntries((sketch.devDependencies ?? []).map((name) => [name, "0.1.0"]))
     },
-    sources: Object.entries(sketch.files ?? {}).map(([path, text]) => ({ path, imports: Project.importsOf(text) })),
+    sources: Object.entries(sketch.files ?? {}).map(([path, text]) => ({ path, imports: importsOf(path, text) })),
     folders: ["src"],
     tsconfig: {}
   }
@@ -187,38 +188,5 @@ describe("Boundaries", () => {
 
   it("a library that is not listed fails", () => {
     assert.match(problems(project("libs/extra"))[0]!, /libs\/extra is not listed in Boundaries\.ts/)
-  })
-})
-
-describe("Project", () => {
-  it("finds all forms of imports and skips those in comments", () => {
-    const text = [
-      "/**",
-      " * import { a } from \"comment-a\"",
-      " */",
-      "import b from \"b\"",
-      "import type {",
-      "  C",
-      "} from \"c\"",
-      "import \"d\"",
-      "export * as E from \"e\"",
-      "export { f } from \"f\"",
-      "// await import(\"comment-g\")",
-      "const h = await imp" + "ort(\"h\")",
-      "export const i = (one: number) =>",
-      "  one",
-      "/**",
-      " * import { j } from \"comment-j\"",
-      " */",
-      "export const text = \"k\""
-    ].join("\n")
-    assert.deepStrictEqual(Project.importsOf(text), [
-      { specifier: "b", line: 4 },
-      { specifier: "c", line: 5 },
-      { specifier: "d", line: 8 },
-      { specifier: "e", line: 9 },
-      { specifier: "f", line: 10 },
-      { specifier: "h", line: 12 }
-    ])
   })
 })

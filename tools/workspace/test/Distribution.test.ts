@@ -19,19 +19,19 @@ describe("Distribution", () => {
       `  Log`,
       `} from "@dkv/storage/node";`,
       `export * as Raft from "@dkv/raft";`,
-      `declare const c: imp` + `ort("@dkv/raft/core/Configuration").Configuration;`,
+      `declare const c: import("@dkv/raft/core/Configuration").Configuration;`,
       `export class Client extends Context.Service()("@dkv/client/Client") {}`,
       `//# sourceMappingURL=Client.js.map`
     ].join("\n")
     assert.strictEqual(
-      Distribution.relocate(text, "client/inner/Client.js", libraries),
+      Distribution.relocate(text, "client/inner/Client.ts", libraries),
       [
         `import { Admin } from "../../protocol/index.js";`,
         `import type {`,
         `  Log`,
         `} from "../../storage/node.js";`,
         `export * as Raft from "../../raft/index.js";`,
-        `declare const c: imp` + `ort("../../raft/core/Configuration.js").Configuration;`,
+        `declare const c: import("../../raft/core/Configuration.js").Configuration;`,
         `export class Client extends Context.Service()("@dkv/client/Client") {}`,
         ``
       ].join("\n")
@@ -45,7 +45,7 @@ describe("Distribution", () => {
   })
 
   it("declarations that use Node's types have a reference to them", () => {
-    const text = `import type * as Net from "node:net";\n`
+    const text = `import * as Net from "node:net";\n`
     assert.match(Distribution.relocate(text, "server/Port.d.ts", libraries), /^\/\/\/ <reference types="node" \/>\n/)
     assert.strictEqual(Distribution.relocate(text, "server/Port.js", libraries), text)
   })
