@@ -1,7 +1,7 @@
 /** The console of dkv. A member serves it at `/ui`. */
 import { render } from "preact"
 import { App } from "./shell/App.tsx"
-import * as Look from "./shell/Look.tsx"
+import * as Theme from "./shell/Theme.tsx"
 
-Look.restore()
+Theme.restore()
 render(<App />, document.getElementById("console")!)

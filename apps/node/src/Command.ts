@@ -4,8 +4,8 @@ import { type GossipSettings, MemberSettings, V0Variables } from "@dkv/member"
 import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
-import { Alone } from "@dkv/member/internal/start"
-import * as Doubts from "./Doubts.ts"
+import { Standalone } from "@dkv/member/internal/start"
+import * as SettingWarnings from "./SettingWarnings.ts"
 import * as EtcdArguments from "./etcd/EtcdArguments.ts"
 import { flags } from "./Flags.ts"
 import { fromTranslation, settingsOf, translationOf, usesV0 } from "./GivenSettings.ts"
@@ -105,10 +105,12 @@ export const command = Command.make(
     if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     const isV0 = yield* usesV0(given)
     if (typed.initialCluster === undefined && settings.join === undefined) {
-      yield* Effect.mapError(Alone.check(settings), ({ message }) => new UsageError({ message }))
+      yield* Effect.mapError(Standalone.check(settings), ({ message }) => new UsageError({ message }))
     }
     return yield* warnOfUnknownVariables(isV0).pipe(
-      Effect.andThen(Effect.forEach([...notes, ...Doubts.of(typed, settings)], (line) => Effect.logWarning(line))),
+      Effect.andThen(
+        Effect.forEach([...notes, ...SettingWarnings.of(typed, settings)], (line) => Effect.logWarning(line))
+      ),
       Effect.andThen(Launch.run(settings)),
       Log.provide(settings.logLevel)
     )

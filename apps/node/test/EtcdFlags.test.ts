@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, PlatformError } from "effect"
 import { Command } from "effect/cli"
 import * as Fs from "node:fs"
-import * as Doubts from "../src/Doubts.ts"
+import * as SettingWarnings from "../src/SettingWarnings.ts"
 import * as EtcdArguments from "../src/etcd/EtcdArguments.ts"
 import * as EtcdSettings from "../src/etcd/EtcdSettings.ts"
 import { flags } from "../src/Flags.ts"
@@ -22,7 +22,7 @@ const read = Effect.fnUntraced(function*(line: string, env: Record<string, strin
       const translation = yield* translationOf(given)
       const { notes, typed } = translation
       const settings = yield* fromTranslation(translation)
-      found = { ...settings, notes: [...notes, ...Doubts.of(typed, settings)] }
+      found = { ...settings, notes: [...notes, ...SettingWarnings.of(typed, settings)] }
     })
   )
   const files = FileSystem.layerNoop({

@@ -3,7 +3,7 @@ import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Fs from "node:fs"
-import * as Doubts from "../src/Doubts.ts"
+import * as SettingWarnings from "../src/SettingWarnings.ts"
 import { logged, start, temporaryDirectory } from "./Process.ts"
 
 it.live("$HOME in the data directory is expanded, and data in a folder named $HOME is still found", () =>
@@ -46,7 +46,7 @@ it.live("a variable in a path that is not set is wrong use, with the variables o
   }))
 
 it("a time that was probably meant in seconds gets a warning, and so does a variable in the name", () => {
-  const count = (key: string, text: string) => Doubts.of({ [key]: { text, from: "--flag" } }).length
+  const count = (key: string, text: string) => SettingWarnings.of({ [key]: { text, from: "--flag" } }).length
   const doubtful = { backupInterval: "86400", electionTimeout: "10", heartbeatInterval: "1", name: "$HOSTNAME" }
   const usual = { backupInterval: "0", electionTimeout: "1000", heartbeatInterval: "50", name: "a" }
   for (const [key, text] of Object.entries(doubtful)) assert.strictEqual(count(key, text), 1, key)

@@ -18,8 +18,10 @@ export type { Refusal } from "./users/AccessDraft.ts"
 export type { Accounts } from "./users/Accounts.ts"
 export type {
   StateWatchStream,
+  /** @deprecated Use `StateWatchStream`. */
   StateWatchStream as StateLine,
   Watches,
   WatchStream,
+  /** @deprecated Use `WatchStream`. */
   WatchStream as WatchLine
 } from "./watch/Watches.ts"

@@ -1,3 +1,3 @@
 /** The checks of a start, for the programs that hold a member. It is no entry point of the package `dkv`. */
-export * as Alone from "./node/Alone.ts"
 export * as OpenPorts from "./node/OpenPorts.ts"
+export * as Standalone from "./node/Standalone.ts"

@@ -24,7 +24,7 @@ export const healthConnectionsMax = 64
 /** A refused connection that has sent nothing after this time is closed without a reply. */
 export const refusalMillis = 1_000
 
-/** Connections that have not sent anything have no separate limit: see `connectionsMax`. */
+/** @deprecated Connections that have not sent anything have no separate limit: see `connectionsMax`. */
 export const handshakesMax: number = connectionsMax
 
 /** At most one log line in this time about connections that were refused or replaced. */

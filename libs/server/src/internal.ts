@@ -2,7 +2,7 @@
 export * as Caller from "./auth/Caller.ts"
 export { userOf } from "./auth/Caller.ts"
 export { Activity } from "./backend/status/Activity.ts"
-export * as Survey from "./backend/status/Survey.ts"
+export * as ClusterStatus from "./backend/status/ClusterStatus.ts"
 export { errorOf } from "./BackendError.ts"
 export * as ConsoleRoute from "./http/ConsoleRoute.ts"
 export * as CallerPort from "./port/CallerPort.ts"

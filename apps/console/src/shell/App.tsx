@@ -19,8 +19,8 @@ import { UsersPage } from "../pages/users/UsersPage.tsx"
 import { Confirmation } from "../ui/Action.tsx"
 import { Badge, Empty, Links, Name, Page } from "../ui/Parts.tsx"
 import { Login } from "./Login.tsx"
-import * as Look from "./Look.tsx"
-import { Trouble } from "./Trouble.tsx"
+import * as Theme from "./Theme.tsx"
+import { OutageBanner } from "./OutageBanner.tsx"
 
 const pages = new Map<string, { readonly title: string; readonly View: (props: PageProps) => JSX.Element }>([
   ["cluster", { title: "Cluster", View: ClusterPage }],
@@ -91,12 +91,12 @@ export const App = (): JSX.Element => {
           {me?.enabled === false && <Badge>No authorization</Badge>}
           {me?.user !== undefined && <Name text={me.user} />}
           {Session.token() !== null && <button type="button" onClick={logOut}>Log out</button>}
-          <Look.Switch />
+          <Theme.Switch />
         </div>
       </header>
       <main ref={main} class="stack" tabIndex={-1}>
         <div class="trouble">
-          <Trouble status={status} members={members ?? []} />
+          <OutageBanner status={status} members={members ?? []} />
         </div>
         <View params={params} me={me} applications={applications} />
       </main>

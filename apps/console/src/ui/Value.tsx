@@ -89,7 +89,7 @@ export const Summary = (
 }
 
 /** An error or a defect, by its message if it has one. */
-export const Trouble = ({ json }: { readonly json: unknown }): JSX.Element => (
+export const ErrorSummary = ({ json }: { readonly json: unknown }): JSX.Element => (
   <div class="fault">
     <Summary json={json} title={Data.messageOf(json)} />
   </div>

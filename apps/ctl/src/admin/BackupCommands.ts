@@ -8,7 +8,7 @@ import * as Answer from "../Answer.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as FileTrouble from "../terminal/FileTrouble.ts"
+import * as FileErrors from "../terminal/FileErrors.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
@@ -31,7 +31,7 @@ const failed = (message: string) => Failure.of(ExitCode.failed, message)
 const read = (path: string) =>
   Effect.mapError(
     Effect.scoped(BackupFile.read(path, createHash("sha256"), () => Effect.void)),
-    (error) => failed(`${path}: ${FileTrouble.describe(error)}`)
+    (error) => failed(`${path}: ${FileErrors.describe(error)}`)
   )
 
 const sizeText = (bytes: number): string =>

@@ -3,7 +3,7 @@ import { Phrases } from "@dkv/protocol/internal"
 import type { Admin, Findings } from "@dkv/protocol"
 import { Option } from "effect"
 import type { Answer } from "../Answer.ts"
-import type { Reply } from "./Survey.ts"
+import type { Reply } from "./ClusterStatus.ts"
 
 export interface StatusAnswer {
   /** Its lines and its JSON array have one element for each given endpoint. Its table has all members. */

@@ -9,7 +9,7 @@ import * as Session from "../Session.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Text from "../terminal/Text.ts"
 import * as StatusAnswers from "./StatusAnswers.ts"
-import * as Survey from "./Survey.ts"
+import * as ClusterStatus from "./ClusterStatus.ts"
 
 const check = Flag.Boolean("check").pipe(
   Flag.withDescription("Also exit with code 1 if anything in the cluster needs attention. For monitors"),
@@ -21,7 +21,7 @@ export const status = Command.make(
   { check },
   (flags) =>
     Session.run(Effect.fnUntraced(function*(settings, cluster) {
-      const { answers, given, list } = yield* Survey.take(settings, cluster)
+      const { answers, given, list } = yield* ClusterStatus.read(settings, cluster)
       const report = list === undefined ? { members: [], findings: [] } : Findings.of(list, answers)
       const { answer, otherLines, sentences } = StatusAnswers.of(given, report)
       yield* Answer.print(settings.format, answer)
@@ -52,11 +52,11 @@ export const status = Command.make(
   ])
 )
 
-const isWell = ({ status }: Survey.Reply): boolean =>
+const isWell = ({ status }: ClusterStatus.Reply): boolean =>
   !("error" in status) && Option.isSome(status.leader) && !status.differing?.length
 
 /** The endpoints of each cluster. Members that name no cluster are left out: they are too old, or in none yet. */
-const placesOf = (given: ReadonlyArray<Survey.Reply>): ReadonlyArray<string> => {
+const placesOf = (given: ReadonlyArray<ClusterStatus.Reply>): ReadonlyArray<string> => {
   const clusters = new Map<string, ReadonlyArray<string>>()
   for (const { endpoint, status } of given) {
     if ("error" in status || status.cluster === undefined) continue

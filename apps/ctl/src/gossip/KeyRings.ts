@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as FileTrouble from "../terminal/FileTrouble.ts"
+import * as FileErrors from "../terminal/FileErrors.ts"
 import type { Format } from "../Settings.ts"
 import * as NewFiles from "./NewFiles.ts"
 import { failed, table, wrong } from "./Output.ts"
@@ -34,7 +34,7 @@ export const change = Effect.fnUntraced(function*({ format, path }: Target, edit
   const lines = yield* edit(yield* read(path))
   const text = `${lines.join("\n")}\n`
   yield* Effect.fromResult(KeyRing.parse(text)).pipe(
-    Effect.andThen(Effect.mapError(replace(path, text), FileTrouble.describe)),
+    Effect.andThen(Effect.mapError(replace(path, text), FileErrors.describe)),
     Effect.mapError((fault) => failed(`the new key ring was not written to ${path}: ${fault}`))
   )
   yield* Answer.printChange(format, answerOf(lines))
@@ -68,7 +68,7 @@ const answerOf = (lines: Lines): Answer.Answer => {
 
 const read = (path: string) =>
   FileSystem.FileSystem.use((files) => files.readFile(path)).pipe(
-    Effect.mapBoth({ onFailure: FileTrouble.describe, onSuccess: (bytes) => TextFile.decode(bytes) ?? "" }),
+    Effect.mapBoth({ onFailure: FileErrors.describe, onSuccess: (bytes) => TextFile.decode(bytes) ?? "" }),
     Effect.flatMap((text) => Effect.as(Effect.fromResult(KeyRing.parse(text)), text.trimEnd().split(/\r\n?|\n/))),
     Effect.mapError((fault) => wrong(`the key ring "${path}" cannot be used: ${fault}`))
   )

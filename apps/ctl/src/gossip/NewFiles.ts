@@ -2,7 +2,7 @@
 import { Effect, Exit, FileSystem } from "effect"
 import { dirname } from "node:path"
 import type { Failure } from "../Failure.ts"
-import * as FileTrouble from "../terminal/FileTrouble.ts"
+import * as FileErrors from "../terminal/FileErrors.ts"
 import { failed } from "./Output.ts"
 
 export interface NewFile {
@@ -18,7 +18,7 @@ export const create = (files: ReadonlyArray<NewFile>): Effect.Effect<void, Failu
       failed(
         error.reason._tag === "AlreadyExists"
           ? `${file.path} exists, and keys are never overwritten: nothing was written. Choose another name`
-          : `${file.path} cannot be written: ${FileTrouble.describe(error)}`
+          : `${file.path} cannot be written: ${FileErrors.describe(error)}`
       )), { discard: true }))
 
 const createOne = Effect.fnUntraced(function*({ mode, path, text }: NewFile) {

@@ -5,7 +5,7 @@ import { Effect, FileSystem, Option, Stream } from "effect"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as FileTrouble from "../terminal/FileTrouble.ts"
+import * as FileErrors from "../terminal/FileErrors.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Text from "../terminal/Text.ts"
 import type { Connection } from "./Connection.ts"
@@ -39,7 +39,7 @@ export const fromFile = Effect.fnUntraced(function*(path: string) {
   const bytes = Buffer.concat(
     yield* Effect.mapError(
       Stream.runCollect(files.stream(HomePath.expand(path), { bytesToRead: Limits.valueBytesMax + 1 })),
-      (error) => wrong(`the file "${path}" with the value cannot be read: ${FileTrouble.describe(error)}`)
+      (error) => wrong(`the file "${path}" with the value cannot be read: ${FileErrors.describe(error)}`)
     )
   )
   if (bytes.length <= Limits.valueBytesMax) return bytes

@@ -5,7 +5,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as Habits from "../Habits.ts"
+import * as Suggestions from "../Suggestions.ts"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
@@ -52,7 +52,7 @@ export const get = Command.make(
       if (found === undefined) {
         return yield* Failure.of(
           ExitCode.notFound,
-          `there is no key ${given.key}${Habits.ifPattern(given.key, "range")}`
+          `there is no key ${given.key}${Suggestions.ifPattern(given.key, "range")}`
         )
       }
       yield* Answer.print(format, KeyAnswers.keyValue(found, notation))
@@ -296,7 +296,7 @@ const deleteKey = Command.make(
         ...expected !== undefined && { ifRevision: expected }
       })
       yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
-      const advice = deleted === 0 && Option.isSome(given.key) ? Habits.ifPattern(given.key.value, "delete") : ""
+      const advice = deleted === 0 && Option.isSome(given.key) ? Suggestions.ifPattern(given.key.value, "delete") : ""
       if (advice !== "") yield* warn(`there is no such key${advice}`)
     }))
   })

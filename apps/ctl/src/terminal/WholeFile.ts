@@ -4,7 +4,7 @@ import type { PlatformError } from "effect"
 import { randomBytes } from "node:crypto"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
-import * as FileTrouble from "./FileTrouble.ts"
+import * as FileErrors from "./FileErrors.ts"
 import * as Limits from "../Limits.ts"
 
 const refuse = (path: string, why: string) => Failure.of(ExitCode.failed, `${path} cannot be written: ${why}`)
@@ -52,7 +52,7 @@ export const write = Effect.fnUntraced(function*<E, R, A, E2, R2>(
 ): Effect.fn.Return<A, Failure | E | E2, FileSystem.FileSystem | Path.Path | R | R2> {
   const fileSystem = yield* FileSystem.FileSystem
   const onDisk = Effect.mapError((error: Failure | PlatformError.PlatformError) =>
-    error._tag === "Failure" ? error : refuse(path, FileTrouble.describe(error))
+    error._tag === "Failure" ? error : refuse(path, FileErrors.describe(error))
   )
   const { mode, target } = yield* onDisk(targetOf(path))
   const parent = (yield* Path.Path).dirname(target)

@@ -7,7 +7,7 @@ import type { Cluster } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import * as KeyAnswers from "../keys/KeyAnswers.ts"
-import * as FileTrouble from "../terminal/FileTrouble.ts"
+import * as FileErrors from "../terminal/FileErrors.ts"
 import * as ForeignExport from "./ForeignExport.ts"
 import type { ImportRecord, Pair } from "../cluster/ImportRecord.ts"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
@@ -160,7 +160,7 @@ export const importKeys = Command.make(
         ? (yield* Screen).input
         : Stream.mapError(
           fileSystem.stream(path),
-          (error) => Failure.of(ExitCode.failed, `${path}: ${FileTrouble.describe(error)}`)
+          (error) => Failure.of(ExitCode.failed, `${path}: ${FileErrors.describe(error)}`)
         )
       const source = Option.getOrElse(given.format, () => "jsonl" as const)
       const records: Stream.Stream<ImportRecord, Failure | ScreenError | LineError> = source === "jsonl"

@@ -1,7 +1,7 @@
 /** The member within an application. It runs in a worker thread, so it goes on while a handler blocks the event loop. */
 import { Client } from "@dkv/client"
 import { Dkv, type MemberConfig, type MemberStopped } from "@dkv/member"
-import { Alone, OpenPorts } from "@dkv/member/internal/start"
+import { Standalone, OpenPorts } from "@dkv/member/internal/start"
 import { DkvNode } from "@dkv/member/node"
 import { ActorsError, Limits } from "@dkv/runtime"
 import type { Directory, Durable } from "@dkv/runtime/internal"
@@ -17,7 +17,7 @@ export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: D
       message: "a witness has no data for actors: unset DKV_WITNESS, or run it with the program dkv"
     })
   }
-  if (!isListed) yield* Alone.check(config)
+  if (!isListed) yield* Standalone.check(config)
   const warning = OpenPorts.of(config)
   if (warning !== undefined) yield* Effect.logWarning(Settings.withoutFlags(warning))
   const others = config.join ??
@@ -33,7 +33,7 @@ export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: D
   const member = Context.get(context, Dkv.Dkv)
   yield* Effect.forkScoped(Effect.catch(member.stopped, (error) => Effect.uninterruptible(endProcess(error, scope))))
   const { configuration } = yield* member.status
-  if (!isListed) yield* Alone.checkStarted(config, configuration)
+  if (!isListed) yield* Standalone.checkStarted(config, configuration)
   const isAlone = others.length === 0 && configuration.voters.length <= 1
   yield* say(config, greeting(config, isAlone))
   const { listenPeerAddress, peerAddress } = config

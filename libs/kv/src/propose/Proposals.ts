@@ -22,7 +22,7 @@ import * as Limits from "../Limits.ts"
 import * as Outcome from "../command/Outcome.ts"
 import * as Permits from "../rights/Permits.ts"
 import type { Rights } from "../users/Rights.ts"
-import { merge, sift, stampOf } from "./Sift.ts"
+import { merge, partition, stampOf } from "./Partition.ts"
 import * as TransactionChecks from "../command/TransactionChecks.ts"
 import * as TransactionLevel from "../command/TransactionLevel.ts"
 import * as CallerPrefix from "../command/CallerPrefix.ts"
@@ -77,7 +77,7 @@ export const propose = <Op, Result>(
       const { caller, timeline, timeoutMillis } = options
       const prefix = isPermitted === undefined ? undefined : CallerPrefix.prefixOf(access, caller)
       const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
-      const { accepted, results } = sift<Op, Result, Invalid | Failed>(
+      const { accepted, results } = partition<Op, Result, Invalid | Failed>(
         ops,
         rights === undefined || isPermitted === undefined
           ? check

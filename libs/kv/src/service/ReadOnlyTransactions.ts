@@ -2,7 +2,7 @@
 import { Operation } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Kv } from "../KvService.ts"
-import { stampOf } from "../propose/Sift.ts"
+import { stampOf } from "../propose/Partition.ts"
 import type { Transaction, TransactionResult } from "../Types.ts"
 import type { Read } from "./Reads.ts"
 

@@ -3,7 +3,7 @@ import { Monotonic } from "@dkv/protocol"
 import { RaftError, type RaftNode, type StateMachine } from "@dkv/raft"
 import type { Timeline } from "@dkv/telemetry"
 import { Effect } from "effect"
-import { merge, sift } from "../propose/Sift.ts"
+import { merge, partition } from "../propose/Partition.ts"
 import * as Denial from "../rights/Denial.ts"
 import type { Consistency, Invalid } from "../Types.ts"
 import * as Access from "../users/Access.ts"
@@ -57,7 +57,7 @@ export const make = <Op extends object, Result>(
       if (caller === undefined) return readState(ops, answerBytesMax)
       const present = access()
       const rights = present.isEnabled ? Access.rightsOf(present, caller) : undefined
-      const { accepted, results } = sift<Op, Result>(
+      const { accepted, results } = partition<Op, Result>(
         ops,
         (op) =>
           // A transaction without keys needs no right, but it shows the revision.
@@ -84,7 +84,7 @@ export const make = <Op extends object, Result>(
 
   return (ops, { answerBytesMax, caller, consistency, scanMillis, timeline, timeoutMillis }) =>
     Effect.suspend(() => {
-      const { accepted, results } = sift<Op, Result>(ops, check)
+      const { accepted, results } = partition<Op, Result>(ops, check)
       if (accepted.length === 0) return Effect.succeed(results)
       const isConfirmed = consistency === "linearizable" && caller !== Access.unchecked
       const local = Effect.suspend(() => {

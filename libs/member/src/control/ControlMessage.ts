@@ -6,7 +6,7 @@
 import { Admin } from "@dkv/protocol"
 import { ClusterSettings } from "@dkv/raft"
 import { Member } from "@dkv/raft/codec/MemberSchema"
-import { Activity, type Survey } from "@dkv/server/internal"
+import { Activity, type ClusterStatus } from "@dkv/server/internal"
 import { Effect, Schema } from "effect"
 
 /**
@@ -206,7 +206,7 @@ export const Lives = Schema.TaggedStruct("Lives", {
   staysOpen: Schema.optionalKey(Schema.Boolean)
 })
 
-export interface Reported extends Survey.Report {
+export interface Reported extends ClusterStatus.Report {
   readonly _tag: "Reported"
 }
 

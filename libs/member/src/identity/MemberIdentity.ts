@@ -4,7 +4,7 @@
  * call at a time and has an effect only once.
  */
 import type { Leases } from "@dkv/kv"
-import type { Survey } from "@dkv/server/internal"
+import type { ClusterStatus } from "@dkv/server/internal"
 import { Wakeup } from "@dkv/raft"
 import type { Configuration, LogStore, RaftError, RaftNode } from "@dkv/raft"
 import { Deferred, Effect, Option, Semaphore } from "effect"
@@ -77,8 +77,8 @@ export interface MemberIdentity {
   readonly leases: () => Leases | undefined
   readonly setLeases: (leases: Leases | undefined) => void
   /** The status of this member for the others, while it serves clients. */
-  readonly report?: () => Effect.Effect<Survey.Report, RaftError> | undefined
-  readonly setReport?: (report: Effect.Effect<Survey.Report, RaftError> | undefined) => void
+  readonly report?: () => Effect.Effect<ClusterStatus.Report, RaftError> | undefined
+  readonly setReport?: (report: Effect.Effect<ClusterStatus.Report, RaftError> | undefined) => void
   /** Of a leader: the members whose data differs without a majority for one of them. */
   readonly differing: () => ReadonlyArray<string>
   readonly setDiffering: (names: ReadonlyArray<string>) => void
@@ -138,7 +138,7 @@ export const make = Effect.fnUntraced(
     let log: LogStore.LogStore["Service"] | undefined
     let comparedState: ComparedState | undefined
     let leases: Leases | undefined
-    let report: Effect.Effect<Survey.Report, RaftError> | undefined
+    let report: Effect.Effect<ClusterStatus.Report, RaftError> | undefined
     let differing: ReadonlyArray<string> = []
     let fenced: string | undefined
     let waiting: string | undefined

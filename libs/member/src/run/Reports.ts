@@ -1,5 +1,5 @@
 /** Members ask each other for their status, so that each can show the whole cluster. */
-import { Survey } from "@dkv/server/internal"
+import { ClusterStatus } from "@dkv/server/internal"
 import { Control } from "@dkv/transport"
 import { Effect, Layer, Option } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
@@ -8,8 +8,8 @@ import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 
 export const layer = (self: MemberIdentity): Layer.Layer<never, never, Control.Control> =>
   Layer.effect(
-    Survey.Peers,
-    Effect.map(Control.Control, (control): Survey.Peers => ({
+    ClusterStatus.Peers,
+    Effect.map(Control.Control, (control): ClusterStatus.Peers => ({
       ask: ({ id, peerAddress }, timeoutMillis) =>
         Peers.ask(
           self.addresses.addressOf(id) ?? peerAddress,
@@ -46,7 +46,10 @@ export const answer = (
 
 const clusterOf = (self: MemberIdentity): string => Option.getOrElse(self.record().clusterId, () => "")
 
-const reportOf = (answer: ControlMessage.Answer, id: string): Effect.Effect<Survey.Report, Survey.NoReport> => {
+const reportOf = (
+  answer: ControlMessage.Answer,
+  id: string
+): Effect.Effect<ClusterStatus.Report, ClusterStatus.NoReport> => {
   if (answer._tag === "Reported") {
     const { status } = answer
     const reason = `another member has its address: ${status.name} with the id ${status.id}`

@@ -28,8 +28,8 @@ import * as Monitor from "./status/Monitor.ts"
 import * as Parts from "./parts/Parts.ts"
 import * as Rights from "./Rights.ts"
 import * as Sessions from "./users/Sessions.ts"
-import * as Standing from "./status/Standing.ts"
-import * as Survey from "./status/Survey.ts"
+import * as LeaderState from "./status/LeaderState.ts"
+import * as ClusterStatus from "./status/ClusterStatus.ts"
 import * as Users from "./users/Users.ts"
 import * as Watches from "./keys/Watches.ts"
 
@@ -63,7 +63,7 @@ export class Backend extends Context.Service<Backend, {
   readonly as: (caller: Caller, options?: CallOptions) => Calls
   readonly info: Parts.Parts["info"]
   readonly health: Health.Health
-  readonly standing: Stream.Stream<Standing.Standing>
+  readonly standing: Stream.Stream<LeaderState.LeaderState>
   /** Returns when this member is cut off from the leader. */
   readonly untilCutOff?: Effect.Effect<void>
   /** The revision that this member has applied, or 0 without data. Give it only to a caller who has passed a check of rights. */
@@ -140,7 +140,7 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     monitor,
     groups: yield* KeyGroups.make(parts.store, budget, monitor),
     sendBackup: BackupStream.sender(),
-    survey: yield* Survey.make(parts),
+    clusterStatus: yield* ClusterStatus.make(parts),
     sharedTokens: new Map()
   }
   return Backend.of({
@@ -153,8 +153,8 @@ const make: Effect.Effect<Backend["Service"], never, Gateways | Scope.Scope> = E
     },
     info: parts.info,
     health: Health.make(parts),
-    standing: Standing.changes(parts),
-    untilCutOff: Standing.untilCutOff(parts),
+    standing: LeaderState.changes(parts),
+    untilCutOff: LeaderState.untilCutOff(parts),
     revision: parts.store.revision,
     budget
   })

@@ -11,14 +11,14 @@ import type { KeyGroups } from "./groups/KeyGroups.ts"
 import type { Connection } from "./memory/Demand.ts"
 import type { Monitor, Origin } from "./status/Monitor.ts"
 import type { Node, Parts } from "./parts/Parts.ts"
-import type { Survey } from "./status/Survey.ts"
+import type { ClusterStatus } from "./status/ClusterStatus.ts"
 
 /** One for all callers. */
 export interface Shared extends Parts {
   readonly groups: KeyGroups
   readonly monitor: Monitor
   readonly sendBackup: SendBackup
-  readonly survey: Effect.Effect<Survey, RaftError>
+  readonly clusterStatus: Effect.Effect<ClusterStatus, RaftError>
   /** By user: the token that `shareToken` gives out, and until when it does. */
   readonly sharedTokens: Map<string, { readonly token: Uint8Array; readonly until: number }>
 }

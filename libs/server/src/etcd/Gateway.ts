@@ -7,7 +7,7 @@ import { Effect, Result, Stream } from "effect"
 import type { Scope } from "effect"
 import type { Caller } from "../auth/Caller.ts"
 import * as Backend from "../backend/Backend.ts"
-import type { Standing } from "../backend/status/Standing.ts"
+import type { LeaderState } from "../backend/status/LeaderState.ts"
 import type { Failure } from "../BackendError.ts"
 import * as HttpCalls from "../http/HttpCalls.ts"
 import { type HttpPeer, loginTextOf } from "../http/HttpPeer.ts"
@@ -45,7 +45,7 @@ export class Gateway {
     this.count = count
   }
 
-  follow({ cluster, hasLeader, member, term }: Standing): void {
+  follow({ cluster, hasLeader, member, term }: LeaderState): void {
     this.sender = Responses.senderOf(cluster, member, term)
     this.hasLeader = hasLeader
   }
@@ -137,7 +137,7 @@ export class Gateway {
 export const make: Effect.Effect<Gateway, never, Backend.Backend | Scope.Scope> = Effect.gen(function*() {
   const backend = yield* Backend.Backend
   const gateway = new Gateway(backend, yield* Settings, RequestCounts.make(yield* Metrics.publisher))
-  const following = Stream.runForEach(backend.standing, (standing) => Effect.sync(() => gateway.follow(standing)))
+  const following = Stream.runForEach(backend.standing, (state) => Effect.sync(() => gateway.follow(state)))
   yield* Effect.forkScoped(following, { startImmediately: true })
   return gateway
 })

@@ -11,7 +11,7 @@ import { permissionExample } from "./AccessApi.ts"
 import type { Api } from "./Api.ts"
 import { type Handled, type Handlers, Ready } from "./Handler.ts"
 import * as Json from "./Json.ts"
-import * as Mistakes from "./Mistakes.ts"
+import * as ValidationErrors from "./ValidationErrors.ts"
 import { millisOf } from "./Schemas.ts"
 
 export const cluster: Handlers<typeof Api.groups.cluster> = {
@@ -59,7 +59,7 @@ const change = (calls: Backend.Calls, change: Admin.AccessChange): Handled<void>
 
 const fromPermission = (permission: Admin.Permission) => ({ kind: permission.kind, ...Json.fromBounds(permission) })
 
-const keysOf: typeof Json.boundsOf = (json) => Json.boundsOf(json).pipe(Mistakes.at([], permissionExample))
+const keysOf: typeof Json.boundsOf = (json) => Json.boundsOf(json).pipe(ValidationErrors.at([], permissionExample))
 
 export const access: Handlers<typeof Api.groups.access> = {
   login: ({ calls, payload: { password = "", ttl, user = "" } }) =>

@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer"
 import { invalid } from "../http/Failures.ts"
 import * as Limits from "../Limits.ts"
 import * as KeyApi from "./KeyApi.ts"
-import * as Mistakes from "./Mistakes.ts"
+import * as ValidationErrors from "./ValidationErrors.ts"
 import { millisOf } from "./Schemas.ts"
 
 type Read<A> = Effect.Effect<A, Status.Status>
@@ -207,18 +207,18 @@ const simpleStepOf = Effect.fnUntraced(function*(json: KeyApi.Step): Effect.fn.R
   return { _tag: "Revoke", id: leaseOf(revoke!.id) }
 })
 
-const stepOf = (json: KeyApi.Step, path: Mistakes.Path): Read<Operation.Step> => {
+const stepOf = (json: KeyApi.Step, path: ValidationErrors.Path): Read<Operation.Step> => {
   const [kind = "put", ...others] = Object.keys(json) as Array<keyof KeyApi.Step>
   return json.txn !== undefined && others.length === 0
     ? transactionOf(json.txn, [...path, "txn"])
-    : simpleStepOf(json).pipe(Mistakes.at(path, KeyApi.examples.steps[kind]))
+    : simpleStepOf(json).pipe(ValidationErrors.at(path, KeyApi.examples.steps[kind]))
 }
 
 /** `path` leads to a transaction within another. */
 export const transactionOf = Effect.fnUntraced(
   function*(
     json: KeyApi.Transaction,
-    path: Mistakes.Path = []
+    path: ValidationErrors.Path = []
   ): Effect.fn.Return<Operation.Transaction, Status.Status> {
     if (path.filter((part) => part === "txn").length >= WireLimits.transactionLevelsMax) {
       return yield* refuse(`the transaction has more than ${WireLimits.transactionLevelsMax} levels: make it flatter`)
@@ -229,7 +229,7 @@ export const transactionOf = Effect.fnUntraced(
       _tag: "Transaction",
       conditions: yield* Effect.forEach(
         json.if ?? [],
-        (each, at) => conditionOf(each).pipe(Mistakes.at([...path, "if", at], KeyApi.examples.condition))
+        (each, at) => conditionOf(each).pipe(ValidationErrors.at([...path, "if", at], KeyApi.examples.condition))
       ),
       success: yield* stepsOf("then"),
       failure: yield* stepsOf("else")

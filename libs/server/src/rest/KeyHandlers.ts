@@ -18,7 +18,7 @@ import * as Input from "./Input.ts"
 import * as Json from "./Json.ts"
 import { type Content, examples } from "./KeyApi.ts"
 import * as ManyKeys from "./ManyKeys.ts"
-import * as Mistakes from "./Mistakes.ts"
+import * as ValidationErrors from "./ValidationErrors.ts"
 import * as WatchEvents from "./WatchEvents.ts"
 
 type Read<A> = Effect.Effect<A, Status.Status>
@@ -82,7 +82,7 @@ const putOfJson = Effect.fnUntraced(function*(key: Uint8Array, json: typeof Cont
     return yield* Effect.fail(invalid("the body names another key than the path: leave the field key out"))
   }
   return yield* Json.putOf(key, yield* Json.valueOf(json), json)
-}, Mistakes.at([], examples.content))
+}, ValidationErrors.at([], examples.content))
 
 const onlyRaw = invalid(
   `lease, ttl and keepLease are in the query only with raw. Example of a body: {"value":"up","ttl":"30s"}`
@@ -138,14 +138,14 @@ export const handlers: Handlers<typeof Api.groups.keys> = {
       : yield* orStatus(request.calls.keys.run({ _tag: "Delete", ...range }))
   }),
   increment: Effect.fnUntraced(function*({ calls, payload }) {
-    const step = yield* Json.incrementOf(payload).pipe(Mistakes.at([], examples.steps.increment.increment))
+    const step = yield* Json.incrementOf(payload).pipe(ValidationErrors.at([], examples.steps.increment.increment))
     const { results, revision } = yield* orStatus(calls.keys.run(transactionOf({ success: [step] })))
     return { revision, sum: Increment.sumOf(results[0])! }
   }),
   getMany: Effect.fnUntraced(function*({ call, calls, payload }) {
     const keys = yield* Effect.forEach(
       payload.keys,
-      (json, at) => Json.required(json, "key").pipe(Mistakes.at(["keys", at], { key: "a" }))
+      (json, at) => Json.required(json, "key").pipe(ValidationErrors.at(["keys", at], { key: "a" }))
     )
     const consistency = yield* RestKeys.consistencyOf(call)
     const { kvs, revision } = yield* orStatus(ManyKeys.readFirst(calls.keys, keys, payload.revision, consistency))

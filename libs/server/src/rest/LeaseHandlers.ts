@@ -9,7 +9,7 @@ import type { Handlers } from "./Handler.ts"
 import * as Input from "./Input.ts"
 import * as Json from "./Json.ts"
 import { examples } from "./KeyApi.ts"
-import * as Mistakes from "./Mistakes.ts"
+import * as ValidationErrors from "./ValidationErrors.ts"
 import * as Overviews from "./Overviews.ts"
 
 const noLease = Effect.fail(Status.make("NotFound", "there is no such lease: it may have ended"))
@@ -27,7 +27,7 @@ const detailsOf = ({ id, view }: Overviews.Lease) => ({
 
 export const handlers: Handlers<typeof Api.groups.leases> = {
   grant: Effect.fnUntraced(function*({ calls, payload }) {
-    const ttlMillis = yield* Json.leaseMillisOf(payload).pipe(Mistakes.at([], examples.grant))
+    const ttlMillis = yield* Json.leaseMillisOf(payload).pipe(ValidationErrors.at([], examples.grant))
     const granted = yield* orStatus(calls.leases.grant(ttlMillis, Json.leaseOf(payload.id ?? 0)))
     return { ...idOf(granted.id), ttlMillis: granted.ttlMillis }
   }),

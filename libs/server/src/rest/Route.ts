@@ -11,7 +11,7 @@ import type { Reply } from "../http/RestCall.ts"
 import { strict } from "./Api.ts"
 import { type Handled, Ready, type Request } from "./Handler.ts"
 import * as Input from "./Input.ts"
-import * as Mistakes from "./Mistakes.ts"
+import * as ValidationErrors from "./ValidationErrors.ts"
 
 export type AnyHandler = (request: never) => Handled<unknown>
 
@@ -52,15 +52,15 @@ export const make = (endpoint: HttpApiEndpoint.Top, handler: AnyHandler, documen
     if (Result.isFailure(names)) return names
     const params = decodeParams(names.success)
     if (Result.isFailure(params)) {
-      return Result.fail(Mistakes.inUrl(document(), endpoint, params.failure, "path", given.query))
+      return Result.fail(ValidationErrors.inUrl(document(), endpoint, params.failure, "path", given.query))
     }
     const query = decodeQuery(Input.parametersOf(given.query))
     if (Result.isFailure(query)) {
-      return Result.fail(Mistakes.inUrl(document(), endpoint, query.failure, "query", given.query))
+      return Result.fail(ValidationErrors.inUrl(document(), endpoint, query.failure, "query", given.query))
     }
     const payload = decodeBody(given.body)
     if (Result.isFailure(payload)) {
-      return Result.fail(Mistakes.inBody(document(), endpoint, payload.failure, given.body))
+      return Result.fail(ValidationErrors.inBody(document(), endpoint, payload.failure, given.body))
     }
     return Result.succeed({ params: params.success, query: query.success, payload: payload.success })
   }

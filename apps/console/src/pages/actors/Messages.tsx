@@ -9,7 +9,7 @@ import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
 import { Moment, Name, Notice, sentence } from "../../ui/Parts.tsx"
 import type { Columns } from "../../ui/Table.tsx"
-import { Summary, Trouble } from "../../ui/Value.tsx"
+import { Summary, ErrorSummary } from "../../ui/Value.tsx"
 import { ActorLink, Listing, type ViewProps } from "./Listing.tsx"
 import { RunLink } from "./workflows/Runs.tsx"
 
@@ -46,7 +46,7 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
     failed: {
       Payload,
       Failed: ({ failedMillis }) => <Moment millis={failedMillis} />,
-      Defect: ({ defect }) => <Trouble json={defect} />,
+      Defect: ({ defect }) => <ErrorSummary json={defect} />,
       Actions: ({ message, name }) => (
         <Action
           label="Retry"

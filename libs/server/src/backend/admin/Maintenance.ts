@@ -6,7 +6,7 @@ import type { Rpc, RpcGroup } from "effect/rpc"
 import { type BackendError, type Failure, refuse } from "../../BackendError.ts"
 import { begin, type Call, confirm, type Unguarded, type Within } from "../Call.ts"
 import type { Store } from "../parts/Parts.ts"
-import * as Survey from "../status/Survey.ts"
+import * as ClusterStatus from "../status/ClusterStatus.ts"
 
 export type SettingsChanges = Rpc.Payload<
   Rpc.ExtractTag<RpcGroup.Rpcs<typeof Admin.group>, "ClusterSettings">
@@ -15,7 +15,7 @@ export type SettingsChanges = Rpc.Payload<
 export interface Maintenance {
   readonly status: () => Effect.Effect<Admin.StatusView, BackendError>
   /** The status of all members, and what needs attention. */
-  readonly survey: () => Effect.Effect<Survey.Survey, BackendError>
+  readonly survey: () => Effect.Effect<ClusterStatus.ClusterStatus, BackendError>
   /** Changes the given settings, if any, and returns all. */
   readonly settings: (changes: SettingsChanges) => Effect.Effect<Admin.SettingsView, BackendError>
   /** Drops all revisions before this one, or before the newest. */
@@ -39,8 +39,8 @@ export interface Maintenance {
 export const make = (call: Call): Unguarded<Maintenance> => {
   const { shared: { info, sendBackup, store }, timeoutMillis } = call
   return {
-    status: () => Survey.ownStatus(call.shared),
-    survey: () => call.shared.survey,
+    status: () => ClusterStatus.ownStatus(call.shared),
+    survey: () => call.shared.clusterStatus,
     settings: (changes) => settings(call, changes),
     compact: Effect.fnUntraced(function*(revision) {
       const within = yield* begin(call)

@@ -6,7 +6,7 @@ import type { Admin } from "@dkv/protocol"
 import { Effect } from "effect"
 import { wrongSoFar } from "../../auth/Authenticator.ts"
 import { type BackendError, type Failure, refuse } from "../../BackendError.ts"
-import * as AccessObjection from "./AccessObjection.ts"
+import * as AccessSafeguards from "./AccessSafeguards.ts"
 import type { Call } from "../Call.ts"
 import { lacks } from "../parts/Parts.ts"
 import { logInAgain } from "./Permission.ts"
@@ -25,7 +25,7 @@ export const run = Effect.fnUntraced(function*(
   const proof = call.caller.proof()
   const user = proof === wrongSoFar ? "" : proof.caller()
   const access = call.shared.store.accounts.present()
-  const objection = access && AccessObjection.of(access, wanted, proof)
+  const objection = access && AccessSafeguards.of(access, wanted, proof)
   if (objection !== undefined) return yield* refuse("Invalid", objection)
   if ("user" in wanted) yield* checkName(wanted.user)
   if ("role" in wanted) yield* checkName(wanted.role)

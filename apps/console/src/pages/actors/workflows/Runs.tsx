@@ -5,7 +5,7 @@ import type { Answer } from "../../../api/Types.ts"
 import * as Format from "../../../text/Format.ts"
 import { Badge, Moment, Name, type Tone } from "../../../ui/Parts.tsx"
 import type { Columns } from "../../../ui/Table.tsx"
-import { Summary, Trouble } from "../../../ui/Value.tsx"
+import { Summary, ErrorSummary } from "../../../ui/Value.tsx"
 
 export type Run = Answer<"actors", "workflows">["items"][number]
 export type Details = Answer<"actors", "workflow">
@@ -59,7 +59,7 @@ export const columnsOf = (prefix: string): Columns<Run> => ({
   Run: (run) => <RunLink prefix={prefix} run={run} />,
   Status: ({ status }) => <StatusBadge status={status} />,
   "Payload or error": ({ error, payload }) =>
-    error === undefined ? <Summary json={payload} /> : <Trouble json={error} />,
+    error === undefined ? <Summary json={payload} /> : <ErrorSummary json={error} />,
   Started: ({ startedMillis }) => <Moment millis={startedMillis} />,
   Duration: (run) => <span class="whole">{durationOf(run)}</span>
 })

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks"
 import * as Limits from "../../../Limits.ts"
 import * as Format from "../../../text/Format.ts"
 import { Badge, Card, Empty, Name, type Tone } from "../../../ui/Parts.tsx"
-import { Summary, Trouble } from "../../../ui/Value.tsx"
+import { Summary, ErrorSummary } from "../../../ui/Value.tsx"
 import { hrefOfActor } from "../Listing.tsx"
 import { isOwn, Repair, type RunProps } from "./Repairs.tsx"
 import { childOf, type Details, endOf, RunLink, statuses, type Step } from "./Runs.tsx"
@@ -102,10 +102,10 @@ const StepOutcome = ({ run, step }: StepProps): JSX.Element => {
       {failedAttempts !== undefined && (
         <div class="attempts">
           <Badge tone="warning">{Format.count(failedAttempts, "failed attempt")}</Badge>
-          <Trouble json={lastFailure} />
+          <ErrorSummary json={lastFailure} />
         </div>
       )}
-      {error !== undefined && error !== lastFailure && error !== "interrupted" && <Trouble json={error} />}
+      {error !== undefined && error !== lastFailure && error !== "interrupted" && <ErrorSummary json={error} />}
       {(result ?? null) !== null && kind !== "event" && (
         <div class="result">
           <Summary json={result} />

@@ -11,7 +11,7 @@ interface Props {
   readonly members: Answer<"cluster", "members">["members"]
 }
 
-export const Trouble = ({ members, status: { error, reading } }: Props): JSX.Element | null => {
+export const OutageBanner = ({ members, status: { error, reading } }: Props): JSX.Element | null => {
   const status = reading?.data
   if (error instanceof RestError && error.status === 0) {
     const others = members.filter(({ clientAddress, id, role }) =>

@@ -1,10 +1,10 @@
-/** Where this member stands in its cluster, for protocols that say so in each response. */
+/** The ids, the term and whether there is a leader, for protocols that send them in each response. */
 import { Admin } from "@dkv/protocol"
 import { RaftNode } from "@dkv/raft"
 import { Effect, Option, Stream } from "effect"
 import type { Parts } from "../parts/Parts.ts"
 
-export interface Standing {
+export interface LeaderState {
   /** 16 hexadecimal digits each. A member without a cluster has zeros for that. */
   readonly cluster: string
   readonly member: string
@@ -14,7 +14,7 @@ export interface Standing {
 }
 
 /** Emits at once, and at each change of the leader. It is empty for a store without raft. */
-export const changes = ({ info, node }: Parts): Stream.Stream<Standing> =>
+export const changes = ({ info, node }: Parts): Stream.Stream<LeaderState> =>
   Stream.unwrap(Effect.match(node, {
     onFailure: () => Stream.empty,
     onSuccess: (node) =>

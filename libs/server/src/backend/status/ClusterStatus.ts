@@ -10,7 +10,7 @@ import { listOf, statusOf } from "./MemberViews.ts"
 import type { Parts } from "../parts/Parts.ts"
 import * as Vitals from "./Vitals.ts"
 
-/** What a member says about itself. */
+/** The status of one member. */
 export interface Report {
   readonly status: Admin.StatusView
   readonly activity: Activity.Activity
@@ -27,7 +27,7 @@ export interface Member extends Findings.MemberState {
   readonly hasAnswered: boolean
 }
 
-export interface Survey {
+export interface ClusterStatus {
   /** The member that has asked. */
   readonly self: Admin.StatusView
   readonly isJoint: boolean
@@ -42,7 +42,7 @@ export interface Peers {
   readonly serve: (own: Effect.Effect<Report, RaftError>) => Effect.Effect<void, never, Scope.Scope>
 }
 
-export const Peers: Context.Reference<Peers> = Context.Reference<Peers>("@dkv/server/SurveyPeers", {
+export const Peers: Context.Reference<Peers> = Context.Reference<Peers>("@dkv/server/StatusPeers", {
   defaultValue: () => ({
     ask: () => Effect.fail({ reason: "this member cannot ask others", hasAnswered: false }),
     serve: () => Effect.void
@@ -65,17 +65,17 @@ export const ownStatus = Effect.fnUntraced(function*(
   return statusOf(yield* (yield* node).status, info, more)
 })
 
-/** Returns the survey. Callers share it, so their number does not change the load on the other members. */
+/** Returns the query of the status. Callers share it, so their number does not change the load on the other members. */
 export const make = Effect.fnUntraced(function*(
   parts: Parts
-): Effect.fn.Return<Effect.Effect<Survey, RaftError>, never, Scope.Scope> {
+): Effect.fn.Return<Effect.Effect<ClusterStatus, RaftError>, never, Scope.Scope> {
   const peers = yield* Peers
   const own = Effect.provideContext(
     Effect.all({ status: ownStatus(parts), activity: Activity.read }),
     yield* Effect.context()
   )
   yield* peers.serve(own)
-  const survey = Effect.gen(function*() {
+  const query = Effect.gen(function*() {
     const { status } = yield* parts.node
     const { configuration, id } = yield* status
     const reports = new Map(
@@ -104,10 +104,10 @@ export const make = Effect.fnUntraced(function*(
     return { self: self.status, isJoint: list.isJoint, members: members.map(memberOf), findings }
   })
   const shared = yield* Effect.cachedWithTTL(
-    Effect.timed(survey),
-    // The time counts from its start. A survey that has waited for a silent member is old when it ends.
+    Effect.timed(query),
+    // The time counts from its start. A query that has waited for a silent member is old when it ends.
     (exit) => Exit.isSuccess(exit) ? Math.max(0, Limits.surveySharedMillis - Duration.toMillis(exit.value[0])) : 0
   )
-  // A caller that leaves must not interrupt the survey of the others.
+  // A caller that leaves must not interrupt the query of the others.
   return Effect.uninterruptible(Effect.map(shared, ([, found]) => found))
 })

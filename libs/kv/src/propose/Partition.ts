@@ -6,7 +6,7 @@ import type { Failed, Invalid } from "../Types.ts"
  * Separates the operations that `check` refuses. `results` has the refusals at their positions, and the other positions
  * are free.
  */
-export const sift = <Op, Result, Refusal extends Invalid | Failed = Invalid>(
+export const partition = <Op, Result, Refusal extends Invalid | Failed = Invalid>(
   ops: ReadonlyArray<Op>,
   check: (op: Op) => Refusal | undefined
 ): { readonly accepted: Array<Op>; readonly results: Array<Result | Refusal> } => {

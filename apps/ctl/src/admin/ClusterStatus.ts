@@ -16,7 +16,7 @@ export interface Reply {
   readonly status: Admin.StatusView | Failed
 }
 
-export interface Survey {
+export interface ClusterStatus {
   /** In the order of the endpoints. */
   readonly given: ReadonlyArray<Reply>
   /** Undefined if no endpoint has answered. */
@@ -26,60 +26,61 @@ export interface Survey {
 }
 
 /** No call waits for a member that it does not need, and all end within the one timeout. */
-export const take: (settings: Settings, cluster: Cluster["Service"]) => Effect.Effect<Survey> = Effect.fnUntraced(
-  function*(
-    { endpoints, isPatient, timeoutMillis },
-    cluster
-  ) {
-    const deadline = (yield* Monotonic.now) + timeoutMillis
-    const given = new Map<string, Reply["status"]>()
-    const listed = new Map<string, Reply["status"]>()
-    const lists = new Map<Admin.StatusView, Admin.MemberListView | Failed>()
-    const asked = new Set(endpoints)
-    const arrivals = new Map<string, Deferred.Deferred<undefined>>()
-    const arrivalOf = (id: string): Deferred.Deferred<undefined> =>
-      arrivals.get(id) ?? arrivals.set(id, Deferred.makeUnsafe()).get(id)!
+export const read: (settings: Settings, cluster: Cluster["Service"]) => Effect.Effect<ClusterStatus> = Effect
+  .fnUntraced(
+    function*(
+      { endpoints, isPatient, timeoutMillis },
+      cluster
+    ) {
+      const deadline = (yield* Monotonic.now) + timeoutMillis
+      const given = new Map<string, Reply["status"]>()
+      const listed = new Map<string, Reply["status"]>()
+      const lists = new Map<Admin.StatusView, Admin.MemberListView | Failed>()
+      const asked = new Set(endpoints)
+      const arrivals = new Map<string, Deferred.Deferred<undefined>>()
+      const arrivalOf = (id: string): Deferred.Deferred<undefined> =>
+        arrivals.get(id) ?? arrivals.set(id, Deferred.makeUnsafe()).get(id)!
 
-    const leftMillis = Effect.map(Monotonic.now, (now) => Math.max(1, Math.ceil(deadline - now)))
-    const listedMillisMax = isPatient === true ? Infinity : Limits.listedMemberMillis
-    const askGiven = Effect.fnUntraced(function*(endpoint: string) {
-      const status = yield* orFailed(cluster.status(endpoint))
-      given.set(endpoint, status)
-      if ("error" in status) return
-      yield* Deferred.succeed(arrivalOf(status.id), undefined)
-      yield* askItsMembers(endpoint, status)
-    })
-    const askListed = Effect.fnUntraced(function*({ clientAddress, id }: Admin.MemberView): Effect.fn.Return<void> {
-      if (clientAddress === "" || asked.has(clientAddress) || Deferred.isDoneUnsafe(arrivalOf(id))) return
-      asked.add(clientAddress)
-      // The member may answer at a given endpoint, while its advertised address cannot be reached from here.
-      const status = yield* Effect.raceFirst(
-        orFailed(cluster.status(clientAddress, Math.min(listedMillisMax, yield* leftMillis))),
-        Deferred.await(arrivalOf(id))
-      )
-      if (status === undefined) return
-      listed.set(clientAddress, status)
-      // The list of a member that is cut off may be old.
-      if (!("error" in status) && status.id === id && status.role === "Leader") {
-        yield* askItsMembers(clientAddress, status)
-      }
-    })
-    const askItsMembers = Effect.fnUntraced(function*(
-      endpoint: string,
-      status: Admin.StatusView
-    ): Effect.fn.Return<void> {
-      const list = yield* orFailed(cluster.staleMembers({ endpoint, timeoutMillis: yield* leftMillis }))
-      lists.set(status, list)
-      if (!("error" in list)) {
-        yield* Effect.forEach(list.members, askListed, { concurrency: Limits.statusConcurrency, discard: true })
-      }
-    })
+      const leftMillis = Effect.map(Monotonic.now, (now) => Math.max(1, Math.ceil(deadline - now)))
+      const listedMillisMax = isPatient === true ? Infinity : Limits.listedMemberMillis
+      const askGiven = Effect.fnUntraced(function*(endpoint: string) {
+        const status = yield* orFailed(cluster.status(endpoint))
+        given.set(endpoint, status)
+        if ("error" in status) return
+        yield* Deferred.succeed(arrivalOf(status.id), undefined)
+        yield* askItsMembers(endpoint, status)
+      })
+      const askListed = Effect.fnUntraced(function*({ clientAddress, id }: Admin.MemberView): Effect.fn.Return<void> {
+        if (clientAddress === "" || asked.has(clientAddress) || Deferred.isDoneUnsafe(arrivalOf(id))) return
+        asked.add(clientAddress)
+        // The member may answer at a given endpoint, while its advertised address cannot be reached from here.
+        const status = yield* Effect.raceFirst(
+          orFailed(cluster.status(clientAddress, Math.min(listedMillisMax, yield* leftMillis))),
+          Deferred.await(arrivalOf(id))
+        )
+        if (status === undefined) return
+        listed.set(clientAddress, status)
+        // The list of a member that is cut off may be old.
+        if (!("error" in status) && status.id === id && status.role === "Leader") {
+          yield* askItsMembers(clientAddress, status)
+        }
+      })
+      const askItsMembers = Effect.fnUntraced(function*(
+        endpoint: string,
+        status: Admin.StatusView
+      ): Effect.fn.Return<void> {
+        const list = yield* orFailed(cluster.staleMembers({ endpoint, timeoutMillis: yield* leftMillis }))
+        lists.set(status, list)
+        if (!("error" in list)) {
+          yield* Effect.forEach(list.members, askListed, { concurrency: Limits.statusConcurrency, discard: true })
+        }
+      })
 
-    yield* Effect.forEach(endpoints, askGiven, { concurrency: Limits.statusConcurrency, discard: true })
-    const replies = endpoints.map((endpoint): Reply => ({ endpoint, status: given.get(endpoint)! }))
-    return { given: replies, ...match(replies, new Map([...listed, ...given]), lists) }
-  }
-)
+      yield* Effect.forEach(endpoints, askGiven, { concurrency: Limits.statusConcurrency, discard: true })
+      const replies = endpoints.map((endpoint): Reply => ({ endpoint, status: given.get(endpoint)! }))
+      return { given: replies, ...match(replies, new Map([...listed, ...given]), lists) }
+    }
+  )
 
 const orFailed = <A>(call: Effect.Effect<A, ClusterError>): Effect.Effect<A | Failed> =>
   Effect.catch(call, ({ message }) => Effect.succeed({ error: message }))
@@ -89,7 +90,7 @@ const match = (
   given: ReadonlyArray<Reply>,
   byAddress: ReadonlyMap<string, Reply["status"]>,
   lists: ReadonlyMap<Admin.StatusView, Admin.MemberListView | Failed>
-): Omit<Survey, "given"> => {
+): Omit<ClusterStatus, "given"> => {
   const statuses = given.flatMap(({ status }) => "error" in status ? [] : [status])
   const home = statuses.find(({ cluster }) => cluster !== undefined)?.cluster
   const isAtHome = ({ cluster = home }: Admin.StatusView): boolean => cluster === home
