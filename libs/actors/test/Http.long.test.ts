@@ -11,7 +11,8 @@ import { once } from "node:events"
 import { createServer, type RequestListener } from "node:http"
 import type { AddressInfo } from "node:net"
 import { json, text } from "node:stream/consumers"
-import { Actor, Actors, Limits } from "../src/index.ts"
+import { Actor, Actors } from "../src/index.ts"
+import { Limits } from "@dkv/runtime/internal"
 
 const Counter = Actor.make("Counter", {
   state: Schema.Int,

@@ -28,12 +28,6 @@ export const forceAfterMillis = 10_000
  */
 export const waitingPortMillis = 300
 
-/**
- * At its first start, a restored member waits this long for listed members that do not answer. Then it runs without them,
- * and they join it later.
- */
-export const restoreWaitMillis = 2000
-
 /** A waiting member repeats its log line this often while the reason stays the same. */
 export const reminderMillis = 60_000
 

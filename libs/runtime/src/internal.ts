@@ -2,6 +2,7 @@
 export * as Durable from "./hosting/Durable.ts"
 export type { Directory } from "./hosting/Settings.ts"
 export { Budget } from "./inbox/Mailboxes.ts"
+export * as Limits from "./Limits.ts"
 export * as Retention from "./messages/Retention.ts"
 export * as Transport from "./network/Transport.ts"
 export * as Options from "./Options.ts"

@@ -1,7 +1,7 @@
 /** Serves the calls from outside on a member. The requests of one user for one application share a client with that user's rights. */
 import { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { Limits } from "@dkv/runtime"
+import { Limits } from "@dkv/runtime/internal"
 import { Application, Outside } from "@dkv/runtime/internal/admin"
 import { Apis, type Gateways } from "@dkv/server"
 import { Caller, CallerPort, errorOf, type RestSection, userOf } from "@dkv/server/internal"

@@ -8,7 +8,6 @@ import * as Retry from "../control/Retry.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import { fresh } from "../identity/MemberRecord.ts"
 import type { MemberRecordError, Record, Restored } from "../identity/MemberRecord.ts"
-import * as Limits from "../Limits.ts"
 import * as Bootstrap from "../membership/Bootstrap.ts"
 import type { Parts } from "../Parts.ts"
 import { decide } from "./RestoreDecision.ts"
@@ -47,9 +46,15 @@ const stageOf = (self: MemberIdentity) => self.record().restored?.stage
 const inStage = (stage: Restored["stage"]) => (record: Record): Record =>
   record.restored === undefined ? record : { ...record, restored: { ...record.restored, stage } }
 
+/**
+ * At its first start, a restored member waits this long for listed members that do not answer. Then it runs without them,
+ * and they join it later.
+ */
+const restoreWaitMillis = 2000
+
 const choose = Effect.fnUntraced(function*(self: MemberIdentity) {
   const reporters = { Wait: yield* Bootstrap.makeReporter, Conflict: Bootstrap.reporter(Effect.logError) }
-  const patientUntil = (yield* Monotonic.now) + (stageOf(self) === "unused" ? Limits.restoreWaitMillis : 0)
+  const patientUntil = (yield* Monotonic.now) + (stageOf(self) === "unused" ? restoreWaitMillis : 0)
   const names = self.options.initialCluster.map(({ name }) => name)
   const earlier = names.slice(0, Math.max(0, names.indexOf(self.options.name)))
   const conflicting = new Set<string>()

@@ -1,6 +1,7 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { Limits, Workflows } from "../../src/index.ts"
+import { Workflows } from "../../src/index.ts"
+import * as Limits from "../../src/Limits.ts"
 import { Target } from "../../src/outside/Remote.ts"
 import * as Runners from "../Runners.ts"
 import { test } from "../Virtual.ts"
