@@ -1,7 +1,7 @@
 /** Saves the state of a running member at intervals, in files that `dkv restore` takes. */
 import { Kv } from "@dkv/kv"
 import type { Disk } from "@dkv/storage"
-import { Metrics } from "@dkv/telemetry"
+import { Metrics, Vitals } from "@dkv/telemetry"
 import { Clock, Effect } from "effect"
 import type { Scope } from "effect"
 import { createHash } from "node:crypto"
@@ -26,6 +26,13 @@ export const run = Effect.fnUntraced(function*(
   let retryMillis = soonMillis
   let successAtMillis = 0
   let failures = 0
+  yield* Vitals.report("backups", (now) => ({
+    backups: {
+      intervalMillis: Math.round(intervalMillis),
+      failures,
+      ...successAtMillis > 0 && { ageMillis: Math.max(0, Math.round(now - successAtMillis)) }
+    }
+  }))
   const { gauge } = yield* Metrics.publisher
   gauge("dkv_backup_interval_seconds", "The time between backups.", () => intervalMillis / 1000)
   gauge("dkv_backup_consecutive_failures", "Backups that have failed since the last success.", () => failures)

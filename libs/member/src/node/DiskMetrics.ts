@@ -1,12 +1,14 @@
 /** The series about the files of a member. They are measured in the background, so a scrape never waits for the disk. */
-import { Sampling } from "@dkv/telemetry"
+import { Sampling, Vitals } from "@dkv/telemetry"
 import { Effect, Layer } from "effect"
 import * as Fs from "node:fs/promises"
 import * as Limits from "../Limits.ts"
 
 export const layer = (dataDirectory: string): Layer.Layer<never> =>
-  Layer.effectDiscard(
-    Sampling.every(Limits.filesSampleMillis, "the size of the data directory", (set) =>
+  Layer.effectDiscard(Effect.gen(function*() {
+    let vitals: Vitals.Vitals = {}
+    yield* Vitals.report("disk", () => vitals)
+    yield* Sampling.every(Limits.filesSampleMillis, "the size of the data directory", (set) =>
       Effect.gen(function*() {
         for (const part of ["log", "state"]) {
           const bytes = yield* Effect.tryPromise(() => bytesOf(`${dataDirectory}/${part}`))
@@ -14,9 +16,11 @@ export const layer = (dataDirectory: string): Layer.Layer<never> =>
         }
         const disk = yield* Effect.tryPromise(() => Fs.statfs(dataDirectory).catch(unlessMissing))
         if (disk === undefined) return
-        set("dkv_disk_free_bytes", "The free space of the disk with the data directory.", disk.bavail * disk.bsize)
+        const diskFreeBytes = disk.bavail * disk.bsize
+        vitals = { diskFreeBytes }
+        set("dkv_disk_free_bytes", "The free space of the disk with the data directory.", diskFreeBytes)
       }))
-  )
+  }))
 
 /** Leaves out the holes of a file. Looks at one file at a time, so that a disk that hangs blocks only one thread of the pool. */
 const bytesOf = (path: string): Promise<number> =>
