@@ -22,7 +22,7 @@ const startCluster = Effect.fnUntraced(function*(cwd: string, args: ReadonlyArra
   assert.include(text, "Ready")
 })
 
-it.live("the gossip session of the README works on three members", () =>
+it.live("the gossip session of the manual works on three members", () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory
     const port = (yield* FreePorts.take(6))[0]!
@@ -34,7 +34,8 @@ it.live("the gossip session of the README works on three members", () =>
       "--data-dir=.data"
     ]
     const env = { PATH: process.env.PATH, DKVCTL_GOSSIP_ENDPOINT: `127.0.0.1:${port + 1}` }
-    const session = /^npx dkvctl gossip keygen[^`]*(?=\n```)/m.exec(readFileSync(join(clone, "README.md"), "utf8"))![0]
+    const page = readFileSync(join(clone, "docs/guides/store/gossip.md"), "utf8")
+    const session = /^npx dkvctl gossip keygen[^`]*(?=\n```)/m.exec(page)![0]
     const results = []
     for (const line of session.replaceAll(/ +#.*/g, "").split("\n")) {
       if (line.startsWith("npm start -- ")) {

@@ -60,7 +60,7 @@ export const tryEsbuild = async (site: Site): Promise<void> => {
   await runDocumented("esbuild", project)
   const deployed = Project.create(site.folder("bundle"))
   cpSync(join(project.cwd, "main.mjs"), join(deployed.cwd, "main.mjs"))
-  await runDocumented("npm install", deployed)
+  await runDocumented("npm install rocksdb-native@3", deployed)
   await Embedded.run("main.mjs", deployed)
 }
 
@@ -82,4 +82,4 @@ const projectWith = async (tool: keyof typeof versions, { folder }: Site): Promi
 }
 
 const runDocumented = (start: string, options: Shell.Options): Promise<string> =>
-  Shell.run("sh", ["-c", Docs.command("docs/guides/store/embedding.md", start)], options)
+  Shell.run("sh", ["-c", Docs.command("docs/guides/install.md", start)], options)

@@ -73,17 +73,17 @@ describe("Distribution", () => {
     for (const project of ["apps/ctl", "apps/node", "libs/member"]) {
       assert.include(copies.get(`${project}/src/Version.ts`), `= "9.8.7"`)
     }
-    assert.include(copies.get("README.md"), "dkv-client-9.8.7.tgz")
+    assert.include(copies.get("docs/guides/install.md"), "dkv-client-9.8.7.tgz")
     assert.include(copies.get("tools/deploy/kubernetes/kustomization.yaml"), "newTag: 9.8.7\n")
   })
 
-  it("the README and CONTRIBUTING.md name the present versions", () => {
+  it("install.md and CONTRIBUTING.md name the present versions", () => {
     const read = (path: string) => readFileSync(join(workspace, path), "utf8")
     const root: Project.Manifest & { readonly engines: { readonly node: string } } = JSON.parse(read("package.json"))
     const versions = Project.dependenciesOf(root)
-    const readme = read("README.md")
-    assert.include(readme, `effect@${root.peerDependencies!.effect}`)
-    assert.include(readme, `Node ${/\d+\.\d+/.exec(root.engines.node)![0]} or newer`)
+    const page = read("docs/guides/install.md")
+    assert.include(page, `effect@${root.peerDependencies!.effect}`)
+    assert.include(page, `Node ${/\d+\.\d+/.exec(root.engines.node)![0]} or newer`)
     for (const [, name, version] of read("CONTRIBUTING.md").matchAll(/^\| `([^`]+)` +\| (\d[\d.]*) /gm)) {
       assert.isTrue(`${versions[name!]}.`.startsWith(`${version}.`), `${name} ${version}`)
     }

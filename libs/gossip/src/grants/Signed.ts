@@ -1,4 +1,4 @@
-/** What all signatures have in common. `docs/concepts/gossip-security.md` describes the encoding. */
+/** What all signatures have in common. `docs/reference/gossip-formats.md` describes the encoding. */
 import { Malformed, Writer } from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
 import type { PublicKey } from "./Entity.ts"

@@ -1,4 +1,4 @@
-/** Makes an encrypted channel of a connection. docs/concepts/gossip-members.md gives the handshake. */
+/** Makes an encrypted channel of a connection. docs/reference/gossip-formats.md gives the handshake. */
 import { Effect, Semaphore } from "effect"
 import * as Crypto from "node:crypto"
 import { bufferOf, decode, type Reader, Writer } from "../Bytes.ts"

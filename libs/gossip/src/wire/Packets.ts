@@ -1,5 +1,5 @@
 /**
- * Seals and opens datagrams. docs/concepts/gossip-members.md gives the layout.
+ * Seals and opens datagrams. docs/reference/gossip-formats.md gives the layout.
  *
  * A counter alone does not stop a replay to another receiver, or to one that has lost its window. So each window has a
  * random ticket, and a packet is delivered only if it contains that ticket. Otherwise the receiver answers with the

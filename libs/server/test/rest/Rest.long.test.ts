@@ -308,14 +308,17 @@ it.live("a client that is derived from the description works", () =>
     expect(events[1]).toMatchObject({ data: { changes: [{ key: "a b/c" }] } })
   }).pipe(Effect.provide(FetchHttpClient.layer)))
 
-it.live("each command of docs/guides/store/rest.md and docs/guides/store/coming-from.md succeeds", (test) =>
+it.live("each command of the guides to REST succeeds", (test) =>
   Effect.gen(function*() {
     need(test, "curl")
-    const page = ["rest.md", "coming-from.md"]
+    const page = ["rest.md", "rest-coordination.md", "coming-from.md"]
       .map((name) => Fs.readFileSync(new URL(`../../../../docs/guides/store/${name}`, import.meta.url), "utf8")).join(
         ""
       )
-    const commands = page.match(/(?<=```sh\n)[^`]+/g)!.join("").replaceAll("localhost:3000", yield* served)
+    const commands = page.match(/(?<=```sh\n)[^`]+|(?<=^\$ ).+\n/gm)!.join("").replaceAll(
+      "localhost:3000",
+      yield* served
+    )
     assert.include(
       yield* Effect.promise(() => run("sh", "-ec", commands.replaceAll("curl ", "curl -fsS "))),
       `{"a":"1"}`
