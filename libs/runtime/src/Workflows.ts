@@ -16,7 +16,7 @@
  * const body = Effect.forEach(["tea", "cup"], charge)
  * ```
  */
-import { Context, type Duration, Effect, Exit, Option, Predicate, Schema, Scope } from "effect"
+import { Cause, Context, type Duration, Effect, Exit, Option, Predicate, Schema, Scope } from "effect"
 import { type DurableDeferred, type Workflow, WorkflowEngine } from "effect/workflow"
 import { delayOf, millis } from "./actor/Calling.ts"
 import * as Limits from "./Limits.ts"
@@ -236,8 +236,8 @@ const perform = (replay: Replay, plan: Plan, work: Work): Effect.Effect<unknown,
         onSuccess: (value) =>
           successSchema === Schema.Void
             ? Effect.succeed(Exits.success())
-            : Exits.storable(plan, Exit.succeed(value), "the step"),
-        onFailure: (error) => Schema.is(errorSchema)(error) ? Exits.encode(plan, Exit.fail(error)) : Effect.fail(error)
+            : storable(plan, Exit.succeed(value)),
+        onFailure: (error) => Schema.is(errorSchema)(error) ? storable(plan, Exit.fail(error)) : Effect.fail(error)
       }),
       Effect.withSpan(name, { captureStackTrace: false })
     )
@@ -253,6 +253,13 @@ const perform = (replay: Replay, plan: Plan, work: Work): Effect.Effect<unknown,
     })
   )
 }
+
+/** Another attempt would repeat the effect of the work, and have the same result. */
+const storable = (plan: Plan, exit: Exits.Any): Effect.Effect<Exits.Json> =>
+  Effect.catchDefect(
+    Exits.storable(plan, exit, "the step"),
+    (defect) => Effect.die(new Attempts.Mistake(Exits.reasonOf(Cause.die(defect))))
+  )
 
 /** The undo is registered before its step, and looks into the journal. So it also runs if the body never gets the result. */
 const addUndo = Effect.fnUntraced(

@@ -3,7 +3,6 @@
 import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
 import { DurableDeferred, Workflow } from "effect/workflow"
 import * as Workflows from "../Workflows.ts"
-import * as Exits from "../journal/Exits.ts"
 import { inRun } from "../workflows/Engine.ts"
 import * as Attempts from "../workflows/steps/Attempts.ts"
 import * as Bridge from "./Bridge.ts"
@@ -110,14 +109,7 @@ const body = (
   const caller = (): Bridge.Bridge => Bridge.current()?.owner === owner ? Bridge.current()! : first
   const perform: Bridge.Perform = (effect, kind) => caller().perform(effect, kind)
   const attempt = (given: Workflows.Attempt, work: (attempt: Attempt) => unknown): Effect.Effect<unknown, Failure> =>
-    Bridge.run(owner, (bridge) =>
-      work({
-        key: given.key,
-        attempt: given.attempt,
-        get signal() {
-          return bridge.signal
-        }
-      }))
+    Bridge.run(owner, (bridge) => work(new OwnAttempt(given, bridge)))
   const run: Run<unknown> = {
     ...Caller.make(perform),
     key,
@@ -127,7 +119,7 @@ const body = (
       }
       checkStep(`the step "${name}"`, options)
       const { undo } = options
-      return perform(Workflows.step(name, (given) => storable(attempt(given, work)), {
+      return perform(Workflows.step(name, (given) => attempt(given, work), {
         ...options,
         success: Schemas.any,
         error: failureSchema,
@@ -190,16 +182,19 @@ const compensate = (owner: Bridge.Owner, compensation: () => unknown): Effect.Ef
       Effect.logError(`a compensation of the workflow ${owner.name} "${owner.id}" has failed: ${message}`)
   ) as Effect.Effect<void>
 
-/** Another attempt would repeat the effect of the work, and have the same result. */
-const storable = (work: Effect.Effect<unknown, Failure>): Effect.Effect<unknown, Failure> =>
-  Effect.flatMap(
-    Effect.exit(work),
-    (exit) =>
-      Effect.matchCauseEffect(
-        Exits.storable({ successSchema: Schemas.any, errorSchema: failureSchema }, exit, "the step"),
-        {
-          onSuccess: () => exit,
-          onFailure: (cause) => Effect.die(new Attempts.Mistake(Exits.reasonOf(cause)))
-        }
-      )
-  )
+/** Most work takes no signal, so it is made on demand. */
+class OwnAttempt implements Attempt {
+  readonly key: string
+  readonly attempt: number
+  readonly #bridge: Bridge.Bridge
+
+  constructor({ attempt, key }: Workflows.Attempt, bridge: Bridge.Bridge) {
+    this.key = key
+    this.attempt = attempt
+    this.#bridge = bridge
+  }
+
+  get signal(): AbortSignal {
+    return this.#bridge.signal
+  }
+}
