@@ -9,119 +9,81 @@ import * as Machine from "./Machine.ts"
 import type { Options, RowName } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import type { Report, Row } from "./Report.ts"
-import * as ActorAsyncRow from "./rows/ActorAsyncRow.ts"
-import * as ActorCallsRow from "./rows/ActorCallsRow.ts"
-import * as ActorHttpRow from "./rows/ActorHttpRow.ts"
-import * as ActorsRow from "./rows/ActorsRow.ts"
-import * as ClusterRow from "./rows/ClusterRow.ts"
-import * as ClusterSummary from "./rows/ClusterSummary.ts"
-import * as CoreRow from "./rows/CoreRow.ts"
-import * as DiskRow from "./rows/DiskRow.ts"
-import * as EtcdApiRow from "./rows/EtcdApiRow.ts"
-import * as FailoverRow from "./rows/FailoverRow.ts"
-import * as GeneratorRow from "./rows/GeneratorRow.ts"
+import * as ActorAsyncRow from "./rows/actors/ActorAsyncRow.ts"
+import * as ActorCallsRow from "./rows/actors/ActorCallsRow.ts"
+import * as ActorHttpRow from "./rows/actors/ActorHttpRow.ts"
+import * as ActorsRow from "./rows/actors/ActorsRow.ts"
+import * as ClusterRow from "./rows/throughput/ClusterRow.ts"
+import * as ClusterSummary from "./rows/throughput/ClusterSummary.ts"
+import * as CoreRow from "./rows/raft/CoreRow.ts"
+import * as DiskRow from "./rows/size/DiskRow.ts"
+import * as EtcdApiRow from "./rows/throughput/EtcdApiRow.ts"
+import * as FailoverRow from "./rows/raft/FailoverRow.ts"
+import * as GeneratorRow from "./rows/throughput/GeneratorRow.ts"
 import * as GossipRow from "./rows/GossipRow.ts"
-import * as GrowthRow from "./rows/GrowthRow.ts"
-import * as GrpcRow from "./rows/GrpcRow.ts"
-import * as IdleWatchesRow from "./rows/IdleWatchesRow.ts"
-import * as KeysRow from "./rows/KeysRow.ts"
-import * as KubernetesRow from "./rows/KubernetesRow.ts"
-import * as LargeCallsRows from "./rows/LargeCallsRows.ts"
-import * as LeasedPutsRow from "./rows/LeasedPutsRow.ts"
-import * as LeasesRow from "./rows/LeasesRow.ts"
-import * as LockQueueRow from "./rows/LockQueueRow.ts"
-import * as LocksRow from "./rows/LocksRow.ts"
-import * as MemoryClusterRow from "./rows/MemoryClusterRow.ts"
-import * as MemoryRow from "./rows/MemoryRow.ts"
-import * as PagesRow from "./rows/PagesRow.ts"
-import * as SecurityRow from "./rows/SecurityRow.ts"
+import * as GrowthRow from "./rows/size/GrowthRow.ts"
+import * as GrpcRow from "./rows/throughput/GrpcRow.ts"
+import * as IdleWatchesRow from "./rows/coordination/IdleWatchesRow.ts"
+import * as KeysRow from "./rows/size/KeysRow.ts"
+import * as KubernetesRow from "./rows/throughput/KubernetesRow.ts"
+import * as LargeCallsRows from "./rows/size/LargeCallsRows.ts"
+import * as LeasedPutsRow from "./rows/coordination/LeasedPutsRow.ts"
+import * as LeasesRow from "./rows/coordination/LeasesRow.ts"
+import * as LockQueueRow from "./rows/coordination/LockQueueRow.ts"
+import * as LocksRow from "./rows/coordination/LocksRow.ts"
+import * as MemoryClusterRow from "./rows/raft/MemoryClusterRow.ts"
+import * as MemoryRow from "./rows/size/MemoryRow.ts"
+import * as PagesRow from "./rows/size/PagesRow.ts"
+import * as SecurityRow from "./rows/throughput/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
-import * as SkipRow from "./rows/SkipRow.ts"
-import * as SmallIndexRow from "./rows/SmallIndexRow.ts"
-import * as TransactionsRow from "./rows/TransactionsRow.ts"
-import * as WatchesRow from "./rows/WatchesRow.ts"
-import * as WorkflowsRow from "./rows/WorkflowsRow.ts"
+import * as SkipRow from "./rows/actors/SkipRow.ts"
+import * as SmallIndexRow from "./rows/size/SmallIndexRow.ts"
+import * as TransactionsRow from "./rows/throughput/TransactionsRow.ts"
+import * as WatchesRow from "./rows/coordination/WatchesRow.ts"
+import * as WorkflowsRow from "./rows/actors/WorkflowsRow.ts"
 
 type Requirements = Progress | FileSystem.FileSystem | ChildProcessSpawner.ChildProcessSpawner
 
-const rowOf = (name: RowName, options: Options): Effect.Effect<Row, BenchError | Missing, Requirements> => {
-  switch (name) {
-    case "core":
-      return CoreRow.run(options)
-    case "memory-cluster":
-      return MemoryClusterRow.run(options)
-    case "generator":
-      return GeneratorRow.run(options)
-    case "cluster":
-      return ClusterRow.run(options)
-    case "transactions":
-      return TransactionsRow.run(options)
-    case "pages":
-      return PagesRow.run(options)
-    case "failover":
-      return FailoverRow.run(options)
-    case "memory":
-      return MemoryRow.run(options)
-    case "keys":
-      return KeysRow.run(options)
-    case "growth":
-      return GrowthRow.run(options)
-    case "leases":
-      return LeasesRow.run(options)
-    case "watches":
-      return WatchesRow.run(options)
-    case "locks":
-      return LocksRow.run(options)
-    case "lock-queue":
-      return LockQueueRow.run(options)
-    case "etcd-api":
-      return EtcdApiRow.run(options)
-    case "kubernetes":
-      return KubernetesRow.run(options)
-    case "actors":
-      return ActorsRow.run(options)
-    case "actor-http":
-      return ActorHttpRow.run(options)
-    case "actor-async":
-      return ActorAsyncRow.run(options)
-    case "actor-calls":
-      return ActorCallsRow.run(options)
-    case "actor-failover":
-      return ActorsRow.failover(options)
-    case "actor-memory":
-      return ActorsRow.memory(options)
-    case "workflows":
-      return WorkflowsRow.run(options)
-    case "skip":
-      return SkipRow.run(options)
-    case "workflow-memory":
-      return WorkflowsRow.memory(options)
-    case "console":
-      return ConsoleRow.run(options)
-    case "leased-puts":
-      return LeasedPutsRow.run(options)
-    case "security":
-      return SecurityRow.run(options)
-    case "grpc":
-      return GrpcRow.run(options)
-    case "idle-watches":
-      return IdleWatchesRow.run(options)
-    case "disk":
-      return DiskRow.run(options)
-    case "churn":
-      return DiskRow.churn(options)
-    case "large-list":
-      return LargeCallsRows.list(options)
-    case "lease-end":
-      return LargeCallsRows.leaseEnd(options)
-    case "watchers-return":
-      return LargeCallsRows.returningWatchers(options)
-    case "small-index":
-      return SmallIndexRow.run(options)
-    case "gossip":
-      return GossipRow.run(options)
+const runners: Readonly<Record<RowName, (options: Options) => Effect.Effect<Row, BenchError | Missing, Requirements>>> =
+  {
+    "core": CoreRow.run,
+    "memory-cluster": MemoryClusterRow.run,
+    "generator": GeneratorRow.run,
+    "cluster": ClusterRow.run,
+    "transactions": TransactionsRow.run,
+    "pages": PagesRow.run,
+    "failover": FailoverRow.run,
+    "memory": MemoryRow.run,
+    "keys": KeysRow.run,
+    "growth": GrowthRow.run,
+    "leases": LeasesRow.run,
+    "watches": WatchesRow.run,
+    "locks": LocksRow.run,
+    "lock-queue": LockQueueRow.run,
+    "etcd-api": EtcdApiRow.run,
+    "kubernetes": KubernetesRow.run,
+    "actors": ActorsRow.run,
+    "actor-http": ActorHttpRow.run,
+    "actor-async": ActorAsyncRow.run,
+    "actor-calls": ActorCallsRow.run,
+    "actor-failover": ActorsRow.failover,
+    "actor-memory": ActorsRow.memory,
+    "workflows": WorkflowsRow.run,
+    "skip": SkipRow.run,
+    "workflow-memory": WorkflowsRow.memory,
+    "console": ConsoleRow.run,
+    "leased-puts": LeasedPutsRow.run,
+    "security": SecurityRow.run,
+    "grpc": GrpcRow.run,
+    "idle-watches": IdleWatchesRow.run,
+    "disk": DiskRow.run,
+    "churn": DiskRow.churn,
+    "large-list": LargeCallsRows.list,
+    "lease-end": LargeCallsRows.leaseEnd,
+    "watchers-return": LargeCallsRows.returningWatchers,
+    "small-index": SmallIndexRow.run,
+    "gossip": GossipRow.run
   }
-}
 
 const render = (row: Row): string => {
   switch (row._tag) {
@@ -158,7 +120,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const rows: Array<Row> = []
   for (const name of options.only) {
     yield* progress.say(`row ${name}`)
-    const row = yield* rowOf(name, options).pipe(Effect.catch((error) => Effect.succeed(skipped(name)(error))))
+    const row = yield* runners[name](options).pipe(Effect.catch((error) => Effect.succeed(skipped(name)(error))))
     rows.push(row)
     yield* Console.log(`\n## ${name}\n\n${render(row)}`)
   }

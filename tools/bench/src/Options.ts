@@ -30,45 +30,7 @@ export interface Options {
 
 export const scaled = ({ scale }: Pick<Options, "scale">, size: number): number => Math.ceil(scale * size)
 
-/**
- * - `core`: only the pure Raft core.
- * - `memory-cluster`: three members in one process on memory layers.
- * - `cluster`: a real dkv cluster, etcd and the ceiling, in turn.
- * - `generator`: CPU time of the load generator for etcd, with a server that answers at once.
- * - `transactions`: transactions as Kubernetes makes them, and with a new range each, over puts.
- * - `pages`: a page of a long list with its count, over one without and over etcd's.
- * - `failover`: time from the death of the leader to the next acknowledged write.
- * - `memory`: memory of each member during a million puts. One follower is down for half of them.
- * - `keys`: memory, start and lists of members with a million keys.
- * - `growth`: what a put costs with ten million keys.
- * - `leases`: what a hundred thousand leases cost while they are renewed.
- * - `watches`: how soon watchers see a put, and what watchers of other keys cost.
- * - `locks`: locks without rivals, and the time until the next in line has one when its holder and the leader die.
- * - `lock-queue`: what a turn of a lock costs with many waiters, and after many turns.
- * - `leased-puts`: what a put with a large lease costs for a user who is not root.
- * - `etcd-api`: puts, ranges and transactions through the etcd API of dkv, beside etcd.
- * - `kubernetes`: a real `kube-apiserver` on dkv and on etcd.
- * - `actors`: messages, actors with state and workflows on dkv, beside Effect's SQL storage on PostgreSQL.
- * - `actor-calls`: calls and messages of actors, beside Restate and the baseline.
- * - `actor-http`: calls of actors over HTTP, beside Restate.
- * - `actor-async`: calls and steps with `async` functions, over those with Effect.
- * - `actor-failover`: the time until the entities of a killed runner answer, for both.
- * - `actor-memory`: the memory of a runner with a million stored actors and timers.
- * - `workflows`: short and long workflows, beside Restate.
- * - `workflow-memory`: the memory of a runner with 100 000 waiting runs.
- * - `skip`: a test of actors that skips 30 days, over one that skips a minute.
- * - `console`: its size, the time to open a folder among a million keys, and puts while it is open.
- * - `security`: puts with TLS, with SSH and with authorization, over those without, and while others guess passwords.
- * - `grpc`: the CPU time of a call beside grpc-js, and `Set` of dkv.v1 beside the puts of etcd.
- * - `idle-watches`: the memory of 1000 watches on 1000 TLS connections.
- * - `disk`: disk space after a million overwrites and a compaction.
- * - `churn`: disk space while a store gets ten times its size in changes.
- * - `large-list`: CPU time for a list of 200 000 values of 4 kB, over etcd's.
- * - `lease-end`: CPU time for the end of a lease of 70 000 watched keys, over etcd's.
- * - `watchers-return`: CPU time for 100 watchers from an old revision, over one.
- * - `small-index`: CPU time for a page when the index holds 80 % of the keys, over 100 %.
- * - `gossip`: simulated gossip clusters, and the writes, memory and pauses of one real member.
- */
+/** The README describes each row. */
 export const rowNames = [
   "core",
   "memory-cluster",

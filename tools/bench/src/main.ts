@@ -73,9 +73,9 @@ const bench = Command.make(
     ),
     etcdClient: Flag.Literals("etcd-client", ["http2", "raw"]).pipe(
       Flag.withDescription(
-        "Client for etcd: http2 is the HTTP/2 client of Node, raw is a minimal one that needs much less CPU time"
+        "Client for etcd: http2 is the HTTP/2 client of Node, raw is that of dkv, which needs much less CPU time"
       ),
-      Flag.withDefault("http2")
+      Flag.withDefault("raw")
     ),
     etcdConnections: Flag.Int("etcd-connections").pipe(
       Flag.withDescription("Connections per etcd member; 0 finds the best number"),

@@ -5,7 +5,7 @@ import * as Chart from "../src/Chart.ts"
 import type { Operation } from "../src/load/Workload.ts"
 import { systems } from "../src/Options.ts"
 
-const docs = join(import.meta.dirname, "../../../docs")
+const docs = join(import.meta.dirname, "../../../docs/reference")
 
 const operationOf: Record<string, Operation> = { puts: "put", reads: "get", transactions: "txn" }
 

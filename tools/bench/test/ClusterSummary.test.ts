@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Chart from "../src/Chart.ts"
 import type { Operation } from "../src/load/Workload.ts"
-import type { Sample, System } from "../src/rows/ClusterSummary.ts"
-import * as ClusterSummary from "../src/rows/ClusterSummary.ts"
+import type { Sample, System } from "../src/rows/throughput/ClusterSummary.ts"
+import * as ClusterSummary from "../src/rows/throughput/ClusterSummary.ts"
 
 const sample = (
   system: System,

@@ -9,7 +9,7 @@ import { keyBytes, keys, valueBytes } from "../src/Limits.ts"
 import * as CeilingDriver from "../src/load/CeilingDriver.ts"
 import type { Driver } from "../src/load/Driver.ts"
 import * as EtcdHttp2Driver from "../src/load/EtcdHttp2Driver.ts"
-import * as EtcdRawDriver from "../src/load/EtcdRawDriver.ts"
+import * as EtcdApiDriver from "../src/load/EtcdApiDriver.ts"
 import * as Generator from "../src/load/Generator.ts"
 import { Meter } from "../src/load/Meter.ts"
 import { keyOf, value } from "../src/load/Workload.ts"
@@ -62,7 +62,7 @@ const message = (bytes: number): Uint8Array => {
 }
 
 const clients: ReadonlyArray<readonly [string, (endpoints: ReadonlyArray<string>) => Driver]> = [
-  ["raw", EtcdRawDriver.make],
+  ["raw", EtcdApiDriver.make],
   ["http2", EtcdHttp2Driver.make]
 ]
 

@@ -1,72 +1,51 @@
-/** Sends calls of the etcd API through the gRPC client of `@dkv/http2`. dkv and etcd get the same bytes from the same client. */
-import { GrpcClient } from "@dkv/http2"
-import { Address } from "@dkv/protocol"
-import { Effect } from "effect"
-import { performance } from "node:perf_hooks"
+/** The load for the etcd API (etcd `rpc.proto`). dkv and etcd get the same bytes from the same client. */
 import { keys, objectBytes } from "../Limits.ts"
-import { type Driver, DriverError } from "./Driver.ts"
+import type { Driver } from "./Driver.ts"
 import { field, fieldsOf, number, numberOf } from "./EtcdCalls.ts"
-import { keyOf, value } from "./Workload.ts"
+import * as GrpcDriver from "./GrpcDriver.ts"
+import { keyOf, secondPrefix, value } from "./Workload.ts"
 
-/** `update` is the write of Kubernetes: if the key has the last known revision, put it, else get it. */
-export type Operation = "put" | "get" | "update"
+/**
+ * `txn`: if the key exists, put it and a second key. `update` is the write of Kubernetes: if the key has the last known revision, put it,
+ * else get it.
+ */
+export type Operation = "put" | "get" | "txn" | "update"
 
-interface Kind {
-  readonly path: string
-  readonly request: (key: number) => Uint8Array
-  /** Returns whether the answer is the expected one. */
-  readonly answered: (key: number, answer: Uint8Array) => boolean
+const service = "/etcdserverpb.KV"
+const put = (key: Uint8Array, content: Uint8Array = value): Buffer => Buffer.concat([field(1, key), field(2, content)])
+const thenPut = (key: Uint8Array, content?: Uint8Array): Buffer => field(2, field(2, put(key, content)))
+const hasSucceeded = (answer: Uint8Array): boolean => numberOf(answer, 2) === 1
+
+const transaction = (key: Uint8Array): Buffer => {
+  const exists = Buffer.concat([number(1, 1), field(3, key), number(4, 0)])
+  return Buffer.concat([field(1, exists), thenPut(key), thenPut(Buffer.concat([secondPrefix, key]))])
 }
 
-const revisionOf = (answer: Uint8Array): number => numberOf(fieldsOf(answer)[0]![1], 3)
-
-const kindsOf = (): Readonly<Record<Operation, Kind>> => {
-  const gets = Array.from({ length: keys }, (_, key) => field(1, keyOf(key)))
-  const puts = gets.map((key) => Buffer.concat([key, field(2, value)]))
-  const object = field(2, Buffer.alloc(objectBytes, value))
-  const revisions = new Float64Array(keys)
+export const kindsOf = (): Readonly<Record<Operation, GrpcDriver.Kind>> => {
+  const { prepared } = GrpcDriver
+  const [object, revisions] = [Buffer.alloc(objectBytes, value), new Float64Array(keys)]
   const update = (key: number): Uint8Array => {
     const name = Buffer.concat([Buffer.from("u"), keyOf(key)])
     const isUnchanged = Buffer.concat([number(2, 2), field(3, name), number(6, revisions[key]!)])
-    const put = field(2, Buffer.concat([field(1, name), object]))
-    return Buffer.concat([field(1, isUnchanged), field(2, put), field(3, field(1, field(1, name)))])
+    return Buffer.concat([field(1, isUnchanged), thenPut(name, object), field(3, field(1, field(1, name)))])
   }
   const updated = (key: number, answer: Uint8Array): boolean => {
-    revisions[key] = revisionOf(answer)
-    return numberOf(answer, 2) === 1
+    revisions[key] = numberOf(fieldsOf(answer)[0]![1], 3)
+    return hasSucceeded(answer)
   }
   return {
-    put: { path: "Put", request: (key) => puts[key]!, answered: (_, answer) => answer.length > 0 },
-    get: { path: "Range", request: (key) => gets[key]!, answered: (_, answer) => answer.length > value.length },
-    update: { path: "Txn", request: update, answered: updated }
+    put: { path: `${service}/Put`, request: prepared(put), answered: (_, answer) => answer.length > 0 },
+    get: {
+      path: `${service}/Range`,
+      request: prepared((key) => field(1, key)),
+      answered: (_, answer) => answer.length > value.length
+    },
+    txn: { path: `${service}/Txn`, request: prepared(transaction), answered: (_, answer) => hasSucceeded(answer) },
+    update: { path: `${service}/Txn`, request: update, answered: updated, isExclusive: true }
   }
 }
 
-/** The callers are spread over the endpoints. Each has keys of its own. */
 export const make = (endpoints: ReadonlyArray<string>): Driver<Operation> => {
   const kinds = kindsOf()
-  return {
-    run: Effect.fnUntraced(function*({ callers, meter, operation }) {
-      const { answered, path, request } = kinds[operation]
-      const calls = yield* Effect.forEach(
-        endpoints,
-        (endpoint) =>
-          Effect.map(GrpcClient.make(Address.parse(endpoint)!), (client) => client.prepare(`/etcdserverpb.KV/${path}`))
-      )
-      yield* Effect.callback<void, DriverError>((resume) => {
-        const fail = (message: string): void => resume(Effect.fail(new DriverError({ message })))
-        const next = (caller: number, key: number): void => {
-          if (!meter.start()) return meter.outstanding === 0 ? resume(Effect.void) : undefined
-          const startedAt = performance.now()
-          calls[caller % calls.length]!(request(key), (result) => {
-            if (!(result instanceof Uint8Array)) return fail(result.message)
-            if (!answered(key, result)) return fail(`a call of ${path} did not find its key as it was written`)
-            meter.finish(startedAt, performance.now())
-            next(caller, key + callers < keys ? key + callers : caller)
-          })
-        }
-        for (let caller = 0; caller < callers; caller++) next(caller, caller)
-      })
-    })
-  }
+  return GrpcDriver.make(endpoints, (operation: Operation) => kinds[operation])
 }

@@ -5,25 +5,21 @@
 import { Effect } from "effect"
 import * as Http2 from "node:http2"
 import { performance } from "node:perf_hooks"
-import { keyBytes } from "../Limits.ts"
+import { keys } from "../Limits.ts"
 import type { Driver } from "./Driver.ts"
 import { DriverError } from "./Driver.ts"
-import * as EtcdMessages from "./EtcdMessages.ts"
-import { keyOffset, keyTable } from "./Workload.ts"
+import { kindsOf } from "./EtcdApiDriver.ts"
 
 const windowBytes = 16 * 1024 * 1024
 
 /** Makes a driver for the members with the client ports `endpoints` (`host:port`). Each run opens new connections. */
-export const make = (endpoints: ReadonlyArray<string>): Driver => ({
+export const make = (endpoints: ReadonlyArray<string>, kinds = kindsOf()): Driver => ({
   run: ({ callers, connections, meter, operation }) =>
     Effect.callback<void, DriverError>((resume) => {
-      const template = EtcdMessages.template(operation)
-      const request = Buffer.alloc(5 + template.message.length)
-      request.writeUInt32BE(template.message.length, 1)
-      request.set(template.message, 5)
+      const { answered, path, request } = kinds[operation]
       const headers = {
         ":method": "POST",
-        ":path": template.path,
+        ":path": path,
         "content-type": "application/grpc",
         te: "trailers"
       }
@@ -58,16 +54,14 @@ export const make = (endpoints: ReadonlyArray<string>): Driver => ({
           return
         }
         const startedMillis = performance.now()
-        const bytes = Buffer.from(request)
-        const offset = keyOffset(meter.sequence)
-        for (const at of template.keyOffsets) keyTable.copy(bytes, 5 + at, offset, offset + keyBytes)
+        const key = meter.sequence % keys
+        const bytes = Buffer.concat([Buffer.alloc(5), request(key)])
+        bytes.writeUInt32BE(bytes.length - 5, 1)
         const stream = sessions[slot % sessions.length]!.request(headers)
-        let received = 0
-        stream.on("data", (chunk: Buffer) => {
-          received += chunk.length
-        })
+        const chunks: Array<Buffer> = []
+        stream.on("data", (chunk: Buffer) => chunks.push(chunk))
         stream.on("end", () => {
-          if (received < 5 + template.answerBytesMin) return fail("etcd answered a call with an error")
+          if (!answered(key, Buffer.concat(chunks).subarray(5))) return fail("etcd answered a call with an error")
           meter.finish(startedMillis, performance.now())
           next(slot)
         })

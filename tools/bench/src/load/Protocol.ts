@@ -5,10 +5,7 @@
 import { Schema } from "effect"
 import { dkvOperations } from "./Workload.ts"
 
-/**
- * The client for etcd: `http2` is Node's client, `raw` is a minimal client of our own. `raw` leaves almost the whole
- * machine to etcd, which no real client does.
- */
+/** The client for etcd: `http2` is Node's, and `raw` is the lighter one of `@dkv/http2`. */
 export const EtcdClient = Schema.Literals(["http2", "raw"])
 export type EtcdClient = typeof EtcdClient.Type
 

@@ -9,7 +9,7 @@ import * as CeilingDriver from "./CeilingDriver.ts"
 import * as DkvDriver from "./DkvDriver.ts"
 import { type Driver, DriverError } from "./Driver.ts"
 import * as EtcdHttp2Driver from "./EtcdHttp2Driver.ts"
-import * as EtcdRawDriver from "./EtcdRawDriver.ts"
+import * as EtcdApiDriver from "./EtcdApiDriver.ts"
 import { measure } from "./Measure.ts"
 import * as Protocol from "./Protocol.ts"
 import type { DkvOperation } from "./Workload.ts"
@@ -27,7 +27,7 @@ const makeDriver = Effect.fnUntraced(function*(target: Protocol.Target) {
     case "ceiling":
       return ofOther(CeilingDriver.make(target.endpoints[0] ?? ""))
     case "etcd":
-      return ofOther((target.etcdClient === "raw" ? EtcdRawDriver : EtcdHttp2Driver).make(target.endpoints))
+      return ofOther((target.etcdClient === "raw" ? EtcdApiDriver : EtcdHttp2Driver).make(target.endpoints))
     case "dkv":
       return yield* DkvDriver.make(target.endpoints, target.dkvClients)
   }
