@@ -1,4 +1,5 @@
 /** The fields of the binary layouts: big-endian, with lengths before contents. */
+import * as Base from "@dkv/base"
 import { Result } from "effect"
 import * as Crypto from "node:crypto"
 
@@ -110,20 +111,15 @@ export class Writer {
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /** Mutable. Throws `Malformed`. Arrays are views of the input. */
-export class Reader {
-  private readonly buffer: Buffer
-  private offset = 0
+export class Reader extends Base.Reader {
+  declare readonly bytes: Buffer
 
   constructor(bytes: Uint8Array) {
-    this.buffer = bufferOf(bytes)
-  }
-
-  get remaining(): number {
-    return this.buffer.length - this.offset
+    super(bufferOf(bytes))
   }
 
   uint(bytes: 1 | 2 | 4 | 6): number {
-    return this.buffer.readUIntBE(this.take(bytes), bytes)
+    return this.bytes.readUIntBE(this.advance(bytes), bytes)
   }
 
   boolean(): boolean {
@@ -133,11 +129,11 @@ export class Reader {
   }
 
   raw(count: number): Buffer {
-    return this.buffer.subarray(this.take(count), this.offset)
+    return this.bytes.subarray(this.advance(count), this.offset)
   }
 
   hash(count: number = hashBytes): Hash {
-    return this.buffer.toString("latin1", this.take(count), this.offset)
+    return this.bytes.toString("latin1", this.advance(count), this.offset)
   }
 
   blob(lengthBytes: 2 | 4 = 2): Buffer {
@@ -159,9 +155,7 @@ export class Reader {
     return Array.from({ length }, read)
   }
 
-  private take(count: number): number {
-    if (count > this.remaining) throw new Malformed("the bytes end too early")
-    this.offset += count
-    return this.offset - count
+  protected override fail(reason: string): void {
+    throw new Malformed(reason)
   }
 }

@@ -1,9 +1,8 @@
 /** Keeps long work from blocking the process, and traffic within a rate. */
+import { Monotonic } from "@dkv/base"
 import { Effect } from "effect"
 import type { Clock } from "effect"
 import * as Limits from "./Limits.ts"
-
-export const monotonicMillis = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
 /** The paced work of all fibers on one clock, and so in one process. Mutable. */
 interface Slice {
@@ -20,13 +19,13 @@ export const forEach = <A>(items: Iterable<A>, visit: (item: A) => void): Effect
     const slice = slices.get(clock)!
     const iterator = items[Symbol.iterator]()
     const go = (): Effect.Effect<void> => {
-      let now = monotonicMillis(clock)
+      let now = Monotonic.millis(clock)
       while (now >= slice.pausedUntil) {
         const next = iterator.next()
         if (next.done === true) return Effect.void
         visit(next.value)
         const before = now
-        now = monotonicMillis(clock)
+        now = Monotonic.millis(clock)
         slice.spentMillis += now - before
         if (slice.spentMillis < Limits.sliceMillis) continue
         slice.spentMillis = 0
@@ -57,10 +56,10 @@ export class Rate {
 
   /** The time until the debt is paid; 0 without one. */
   get waitMillis(): number {
-    return Math.max(0, this.paidUntil - monotonicMillis(this.clock))
+    return Math.max(0, this.paidUntil - Monotonic.millis(this.clock))
   }
 
   spend(tokens: number): void {
-    this.paidUntil = Math.max(this.paidUntil, monotonicMillis(this.clock) - 1000) + 1000 * tokens / this.perSecond
+    this.paidUntil = Math.max(this.paidUntil, Monotonic.millis(this.clock) - 1000) + 1000 * tokens / this.perSecond
   }
 }

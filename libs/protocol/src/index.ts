@@ -1,4 +1,5 @@
 /** The native protocol of the client port: batches of key-value operations, admin calls, and the hello before both. */
+export { Monotonic } from "@dkv/base"
 export * as Admin from "./admin/Admin.ts"
 export * as BackupFile from "./admin/BackupFile.ts"
 export * as Findings from "./admin/Findings.ts"
@@ -20,7 +21,6 @@ export * as LockKeys from "./keys/LockKeys.ts"
 export * as Operation from "./keys/Operation.ts"
 export * as Watch from "./keys/Watch.ts"
 export * as Limits from "./Limits.ts"
-export * as Monotonic from "./Monotonic.ts"
 export * as KeyBounds from "./ranges/KeyBounds.ts"
 export * as RangePieces from "./ranges/RangePieces.ts"
 export * as Address from "./text/Address.ts"

@@ -2,6 +2,7 @@
  * The stages of a group of calls, one after the other. The libraries that the group passes say which stage it enters. A slow
  * group is logged with its longest stage, and each sampled call of the group gets a span for each stage.
  */
+import { Monotonic } from "@dkv/base"
 import { Clock, Context, Effect, Exit } from "effect"
 import type { Tracer } from "effect"
 import * as Limits from "./Limits.ts"
@@ -110,7 +111,7 @@ export class Stopwatch {
   }
 
   now(): number {
-    return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
+    return Monotonic.millis(this.clock)
   }
 
   start(): Timeline {

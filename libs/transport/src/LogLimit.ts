@@ -1,7 +1,7 @@
 /** Limits the rate of log lines that any program on the network can cause, so that they cannot fill a disk. */
+import { Monotonic } from "@dkv/base"
 import { Clock, Effect } from "effect"
 import { logBurst, logMillis, logRemembered, logRepeatMillis } from "./Limits.ts"
-import * as Monotonic from "./Monotonic.ts"
 
 export type LogLimit = (message: string, level?: "Info" | "Warn") => Effect.Effect<void>
 

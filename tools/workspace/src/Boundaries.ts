@@ -18,18 +18,19 @@ const scope = "@dkv/"
 
 /** The projects that the `src/` of each project may import. `"*"` means all libraries. Tools may import all projects. */
 export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "libs/telemetry": [],
-  "libs/raft": ["telemetry"],
+  "libs/base": [],
+  "libs/telemetry": ["base"],
+  "libs/raft": ["base", "telemetry"],
   "libs/storage": ["raft", "telemetry"],
-  "libs/transport": ["raft", "tls", "telemetry"],
-  "libs/kv": ["raft", "storage", "protocol", "telemetry"],
-  "libs/protocol": [],
+  "libs/transport": ["base", "raft", "tls", "telemetry"],
+  "libs/kv": ["base", "raft", "storage", "protocol", "telemetry"],
+  "libs/protocol": ["base"],
   "libs/cli": [],
   "libs/tls": ["telemetry"],
-  "libs/http2": ["telemetry"],
+  "libs/http2": ["base", "telemetry"],
   "libs/server": ["kv", "raft", "protocol", "tls", "http2", "telemetry"],
   "libs/client": ["protocol", "tls", "telemetry"],
-  "libs/gossip": ["storage", "transport", "tls", "http2", "telemetry"],
+  "libs/gossip": ["base", "storage", "transport", "tls", "http2", "telemetry"],
   "libs/member": ["raft", "storage", "transport", "kv", "protocol", "server", "client", "gossip", "http2", "telemetry"],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
   "libs/runtime": ["client", "protocol", "tls", "telemetry"],
@@ -46,7 +47,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
 }
 
 /** Libraries whose only outside package is `effect`. They may not even import Node's modules. */
-export const pure: ReadonlyArray<string> = ["libs/telemetry", "libs/raft", "libs/protocol"]
+export const pure: ReadonlyArray<string> = ["libs/base", "libs/telemetry", "libs/raft", "libs/protocol"]
 
 /** What generated codecs import. It does no input or output either. */
 const codecs = "@bufbuild/protobuf"

@@ -19,7 +19,7 @@ export interface Origin {
 type Origins = ReadonlyMap<string, Origin>
 
 /** Only this workspace uses these entry points, so they may change. */
-const unpromised = /\/(?:internal|contracts|fixtures|testing|telemetry|world)(?:\/|$)/
+const unpromised = /\/(?:internal|base|contracts|fixtures|testing|telemetry|world)(?:\/|$)/
 
 export const of = (workspaceRoot: string): Exports =>
   new Map([...origins(workspaceRoot)].map(([module, names]) => [module, [...names.keys()].sort()]))

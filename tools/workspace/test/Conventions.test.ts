@@ -35,6 +35,7 @@ describe("Conventions", () => {
     const wanted = Conventions.wantedFiles(kv, projects).find((file) => file.folder === "src")!
     const { references } = JSON.parse(wanted.content) as { references: ReadonlyArray<{ path: string }> }
     assert.deepStrictEqual(references.map((reference) => reference.path), [
+      "../../libs/base",
       "../../libs/protocol",
       "../../libs/raft",
       "../../libs/storage",

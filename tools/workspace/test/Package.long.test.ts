@@ -43,7 +43,7 @@ describe("Package", () => {
     const outside = mkdtempSync(join(tmpdir(), "dkv-outside-"))
     try {
       run(process.execPath, [tsc, "-b"], join(workspace, "libs", "raft"))
-      const [installed] = ["raft", "telemetry"].map((id) => {
+      const [installed] = ["raft", "base", "telemetry"].map((id) => {
         const tarball = Package.pack(join(workspace, "libs", id), workspace, join(outside, "stage", id), outside)
         const folder = join(outside, "node_modules", "@dkv", id)
         run("mkdir", ["-p", folder], outside)

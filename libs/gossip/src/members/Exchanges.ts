@@ -1,7 +1,7 @@
 /** Exchanges whole lists of members over channels: to join, and to repair what rumors have missed. */
+import { Monotonic } from "@dkv/base"
 import { Clock, Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
-import { monotonicMillis } from "../Pace.ts"
 import * as Warn from "../wire/Warn.ts"
 import { Wire, type WireError } from "../wire/Wire.ts"
 import * as Calls from "./Calls.ts"
@@ -42,8 +42,8 @@ export const make: (detector: Detector) => Effect.Effect<Exchanges, never, Wire 
         return peer
       })
     const checkUdp = (): void => {
-      tcpOnlyMillis ??= monotonicMillis(clock)
-      if (monotonicMillis(clock) - tcpOnlyMillis < Limits.tcpOnlyMillisMax) return
+      tcpOnlyMillis ??= Monotonic.millis(clock)
+      if (Monotonic.millis(clock) - tcpOnlyMillis < Limits.tcpOnlyMillisMax) return
       warn(`Gossip works over TCP, but no packet reaches ${wire.self.address}: open the gossip ports for UDP as well`)
     }
 

@@ -1,8 +1,8 @@
 /** Spreads user events and queries. A large one is only announced, and each member fetches it before it passes it on. */
+import { Monotonic } from "@dkv/base"
 import { Clock, Effect, FiberSet, Result, Semaphore } from "effect"
 import type { Scope } from "effect"
 import { GossipError, invalid } from "../GossipError.ts"
-import { monotonicMillis } from "../Pace.ts"
 import * as Names from "../wire/Names.ts"
 import { remember } from "../wire/Maps.ts"
 import * as Warn from "../wire/Warn.ts"
@@ -47,7 +47,7 @@ export const make: (deliver: (notice: Complete) => void) => Effect.Effect<Notice
     }
     const current = (id: number): Complete => {
       const { notice, untilMillis } = held.get(id)!
-      return { ...notice, millis: Math.max(0, Math.floor(untilMillis - monotonicMillis(clock))) }
+      return { ...notice, millis: Math.max(0, Math.floor(untilMillis - Monotonic.millis(clock))) }
     }
     const rumorOf = (id: number): Uint8Array => {
       const notice = current(id)
@@ -57,7 +57,7 @@ export const make: (deliver: (notice: Complete) => void) => Effect.Effect<Notice
     const accept = (notice: Complete): void => {
       if (seen.has(notice.id) || held.has(notice.id)) return
       remember(seen, notice.id, true, Limits.seenNoticesMax)
-      held.set(notice.id, { notice, untilMillis: monotonicMillis(clock) + notice.millis })
+      held.set(notice.id, { notice, untilMillis: Monotonic.millis(clock) + notice.millis })
       heldBytes += notice.payload.length
       rumors.add(notice.id, rumorOf(notice.id))
       while (held.size > Limits.noticesMax || heldBytes > Limits.noticesBytesMax) drop(held.keys().next().value!)
@@ -105,7 +105,7 @@ export const make: (deliver: (notice: Complete) => void) => Effect.Effect<Notice
       find: (id) => held.has(id) ? [current(id)] : [],
       tick: () => {
         if (held.size === 0) return
-        const now = monotonicMillis(clock)
+        const now = Monotonic.millis(clock)
         for (const [id, { untilMillis }] of held) if (untilMillis <= now) drop(id)
         rumors.update(rumorOf)
       }

@@ -1,7 +1,7 @@
 /** Members on a wire: gives the failure detector its rounds, packets and channels. docs/concepts/gossip-members.md has the protocol. */
+import { Monotonic } from "@dkv/base"
 import { Metrics } from "@dkv/telemetry"
 import { Clock, Effect, FiberSet, Layer, PubSub, Random, Result, Stream } from "effect"
-import { monotonicMillis } from "../Pace.ts"
 import * as Warn from "../wire/Warn.ts"
 import { type Peer, Wire, type WireError } from "../wire/Wire.ts"
 import * as Calls from "./Calls.ts"
@@ -42,7 +42,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     random,
     warn: yield* Warn.make,
     notices: notices.rumors,
-    nowMillis: () => monotonicMillis(clock),
+    nowMillis: () => Monotonic.millis(clock),
     transmit: (address, packet) => wire.send(address, "members", packet),
     onChange: (status) => run(PubSub.publish(changes, memberOf(detector, status))),
     exchange: ({ address }) => exchanges.start(address)

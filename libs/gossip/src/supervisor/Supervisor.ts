@@ -1,11 +1,11 @@
 /** Runs a member again after each failure of its storage. Damaged data is set aside first. */
+import { Monotonic } from "@dkv/base"
 import type { Disk } from "@dkv/storage"
 import { Cause, Clock, Context, Deferred, Effect, Layer } from "effect"
 import type { Scope } from "effect"
 import type * as Gossip from "../Gossip.ts"
 import * as GossipDirectory from "../GossipDirectory.ts"
 import type { Members } from "../members/Members.ts"
-import { monotonicMillis } from "../Pace.ts"
 import { IsIncomplete } from "../sync/Completeness.ts"
 import { Replica } from "../tree/Replica.ts"
 import type { WireError } from "../wire/Wire.ts"
@@ -84,13 +84,13 @@ export const start = Effect.fnUntraced(function*(
   const supervise = Effect.gen(function*() {
     let pauseMillis = 0
     while (true) {
-      const startMillis = monotonicMillis(clock)
+      const startMillis = Monotonic.millis(clock)
       const cause = yield* Effect.flip(Effect.sandbox(run))
       const error = cause.reasons.find(Cause.isFailReason)?.error
       if (error?._tag === "WireError" && (yield* Deferred.fail(started, error))) return
       const { isDamage, message } = Failure.of(cause)
       yield* isDamage ? setAside(message) : report(message)
-      if (monotonicMillis(clock) - startMillis > Limits.restartMillisMax) pauseMillis = 0
+      if (Monotonic.millis(clock) - startMillis > Limits.restartMillisMax) pauseMillis = 0
       if (pauseMillis > 0) yield* Deferred.succeed(started, undefined)
       yield* Effect.sleep(pauseMillis)
       pauseMillis = Math.min(Math.max(2 * pauseMillis, Limits.restartMillisMin), Limits.restartMillisMax)

@@ -2,12 +2,12 @@
  * Runs sessions with the members whose digests differ. Among those that answered the same announcement, the nearest
  * comes first. Earlier answers come before later ones, so near members cannot keep far ones waiting.
  */
+import { Monotonic } from "@dkv/base"
 import { LogLimit } from "@dkv/transport"
 import { Clock, Effect, Fiber, Latch, Result } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import { Members } from "../members/Members.ts"
-import { monotonicMillis } from "../Pace.ts"
 import { areEqual, type Digests } from "../tree/Content.ts"
 import { Replica } from "../tree/Replica.ts"
 import type { Peer } from "../wire/Wire.ts"
@@ -64,7 +64,7 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
     const result = yield* Effect.result(sessions.once(peer.address, tally))
     const hasMoved = tally.receivedCount + tally.sentCount > 0
     const isBusy = Result.isFailure(result) && result.failure.reason === "Busy"
-    if (isBusy && monotonicMillis(clock) < peer.since + Limits.busyMillisMax && !waiting.has(peer.address)) {
+    if (isBusy && Monotonic.millis(clock) < peer.since + Limits.busyMillisMax && !waiting.has(peer.address)) {
       waiting.set(peer.address, peer)
       hasWork.openUnsafe()
     }
@@ -81,7 +81,7 @@ export const make: Effect.Effect<Add, never, Members | Replica | Sessions | Scop
   return ({ address, name }, digests) => {
     const known = waiting.get(address)
     if (known === undefined && waiting.size >= Limits.candidatesMax) return
-    waiting.set(address, { address, name, digests, since: known?.since ?? monotonicMillis(clock) })
+    waiting.set(address, { address, name, digests, since: known?.since ?? Monotonic.millis(clock) })
     hasWork.openUnsafe()
   }
 })

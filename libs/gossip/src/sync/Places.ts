@@ -3,10 +3,10 @@
  * use any name and answer slowly. So an incoming session is sure of its place only for a short time after its
  * start, and after each full piece of a large message.
  */
+import { Monotonic } from "@dkv/base"
 import { Effect, Latch } from "effect"
 import type { Clock, Scope } from "effect"
 import * as Limits from "../Limits.ts"
-import { monotonicMillis } from "../Pace.ts"
 
 /** Mutable. */
 interface Place {
@@ -51,7 +51,7 @@ export class Places {
           ? undefined
           : incoming.values().reduce((first, other) => other.until < first.until ? other : first))
       if (rival !== undefined && !this.evict(rival)) return undefined
-      const place = { peer, until: monotonicMillis(this.clock) + Limits.placeMillis, lost: Latch.makeUnsafe() }
+      const place = { peer, until: Monotonic.millis(this.clock) + Limits.placeMillis, lost: Latch.makeUnsafe() }
       incoming.set(peer, place)
       return place
     }
@@ -62,11 +62,11 @@ export class Places {
   }
 
   renew(place: Place): void {
-    place.until = monotonicMillis(this.clock) + Limits.placeMillis
+    place.until = Monotonic.millis(this.clock) + Limits.placeMillis
   }
 
   private evict({ lost, peer, until }: Place): boolean {
-    if (until > monotonicMillis(this.clock)) return false
+    if (until > Monotonic.millis(this.clock)) return false
     this.incoming.delete(peer)
     lost.openUnsafe()
     return true

@@ -1,10 +1,11 @@
 /** Starts and serves sessions, within limits of time and rate. */
+import { Monotonic } from "@dkv/base"
 import { Metrics } from "@dkv/telemetry"
 import { LogLimit } from "@dkv/transport"
 import { Clock, Context, Effect, Layer, Schedule } from "effect"
 import { GossipError } from "../GossipError.ts"
 import * as Limits from "../Limits.ts"
-import { monotonicMillis, Rate } from "../Pace.ts"
+import { Rate } from "../Pace.ts"
 import { Replica } from "../tree/Replica.ts"
 import { type Channel, Wire, WireError } from "../wire/Wire.ts"
 import { IsIncomplete } from "./Completeness.ts"
@@ -52,13 +53,13 @@ const make = Effect.gen(function*() {
     })
 
   const limited = (raw: Channel, onPiece: () => void): Channel => {
-    const end = monotonicMillis(clock) + Limits.sessionMillisMax
+    const end = Monotonic.millis(clock) + Limits.sessionMillisMax
     const { peer, receive, send } = Pieces.over({
       peer: raw.peer,
       send: (piece) => Effect.andThen(pay(piece), raw.send(piece)),
       receive: Effect.tap(unlessSilent(raw.receive), pay)
     }, onPiece)
-    const isOver = (): boolean => monotonicMillis(clock) > end
+    const isOver = (): boolean => Monotonic.millis(clock) > end
     return {
       peer,
       receive,

@@ -1,4 +1,5 @@
 /** What a member keeps in memory: its rules, the version of each key, and the digests of both. Values stay on disk. */
+import { Monotonic } from "@dkv/base"
 import { Effect } from "effect"
 import { type Hash, hex } from "../Bytes.ts"
 import { type Refusal, refusal } from "../GossipError.ts"
@@ -131,8 +132,8 @@ export class Content {
   review(now: number, draft: Draft): Effect.Effect<void> {
     return Effect.clockWith((clock) =>
       Pace.run(() => {
-        const end = Pace.monotonicMillis(clock) + Limits.sliceMillis
-        while (this.needsReview && Pace.monotonicMillis(clock) < end) {
+        const end = Monotonic.millis(clock) + Limits.sliceMillis
+        while (this.needsReview && Monotonic.millis(clock) < end) {
           const next = (this.pass ??= this.startPass()).next()
           if (next.done === true) this.pass = undefined
           else if (next.value !== undefined) this.arrange(next.value, now, draft)

@@ -1,4 +1,5 @@
 /** One member's copy of the tree. It needs no network. Each read checks the chain again, at the time of the read. */
+import { Monotonic } from "@dkv/base"
 import { Storage } from "@dkv/storage"
 import { Metrics } from "@dkv/telemetry"
 import { Clock, Context, Deferred, Effect, Layer, Stream } from "effect"
@@ -55,8 +56,8 @@ const load = Effect.fnUntraced(function*(root: PublicKey) {
   yield* store(storage, draft)
   const heads = Stream.concat(Rows.heads(storage), Rows.spares(storage))
   yield* Stream.runForEachArray(heads, (page) => Pace.forEach(page, (head) => content.load(head)))
-  const end = Pace.monotonicMillis(clock) + Limits.startReviewMillis
-  while (content.needsReview && Pace.monotonicMillis(clock) < end) {
+  const end = Monotonic.millis(clock) + Limits.startReviewMillis
+  while (content.needsReview && Monotonic.millis(clock) < end) {
     const slice = new Draft()
     yield* content.review(now, slice)
     yield* store(storage, slice)

@@ -1,10 +1,10 @@
 /** Datagrams over UDP. The last address of a host name is used while the name is looked up again. */
+import { Monotonic } from "@dkv/base"
 import { Address } from "@dkv/transport"
 import { Cause, Clock, Effect, FiberSet } from "effect"
 import type { Scope } from "effect"
 import type * as Dgram from "node:dgram"
 import * as Net from "node:net"
-import { monotonicMillis } from "../Pace.ts"
 import * as Limits from "./Limits.ts"
 import * as Names from "./Names.ts"
 import type { Listener, Port } from "./Network.ts"
@@ -56,7 +56,7 @@ export const make: (
         }
       }),
       Effect.map(() => {
-        host.untilMillis = monotonicMillis(clock) + Limits.hostMillis
+        host.untilMillis = Monotonic.millis(clock) + Limits.hostMillis
         waitingCount -= host.waiting.length
         for (const transmit of host.waiting.splice(0)) transmit()
       })
@@ -66,7 +66,7 @@ export const make: (
     const target = Names.target(address)
     if (target === undefined) return warn(Names.notAnAddress(address))
     const host = hosts.get(target.host) ?? { ip: undefined, ips: [], untilMillis: -Infinity, waiting: [] }
-    if (host.untilMillis < monotonicMillis(clock)) {
+    if (host.untilMillis < Monotonic.millis(clock)) {
       host.untilMillis = Infinity
       remember(hosts, target.host, host, Limits.contactsMax)
       run(lookUp(target.host, host))

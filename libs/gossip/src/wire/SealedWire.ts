@@ -1,6 +1,6 @@
 /** The wire on a network and a key ring. */
+import { Monotonic } from "@dkv/base"
 import { Clock, Deferred, Effect, Fiber, Layer } from "effect"
-import { monotonicMillis } from "../Pace.ts"
 import * as Channels from "./Channels.ts"
 import * as Cipher from "./Cipher.ts"
 import { KeyRing } from "./KeyRing.ts"
@@ -37,7 +37,7 @@ const make = Effect.fnUntraced(function*({ cluster, name }: Options) {
   let transmit: Port["send"] = () => {}
   const packets = new Packets({
     ...identity,
-    nowMillis: () => monotonicMillis(clock),
+    nowMillis: () => Monotonic.millis(clock),
     transmit: (address, bytes) => transmit(address, bytes),
     deliver: (from, topic, payload) => packetHandlers.get(topic)?.(from, payload),
     warn: yield* Warn.make

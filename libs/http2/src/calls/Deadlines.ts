@@ -1,9 +1,9 @@
 /** Ends calls at their deadlines, with one coarse timer for all. */
-import { Clock, Effect, Latch } from "effect"
+import { Monotonic } from "@dkv/base"
+import { Effect, Latch } from "effect"
 import type { Scope } from "effect"
 import { CallMap } from "../connection/CallMap.ts"
 import * as Limits from "../Limits.ts"
-import * as Monotonic from "../Monotonic.ts"
 import * as Status from "./Status.ts"
 
 interface Timed {
@@ -16,7 +16,7 @@ export interface Deadlines {
 }
 
 export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(function*() {
-  const now = Monotonic.reader(yield* Clock.Clock)
+  const now = yield* Monotonic.reader
   const calls = new CallMap<Timed, { readonly call: Timed; readonly deadline: number }>()
   const hasAny = Latch.makeUnsafe()
   /** No deadline is before this time. */

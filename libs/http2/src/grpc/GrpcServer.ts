@@ -1,7 +1,8 @@
 /** Serves methods as gRPC, gRPC-Web and Connect. */
+import { Monotonic } from "@dkv/base"
 import type { DescMessage, DescService, MessageInitShape, MessageShape } from "@bufbuild/protobuf"
 import { Metrics } from "@dkv/telemetry"
-import { Clock, Effect, FiberSet, Stream } from "effect"
+import { Effect, FiberSet, Stream } from "effect"
 import type { Scope } from "effect"
 import { Call, type Method, type Route, type Runtime } from "../calls/Call.ts"
 import * as Deadlines from "../calls/Deadlines.ts"
@@ -9,7 +10,6 @@ import * as Dialect from "../calls/Dialect.ts"
 import { type Exchange, type Headers, ignore, type Listener } from "../exchange/Exchange.ts"
 import * as Message from "../calls/Message.ts"
 import { MethodCounts } from "../calls/MethodCounts.ts"
-import * as Monotonic from "../Monotonic.ts"
 import * as Status from "../calls/Status.ts"
 
 export type { Call, Method }
@@ -74,7 +74,7 @@ export const make = Effect.fnUntraced(function*<Peer = void>(
   const runtime: Runtime = { deadlines: yield* Deadlines.make, fork: yield* FiberSet.makeRuntime() }
   const methods = new Map<string | undefined, Method<Peer>>()
   const counts = new WeakMap<Method<Peer>, MethodCounts>()
-  const now = Monotonic.reader(yield* Clock.Clock)
+  const now = yield* Monotonic.reader
   // The calls of one read mostly have the same headers.
   let lastHeaders: Headers | undefined
   let lastRoute: Route<Peer> | undefined

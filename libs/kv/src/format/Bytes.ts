@@ -1,7 +1,10 @@
 /**
- * Byte operations of the state machine: 8-byte big-endian safe integers, and keys as strings with one character per
+ * Byte operations of the state machine: integers of variable length, and keys as strings with one character per
  * byte. Such strings hash and compare like the bytes, so they serve as keys of a `Map` and in ordered merges.
  */
+import { getUint64 } from "@dkv/base/Bytes"
+
+export { getInt64, getUint32, getUint64, putInt64, putUint32, putUint64 } from "@dkv/base/Bytes"
 
 interface Latin1 {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
@@ -39,35 +42,6 @@ export const copy = (target: Uint8Array, offset: number, source: Uint8Array, sta
   }
   for (let i = 0; i < length; i++) target[offset + i] = source[start + i]!
 }
-
-export const putUint32 = (target: Uint8Array, offset: number, value: number): void => {
-  target[offset] = value >>> 24
-  target[offset + 1] = value >>> 16
-  target[offset + 2] = value >>> 8
-  target[offset + 3] = value
-}
-
-export const getUint32 = (bytes: Uint8Array, offset: number): number =>
-  ((bytes[offset]! << 24) | (bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!) >>> 0
-
-/** Writes a safe non-negative integer as 8 bytes. */
-export const putUint64 = (target: Uint8Array, offset: number, value: number): void => {
-  putUint32(target, offset, Math.floor(value / 0x1_0000_0000))
-  putUint32(target, offset + 4, value >>> 0)
-}
-
-/** Reads 8 bytes. A value above 2^53 - 1 is returned as an unsafe number, which the caller refuses. */
-export const getUint64 = (bytes: Uint8Array, offset: number): number =>
-  getUint32(bytes, offset) * 0x1_0000_0000 + getUint32(bytes, offset + 4)
-
-/** Writes a safe integer, which may be negative, as 8 bytes. */
-export const putInt64 = (target: Uint8Array, offset: number, value: number): void => {
-  putUint32(target, offset, Math.floor(value / 0x1_0000_0000) >>> 0)
-  putUint32(target, offset + 4, value >>> 0)
-}
-
-export const getInt64 = (bytes: Uint8Array, offset: number): number =>
-  (getUint32(bytes, offset) | 0) * 0x1_0000_0000 + getUint32(bytes, offset + 4)
 
 /**
  * Writes a safe non-negative integer in as few bytes as it needs: 7 bits each, the lowest first, and the top bit of all

@@ -1,5 +1,9 @@
 /** Reads and writes the fields of the binary layouts: big-endian, with lengths before contents. */
+import * as Base from "@dkv/base"
+import { putUint32, putUint64 } from "@dkv/base/Bytes"
 import type { MemberId } from "../core/Entry.ts"
+
+export { concat } from "@dkv/base/Bytes"
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder("utf-8", { fatal: true })
@@ -10,19 +14,6 @@ const initialBytes = 64
 /** The bytes do not have the expected layout. */
 export class Malformed extends Error {
   override readonly name = "Malformed"
-}
-
-/** The bytes of all chunks in one new array. */
-export const concat = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
-  let length = 0
-  for (const chunk of chunks) length += chunk.length
-  const joined = new Uint8Array(length)
-  let at = 0
-  for (const chunk of chunks) {
-    joined.set(chunk, at)
-    at += chunk.length
-  }
-  return joined
 }
 
 /** Appends fields to a growing buffer. Without a `DataView`: to create one costs more than to write a short message. */
@@ -43,7 +34,8 @@ export class Writer {
 
   uint32(value: number): this {
     this.reserve(4)
-    this.put(value)
+    putUint32(this.bytes, this.offset, value)
+    this.offset += 4
     return this
   }
 
@@ -53,8 +45,8 @@ export class Writer {
 
   uint64(value: number): this {
     this.reserve(8)
-    this.put(Math.floor(value / 0x1_0000_0000))
-    this.put(value >>> 0)
+    putUint64(this.bytes, this.offset, value)
+    this.offset += 8
     return this
   }
 
@@ -88,15 +80,6 @@ export class Writer {
     return bytes.length > initialBytes ? bytes.subarray(0, offset) : bytes.slice(0, offset)
   }
 
-  private put(value: number): void {
-    const { bytes, offset } = this
-    bytes[offset] = value >>> 24
-    bytes[offset + 1] = value >>> 16
-    bytes[offset + 2] = value >>> 8
-    bytes[offset + 3] = value
-    this.offset = offset + 4
-  }
-
   /** Makes room for `count` more bytes. */
   reserve(count: number): void {
     const needed = this.offset + count
@@ -108,42 +91,18 @@ export class Writer {
 }
 
 /** Reads fields from a buffer. Throws `Malformed` if the buffer does not contain them. */
-export class Reader {
-  readonly bytes: Uint8Array
-  offset: number
-
+export class Reader extends Base.Reader {
   constructor(bytes: Uint8Array, offset = 0) {
-    this.bytes = bytes
+    super(bytes)
     this.offset = offset
-  }
-
-  get remaining(): number {
-    return this.bytes.length - this.offset
-  }
-
-  uint8(): number {
-    return this.bytes[this.take(1)]!
   }
 
   boolean(): boolean {
     return this.uint8() !== 0
   }
 
-  uint32(): number {
-    return this.at(this.take(4))
-  }
-
   int32(): number {
     return this.uint32() | 0
-  }
-
-  uint64(): number {
-    const start = this.take(8)
-    const high = this.at(start)
-    const low = this.at(start + 4)
-    const value = high === 0 ? low : high * 0x1_0000_0000 + low
-    if (!Number.isSafeInteger(value)) throw new Malformed("a number exceeds 2^53 - 1")
-    return value
   }
 
   memberId(): MemberId {
@@ -155,8 +114,7 @@ export class Reader {
   /** A view, not a copy. */
   blob(): Uint8Array {
     const length = this.uint32()
-    const start = this.take(length)
-    return this.bytes.subarray(start, start + length)
+    return this.bytes.subarray(this.advance(length), this.offset)
   }
 
   string(): string {
@@ -178,16 +136,8 @@ export class Reader {
     if (this.remaining !== 0) throw new Malformed(`${this.remaining} bytes too many`)
   }
 
-  private at(start: number): number {
-    const { bytes } = this
-    return ((bytes[start]! << 24) | (bytes[start + 1]! << 16) | (bytes[start + 2]! << 8) | bytes[start + 3]!) >>> 0
-  }
-
-  private take(count: number): number {
-    const start = this.offset
-    if (count > this.bytes.length - start) throw new Malformed("the bytes end too early")
-    this.offset = start + count
-    return start
+  protected override fail(reason: string): void {
+    throw new Malformed(reason)
   }
 }
 

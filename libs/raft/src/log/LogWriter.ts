@@ -5,12 +5,12 @@
  * A failed write stops the member and is never repeated: fsync may have dropped the pages, and may report success the
  * next time.
  */
+import { Monotonic } from "@dkv/base"
 import { Clock, Effect } from "effect"
 import type { LogStoreError, LogWrite } from "../LogStore.ts"
 import { LogStore } from "../LogStore.ts"
 import type { Mailbox } from "../actor/Mailbox.ts"
 import * as Wakeup from "../actor/Wakeup.ts"
-import * as Monotonic from "../Monotonic.ts"
 import { SyncTimes } from "./SyncTimes.ts"
 
 export interface LogWriter {

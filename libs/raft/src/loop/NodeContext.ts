@@ -2,12 +2,12 @@
  * The parts of a member that outlive a change of role: the core, the mailbox, and the actors. The event loop and the
  * roles get this as their one argument.
  */
+import { Monotonic } from "@dkv/base"
 import type { Stopwatch } from "@dkv/telemetry"
 import { Cause, Deferred, Effect } from "effect"
 import type { Clock, Random } from "effect"
 import type { Applier } from "../apply/Applier.ts"
 import type { Capacity } from "../Capacity.ts"
-import * as Monotonic from "../Monotonic.ts"
 import type { MembershipRequests } from "../request/MembershipRequests.ts"
 import * as Configuration from "../core/Configuration.ts"
 import type { Core } from "../core/Core.ts"

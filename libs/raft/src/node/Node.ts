@@ -2,8 +2,8 @@
  * The life of a member: builds it (`Assembly`), starts its actors (`Actors`), and stops both the actors and the waiting
  * callers (`Calls`) when it fails or the scope closes.
  */
+import { Monotonic } from "@dkv/base"
 import { Deferred, Effect, Exit, Scope } from "effect"
-import * as Monotonic from "../Monotonic.ts"
 import type { Options, RaftNode } from "../RaftService.ts"
 import * as Actors from "./Actors.ts"
 import { assemble } from "./Assembly.ts"

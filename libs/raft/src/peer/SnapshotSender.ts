@@ -5,13 +5,13 @@
  *
  * Source: Raft paper §7.
  */
+import { Monotonic } from "@dkv/base"
 import { Clock, Effect, Option } from "effect"
 import type { Scope } from "effect"
 import * as Codec from "../codec/PeerMessageCodec.ts"
 import type { LogIndex, MemberId, Term } from "../core/Entry.ts"
 import * as Crc32c from "../codec/Crc32c.ts"
 import * as Limits from "../Limits.ts"
-import * as Monotonic from "../Monotonic.ts"
 import type { SnapshotProgress } from "../PeerMessage.ts"
 import type { SnapshotReader, StateMachineError } from "../StateMachine.ts"
 import type { Transport } from "../Transport.ts"

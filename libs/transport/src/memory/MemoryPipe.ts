@@ -2,10 +2,10 @@
  * One direction of data between two ends inside this process. Items arrive in the order in which they were sent, after
  * the delay of their link. Nothing arrives while the link is blocked. Mutable: one end calls `offer`, the other `pull`.
  */
+import { Monotonic } from "@dkv/base"
 import { Wakeup } from "@dkv/raft"
 import { Clock, Effect } from "effect"
 import type { Link, Traffic } from "./MemoryNetwork.ts"
-import * as Monotonic from "../Monotonic.ts"
 
 export class MemoryPipe<A> implements Traffic {
   readonly link: Link

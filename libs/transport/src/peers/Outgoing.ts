@@ -14,6 +14,7 @@
  * Pings detect a silent link (cable pulled, machine without power), see `Limits`. If a ping has to wait for long behind
  * other frames, the peer sends pongs while it receives those frames.
  */
+import { Monotonic } from "@dkv/base"
 import { type Transport, Wakeup } from "@dkv/raft"
 import { Clock, Deferred, Effect, Exit, Option, Random } from "effect"
 import type { Scope } from "effect"
@@ -33,7 +34,6 @@ import {
   writeBytesMax
 } from "../Limits.ts"
 import type { LogLimit } from "../LogLimit.ts"
-import * as Monotonic from "../Monotonic.ts"
 import { Outbox } from "./Outbox.ts"
 import type { DialError, PeerPort } from "../port/PeerPort.ts"
 

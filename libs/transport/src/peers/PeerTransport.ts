@@ -2,6 +2,7 @@
  * Raft's `Transport` on a `PeerPort`. For each peer it has one outgoing connection per lane (`Outgoing`), and the
  * connections that the peer has opened (`Incoming`). One timer serves all of them.
  */
+import { Monotonic } from "@dkv/base"
 import { Transport } from "@dkv/raft"
 import type { MemberId } from "@dkv/raft"
 import { Metrics, Traces } from "@dkv/telemetry"
@@ -9,7 +10,6 @@ import { Clock, Context, Effect, Fiber, Layer, Scope } from "effect"
 import { Incoming } from "./Incoming.ts"
 import { lingerMillisMax, pingMillis } from "../Limits.ts"
 import * as LogLimit from "../LogLimit.ts"
-import * as Monotonic from "../Monotonic.ts"
 import * as Outgoing from "./Outgoing.ts"
 import { PeerPort } from "../port/PeerPort.ts"
 import { PeerTraffic } from "./PeerTraffic.ts"

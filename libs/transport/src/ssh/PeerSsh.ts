@@ -2,6 +2,7 @@
  * SSH between members. Both sides of each connection show a key from `authorized_keys`, which is read again when it changes.
  * A connection of a key that is no longer there ends. Strangers get few key exchanges, since each takes 5 ms.
  */
+import { Monotonic } from "@dkv/base"
 import type { Transport } from "@dkv/raft"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Clock, Effect } from "effect"
@@ -18,7 +19,6 @@ import type { Place } from "./HostPatterns.ts"
 import { handshakeMillisMax, keyAttemptsMax, keysCheckMillis } from "../Limits.ts"
 import { LoginLimit } from "./LoginLimit.ts"
 import * as LogLimit from "../LogLimit.ts"
-import * as Monotonic from "../Monotonic.ts"
 import { handshakeFailed } from "../tcp/PeerSecurity.ts"
 import type { PeerSecurity, Target } from "../tcp/PeerSecurity.ts"
 import * as Ssh2 from "./Ssh2.ts"

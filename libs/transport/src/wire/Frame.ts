@@ -4,6 +4,7 @@
  *
  * A damaged frame ends the connection. If the length is wrong, the start of the next frame is unknown.
  */
+import { getUint32, putUint32 } from "@dkv/base/Bytes"
 import { crc32c } from "./Checksum.ts"
 import type { Checksum } from "./Checksum.ts"
 import { copyBytesMax } from "../Limits.ts"
@@ -85,9 +86,9 @@ export const encode = (frames: ReadonlyArray<Frame>, checksum: Checksum): Array<
         }
       }
     }
-    writeUint32(staged, header, bytes)
+    putUint32(staged, header, bytes)
     staged[header + 4] = type
-    writeUint32(staged, header + 5, crc)
+    putUint32(staged, header + 5, crc)
   }
   if (from < at) pieces.push(staged.subarray(from, at))
   return pieces
@@ -141,7 +142,7 @@ export class FrameReader {
       } else {
         this.#offset += headerBytes
       }
-      const bytes = readUint32(header, headerAt)
+      const bytes = getUint32(header, headerAt)
       if (bytes > this.bytesMax) {
         this.failure = bytes === clientPortStart
           ? "serves clients on this port: give its port for members"
@@ -151,7 +152,7 @@ export class FrameReader {
         return false
       }
       this.type = header[headerAt + 4]!
-      this.#crc = readUint32(header, headerAt + 5)
+      this.#crc = getUint32(header, headerAt + 5)
       if (chunk.length - this.#offset >= bytes) {
         const message = new Uint8Array(chunk.buffer, chunk.byteOffset + this.#offset, bytes)
         this.#offset += bytes
@@ -180,13 +181,3 @@ export class FrameReader {
     return true
   }
 }
-
-const writeUint32 = (target: Uint8Array, at: number, value: number): void => {
-  target[at] = value >>> 24
-  target[at + 1] = value >>> 16
-  target[at + 2] = value >>> 8
-  target[at + 3] = value
-}
-
-const readUint32 = (source: Uint8Array, at: number): number =>
-  ((source[at]! << 24) | (source[at + 1]! << 16) | (source[at + 2]! << 8) | source[at + 3]!) >>> 0

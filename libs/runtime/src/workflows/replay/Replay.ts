@@ -2,6 +2,7 @@
  * Runs a body against its journal. The body gets the recorded results one at a time, in the order in which it got them first. So races
  * have the same winners, and repeated names the same numbers. `Pass` adds the work of new steps, and `Trial` only pretends it.
  */
+import { Monotonic } from "@dkv/protocol"
 import { Finalizers } from "./Finalizers.ts"
 import { Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, type Scope } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
@@ -265,7 +266,7 @@ export abstract class Replay<Outcome = unknown> implements Owner {
   }
 
   protected elapsed(): number {
-    return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
+    return Monotonic.millis(this.clock)
   }
 
   protected progress(): void {
