@@ -24,12 +24,14 @@ export const snippetsOf = (installed: string, file: string): ReadonlyArray<Snipp
 
 /**
  * All snippets, each once: a comment may be in the declarations, in the code, or in both. The README of a library that
- * is no entry point of the package is left to the tests of the workspace.
+ * is no entry point of the package is left to the tests of the workspace. Tutorials have their own check, and the
+ * reference of the API only repeats the comments.
  */
 export const snippets = (installed: string): ReadonlyArray<Snippet> => {
   const { exports } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8")) as { readonly exports: object }
   const all = filesIn(installed, "**/*.{md,d.ts,js}")
     .filter((file) => !file.startsWith("libs/") || `./${file.split("/")[1]}` in exports)
+    .filter((file) => !/^docs\/(?:tutorials|reference\/typescript)\//.test(file))
     .flatMap((file) => snippetsOf(installed, file))
   return [...new Map(all.map((snippet) => [snippet.source, snippet])).values()]
 }
@@ -73,9 +75,17 @@ const leadsSomewhere = (page: string, link: string): boolean => {
   return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor))
 }
 
-/** As GitHub makes them: lower case, no punctuation, and hyphens for spaces. */
+const anchors = new Map<string, ReadonlyArray<string>>()
+
 const anchorsOf = (page: string): ReadonlyArray<string> =>
+  anchors.get(page) ?? anchors.set(page, anchorsIn(page)).get(page)!
+
+/** As GitHub makes them: lower case, no punctuation, and hyphens for spaces. Equal ones get a number. */
+const anchorsIn = (page: string): ReadonlyArray<string> =>
   Array.from(
     proseOf(page).matchAll(/^#+ (.*)$/gm),
     ([, heading]) => heading!.toLowerCase().replaceAll(/[^\p{L}\p{N}_ -]/gu, "").replaceAll(" ", "-")
-  )
+  ).map((anchor, index, all) => {
+    const count = all.slice(0, index).filter((other) => other === anchor).length
+    return count === 0 ? anchor : `${anchor}-${count}`
+  })

@@ -31,7 +31,7 @@ export const names: ReadonlyArray<string> = readdirSync(join(Clone.root, "docs",
 export const commands = (readme: string): ReadonlyArray<Command> =>
   [...readme.matchAll(/^( *)```console\n([^]*?)^ *```$/gm)].flatMap(([, indent = "", block = ""]) =>
     block.replaceAll(new RegExp(`^${indent}`, "gm"), "").split(/^\$ /m).slice(1).map((part) => {
-      const [text = "", ...output] = part.trimEnd().split("\n")
+      const [text = "", ...output] = part.trimEnd().split(/(?<!\\)\n/)
       return { text, output, isServer: serverCommands.has(text) && output.length === 0 }
     })
   )

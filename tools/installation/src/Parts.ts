@@ -8,6 +8,7 @@ import * as Installers from "./Installers.ts"
 import * as OldRelease from "./OldRelease.ts"
 import * as Project from "./Project.ts"
 import * as Snippets from "./Snippets.ts"
+import * as Tutorials from "./Tutorials.ts"
 import * as Upgrade from "./Upgrade.ts"
 
 type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
@@ -34,6 +35,10 @@ export const all: Parts = {
     run: (site) => Upgrade.tryRelease(release, site)
   })),
   client: [{ title: "the client alone", run: ClientOnly.tryIt }],
+  tutorials: Tutorials.pages.map((page) => ({
+    title: `docs/tutorials/${page}`,
+    run: (site) => Tutorials.follow(page, site)
+  })),
   examples: Examples.names.map((name) => ({
     title: `docs/examples/${name}`,
     run: (site) => Examples.follow(name, site)

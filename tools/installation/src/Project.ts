@@ -41,10 +41,10 @@ export const linkPackages = (from: Shell.Options, to: Shell.Options): void =>
   linkTree(join(from.cwd, "node_modules"), join(to.cwd, "node_modules"))
 
 /** Type checks and compiles a project with the TypeScript of the clone. */
-export const compile = (project: Shell.Options): Promise<string> =>
+export const compile = (project: Shell.Options, ...flags: ReadonlyArray<string>): Promise<string> =>
   Shell.run(
     process.execPath,
-    [join(Clone.root, "node_modules", "typescript", "bin", "tsc"), "--singleThreaded"],
+    [join(Clone.root, "node_modules", "typescript", "bin", "tsc"), "--singleThreaded", ...flags],
     project
   )
 

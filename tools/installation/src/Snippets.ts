@@ -29,7 +29,7 @@ export const tryAll = async (
     const [dkvctl] = Project.programsOf(project).dkvctl
     for (const { at, source } of snippets) {
       await Shell.run(dkvctl, ["delete", "--all", `--timeout=${clusterMillisMax}ms`], options)
-      await run(await withPorts(source, endpoint), options)
+      await run(await Ports.replace(source, { 3000: endpoint }), options)
         .catch((error: Error) => problems.push(`${at}: ${error.message}`))
     }
   }, 1)
@@ -50,14 +50,4 @@ export const run = async (source: string, project: Shell.Options): Promise<void>
   if (printed.slice(-wanted.length).join("\n") !== wanted.join("\n")) {
     throw new Error(`its comments "// =>" show ${JSON.stringify(wanted)}, but it printed ${JSON.stringify(printed)}`)
   }
-}
-
-const withPorts = async (source: string, member: string): Promise<string> => {
-  const address = /\b(?:localhost|127\.0\.0\.1):([1-9]\d*)/g
-  const ports = [...new Set(Array.from(source.matchAll(address), ([, port]) => port!))]
-  const free = ports.length === 0 ? [] : await Ports.free(ports.length)
-  return source.replaceAll(
-    address,
-    (text, port: string) => port === "3000" ? member : text.replace(/\d+$/, String(free[ports.indexOf(port)]))
-  )
 }
