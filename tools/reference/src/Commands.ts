@@ -1,0 +1,103 @@
+/** The references of `dkv` and `dkvctl`: the `--help` of each command, as Markdown. */
+import * as Ctl from "@dkv/ctl"
+import * as Node from "@dkv/node"
+import { Console, Effect, Layer, ManagedRuntime, Option } from "effect"
+import { CliOutput, type HelpDoc } from "effect/cli"
+
+type Program = "dkv" | "dkvctl"
+
+export const page = async (program: Program, guide: string): Promise<string> =>
+  [
+    `# ${program}`,
+    `This page is generated from \`${program} --help\`. For an introduction, read [the guide](${guide}).`,
+    ...await sections(program, [], [])
+  ].join("\n\n")
+
+/** The paragraphs of a command and of all commands below it. A shared flag is listed only where it first appears. */
+const sections = async (
+  program: Program,
+  path: ReadonlyArray<string>,
+  listed: ReadonlyArray<string>
+): Promise<ReadonlyArray<string>> => {
+  const { args = [], description, examples = [], flags, globalFlags = [], subcommands = [], usage } = await helpOf(
+    program,
+    path
+  )
+  const words = [program, ...path]
+  const commands = subcommands.flatMap(({ commands }) => commands)
+  const flagRows = [...flags, ...globalFlags].map(flagRow).filter((row) => !listed.includes(String(row)))
+  const repeated = flags.filter((flag) => listed.includes(String(flagRow(flag)))).map(({ name }) => `\`--${name}\``)
+  const heading = (text: string): string => path.length === 0 ? `## ${text}` : ""
+  const paragraphs = [
+    shell([usage]),
+    prose(description.replace("the variable in brackets", "its variable")),
+    table(
+      ["argument", "meaning"],
+      args.map(({ description, name }) => [`\`${name}\``, prose(Option.getOrElse(description, () => ""))])
+    ),
+    shell(
+      examples.map(({ command, description }) => description === undefined ? command : `# ${description}\n${command}`)
+    ),
+    heading("Flags and variables"),
+    table(["flag", "variable", "meaning"], flagRows),
+    repeated.length === 0 ? "" : `It also takes these flags from above: ${repeated.join(", ")}.`,
+    heading("Commands"),
+    table(
+      ["command", "what it does"],
+      commands.map(({ alias, description, name, shortDescription }) => [
+        `[\`${name}\`](#${[...words, name].join("-")})${alias === undefined ? "" : `, \`${alias}\``}`,
+        prose(shortDescription ?? description)
+      ])
+    )
+  ]
+  for (const { name } of commands) {
+    paragraphs.push(`${"#".repeat(3 + path.length)} ${words.join(" ")} ${name}`)
+    paragraphs.push(...await sections(program, [...path, name], [...listed, ...flagRows.map(String)]))
+  }
+  return paragraphs.filter((text) => text !== "")
+}
+
+const runtime = ManagedRuntime.make(Layer.mergeAll(
+  Layer.succeed(Console.Console, { ...console, log: () => {} }),
+  Layer.succeed(Ctl.Reach, () => Layer.effectContext(Effect.die("the help needs no cluster"))),
+  Ctl.Screen.layer
+))
+
+/** Runs the program with `--help`, and takes the help before it becomes text. */
+const helpOf = async (program: Program, path: ReadonlyArray<string>): Promise<HelpDoc.HelpDoc> => {
+  let help: HelpDoc.HelpDoc | undefined
+  const formatHelpDoc = (doc: HelpDoc.HelpDoc): string => {
+    help = doc
+    return ""
+  }
+  const formatter = CliOutput.layer({ ...CliOutput.defaultFormatter(), formatHelpDoc })
+  await runtime.runPromise(Effect.provide((program === "dkv" ? Node : Ctl).run([...path, "--help"]), formatter))
+  if (help === undefined) throw new Error(`${program} ${path.join(" ")} has no help`)
+  return help
+}
+
+const flagRow = ({ aliases, description, name, type }: HelpDoc.FlagDoc): ReadonlyArray<string> => {
+  const [before = "", variable, after = ""] = Option.getOrElse(description, () => "").split(/ \[\$(\w+)\]/)
+  return [
+    [`--${name}${type === "boolean" ? "" : ` ${type}`}`, ...aliases].map((flag) => `\`${flag}\``).join(", "),
+    variable === undefined ? "" : `\`${variable}\``,
+    prose(before + after)
+  ]
+}
+
+/** Marks flags, variables and words with characters of Markdown as code. */
+const prose = (text: string): string =>
+  text.replaceAll(/^ {2}/gm, "").replaceAll(
+    /`.*?`|((?<=:\n)dkvctl .*|(?<=^|[\s(])(?:--|[^\s(]*[_*$<~@\\])\S*?(?=[.,;:)]*(?:\s|$)))/g,
+    (all, code?: string) => code === undefined ? all : `\`${code}\``
+  )
+
+const shell = (commands: ReadonlyArray<string>): string =>
+  commands.length === 0 ? "" : ["```sh", commands.join("\n\n"), "```"].join("\n")
+
+/** Leaves out empty columns. */
+const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string =>
+  rows.length === 0 ? "" : [head, head.map(() => "---"), ...rows]
+    .map((cells) => cells.filter((_, column) => rows.some((row) => row[column] !== "")))
+    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|").replaceAll("\n", " ")).join(" | ")} |`)
+    .join("\n")

@@ -1,0 +1,21 @@
+import { execFileSync } from "node:child_process"
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { expect, it } from "vitest"
+
+const pagesIn = (cwd: string): ReadonlyArray<string> =>
+  globSync(["{dkv,dkvctl}.md", "typescript/**/*.md"], { cwd }).sort()
+
+it("the generated pages match the code", { timeout: 300_000 }, ({ onTestFinished }) => {
+  const stored = join(import.meta.dirname, "../../../docs/reference")
+  const fresh = mkdtempSync(join(tmpdir(), "dkv-reference-"))
+  onTestFinished(() => rmSync(fresh, { recursive: true }))
+  execFileSync(process.execPath, [join(import.meta.dirname, "../src/main.ts"), fresh])
+
+  const advice = "run `npm run reference`"
+  expect(pagesIn(stored), advice).toEqual(pagesIn(fresh))
+  for (const page of pagesIn(fresh)) {
+    expect(readFileSync(join(stored, page), "utf8"), `${page}: ${advice}`).toBe(readFileSync(join(fresh, page), "utf8"))
+  }
+})
