@@ -14,7 +14,8 @@ import {
   Shards,
   Signals,
   States,
-  type Store
+  type Store,
+  type Paging
 } from "@dkv/runtime/internal/admin"
 import { Apis, type Backend, type Gateways } from "@dkv/server"
 import { CallerPort, errorOf, type RestRequest, RestSection, userOf } from "@dkv/server/internal"
@@ -144,8 +145,6 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     purgeAll: (request) => many(request, { action: "purge" })
   })
 }
-
-type Paging = Parameters<typeof Messages.inbox>[2]
 
 const adminCodes: Readonly<Record<AdminError["reason"], Status.Code>> = {
   Invalid: "InvalidArgument",
