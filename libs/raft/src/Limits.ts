@@ -228,6 +228,3 @@ export const stateChunkBytesMax = 64 * 1024 * 1024
 
 /** The metrics show the slowest write of the log for one to two of these. */
 export const slowestSyncMillis = 60_000
-
-/** A member counts as cut off after this many election timeouts without a leader. It takes about one more to miss the leader. */
-export const cutOffElectionTimeouts = 2

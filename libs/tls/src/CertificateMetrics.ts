@@ -1,6 +1,6 @@
 /** Publishes when the certificates of a port end. */
-import { Metrics } from "@dkv/telemetry"
-import { Effect } from "effect"
+import { Metrics, Vitals } from "@dkv/telemetry"
+import { DateTime, Effect } from "effect"
 import type { Scope } from "effect"
 import type { Credentials, Material } from "./Credentials.ts"
 import * as Expiry from "./Expiry.ts"
@@ -16,6 +16,14 @@ export const publish = Effect.fnUntraced(function*(
   const { gauge } = yield* Metrics.publisher
   for (const [use, file] of [[port, "own"], [`${port}_ca`, "trusted"]] as const) {
     if (credentials.current()[file].length === 0) continue
+    yield* Vitals.report(use, (now) => {
+      const times = firstToEnd(credentials.current()[file])
+      if (times === undefined) return {}
+      const endsAt = DateTime.formatIso(DateTime.makeUnsafe(times.endMillis))
+      return {
+        certificates: [{ use, endsAt, leftMillis: times.endMillis - now, endsSoon: now >= times.warningMillis }]
+      }
+    })
     const seconds = (time: keyof Expiry.Times) => () => (firstToEnd(credentials.current()[file])?.[time] ?? NaN) / 1000
     gauge("dkv_certificate_end_timestamp_seconds", "When a certificate ends.", seconds("endMillis"), { use })
     gauge(

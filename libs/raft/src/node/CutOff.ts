@@ -1,6 +1,5 @@
 /** Tells a member that is cut off from one that only waits for an election, as `monitorLeader` of etcd does. */
 import { Effect, Option, Stream } from "effect"
-import * as Limits from "../Limits.ts"
 import type { RaftNode } from "../RaftService.ts"
 import * as Times from "./Times.ts"
 
@@ -9,7 +8,7 @@ export const untilCutOff = (node: RaftNode["Service"]): Effect.Effect<void> => {
   const wait = Effect.flatMap(
     node.status,
     ({ electionTimeoutMillis = Times.electionTimeoutMillis }) =>
-      Effect.sleep(Limits.cutOffElectionTimeouts * electionTimeoutMillis)
+      Effect.sleep(cutOffElectionTimeouts * electionTimeoutMillis)
   )
   return node.leader.pipe(
     Stream.map(Option.isSome),
@@ -19,3 +18,6 @@ export const untilCutOff = (node: RaftNode["Service"]): Effect.Effect<void> => {
     Effect.flatMap((passed) => Option.isSome(passed) ? Effect.void : Effect.never)
   )
 }
+
+/** A member counts as cut off after this many election timeouts without a leader. It takes about one more to miss the leader. */
+const cutOffElectionTimeouts = 2

@@ -1,5 +1,5 @@
 /** The metrics of a member (`docs/reference/metrics.md`). */
-import { Metrics } from "@dkv/telemetry"
+import { Metrics, Vitals } from "@dkv/telemetry"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import * as ClusterLevel from "../core/ClusterLevel.ts"
@@ -10,6 +10,7 @@ import { levelOf } from "./Status.ts"
 
 export const publish = Effect.fnUntraced(function*(member: NodeContext): Effect.fn.Return<void, never, Scope.Scope> {
   const { core, counts, logWriter: { times } } = member
+  yield* Vitals.report("log", () => ({ slowestSyncMillis: Math.round(times.slowestMillis(now(member))) }))
   const publish = yield* Metrics.publisher
   const { counter, gauge, histogram } = publish
   gauge("etcd_server_id", "The id of this member, as a label.", () => 1, { server_id: core.id })

@@ -2,13 +2,13 @@
 import { Findings } from "@dkv/protocol"
 import type { Admin } from "@dkv/protocol"
 import type { Configuration, RaftError } from "@dkv/raft"
+import { Vitals } from "@dkv/telemetry"
 import { Context, Duration, Effect, Exit, Result } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../../Limits.ts"
 import * as Activity from "./Activity.ts"
 import { listOf, statusOf } from "./MemberViews.ts"
 import type { Parts } from "../parts/Parts.ts"
-import * as Vitals from "./Vitals.ts"
 
 /** The status of one member. */
 export interface Report {

@@ -2,10 +2,10 @@
 import { Admin } from "@dkv/protocol"
 import { Configuration } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
+import type { Vitals } from "@dkv/telemetry"
 import { type Effect, Option } from "effect"
 import type { MemberInfo } from "../parts/MemberInfo.ts"
 import type { Store } from "../parts/Parts.ts"
-import type { Vitals } from "./Vitals.ts"
 
 export const viewOf = (status: RaftNode.Status, member: Configuration.Member): Admin.MemberView =>
   new Admin.MemberView({
@@ -36,7 +36,7 @@ export const statusOf = (
     readonly differing: ReadonlyArray<string>
     readonly cluster: Option.Option<string>
     readonly isRemoved: boolean
-    readonly vitals: Vitals
+    readonly vitals: Vitals.Vitals
   }
 ): Admin.StatusView => {
   const { configuration } = status
