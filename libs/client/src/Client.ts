@@ -23,8 +23,7 @@
 import type { Loopback } from "@dkv/protocol"
 import { Bytes as WireBytes, Limits as WireLimits, Monotonic, Operation } from "@dkv/protocol"
 import { KeyValues } from "@dkv/protocol/internal"
-import { Config, Effect, Exit, Layer, Option, Stream } from "effect"
-import * as Known from "./arguments/Known.ts"
+import { Config, Context, Effect, Exit, Layer, Option, Stream } from "effect"
 import * as AccessCalls from "./calls/AccessCalls.ts"
 import * as AdminCalls from "./admin/AdminCalls.ts"
 import type { Read } from "./batch/Call.ts"
@@ -35,7 +34,8 @@ import { invalidTimeout, isTimeout } from "./arguments/CallOptions.ts"
 import * as ClientArguments from "./ClientArguments.ts"
 import * as ClientConfig from "./ClientConfig.ts"
 import { ClientError } from "./ClientError.ts"
-import { Client, type Options } from "./ClientService.ts"
+import type { Options, Service } from "./ClientService.ts"
+import * as PartialClient from "./PartialClient.ts"
 import { Connector } from "./connection/Connector.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import * as Dispatcher from "./batch/Dispatcher.ts"
@@ -65,7 +65,6 @@ import type {
 export {
   type Alarm,
   type ChangeOptions,
-  Client,
   type Compared,
   type FollowOptions,
   type Granted,
@@ -76,6 +75,7 @@ export {
   type MemberChanges,
   type Options,
   type Page,
+  type Service,
   type SettingsChanges
 } from "./ClientService.ts"
 export type {
@@ -92,6 +92,14 @@ export type {
   RangeOptions,
   ReadOptions,
   StreamOptions
+}
+
+/** The client as a service of Effect. `Service` has its calls, and `layer` makes one. */
+export class Client extends Context.Service<Client, Service>()("@dkv/client/Client") {
+  /** A client from some or all of its calls, such as a mock. A missing call ends with a defect that names it. */
+  static override of(this: void, calls: PartialClient.Calls): Service {
+    return PartialClient.complete(calls)
+  }
 }
 
 /** Keys and values in answers are bytes. This is their text, from UTF-8. */
@@ -167,7 +175,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     })
   ))
 
-  const page: Client["Service"]["page"] = (range) => {
+  const page: Service["page"] = (range) => {
     const { limit = 0 } = range
     return Effect.flatMap(
       Effect.andThen(Range.checkLimit(limit), Range.boundsOf(range)),
@@ -175,7 +183,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     )
   }
 
-  const transact: Client["Service"]["transact"] = (transaction, options) =>
+  const transact: Service["transact"] = (transaction, options) =>
     Effect.flatMap(
       Transaction.encode(transaction),
       (operation) =>
@@ -189,7 +197,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     )
   const readKey: ManyKeys.Needs["readKey"] = (key, options) =>
     ask(SingleKey.read(key, options.revision), options, readWhole)
-  const swapInTransaction: Client["Service"]["compareAndSwap"] = (key, expected, value, options) =>
+  const swapInTransaction: Service["compareAndSwap"] = (key, expected, value, options) =>
     transact({
       if: [Transaction.modRevision(key, "=", expected)],
       then: { put: Transaction.put(key, value, options) },
@@ -224,7 +232,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
   return ClientArguments.checking({
     ...AccessCalls.make(admin),
     put: (key, value, options) =>
-      Known.flatMap(
+      Effect.flatMapEager(
         Put.make(key, value, options),
         (put) =>
           Operation.isPlain(put) ? write(put, options, readPut) : Effect.map(
@@ -260,7 +268,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
     compareAndSwap: (key, expected, value, options) =>
       !isCount(expected) ?
         invalidRevision(expected) :
-        Known.flatMap(Put.make(key, value, options), (put) =>
+        Effect.flatMapEager(Put.make(key, value, options), (put) =>
           Operation.isPlain(put)
             ? write({ _tag: "CompareAndSwap", key: put.key, value: put.value, expected }, options, readCompared)
             : swapInTransaction(key, expected, value, options)),

@@ -1,11 +1,9 @@
 /** The parameters and options of each call, for both clients. Admin calls also check theirs by their schemas. */
 import { Effect, Predicate, Record, Redacted, Stream } from "effect"
 import * as Is from "./arguments/Arguments.ts"
-import type { Client } from "./ClientService.ts"
+import type { Service } from "./ClientService.ts"
 import * as Put from "./keys/Put.ts"
 import * as TransactionArguments from "./keys/TransactionArguments.ts"
-
-type Service = Client["Service"]
 
 /** The names of the options of a call, which are its last parameter. */
 type OptionsOf<Call> = Call extends (...given: infer Given) => unknown

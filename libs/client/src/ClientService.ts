@@ -1,6 +1,5 @@
 /** The calls of a client, and its options. `Client` has the layers. */
 import type { Admin, Operation } from "@dkv/protocol"
-import { Context } from "effect"
 import type { Duration, Effect, Option, Redacted, Stream } from "effect"
 import type { CallOptions, ReadOptions } from "./arguments/CallOptions.ts"
 import type { IncrementOptions, PutOptions } from "./keys/Put.ts"
@@ -8,7 +7,6 @@ import type { ClientError } from "./ClientError.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import type * as LoginOptions from "./connection/LoginOptions.ts"
 import type * as Transaction from "./keys/Transaction.ts"
-import * as PartialClient from "./PartialClient.ts"
 import type * as Watch from "./watch/Watch.ts"
 import type { Bytes, CountOptions, DeleteRangeOptions, PageOptions, RangeOptions, StreamOptions } from "./keys/Range.ts"
 
@@ -92,7 +90,8 @@ export interface SettingsChanges {
   readonly spaceBytesMax?: number
 }
 
-export class Client extends Context.Service<Client, AccessCalls & {
+/** The calls of a client. */
+export type Service = AccessCalls & {
   /** Creates or overwrites a key. */
   readonly put: (key: Bytes, value: Bytes, options?: PutOptions) => Effect.Effect<Operation.PutResult, ClientError>
   /** The key with its value as bytes and its revisions; none if there is no such key. */
@@ -254,11 +253,6 @@ export class Client extends Context.Service<Client, AccessCalls & {
     to: Option.Option<string>,
     options?: CallOptions
   ) => Effect.Effect<Admin.MemberView, ClientError>
-}>()("@dkv/client/Client") {
-  /** A client from some or all of its calls, such as a mock. A missing call ends with a defect that names it. */
-  static override of(this: void, calls: PartialClient.Calls): Client["Service"] {
-    return PartialClient.complete(calls)
-  }
 }
 
 export interface Options {

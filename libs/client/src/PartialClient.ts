@@ -1,9 +1,7 @@
 /** A client that has only some calls, for tests. */
 import { Effect, Record, Stream } from "effect"
 import { streams, table } from "./ClientArguments.ts"
-import type { Client } from "./ClientService.ts"
-
-type Service = Client["Service"]
+import type { Service } from "./ClientService.ts"
 
 /** `grantLease` needs only its last signature, which has numbers as ids. */
 export type Calls = Partial<Omit<Service, "grantLease">> & {

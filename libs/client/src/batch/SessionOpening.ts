@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { AdminCalls } from "../admin/AdminCalls.ts"
 import * as Backoff from "../connection/Backoff.ts"
 import type { Greeter } from "../connection/Greeter.ts"
-import { Patience } from "../connection/Patience.ts"
+import { AdaptiveTimeout } from "../connection/AdaptiveTimeout.ts"
 import { until } from "../connection/Until.ts"
 import * as Limits from "../Limits.ts"
 import type { BatchConnections } from "./BatchConnections.ts"
@@ -15,13 +15,13 @@ export const run = Effect.fnUntraced(function*(
   { admin, greeter }: { readonly admin: AdminCalls; readonly greeter: Greeter }
 ): Effect.fn.Return<never> {
   const { endpoints } = connections
-  const patience = new Patience(Limits.attemptMillis, endpoints)
+  const timeout = new AdaptiveTimeout(Limits.attemptMillis, endpoints)
   let attempts = 0
   let at = 0
   while (true) {
     yield* until(() => calls.needsSession, calls.sessionWanted)
     at = attempts === 0 ? connections.position : (at + 1) % endpoints.length
-    const opened = yield* Effect.result(patience.run(endpoints[at]!, (timeoutMillis) => admin.call([endpoints[at]!], {
+    const opened = yield* Effect.result(timeout.run(endpoints[at]!, (timeoutMillis) => admin.call([endpoints[at]!], {
       // if a session opens and the reply is lost, the session does no harm
       kind: "question",
       timeoutMillis: timeoutMillis + (greeter.hasLogin ? Limits.loginMillis : 0),

@@ -5,12 +5,10 @@ import { Effect, Option, Random } from "effect"
 import type { Duration, Scope } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
 import type { CallOptions } from "../arguments/CallOptions.ts"
-import type { Client, GrantOptions } from "../ClientService.ts"
+import type { GrantOptions, Service } from "../ClientService.ts"
 import type { ClientError } from "../ClientError.ts"
 import * as Renewals from "./Renewals.ts"
 import * as Transaction from "../keys/Transaction.ts"
-
-type Service = Client["Service"]
 
 export interface Needs {
   readonly transact: Service["transact"]

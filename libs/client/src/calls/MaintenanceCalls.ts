@@ -2,10 +2,9 @@
 import { Admin } from "@dkv/protocol"
 import { Option } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
-import type { Client } from "../ClientService.ts"
+import type { Service } from "../ClientService.ts"
 
-export type MaintenanceCalls = Pick<Client["Service"],
-  "compact" | "skipTo" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
+export type MaintenanceCalls = Pick<Service, "compact" | "skipTo" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
 
 export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
   compact: (revision, options) =>

@@ -3,7 +3,7 @@ import { Limits as WireLimits, type Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { ReadOptions } from "../arguments/CallOptions.ts"
 import type { ClientError } from "../ClientError.ts"
-import type { Client, ManyKeys } from "../ClientService.ts"
+import type { ManyKeys, Service } from "../ClientService.ts"
 import * as Limits from "../Limits.ts"
 import type { Bytes } from "../keys/Range.ts"
 import * as Transaction from "../keys/Transaction.ts"
@@ -11,7 +11,7 @@ import * as Transaction from "../keys/Transaction.ts"
 type Read = Effect.Effect<ManyKeys, ClientError>
 
 export interface Needs {
-  readonly transact: Client["Service"]["transact"]
+  readonly transact: Service["transact"]
   /** The result of reading one key. */
   readonly readKey: (key: Bytes, options: ReadOptions) => Effect.Effect<Operation.RangeResult, ClientError>
 }

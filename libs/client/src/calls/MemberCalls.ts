@@ -4,12 +4,12 @@ import { Effect, Option } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
 import { millisOf } from "../arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
-import type { Client } from "../ClientService.ts"
+import type { Service } from "../ClientService.ts"
 import { ClientError } from "../ClientError.ts"
 import { isCount } from "../keys/Range.ts"
 
 export type MemberCalls = Pick<
-  Client["Service"],
+  Service,
   "members" | "joinMember" | "leaveMember" | "promoteMember" | "updateMember" | "clusterSettings" | "transferLeader"
 >
 

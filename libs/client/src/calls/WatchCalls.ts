@@ -7,7 +7,7 @@ import type { Scope } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import { type CallOptions, millisOf } from "../arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
-import type { Client, FollowOptions } from "../ClientService.ts"
+import type { FollowOptions, Service } from "../ClientService.ts"
 import { ClientError } from "../ClientError.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as KeyText from "../arguments/KeyText.ts"
@@ -16,8 +16,6 @@ import type { StreamOptions } from "../keys/Range.ts"
 import { boundsOf, isCount, revisionFault } from "../keys/Range.ts"
 import type { Changes, Watched, WatchOptions } from "../watch/Watch.ts"
 import * as Watches from "../watch/Watches.ts"
-
-type Service = Client["Service"]
 
 export interface Needs {
   readonly endpoints: ReadonlyArray<string>

@@ -9,7 +9,7 @@ import { type ClientError, unavailable } from "../ClientError.ts"
 import type { Connector } from "./Connector.ts"
 import { connectMillisOf, greet, type Greeted } from "./Greeting.ts"
 import * as Limits from "../Limits.ts"
-import { Patience } from "./Patience.ts"
+import { AdaptiveTimeout } from "./AdaptiveTimeout.ts"
 
 /** Mutable; one for each client. */
 export class Greeter {
@@ -21,7 +21,7 @@ export class Greeter {
   private readonly failed = new Set<string>()
   /** Those of them that had not answered the probe. */
   private readonly silent = new Set<string>()
-  private readonly patience: Patience
+  private readonly timeout: AdaptiveTimeout
   private loginWithTicket: Uint8Array | undefined
   private readonly hasLoggedIn = Deferred.makeUnsafe<void>()
 
@@ -29,7 +29,7 @@ export class Greeter {
     this.endpoints = endpoints
     this.connector = connector
     this.connectMillis = connectMillisOf(endpoints.length)
-    this.patience = new Patience(this.connectMillis, endpoints)
+    this.timeout = new AdaptiveTimeout(this.connectMillis, endpoints)
   }
 
   get hasLogin(): boolean {
@@ -63,7 +63,7 @@ export class Greeter {
   ): Effect.Effect<Greeted, ClientError, Scope.Scope> {
     return Effect.flatMap(
       this.connector.connect(endpoint),
-      (socket) => this.patience.run(endpoint, (millis) => greet(socket, kind, millis, login))
+      (socket) => this.timeout.run(endpoint, (millis) => greet(socket, kind, millis, login))
     )
   }
 

@@ -7,7 +7,6 @@ import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import { type CallOptions, millisOf } from "../arguments/CallOptions.ts"
 import * as KeyText from "../arguments/KeyText.ts"
-import * as Known from "../arguments/Known.ts"
 import { ClientError } from "../ClientError.ts"
 import { type Bytes, bytesOf, isCount } from "./Range.ts"
 
@@ -69,12 +68,12 @@ export const make = (key: Bytes, value: Bytes, options: Options = {}): Effect.Ef
   if (keepValue && value.length > 0) return invalid("a put with keepValue has no value of its own: give \"\"")
   return keepLease && (options.lease ?? options.ttl) !== undefined
     ? invalid("a put with keepLease has no lease or ttl of its own: give only one of these")
-    : Known.map(lasting(key, value, options), (put) => ({ ...put, keepValue, keepLease }))
+    : Effect.mapEager(lasting(key, value, options), (put) => ({ ...put, keepValue, keepLease }))
 }
 
 export const increment = (key: Bytes, by: number, options: Counting = {}): Effect.Effect<Operation.Step, ClientError> =>
   Number.isSafeInteger(by)
-    ? Known.map(
+    ? Effect.mapEager(
       lasting(key, "", options),
       (put) => Increment.stepOf(put.key, by, { ...put, keepLease: options.keepLease })
     )

@@ -21,14 +21,13 @@
  */
 import { Bytes as WireBytes, LeaseId, Operation } from "@dkv/protocol"
 import { Increment } from "@dkv/protocol/internal"
-import { Effect, Option } from "effect"
+import { Effect, Exit, Option } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import type { CallOptions } from "../arguments/CallOptions.ts"
 import { millisOf } from "../arguments/CallOptions.ts"
 import { ClientError } from "../ClientError.ts"
 import * as KeyText from "../arguments/KeyText.ts"
-import * as Known from "../arguments/Known.ts"
 import * as Put from "./Put.ts"
 import type { Bytes, KeyRange, PageOptions } from "./Range.ts"
 import { boundsOf, bytesOf, checkDetails, checkLimit, isCount, operationOf } from "./Range.ts"
@@ -149,7 +148,7 @@ export const every = asCondition(
   "every",
   { range: Is.range, condition: TransactionArguments.condition },
   (range: KeyRange, { condition }: Condition): Condition => ({
-    condition: Effect.flatMap(condition, (one) => Known.map(boundsOf(range), (bounds) => ({ ...one, ...bounds })))
+    condition: Effect.flatMap(condition, (one) => Effect.mapEager(boundsOf(range), (bounds) => ({ ...one, ...bounds })))
   })
 )
 
@@ -241,7 +240,7 @@ export const remove = asStep("remove", ofKey, (key: Bytes): Step<Removed> =>
 export const removeRange = asStep("removeRange", { range: Is.rangeToDelete }, (range: KeyRange): Step<Removed> =>
   step(
     "Delete",
-    Known.map(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds })),
+    Effect.mapEager(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds })),
     ({ deleted }) => ({ deleted })
   ))
 
@@ -252,7 +251,7 @@ export const take = asStep(
   (range: KeyRange): Step<ReadonlyArray<Operation.KeyValue>> =>
     step(
       "Delete",
-      Known.map(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds, previous: true })),
+      Effect.mapEager(boundsOf(range), (bounds) => ({ _tag: "Delete", ...bounds, previous: true })),
       ({ previous = [] }) => previous
     )
 )
@@ -289,7 +288,7 @@ export const page = asStep(
       "Range",
       Effect.andThen(
         checkLimit(range.limit ?? 0),
-        Known.map(boundsOf(range), (bounds) => operationOf(range, bounds, range.limit ?? 0))
+        Effect.mapEager(boundsOf(range), (bounds) => operationOf(range, bounds, range.limit ?? 0))
       ).pipe(Effect.tap(({ details = {} }) => checkDetails(details))),
       (result) => result
     )
@@ -301,10 +300,13 @@ export const count = asStep(
   (range: KeyRange & Pick<PageOptions, "revision"> = {}): Step<number> =>
     step(
       "Range",
-      Known.flatMap(
+      Effect.flatMapEager(
         checkDetails({ revision: range.revision }),
         () =>
-          Known.map(boundsOf(range), (bounds) => operationOf({ countOnly: true, revision: range.revision }, bounds, 0))
+          Effect.mapEager(
+            boundsOf(range),
+            (bounds) => operationOf({ countOnly: true, revision: range.revision }, bounds, 0)
+          )
       ),
       ({ count = 0 }) => count
     )
@@ -326,7 +328,7 @@ const operationsOf = (steps: Steps): Effect.Effect<ReadonlyArray<Operation.Step>
   const names = Object.keys(steps)
   const misplaced = names.find((name) => /^\d+$/.test(name) && String(Number(name)) === name)
   return misplaced === undefined || names.every((name, position) => name === String(position))
-    ? Known.all(Object.values(steps).map(({ operation }) => operation))
+    ? allEager(Object.values(steps).map(({ operation }) => operation))
     : invalid(`an operation is called ${misplaced}, and JavaScript puts whole numbers first: give it another name`)
 }
 
@@ -334,8 +336,8 @@ const operationsOf = (steps: Steps): Effect.Effect<ReadonlyArray<Operation.Step>
 export const encode = (
   { else: otherwise = {}, if: conditions = [], then = {} }: Transaction<Steps, Steps>
 ): Effect.Effect<Operation.Transaction, ClientError> => {
-  const steps = Known.all([operationsOf(then), operationsOf(otherwise)])
-  const checked = Known.all(conditions.map(({ condition }) => condition))
+  const steps = allEager([operationsOf(then), operationsOf(otherwise)])
+  const checked = allEager(conditions.map(({ condition }) => condition))
   return Effect.flatMap(
     checked,
     (conditions) =>
@@ -363,4 +365,14 @@ export const decode = <Then extends Steps, Else extends Steps>(
   }
   // The names and results are those of the steps.
   return Option.some({ revision, succeeded, results: Object.fromEntries(named) } as Outcome<Then, Else>)
+}
+
+/** `Effect.all` without a fiber if all values are known. A fiber would take more time than the rest of a call. */
+const allEager = <A, E>(effects: ReadonlyArray<Effect.Effect<A, E>>): Effect.Effect<ReadonlyArray<A>, E> => {
+  const values: Array<A> = []
+  for (const effect of effects) {
+    if (!Exit.isExit(effect) || !Exit.isSuccess(effect)) return Effect.all(effects)
+    values.push(effect.value as A)
+  }
+  return Effect.succeed(values)
 }

@@ -28,31 +28,11 @@ import * as StoreLock from "./StoreLock.ts"
 import type { Held, Locker, LockOptions } from "./StoreLock.ts"
 import { keyOf } from "./StorePath.ts"
 import * as StoreReads from "./StoreReads.ts"
+import type { ListOptions, Pair } from "./StoreReads.ts"
 import * as StoreWrites from "./StoreWrites.ts"
+import type { Previous, WriteOptions } from "./StoreWrites.ts"
 
-export type { Dial, Held, Locker, LockOptions }
-
-export interface Pair {
-  readonly key: string
-  readonly value: Uint8Array
-  /** The revision of the last write of this key. It grows with each write. */
-  readonly lastIndex: number
-}
-
-/** The pair that an atomic call expects to find. Only its index is compared. */
-export type Previous = Pick<Pair, "lastIndex">
-
-export interface WriteOptions {
-  /** The key is deleted after this time, unless it is put again. It is rounded up to seconds. Default 0: never. */
-  readonly ttl?: Duration.Input | undefined
-  /** Has no effect: each key can have both a value and keys below it. */
-  readonly isDir?: boolean | undefined
-}
-
-export interface ListOptions {
-  /** False: only the keys directly below the directory. Default true. */
-  readonly recursive?: boolean | undefined
-}
+export type { Dial, Held, ListOptions, Locker, LockOptions, Pair, Previous, WriteOptions }
 
 export class Store extends Context.Service<Store, {
   /** Creates or overwrites a key. */

@@ -5,10 +5,21 @@ import type { Client, KeyValue } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
 import * as KeyText from "../arguments/KeyText.ts"
 import * as Limits from "../Limits.ts"
-import type { ListOptions, Pair } from "./Store.ts"
 import { StoreError } from "./StoreError.ts"
 import { keyOf, pathBelow, prefixOf } from "./StorePath.ts"
 import type * as Watch from "../watch/Watch.ts"
+
+export interface Pair {
+  readonly key: string
+  readonly value: Uint8Array
+  /** The revision of the last write of this key. It grows with each write. */
+  readonly lastIndex: number
+}
+
+export interface ListOptions {
+  /** False: only the keys directly below the directory. Default true. */
+  readonly recursive?: boolean | undefined
+}
 
 type Failure = ClientError | StoreError
 

@@ -1,15 +1,24 @@
 /** The calls of a `Store` that write. The state machine makes each comparison, in the order of the log. */
-import { Effect, Option } from "effect"
+import { type Duration, Effect, Option } from "effect"
 import { millisOf } from "../arguments/CallOptions.ts"
 import type { Bytes, Client } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
 import { deleteAll } from "../recipes/DeleteAll.ts"
 import { bytesOf } from "../keys/Range.ts"
-import type { Pair, Previous, WriteOptions } from "./Store.ts"
 import { StoreError } from "./StoreError.ts"
 import { keyOf, prefixOf } from "./StorePath.ts"
-import { directoryNotFound, keyNotFound } from "./StoreReads.ts"
+import { directoryNotFound, keyNotFound, type Pair } from "./StoreReads.ts"
 import * as Transaction from "../keys/Transaction.ts"
+
+/** The pair that an atomic call expects to find. Only its index is compared. */
+export type Previous = Pick<Pair, "lastIndex">
+
+export interface WriteOptions {
+  /** The key is deleted after this time, unless it is put again. It is rounded up to seconds. Default 0: never. */
+  readonly ttl?: Duration.Input | undefined
+  /** Has no effect: each key can have both a value and keys below it. */
+  readonly isDir?: boolean | undefined
+}
 
 type Failure = ClientError | StoreError
 

@@ -4,7 +4,8 @@ import * as Effects from "../Client.ts"
 import * as ClientConfig from "../ClientConfig.ts"
 import { ClientError } from "../ClientError.ts"
 import { type LoginOptions, tokenOf } from "../connection/LoginOptions.ts"
-import * as Client from "./Client.ts"
+import * as Calls from "./Calls.ts"
+import type { Client } from "./Client.ts"
 import * as Run from "./Run.ts"
 import { only } from "./Strictness.ts"
 
@@ -44,7 +45,7 @@ const loginOf = (login: Options["login"]): Effect.Effect<LoginOptions | undefine
  * Makes a client. It opens its connections at the first call, so the cluster need not run yet. Fails with `Invalid` for invalid
  * endpoints, timeouts and files.
  */
-export const connect = (options: Options = {}): Promise<Client.Client> =>
+export const connect = (options: Options = {}): Promise<Client> =>
   Run.promise(Effect.gen(function*() {
     const fault = known(options)
     if (fault !== undefined) return yield* invalid(fault)
@@ -60,7 +61,7 @@ export const connect = (options: Options = {}): Promise<Client.Client> =>
     yield* Scope.addFinalizer(scope, Deferred.succeed(closing, undefined))
     let closed: Promise<void> | undefined
     const close = (): Promise<void> => closed ??= Run.promise(Scope.close(scope, Exit.void))
-    return Client.make(Context.get(context, Effects.Client), { scope: held, closing, close })
+    return Calls.make(Context.get(context, Effects.Client), { scope: held, closing, close })
   }))
 
 /** The options that the variables of `dkvctl` give: `DKVCTL_ENDPOINT`, `DKVCTL_USER`, `DKVCTL_CERTS_DIR` and the others. */

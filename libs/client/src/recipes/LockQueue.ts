@@ -259,7 +259,7 @@ export const tryTake = (
 
 type Taking<A> = Effect.Effect<A, ClientError | Lease.LeaseLost, Client | Scope.Scope>
 
-type Patience = "wait" | "once"
+type Mode = "wait" | "once"
 
 /** Checks the arguments, and names the keys if the caller lacks the right to use them. */
 const checking = Is.checked(
@@ -282,10 +282,10 @@ const checking = Is.checked(
 )
 
 /** `renewUntil` takes effect only once the lock is held. Otherwise a waiter would lose its place. */
-const joinWith = (name: string, value: Bytes, { lease, renewUntil, ...options }: Options, patience: Patience) => {
-  if (lease !== undefined) return join(name, value, lease, false, patience)
+const joinWith = (name: string, value: Bytes, { lease, renewUntil, ...options }: Options, mode: Mode) => {
+  if (lease !== undefined) return join(name, value, lease, false, mode)
   const joinUntil = (renewUntil: Options["renewUntil"]) =>
-    Effect.flatMap(Lease.make({ ...options, renewUntil }), (lease) => join(name, value, lease, true, patience))
+    Effect.flatMap(Lease.make({ ...options, renewUntil }), (lease) => join(name, value, lease, true, mode))
   if (renewUntil === undefined) return joinUntil(undefined)
   return Effect.flatMap(Deferred.make<void>(), (begun) =>
     Effect.tap(
@@ -319,7 +319,7 @@ const apart = <A, E, R>(
   )
 
 /**
- * Takes a place in the queue with this lease, and waits. With the patience `once`, it returns undefined instead of waiting.
+ * Takes a place in the queue with this lease, and waits. With the mode `once`, it returns undefined instead of waiting.
  * `isOwn`: the lease ends with the lock, and deletes the key. Most locks are free, and then one transaction is all that it
  * takes. So this has no generators, which would cost as much as that.
  */
@@ -328,7 +328,7 @@ const join = (
   value: Bytes,
   lease: Lease.Lease,
   isOwn: boolean,
-  patience: Patience
+  mode: Mode
 ): Taking<Held | undefined> =>
   Effect.flatMap(Client, (client) => {
     const state: State = { key: undefined, isEntered: false, isReleased: false }
@@ -341,7 +341,7 @@ const join = (
       const key = state.key = takeKey(name, lease)
       const entered = Effect.catchIf(
         enter(client, { name, key }, value, lease.id, false),
-        (error) => patience === "wait" && isTemporary(error),
+        (error) => mode === "wait" && isTemporary(error),
         () => lease.whileHeld(inTurn(enter(client, { name, key }, value, lease.id, true)))
       )
       return Effect.flatMap(entered, ({ ahead, token }) => {
@@ -350,7 +350,7 @@ const join = (
         const heldAt = (revision: number) => heldOf(client, own, lease, state, revision)
         return ahead !== undefined && ahead.before === undefined
           ? Effect.succeed(heldAt(token))
-          : patience === "wait"
+          : mode === "wait"
           ? Effect.map(lease.whileHeld(waitUntilFirst(client, name, own, ahead)), heldAt)
           : Effect.map(
             look(client, name, own),

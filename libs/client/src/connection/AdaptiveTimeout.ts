@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import * as Limits from "../Limits.ts"
 
 /** Mutable. */
-export class Patience {
+export class AdaptiveTimeout {
   private readonly usualMillis: number
   private readonly endpoints: number
   private readonly late = new Set<string>()
