@@ -39,6 +39,7 @@ import * as PartialClient from "./PartialClient.ts"
 import { Connector } from "./connection/Connector.ts"
 import type { TlsFiles } from "./connection/Connector.ts"
 import * as Dispatcher from "./batch/Dispatcher.ts"
+import { EndpointHealth } from "./connection/EndpointHealth.ts"
 import { Greeter } from "./connection/Greeter.ts"
 import * as KeyText from "./arguments/KeyText.ts"
 import * as LeaseCalls from "./calls/LeaseCalls.ts"
@@ -124,13 +125,9 @@ const make = Effect.fnUntraced(function*(options: Options) {
   for (const endpoint of endpoints) yield* connector.connect(endpoint)
   const nowUnsafe = yield* Monotonic.reader
   const greeter = new Greeter(connector, endpoints)
-  const adminCalls = yield* AdminCalls.make(greeter, nowUnsafe)
-  const { calls, endpoint } = yield* Dispatcher.make(endpoints, {
-    greeter,
-    admin: adminCalls,
-    nowUnsafe,
-    withSession: exactlyOnce
-  })
+  const health = new EndpointHealth(endpoints)
+  const adminCalls = yield* AdminCalls.make(health, greeter, nowUnsafe)
+  const calls = yield* Dispatcher.make(health, { greeter, admin: adminCalls, nowUnsafe, withSession: exactlyOnce })
 
   const write = <A>(
     operation: Operation.Write | Operation.Transaction,
@@ -160,9 +157,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
       ? calls.make(operation, "bounded", callMillis, read, staleness)
       : invalid(`${staleness} is not a valid staleness: it must be an integer of milliseconds, above 0`)
   }
-  /** The endpoint in use, and then the others. */
-  const order = () => [endpoint(), ...endpoints.filter((each) => each !== endpoint())]
-  const call = <A>(request: AdminCalls.Request<A>) => Effect.suspend(() => adminCalls.call(order(), request))
+  const { call } = adminCalls
   const admin: AdminCalls.Ask = (isChange, options, use) =>
     call({ kind: isChange ? "change" : "question", timeoutMillis: timeoutOf(options, timeoutMillis), use })
   yield* Effect.forkScoped(greeter.keepTicket((user, password) =>
@@ -216,13 +211,12 @@ const make = Effect.fnUntraced(function*(options: Options) {
     transact,
     ask: (options, use) => admin(false, options, use),
     renew: (timeouts, use) => call({ kind: "renewal", ...timeouts, use }),
-    prepare: (ttlMillis) => adminCalls.prepare(order(), ttlMillis),
+    prepare: adminCalls.prepare,
     timeoutOf: (options) => timeoutOf(options, timeoutMillis)
   })
 
   const { follow, requestProgress, watch } = yield* WatchCalls.make({
-    endpoints,
-    endpoint,
+    health,
     greeter,
     nowUnsafe,
     read: (range, options) => Range.pages(range, (operation) => ask(operation, options, readRange)),
@@ -282,10 +276,8 @@ const make = Effect.fnUntraced(function*(options: Options) {
     requestProgress,
     follow,
     ...MaintenanceCalls.make(admin),
-    backup: Stream.suspend(() => adminCalls.stream(order(), (client) => client.Backup({ timeoutMillis }))),
-    staleBackup: Stream.suspend(() =>
-      adminCalls.stream(order(), (client) => client.Backup({ stale: true, timeoutMillis }))
-    ),
+    backup: adminCalls.stream((client) => client.Backup({ timeoutMillis })),
+    staleBackup: adminCalls.stream((client) => client.Backup({ stale: true, timeoutMillis })),
     status: admin(false, undefined, (client) => client.Status()),
     ...MemberCalls.make(admin)
   })

@@ -34,3 +34,7 @@ export class ClientError extends Schema.TaggedError<ClientError>()("ClientError"
 }) {}
 
 export const unavailable = (message: string): ClientError => new ClientError({ reason: "Unavailable", message })
+
+/** The same error, with the endpoint in its message. */
+export const at = (endpoint: string, { detail, message, reason }: ClientError): ClientError =>
+  new ClientError({ reason, message: `${endpoint}: ${message}`, ...detail !== undefined && { detail } })

@@ -3,12 +3,12 @@ import { Hello } from "@dkv/protocol"
 import { Traces } from "@dkv/telemetry"
 import { Effect, Stream } from "effect"
 import { RpcClient } from "effect/rpc"
-import { ClientError, unavailable } from "../ClientError.ts"
+import { at, ClientError, unavailable } from "../ClientError.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as Limits from "../Limits.ts"
 import type { AdminClient, AdminConnection } from "./AdminConnection.ts"
 import type { AdminConnections } from "./AdminConnections.ts"
-import { at, type CallError, errorOf, invalidArgument } from "./AdminErrors.ts"
+import { type CallError, errorOf, invalidArgument } from "./AdminErrors.ts"
 
 /** Makes the call. `timeoutMillis` is how long the member may take, and `version` is that of its protocol. */
 export type Use<A> = (client: AdminClient, timeoutMillis: number, version: number) => Effect.Effect<A, CallError>

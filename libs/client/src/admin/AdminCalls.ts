@@ -8,6 +8,7 @@ import type { CallOptions } from "../arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
 import type { ClientError } from "../ClientError.ts"
 import * as Backoff from "../connection/Backoff.ts"
+import type { EndpointHealth } from "../connection/EndpointHealth.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as Limits from "../Limits.ts"
 import * as AdminAttempt from "./AdminAttempt.ts"
@@ -15,7 +16,6 @@ import type { Request, Use } from "./AdminAttempt.ts"
 import type { AdminClient } from "./AdminConnection.ts"
 import * as AdminConnections from "./AdminConnections.ts"
 import { type CallError, summary } from "./AdminErrors.ts"
-import { EndpointOrder } from "./EndpointOrder.ts"
 
 export type { Request, Use }
 
@@ -28,30 +28,27 @@ export interface AdminCalls {
    * effect is not sent to another endpoint. Fails when no endpoint can be reached. If a reachable member asks to try
    * later, the call is repeated until the deadline.
    */
-  readonly call: <A>(endpoints: ReadonlyArray<string>, request: Request<A>) => Effect.Effect<A, ClientError>
+  readonly call: <A>(request: Request<A>, endpoints?: ReadonlyArray<string>) => Effect.Effect<A, ClientError>
   /**
    * Reads a stream from the first endpoint that has one, on a connection of its own. A stream that ends with an error after
    * its beginning is not continued from another member, because its data would differ.
    */
-  readonly stream: <A>(
-    endpoints: ReadonlyArray<string>,
-    use: (client: AdminClient) => Stream.Stream<A, CallError>
-  ) => Stream.Stream<A, ClientError>
+  readonly stream: <A>(use: (client: AdminClient) => Stream.Stream<A, CallError>) => Stream.Stream<A, ClientError>
   /** Has a connection ready for the calls of the next `millis`. */
-  readonly prepare: (endpoints: ReadonlyArray<string>, millis: number) => void
+  readonly prepare: (millis: number) => void
 }
 
 export const make = Effect.fnUntraced(function*(
+  health: EndpointHealth,
   greeter: Greeter,
   nowUnsafe: () => number
 ): Effect.fn.Return<AdminCalls, never, Scope.Scope> {
   const connections = yield* AdminConnections.make(greeter, nowUnsafe)
   const needs: AdminAttempt.Needs = { connections, greeter, nowUnsafe }
-  const order = new EndpointOrder()
 
-  const call: AdminCalls["call"] = Effect.fnUntraced(function*(given, request) {
+  const call: AdminCalls["call"] = Effect.fnUntraced(function*(request, given) {
     if (!isTimeout(request.timeoutMillis)) return yield* invalidTimeout(request.timeoutMillis)
-    const endpoints = order.sort(given)
+    const endpoints = given ?? health.order
     const deadline = nowUnsafe() + request.timeoutMillis
     let waitMillis = Limits.retryMinMillis
     let failures: ReadonlyArray<ClientError> = []
@@ -64,21 +61,23 @@ export const make = Effect.fnUntraced(function*(
         if (leftMillis <= 0 || (position > 0 && leftMillis < Limits.shareMillisMin)) break
         // a change that was not answered is not sent to another member
         const share = request.kind === "change" ? leftMillis : leftMillis / (endpoints.length - position)
-        const patience = Math.min(leftMillis, Math.max(share, Limits.attemptMillis))
+        const millis = Math.min(leftMillis, Math.max(share, Limits.attemptMillis))
         const endpoint = endpoints[position]!
         let isReused = false
-        const tried = Effect.result(AdminAttempt.call(needs, endpoint, request, patience, () => void (isReused = true)))
-        const outcome = yield* Effect.raceFirst(tried, order.demoteAfter(endpoint, request.slowMillis ?? Infinity))
-        // an endpoint that fails again moves to the end
-        order.reset(endpoint)
-        if (outcome._tag === "Success") return outcome.success
+        const tried = Effect.result(AdminAttempt.call(needs, endpoint, request, millis, () => void (isReused = true)))
+        const slow = Effect.delay(Effect.sync(() => health.failed(endpoint)), request.slowMillis ?? Infinity)
+        const outcome = yield* Effect.raceFirst(tried, Effect.andThen(slow, Effect.never))
+        if (outcome._tag === "Success") {
+          health.succeeded(endpoint)
+          return outcome.success
+        }
         const { detail, reason } = outcome.failure
         if (reason !== "Invalid" && (detail === undefined || ["NoLeader", "Stopped", "Untrusted"].includes(detail))) {
-          order.markFailing(endpoint)
+          health.failed(endpoint)
         }
-        // All members have the same users.
-        const isDenied = detail === "Untrusted" && greeter.hasLogin
-        if (isDenied || (reason !== "Unavailable" && reason !== "Incompatible")) return yield* outcome.failure
+        if (greeter.isDenied(outcome.failure) || (reason !== "Unavailable" && reason !== "Incompatible")) {
+          return yield* outcome.failure
+        }
         round.push(outcome.failure)
         // If an old connection has failed, a new one may work.
         if (reason === "Unavailable" && (detail !== undefined || isReused)) isWorthWaiting = true
@@ -91,26 +90,25 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
-  const stream: AdminCalls["stream"] = <A>(
-    given: ReadonlyArray<string>,
-    use: (client: AdminClient) => Stream.Stream<A, CallError>
-  ) => {
-    const endpoints = order.sort(given)
-    const from = (position: number, failures: ReadonlyArray<ClientError>): Stream.Stream<A, ClientError> => {
-      if (position === endpoints.length) return Stream.fail(summary(failures))
+  const stream: AdminCalls["stream"] = <A>(use: (client: AdminClient) => Stream.Stream<A, CallError>) => {
+    const from = (
+      [endpoint, ...rest]: ReadonlyArray<string>,
+      failures: ReadonlyArray<ClientError>
+    ): Stream.Stream<A, ClientError> => {
+      if (endpoint === undefined) return Stream.fail(summary(failures))
       let isBegun = false
-      return AdminAttempt.stream(needs, endpoints[position]!, use).pipe(
+      return AdminAttempt.stream(needs, endpoint, use).pipe(
         Stream.tap(() => Effect.sync(() => void (isBegun = true))),
         Stream.catch((error) => {
-          if (error.detail === undefined) order.markFailing(endpoints[position]!)
+          if (error.detail === undefined) health.failed(endpoint)
           return isBegun || (error.reason !== "Unavailable" && error.reason !== "Incompatible")
             ? Stream.fail(error)
-            : from(position + 1, [...failures, error])
+            : from(rest, [...failures, error])
         })
       )
     }
-    return from(0, [])
+    return Stream.suspend(() => from(health.order, []))
   }
 
-  return { call, stream, prepare: (endpoints, millis) => connections.keep(order.sort(endpoints)[0]!, millis) }
+  return { call, stream, prepare: (millis) => connections.keep(health.order[0]!, millis) }
 })

@@ -2,14 +2,10 @@
 import type { Admin } from "@dkv/protocol"
 import { Cause, SchemaIssue } from "effect"
 import type { RpcClientError } from "effect/rpc"
-import { ClientError, unavailable } from "../ClientError.ts"
+import { at, ClientError, unavailable } from "../ClientError.ts"
 import { tooLarge } from "./AdminConnection.ts"
 
 export type CallError = Admin.AdminError | RpcClientError.RpcClientError
-
-/** The same error, with the endpoint in its message. */
-export const at = (endpoint: string, { detail, message, reason }: ClientError): ClientError =>
-  new ClientError({ reason, message: `${endpoint}: ${message}`, ...detail !== undefined && { detail } })
 
 /** The schema of a call checks its arguments before anything is sent. */
 export const invalidArgument = (error: unknown): ClientError => {

@@ -6,6 +6,7 @@ import { Signal } from "@dkv/protocol"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import { ClientError } from "../ClientError.ts"
+import type { EndpointHealth } from "../connection/EndpointHealth.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as Limits from "../Limits.ts"
 import { BatchSession } from "./BatchSession.ts"
@@ -24,9 +25,7 @@ export interface Needs {
 }
 
 export class BatchConnections {
-  readonly endpoints: ReadonlyArray<string>
-  /** The index of the endpoint of the home connection, or of the next one to be tried. */
-  position = 0
+  readonly health: EndpointHealth
   home: BatchSession | undefined
   leader: BatchSession | undefined
   /** Raised when a call is queued while the home connection is not ready. */
@@ -39,8 +38,8 @@ export class BatchConnections {
   private readonly needs: Needs
   private readonly sessions = new Set<BatchSession>()
 
-  constructor(endpoints: ReadonlyArray<string>, needs: Needs) {
-    this.endpoints = endpoints
+  constructor(health: EndpointHealth, needs: Needs) {
+    this.health = health
     this.needs = needs
   }
 
@@ -66,7 +65,7 @@ export class BatchConnections {
 
   /** Lets each connection check whether its member still answers. */
   check(now: number): void {
-    const mayLeave = this.endpoints.length > 1 && this.hasRoom
+    const mayLeave = this.health.order.length > 1 && this.hasRoom
     for (const session of this.sessions) session.check(now, mayLeave)
   }
 

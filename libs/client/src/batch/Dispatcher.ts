@@ -8,8 +8,9 @@ import { Signal } from "@dkv/protocol"
 import { Cause, Deferred, Effect, Exit } from "effect"
 import type { Scope } from "effect"
 import type { AdminCalls } from "../admin/AdminCalls.ts"
-import { ClientError } from "../ClientError.ts"
-import * as Backoff from "../connection/Backoff.ts"
+import { at, ClientError } from "../ClientError.ts"
+import type { EndpointHealth } from "../connection/EndpointHealth.ts"
+import { Failover } from "../connection/Failover.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import { until } from "../connection/Until.ts"
 import * as Limits from "../Limits.ts"
@@ -25,19 +26,13 @@ export interface Needs {
   readonly withSession: boolean
 }
 
-export interface Dispatcher {
-  readonly calls: Calls
-  /** The endpoint in use, or to be tried next. */
-  readonly endpoint: () => string
-}
-
 export const make = Effect.fnUntraced(function*(
-  endpoints: ReadonlyArray<string>,
+  health: EndpointHealth,
   { admin, greeter, nowUnsafe, withSession }: Needs
-): Effect.fn.Return<Dispatcher, never, Scope.Scope> {
+): Effect.fn.Return<Calls, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  const calls = new Calls(nowUnsafe, { withSession, hasOthers: endpoints.length > 1 })
-  const connections = new BatchConnections(endpoints, { calls, greeter, nowUnsafe, scope })
+  const calls = new Calls(nowUnsafe, { withSession, hasOthers: health.order.length > 1 })
+  const connections = new BatchConnections(health, { calls, greeter, nowUnsafe, scope })
   const leaderWanted = new Signal()
 
   const sweep = Effect.suspend(() =>
@@ -59,39 +54,32 @@ export const make = Effect.fnUntraced(function*(
       calls.close(error instanceof ClientError ? error.message : undefined)
     })
   )
-  yield* Effect.forkScoped(Effect.forever(failover(calls, connections, greeter)))
+  yield* Effect.forkScoped(serve(calls, connections, greeter))
   yield* Effect.forkScoped(LeaderSearch.run(connections, greeter, leaderWanted))
-  yield* Effect.forkScoped(SessionOpening.run(calls, connections, { admin, greeter }))
+  yield* Effect.forkScoped(SessionOpening.run(calls, health, { admin, greeter }))
   yield* Effect.forkScoped(Effect.forever(sweep))
 
-  return { calls, endpoint: () => endpoints[connections.position]! }
+  return calls
 })
 
-/**
- * Each run of the result waits for calls, serves them at one endpoint until that fails, and moves to the next endpoint.
- */
-const failover = (calls: Calls, connections: BatchConnections, greeter: Greeter): Effect.Effect<void> => {
-  const { endpoints } = connections
-  /** Failed connections in a row, and those of them that the member refused as incompatible. */
-  let failures = 0
-  let refusals = 0
-  return Effect.gen(function*() {
-    connections.route()
-    yield* until(() => calls.hasQueued(connections.homeLanes), connections.queued)
-    yield* until(() => connections.hasRoom, connections.ended)
-    connections.home = yield* connections.open(endpoints[connections.position]!, (error, why) => {
-      refusals = error?.reason === "Incompatible" ? refusals + 1 : 0
-      // All members have the same users.
-      const isDenied = greeter.hasLogin && error?.detail === "Untrusted"
-      if (error !== undefined && (isDenied || refusals >= endpoints.length)) {
-        const { detail, reason } = error
-        calls.failQueued(new ClientError({ reason, message: why, ...detail !== undefined && { detail } }))
-      } else calls.unreachable(why)
-    })
-    yield* Deferred.await(connections.home.left)
-    failures = connections.home.hasAnswered ? 0 : failures + 1
-    connections.home = undefined
-    connections.position = (connections.position + 1) % endpoints.length
-    yield* Backoff.exponential(Math.floor(failures / endpoints.length))
-  })
-}
+/** Waits for calls, serves them at one endpoint until that fails, and moves to the next endpoint. */
+const serve = Effect.fnUntraced(
+  function*(calls: Calls, connections: BatchConnections, greeter: Greeter): Effect.fn.Return<never> {
+    const failover = new Failover(connections.health)
+    while (true) {
+      connections.route()
+      yield* until(() => calls.hasQueued(connections.homeLanes), connections.queued)
+      yield* until(() => connections.hasRoom, connections.ended)
+      const endpoint = failover.next
+      connections.home = yield* connections.open(endpoint, (error, why) => {
+        const isRefused = failover.isRefusedByAll(endpoint, error)
+        if (error !== undefined && (isRefused || greeter.isDenied(error))) calls.failQueued(at(endpoint, error))
+        else calls.unreachable(why)
+      })
+      yield* Deferred.await(connections.home.left)
+      if (connections.home.hasAnswered) failover.reset()
+      connections.home = undefined
+      yield* failover.failed(endpoint)
+    }
+  }
+)

@@ -13,8 +13,8 @@ import type { BatchConnections } from "./BatchConnections.ts"
 import type { BatchSession } from "./BatchSession.ts"
 
 /** Whether the client should look for the leader now. */
-export const isWanted = ({ endpoints, home, leader }: BatchConnections): boolean =>
-  endpoints.length > 1 && leader === undefined && home !== undefined && home.leadershipReports > 0 &&
+export const isWanted = ({ health, home, leader }: BatchConnections): boolean =>
+  health.order.length > 1 && leader === undefined && home !== undefined && home.leadershipReports > 0 &&
   !home.isLeading && home.detours >= Limits.detoursMax
 
 /** Keeps a connection to the leader while one is wanted. Raise `wanted` when `isWanted` has become true. */
@@ -49,9 +49,10 @@ const find = Effect.fnUntraced(function*(
   connections: BatchConnections,
   greeter: Greeter
 ): Effect.fn.Return<BatchSession | undefined> {
-  const { endpoints } = connections
-  for (let offset = 1; offset < endpoints.length && connections.hasRoom && isWanted(connections); offset++) {
-    const session = yield* connections.open(endpoints[(connections.position + offset) % endpoints.length]!, () => {})
+  const { health, home } = connections
+  for (const endpoint of health.without(home?.endpoint)) {
+    if (!connections.hasRoom || !isWanted(connections)) break
+    const session = yield* connections.open(endpoint, (error) => error && health.failed(endpoint))
     yield* Effect.timeoutOption(Deferred.await(session.reported), greeter.connectMillis)
     if (session.isLeading && !session.hasLeft && isWanted(connections)) return session
     session.leave()

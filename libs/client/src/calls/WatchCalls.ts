@@ -9,6 +9,7 @@ import { type CallOptions, millisOf } from "../arguments/CallOptions.ts"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
 import type { FollowOptions, Service } from "../ClientService.ts"
 import { ClientError } from "../ClientError.ts"
+import type { EndpointHealth } from "../connection/EndpointHealth.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import * as KeyText from "../arguments/KeyText.ts"
 import * as Limits from "../Limits.ts"
@@ -18,8 +19,7 @@ import type { Changes, Watched, WatchOptions } from "../watch/Watch.ts"
 import * as Watches from "../watch/Watches.ts"
 
 export interface Needs {
-  readonly endpoints: ReadonlyArray<string>
-  readonly endpoint: () => string
+  readonly health: EndpointHealth
   readonly greeter: Greeter
   readonly nowUnsafe: () => number
   /** Reads a range page by page, all at one revision. */
@@ -44,9 +44,9 @@ export const make: (
   needs: Needs
 ) => Effect.Effect<Pick<Service, "watch" | "follow" | "requestProgress">, never, Scope.Scope> = Effect.fnUntraced(
   function*(
-    { endpoint, endpoints, greeter, nowUnsafe, read, timeoutOf }
+    { greeter, health, nowUnsafe, read, timeoutOf }
   ) {
-    const watches = yield* Watches.make(endpoints, endpoint, greeter, nowUnsafe)
+    const watches = yield* Watches.make(health, greeter, nowUnsafe)
 
     const open = Effect.fnUntraced(function*(options: WatchOptions) {
       const { afterRevision, maxSilence = Infinity, only, withPrevious = false, withProgress = false } = options

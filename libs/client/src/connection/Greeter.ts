@@ -36,6 +36,11 @@ export class Greeter {
     return this.connector.login !== undefined
   }
 
+  /** Whether a member has refused the login. All members have the same users, so no other endpoint would help. */
+  isDenied({ detail }: ClientError): boolean {
+    return this.hasLogin && detail === "Untrusted"
+  }
+
   /** Connects and sends the hello. The connection ends with the scope. */
   open(endpoint: string, kind: Hello.Kind): Effect.Effect<Greeted, ClientError, Scope.Scope> {
     const attempt = (login: Uint8Array | undefined) =>

@@ -6,7 +6,8 @@ import { Bytes, KeyBounds, Signal } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import type { Scope } from "effect"
 import { ClientError, unavailable } from "../ClientError.ts"
-import * as Backoff from "../connection/Backoff.ts"
+import type { EndpointHealth } from "../connection/EndpointHealth.ts"
+import { Failover } from "../connection/Failover.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import { until } from "../connection/Until.ts"
 import * as Limits from "../Limits.ts"
@@ -28,10 +29,8 @@ export interface Watches {
   readonly requestProgress: (timeoutMillis: number) => Effect.Effect<number, ClientError>
 }
 
-/** `endpoint` is the one that calls use, where the first connection goes. */
 export const make = Effect.fnUntraced(function*(
-  endpoints: ReadonlyArray<string>,
-  endpoint: () => string,
+  health: EndpointHealth,
   greeter: Greeter,
   now: () => number
 ): Effect.fn.Return<Watches, never, Scope.Scope> {
@@ -41,31 +40,19 @@ export const make = Effect.fnUntraced(function*(
   const impatientAdded = new Signal()
   let trouble = "no member has answered"
 
-  const failover = Effect.gen(function*() {
-    /** Undefined for the endpoint that calls use. */
-    let position: number | undefined
-    let failures = 0
-    let refusals = 0
+  const serve = Effect.gen(function*() {
+    const failover = new Failover(health)
     while (true) {
       yield* until(() => table.needsConnection, table.wanted)
-      position ??= Math.max(0, endpoints.indexOf(endpoint()))
-      const to = endpoints[position]!
-      const result = yield* WatchConnection.serve({ table, greeter, now }, to, () => {
-        failures = 0
-        refusals = 0
-      }).pipe(
+      const to = failover.next
+      const result = yield* WatchConnection.serve({ table, greeter, now }, to, () => failover.reset()).pipe(
         Effect.catchDefect((defect) => Effect.fail(unavailable(`the connection broke: ${String(defect)}`))),
         Effect.result
       )
       table.disconnected()
-      if (result._tag === "Success") {
-        position = undefined
-        continue
-      }
+      if (result._tag === "Success") continue
       trouble = `${to}: ${result.failure.message}`
-      position = (position + 1) % endpoints.length
-      refusals = result.failure.reason === "Incompatible" ? refusals + 1 : 0
-      if (refusals >= endpoints.length) {
+      if (failover.isRefusedByAll(to, result.failure)) {
         const { detail } = result.failure
         const message = detail === undefined ? `${trouble}: this member may be too old for watches` : trouble
         const error = new ClientError({ reason: "Incompatible", message, ...detail !== undefined && { detail } })
@@ -74,7 +61,7 @@ export const make = Effect.fnUntraced(function*(
           if (detail !== undefined || !watch.hasBegun) table.finish(watch, error)
         }
       }
-      yield* Backoff.exponential(Math.floor(failures++ / endpoints.length))
+      yield* failover.failed(to)
     }
   })
 
@@ -93,7 +80,7 @@ export const make = Effect.fnUntraced(function*(
   yield* Effect.addFinalizer(() =>
     Effect.andThen(Effect.sync(() => table.close()), Deferred.fail(whenClosed, unavailable("the client is closed")))
   )
-  yield* Effect.forkScoped(failover)
+  yield* Effect.forkScoped(serve)
   yield* Effect.forkScoped(Effect.forever(endUnconfirmed))
 
   const open: Watches["open"] = (request, { silenceMillisMax, timeoutMillis }) =>
