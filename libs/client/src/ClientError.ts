@@ -38,3 +38,6 @@ export const unavailable = (message: string): ClientError => new ClientError({ r
 /** The same error, with the endpoint in its message. */
 export const at = (endpoint: string, { detail, message, reason }: ClientError): ClientError =>
   new ClientError({ reason, message: `${endpoint}: ${message}`, ...detail !== undefined && { detail } })
+
+/** Keeps the error of a step, whose advice does not hold for the whole call, as `cause`. */
+export const causedBy = (cause: ClientError, error: ClientError): ClientError => Object.assign(error, { cause })

@@ -44,7 +44,9 @@ describe("the client", () => {
       assert.strictEqual(error.reason, "Unknown")
       assert.strictEqual(
         error.message,
-        "The member stopped; the write may have been carried out: read before repeating it"
+        `the member has no result (${
+          kvs[0]!.faultMessage
+        }); the write may have been carried out: read before repeating it`
       )
       assert.deepStrictEqual(kvs[0]!.writes, [1])
     }).pipe(Effect.scoped))

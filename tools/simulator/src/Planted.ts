@@ -401,7 +401,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "client: report a sent write as unavailable",
     breaks: [answers],
     file: "libs/client/src/batch/Calls.ts",
-    find: "else if (call.state === \"out\" || call.isDoubtful) this.fail(call, \"Unknown\", late)\n    ",
+    find: "else if (mayBeWritten) this.fail(call, \"Unknown\", late)\n    ",
     replace: "",
     and: [{
       file: "libs/client/src/batch/Calls.ts",

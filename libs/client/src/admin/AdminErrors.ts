@@ -28,7 +28,7 @@ export const errorOf = (
   const defect = Cause.squash(cause)
   if (defect === tooLarge) return tooLarge
   const message = defect instanceof Error ? defect.message : String(defect)
-  // The text of Effect's server for a call that is not in its group.
+  // Effect's server has no code for a call that is not in its group, and released members send only this text.
   return message.startsWith("Unknown request tag")
     ? at(endpoint, tooOld)
     : failed(unavailable(`the member has failed in this call (${message})`))

@@ -17,6 +17,12 @@ type State = "queued" | "out" | "parked" | "done"
 /** Turns the answer of the member into the result of the call, and an answer of the wrong kind into an error. */
 export type Read<A> = (result: Operation.Result) => Exit.Exit<A, ClientError>
 
+/** Why an attempt has failed. `reason` is set if a member has answered. */
+export interface Failure {
+  readonly message: string
+  readonly reason?: string | undefined
+}
+
 /** Mutable; owned by `Calls`. */
 export class Call {
   state: State = "queued"
@@ -30,8 +36,7 @@ export class Call {
   isDoubtful = false
   /** How often members have refused it. */
   refusals = 0
-  /** Why the last attempt failed. */
-  lastFailure = ""
+  lastFailure: Failure | undefined
   /** Of a transaction: the limit of its result in the last attempt, and the one that was too small, or 0. */
   answerLimit: number | undefined
   exceededLimit = 0

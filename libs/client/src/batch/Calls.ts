@@ -8,7 +8,7 @@
 import { AnswerLimits, BatchRequest, Hello, Limits as WireLimits, Operation, Signal } from "@dkv/protocol"
 import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
-import type { Lane, Read } from "./Call.ts"
+import type { Failure, Lane, Read } from "./Call.ts"
 import { isTimeout, invalidTimeout } from "../arguments/CallOptions.ts"
 import { ClientError } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
@@ -236,7 +236,7 @@ export class Calls {
       return false
     }
     const { message, reason } = refusal
-    call.lastFailure = message
+    call.lastFailure = refusal
     switch (reason) {
       case "NoLeader":
       case "Stopped":
@@ -266,7 +266,7 @@ export class Calls {
         this.fail(call, "Invalid", message)
         return false
       case "Unknown":
-        this.doubt(call, message, now)
+        this.doubt(call, `the member has no result (${message})`, now)
         return false
       case "Expired":
         if (call.session !== undefined) this.session?.expired(call.session)
@@ -281,7 +281,7 @@ export class Calls {
     call.exceededLimit = call.answerLimit ?? Infinity
     call.wasLimited = false
     if (call.isWrite) call.effort = "scan"
-    call.lastFailure = ""
+    call.lastFailure = undefined
     this.session?.release(call)
     this.requeue(call)
   }
@@ -304,7 +304,7 @@ export class Calls {
   lost(calls: ReadonlyArray<Call>, why: string, now: number): void {
     for (const call of calls) {
       if (call.state === "done") continue
-      call.lastFailure = why
+      call.lastFailure = { message: why }
       this.doubt(call, `the connection was lost after the write was sent (${why})`, now)
     }
   }
@@ -353,7 +353,7 @@ export class Calls {
   }
 
   /** Stores why there is no connection, for the messages of calls that reach their deadline. */
-  unreachable(why: string): void {
+  unreachable(why: Failure): void {
     for (const call of this.queued()) call.lastFailure = why
   }
 
@@ -396,12 +396,11 @@ export class Calls {
   }
 
   private expire(call: Call): void {
-    // What an attempt advises after a semicolon does not hold for the whole call.
-    const [reason] = call.lastFailure.split(";")
-    const failure = reason === "" ? "" : ` (last failure: ${reason})`
+    const mayBeWritten = call.isWrite && (call.state === "out" || call.isDoubtful)
+    const failure = call.lastFailure === undefined ? "" : ` (last failure: ${describe(call.lastFailure, mayBeWritten)})`
     const late = `no answer within ${call.timeoutMillis} ms${failure}`
     if (!call.isWrite) this.fail(call, "Unavailable", `${late}: try again, or look at the cluster`)
-    else if (call.state === "out" || call.isDoubtful) this.fail(call, "Unknown", late)
+    else if (mayBeWritten) this.fail(call, "Unknown", late)
     else this.fail(call, "Unavailable", `${late}; nothing was written: try again, or look at the cluster`)
   }
 
@@ -409,7 +408,7 @@ export class Calls {
     const error = reason === "Unknown" || call.isDoubtful
       ? new ClientError({
         reason: "Unknown",
-        message: `${message.replace(membersAdvice, "")}; the write may have been carried out: read before repeating it`
+        message: `${message}; the write may have been carried out: read before repeating it`
       })
       : new ClientError({ reason, message, ...detail !== undefined && { detail } })
     this.settle(call, Exit.fail(error))
@@ -474,8 +473,9 @@ const refusalOf = (call: Call, result: Operation.Result): Operation.Failed | und
     : undefined
 }
 
-/** The end of a member's message about a write with an unknown outcome. The client has its own words for it. */
-const membersAdvice = /; read the data before you try again\.$/
+/** The message of a refusal advises to try again. That is wrong if another attempt may have taken effect. */
+const describe = ({ message, reason }: Failure, mayBeWritten: boolean): string =>
+  mayBeWritten && reason !== undefined && reason !== "Unknown" ? `an attempt was refused with ${reason}` : message
 
 const busy = `${Limits.callsMax} calls wait for an answer; nothing was sent, try again later`
 

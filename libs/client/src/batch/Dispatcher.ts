@@ -74,7 +74,7 @@ const serve = Effect.fnUntraced(
       connections.home = yield* connections.open(endpoint, (error, why) => {
         const isRefused = failover.isRefusedByAll(endpoint, error)
         if (error !== undefined && (isRefused || greeter.isDenied(error))) calls.failQueued(at(endpoint, error))
-        else calls.unreachable(why)
+        else calls.unreachable({ message: why, reason: error?.detail })
       })
       yield* Deferred.await(connections.home.left)
       if (connections.home.hasAnswered) failover.reset()

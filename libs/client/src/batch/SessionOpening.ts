@@ -36,7 +36,7 @@ export const run = Effect.fnUntraced(function*(
     } else {
       const { detail, message } = opened.failure
       if (detail === "PermissionDenied" || greeter.isDenied(opened.failure)) calls.failQueued(opened.failure)
-      else calls.unreachable(message)
+      else calls.unreachable({ message, reason: detail })
       yield* failover.failed(endpoint)
     }
   }

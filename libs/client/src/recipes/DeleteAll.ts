@@ -2,7 +2,7 @@
 import type { Operation } from "@dkv/protocol"
 import { Effect, Predicate } from "effect"
 import type { Client } from "../Client.ts"
-import { ClientError } from "../ClientError.ts"
+import { causedBy, ClientError } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 import type { DeleteRangeOptions } from "../keys/Range.ts"
 
@@ -46,13 +46,13 @@ const remove = (client: Calls, range: DeleteRangeOptions): Deleted =>
         }
       })
       // All other reasons promise that nothing has changed.
-      return Effect.mapError(inSteps, (error) =>
-        deleted === 0 ? error : new ClientError({
-          reason: "Unknown",
-          message:
-            `${deleted} keys are deleted, and others may be left: delete the range again. The next step failed: ${
-              error.message.split(";")[0]
-            }`
-        }))
+      return Effect.mapError(inSteps, (error) => deleted === 0 ? error : deletedInPart(deleted, error))
     }
   )
+
+const deletedInPart = (deleted: number, error: ClientError): ClientError => {
+  const why = error.reason === "Invalid" ? error.message : "the cluster has not confirmed it"
+  const message =
+    `${deleted} keys are deleted, and others may be left: delete the range again. The next step failed: ${why}`
+  return causedBy(error, new ClientError({ reason: "Unknown", message }))
+}

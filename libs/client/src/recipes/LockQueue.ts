@@ -8,7 +8,7 @@ import { Deferred, Effect, Exit, Option, Schedule, Scope, Stream } from "effect"
 import type { Duration } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import { Client } from "../Client.ts"
-import { ClientError } from "../ClientError.ts"
+import { causedBy, ClientError, unavailable } from "../ClientError.ts"
 import * as KeyText from "../arguments/KeyText.ts"
 import * as Lease from "./Lease.ts"
 import * as Limits from "../Limits.ts"
@@ -253,7 +253,7 @@ export const tryTake = (
     }).pipe(Effect.mapError((error) =>
       // Whatever was written is taken back.
       error._tag === "ClientError" && error.reason === "Unknown"
-        ? new ClientError({ reason: "Unavailable", message: `${name} was not taken: ${error.message.split(";")[0]}` })
+        ? causedBy(error, unavailable(`${name} was not taken: the cluster has not confirmed it`))
         : error
     )))
 

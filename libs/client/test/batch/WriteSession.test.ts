@@ -83,9 +83,10 @@ describe("a client with a session", () => {
     Effect.gen(function*() {
       const { client, kvs } = yield* open(["a"])
       kvs[0]!.writeFaults = ["Unknown", ...Array.from({ length: 100 }, () => "Busy" as const)]
+      kvs[0]!.faultMessage = "nothing was written, so try again"
       const error = yield* passing(Effect.flip(client.put("k", "v")))
       assert.strictEqual(error.reason, "Unknown")
-      assert.match(error.message, /read before repeating it/)
+      assert.match(error.message, /refused with Busy.*read before repeating it/)
       assert.notMatch(error.message, /nothing was written/)
     }).pipe(Effect.scoped))
 
@@ -94,6 +95,7 @@ describe("a client with a session", () => {
       const scope = yield* Scope.make()
       const { client, kvs } = yield* Scope.provide(open(["a"]), scope)
       kvs[0]!.writeFaults = ["Unknown", ...Array.from({ length: 100 }, () => "Busy" as const)]
+      kvs[0]!.faultMessage = "nothing was written, so try again"
       const call = yield* Effect.forkChild(Effect.flip(client.put("k", "v")), { startImmediately: true })
       yield* TestClock.adjust(300)
       yield* Effect.forkChild(Scope.close(scope, Exit.void))
