@@ -5,7 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import type { Scope } from "effect"
 import * as Interruptions from "@dkv/testing/Interruptions"
-import { connect, inVirtualTime, type Service, start } from "@dkv/fixtures/MemoryMembers"
+import { connect, type Service } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 
 describe("the helper", () => {
   it.effect("finds the step between a change and the effect that undoes it", () =>

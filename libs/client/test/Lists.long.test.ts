@@ -4,7 +4,7 @@ import { Limits as KvLimits } from "@dkv/kv"
 import type { AccessChange } from "@dkv/kv"
 import { assert, describe, it } from "@effect/vitest"
 import { Array as Arr, Effect, Option } from "effect"
-import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 
 const numbered = (count: number, length: number) =>
   Array.from({ length: count }, (_, at) => `${at}`.padStart(length, "0"))

@@ -8,8 +8,7 @@ import { Loopback } from "@dkv/protocol"
 import { RaftError, RaftNode } from "@dkv/raft"
 import type { Session } from "@dkv/raft"
 import { BatchGateway, ClientPort, Gateways, Leadership, MemberInfo, RpcGateway, WatchGateway } from "@dkv/server"
-import { Context, Effect, Exit, Fiber, Layer, Option, PubSub, Scope, Stream } from "effect"
-import { TestClock } from "effect/testing"
+import { Context, Effect, Exit, Layer, Option, PubSub, Scope, Stream } from "effect"
 
 export const text = (value: Uint8Array): string => new TextDecoder().decode(value)
 
@@ -24,7 +23,7 @@ const isWithin = (key: string, op: { readonly key: Uint8Array; readonly end: Uin
 }
 
 /** A store in memory that counts its calls. The test can make it fail or hang. */
-export class FakeKv {
+class FakeKv {
   readonly rows = new Map<string, Kv.KeyValue>()
   revision = 1
   /** The rows at each older revision. */
@@ -195,11 +194,4 @@ export const setUp = Effect.fnUntraced(function*(
     )
   )
   return { members, kvs: members.map(({ kv }) => kv), client: Context.get(context, Client.Client) }
-})
-
-/** Advances time until the effect has ended. */
-export const passing = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>, millis = 10_000) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  for (let passed = 0; passed < millis && fiber.pollUnsafe() === undefined; passed += 5) yield* TestClock.adjust(5)
-  return yield* Fiber.join(fiber)
 })

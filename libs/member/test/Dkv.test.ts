@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { isUp, listOf, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Running } from "@dkv/fixtures/Members"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const list = listOf(names)
@@ -24,7 +24,7 @@ const read = (member: Running, key: string) =>
   })
 
 const startAll = Effect.gen(function*() {
-  const { network, start } = yield* world
+  const { network, start } = yield* makeWorld
   const members = yield* Effect.forEach(names, (name) => start(name, list))
   for (const member of members) yield* until(isUp(member))
   const leader = Effect.gen(function*() {

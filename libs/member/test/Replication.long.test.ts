@@ -3,7 +3,7 @@ import { Client } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Dkv from "../src/Dkv.ts"
-import { makeFaultyDisk } from "@dkv/fixtures/Members"
+import { makeFaultyDisk } from "@dkv/fixtures/Disks"
 import { keysOf, outcomeOf, three, valueOf, virtual } from "@dkv/fixtures/Stores"
 
 const positions = [0, 1, 2]

@@ -3,7 +3,9 @@ import { StateMachine } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Logger } from "effect"
 import * as Dkv from "../src/Dkv.ts"
-import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, services } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 import { runBeside } from "./StoppedExample.ts"
 
 /** A disk whose state throws once `throws` is set. */
@@ -31,7 +33,7 @@ describe("a member that has to stop", () => {
       Logger.make(({ logLevel, message }) => void (logLevel === "Error" && lines.push(String(message))))
     ])
     return Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const { disk, fault } = makeThrowingDisk()
       const member = yield* start("dkv-0", listOf(["dkv-0"]), { disk })
       yield* until(isUp(member))

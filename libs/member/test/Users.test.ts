@@ -3,7 +3,9 @@ import { Access } from "@dkv/kv"
 import type { Admin } from "@dkv/protocol"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { isUp, listOf, makeDisk, names, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, names, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 const put = { _tag: "Put", key: bytes("k"), value: bytes("v") } as const
@@ -11,7 +13,7 @@ const options = { timeoutMillis: 5000 }
 
 /** Two members with data and a witness. The user `ann` may do everything, and needs no password. */
 const secured = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const disk = makeDisk()
   const list = listOf(names)
   const members = [

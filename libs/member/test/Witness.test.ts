@@ -1,14 +1,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option } from "effect"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Running } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const list = listOf(names)
 
 /** Two members with data, and dkv-2 as a witness. */
 const running = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const disk = makeDisk()
   const members = [
     yield* start("dkv-0", list),
@@ -83,7 +84,7 @@ describe("a member that is started as a witness", () => {
 
   it.effect("cannot take over the data of a full member", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = makeDisk()
       const alone = yield* start("dkv-0", listOf(["dkv-0"]), { disk })
       yield* until(isUp(alone))

@@ -1,6 +1,6 @@
 import { Actors } from "@dkv/actors"
 import { Client } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
 import { PersistedQueue } from "effect/persistence"

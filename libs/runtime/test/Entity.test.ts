@@ -1,5 +1,5 @@
 /** Effect's own entities, singletons and cron jobs. */
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import {
   Array as Arr,

@@ -1,4 +1,4 @@
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Metric, Option, Schema, Tracer } from "effect"
 import { Entity } from "effect/cluster"

@@ -1,4 +1,4 @@
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, type Layer, Schema } from "effect"
 import type { Sharding } from "effect/cluster"

@@ -1,6 +1,6 @@
 /** Commits and calls that fail, or arrive late, at a chosen moment. */
 import { ClientError } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"

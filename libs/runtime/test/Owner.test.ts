@@ -1,7 +1,7 @@
 /** The locks, the inboxes and the retention of an owner, without `Sharding`. */
 import * as Removal from "../src/journal/Removal.ts"
 import { Transaction } from "@dkv/client"
-import { inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Scope } from "effect"
 import { RunnerAddress, ShardId, Snowflake } from "effect/cluster"

@@ -1,7 +1,8 @@
 /** Runners in this process on one member in memory, in virtual time. */
 import { Client, type ClientError } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { connect, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { start } from "@dkv/fixtures/Members"
 import { Context, Effect, Exit, Layer, Schedule, Scope, Stream } from "effect"
 import type { Actors } from "../src/index.ts"
 import { Options, Runtime, Transport } from "../src/internal.ts"

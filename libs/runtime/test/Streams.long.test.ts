@@ -1,6 +1,6 @@
 /** Persisted streams whose callers are slow or gone. */
 import { ClientError } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Logger, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"

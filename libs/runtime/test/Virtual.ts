@@ -1,5 +1,5 @@
 /** Tests in virtual time. */
-import { inVirtualTime, type world } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime, type world } from "@dkv/fixtures/Members"
 import { it } from "@effect/vitest"
 import { Cause, Duration, Effect, Exit, type Layer, type Scope } from "effect"
 

@@ -1,6 +1,6 @@
 import { Actor, Limits } from "@dkv/actors"
 import type { Views } from "@dkv/runtime/internal/admin"
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Latch, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"

@@ -1,5 +1,5 @@
 import { Actor, Actors } from "@dkv/actors"
-import { world } from "@dkv/fixtures/MemoryMembers"
+import { world } from "@dkv/fixtures/Members"
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"

@@ -1,7 +1,7 @@
 /** They run in real time, because the ids of workflows come from an asynchronous digest. */
 import { Workflows } from "@dkv/actors"
 import type { Executions, Views } from "@dkv/runtime/internal/admin"
-import { world } from "@dkv/fixtures/MemoryMembers"
+import { world } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"

@@ -1,12 +1,12 @@
 /** Admin calls of the client, byte by byte. */
 import { Client } from "@dkv/client"
 import { Admin, Hello, Loopback, RpcWire } from "@dkv/protocol"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option, Stream } from "effect"
 import { NetAddress } from "effect/net"
 import { RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
-import { passing } from "../Parts.ts"
 
 describe("an admin call", () => {
   it.effect("has the same bytes, whatever the process has called before", () =>
@@ -26,11 +26,11 @@ describe("an admin call", () => {
       )
       const list = Effect.flatMap(Client.Client, (client) => Effect.exit(client.members({ timeoutMillis: 1000 })))
       for (let client = 0; client < 2; client++) {
-        yield* passing(Effect.provide(list, layer))
+        yield* Effect.provide(list, layer)
       }
       assert.strictEqual(calls.length, 2)
       assert.deepStrictEqual(calls[1], calls[0])
-    }))
+    }).pipe(inVirtualTime))
 
   it.effect("that changes nothing goes to the next member if one does not reply, well before its deadline", () =>
     Effect.gen(function*() {
@@ -42,10 +42,10 @@ describe("an admin call", () => {
           Effect.provide(Client.layerLoopback({ endpoints })),
           Effect.provideService(Loopback.Loopback, loopback)
         )
-      assert.isTrue((yield* passing(ask(["silent", "mute", "lively"]))).isJoint)
-      const error = yield* passing(Effect.flip(ask(["silent", "mute"])))
+      assert.isTrue((yield* ask(["silent", "mute", "lively"])).isJoint)
+      const error = yield* Effect.flip(ask(["silent", "mute"]))
       assert.match(error.message, /silent: no answer within 2500 ms; mute: no answer within 2500 ms/)
-    }))
+    }).pipe(inVirtualTime))
 
   it.effect("begins with other members if the first ones were silent in the last call", () =>
     Effect.gen(function*() {
@@ -57,16 +57,13 @@ describe("an admin call", () => {
         Client.Client,
         (client) => Effect.result(client.updateMember("a", { priority: 1 }, { timeoutMillis: 5000 }))
       )
-      const [first, second] = yield* passing(
-        Effect.all([update, update]).pipe(
-          Effect.provide(Client.layerLoopback({ endpoints: [...frozen, "d"] })),
-          Effect.provideService(Loopback.Loopback, loopback)
-        ),
-        10_000
+      const [first, second] = yield* Effect.all([update, update]).pipe(
+        Effect.provide(Client.layerLoopback({ endpoints: [...frozen, "d"] })),
+        Effect.provideService(Loopback.Loopback, loopback)
       )
       assert.strictEqual(first._tag, "Failure")
       assert.strictEqual(second._tag, "Success")
-    }))
+    }).pipe(inVirtualTime))
 
   it.effect("reaches a member in time although the first three of seven do not answer", () =>
     Effect.gen(function*() {
@@ -78,8 +75,8 @@ describe("an admin call", () => {
         Effect.provide(Client.layerLoopback({ endpoints: [...frozen, "d", "e", "f", "g"] })),
         Effect.provideService(Loopback.Loopback, loopback)
       )
-      assert.isTrue((yield* passing(update)).isJoint)
-    }))
+      assert.isTrue((yield* update).isJoint)
+    }).pipe(inVirtualTime))
 
   it.effect("that an old member does not know goes to the next one, and fails with this message if there is none", () =>
     Effect.gen(function*() {
@@ -91,11 +88,11 @@ describe("an admin call", () => {
           Effect.provide(Client.layerLoopback({ endpoints, timeoutMillis: 1000 })),
           Effect.provideService(Loopback.Loopback, loopback)
         )
-      assert.isTrue((yield* passing(update(["old", "new"]))).isJoint)
-      const error = yield* passing(Effect.flip(update(["old"])))
+      assert.isTrue((yield* update(["old", "new"])).isJoint)
+      const error = yield* Effect.flip(update(["old"]))
       assert.deepInclude(error, { reason: "Incompatible" })
       assert.match(error.message, /old: this member has an older version/)
-    }))
+    }).pipe(inVirtualTime))
 
   it.effect("that reads a backup fails with a clear message if the member hangs", () =>
     Effect.gen(function*() {
@@ -112,10 +109,10 @@ describe("an admin call", () => {
         Effect.provideService(Loopback.Loopback, loopback)
       )
       assert.strictEqual(
-        (yield* passing(Effect.flip(backup), 20_000)).message,
+        (yield* Effect.flip(backup)).message,
         "silent: the member has stopped answering"
       )
-    }))
+    }).pipe(inVirtualTime))
 
   it.effect("that sets a limit names the limit if its value is not valid", () =>
     Effect.gen(function*() {
@@ -126,7 +123,7 @@ describe("an admin call", () => {
         )
       assert.match((yield* set({ spaceBytesMax: -1 })).message, /^spaceBytesMax is -1: it must be an integer/)
       assert.match((yield* set({ historyRevisions: 0.5 })).message, /^historyRevisions is 0.5: it must be an integer/)
-    }))
+    }).pipe(inVirtualTime))
 })
 
 const accounts = ["AccessList", "AccessParts", "AccessChange", "Login", "LoginTicket", "Logout"] as const

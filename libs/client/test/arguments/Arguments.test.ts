@@ -5,7 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import type { Scope } from "effect"
 import { runInNewContext } from "node:vm"
-import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 
 const test = (name: string, run: (client: any) => Effect.Effect<void, unknown, Client.Client | Scope.Scope>) =>
   it.effect(name, () =>

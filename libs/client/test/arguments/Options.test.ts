@@ -1,8 +1,9 @@
 /** The formats of durations, texts and endpoints that callers can use. */
 import { Client, ClientError, deleteAll, Transaction } from "@dkv/client"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Config, ConfigProvider, Duration, Effect, Layer, Option, Schema, Stream } from "effect"
-import { passing, setUp } from "../Parts.ts"
+import { setUp } from "../Parts.ts"
 
 describe("durations of the client", () => {
   for (
@@ -18,36 +19,36 @@ describe("durations of the client", () => {
       Effect.gen(function*() {
         const { client, kvs } = yield* setUp(["a"])
         kvs[0]!.readFaults = Array.from({ length: 5 }, () => "Busy" as const)
-        yield* passing(client.page({ prefix: "k", ...options }))
+        yield* client.page({ prefix: "k", ...options })
         // A range has twice the time with each attempt, up to the deadline of the call.
         assert.isAbove(kvs[0]!.readTimeouts.at(-1)!, 50_000)
-      }).pipe(Effect.scoped))
+      }).pipe(inVirtualTime))
   }
 
   it.effect("a staleness is a duration too", () =>
     Effect.gen(function*() {
       const { client } = yield* setUp(["a"])
-      yield* passing(client.put("k", "v"))
+      yield* client.put("k", "v")
       const options = [{ maxStaleness: "2 seconds" }, { maxStaleness: 2000 }, { maxStalenessMillis: 2000 }] as const
       for (const consistency of options) {
-        assert.deepStrictEqual(yield* passing(client.getString("k", { consistency })), Option.some("v"))
+        assert.deepStrictEqual(yield* client.getString("k", { consistency }), Option.some("v"))
       }
-      const error = yield* passing(Effect.flip(client.get("k", { consistency: { maxStaleness: 0 } })))
+      const error = yield* Effect.flip(client.get("k", { consistency: { maxStaleness: 0 } }))
       assert.strictEqual(error.reason, "Invalid")
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("an invalid duration is refused, and the message has the valid forms", () =>
     Effect.gen(function*() {
       const { client } = yield* setUp(["a"])
       const timeout = "soon" as Duration.Input
-      const error = yield* passing(Effect.flip(client.put("k", "v", { timeout })))
+      const error = yield* Effect.flip(client.put("k", "v", { timeout }))
       assert.deepStrictEqual(
         [error.reason, error.message],
         ["Invalid", "the timeout is no duration: write milliseconds as a number, or for example \"5 seconds\""]
       )
       const ofLayer = yield* Effect.flip(Effect.provide(Client.Client, Client.layer({ timeout })))
       assert.strictEqual(ofLayer.reason, "Invalid")
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 })
 
 describe("texts of the client", () => {
@@ -55,18 +56,18 @@ describe("texts of the client", () => {
     Effect.gen(function*() {
       const { client } = yield* setUp(["a"])
       for (const text of ["", "hello", "\uFEFFgrüße 🐘\r\n"]) {
-        yield* passing(client.put("k", text))
-        assert.deepStrictEqual(yield* passing(client.getString("k")), Option.some(text))
+        yield* client.put("k", text)
+        assert.deepStrictEqual(yield* client.getString("k"), Option.some(text))
       }
-      assert.deepStrictEqual(yield* passing(client.getString("nothing")), Option.none())
-    }).pipe(Effect.scoped))
+      assert.deepStrictEqual(yield* client.getString("nothing"), Option.none())
+    }).pipe(inVirtualTime))
 })
 
 describe("revisions", () => {
   it.effect("that no member accepts are refused at once, and do not disturb other calls", () =>
     Effect.gen(function*() {
       const { client } = yield* setUp(["a"])
-      yield* passing(client.put("k", "v"))
+      yield* client.put("k", "v")
       for (const revision of [-1, 0.5, NaN, 2 ** 53]) {
         const condition = Transaction.modRevision("k", "=", revision)
         const calls = [
@@ -77,13 +78,13 @@ describe("revisions", () => {
           client.transact({ if: [condition] }),
           client.transact({ then: { page: Transaction.page({ maxCreateRevision: revision }) } })
         ]
-        const [value, ...errors] = yield* passing(
-          Effect.all([client.getString("k"), ...calls.map(Effect.flip)], { concurrency: "unbounded" })
-        )
+        const [value, ...errors] = yield* Effect.all([client.getString("k"), ...calls.map(Effect.flip)], {
+          concurrency: "unbounded"
+        })
         assert.deepStrictEqual(value, Option.some("v"))
         for (const error of errors) assert.match(String(error), /must be an integer from 0/)
       }
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 })
 
 it.effect("operations of a transaction whose order JavaScript would change are refused", () =>
@@ -139,7 +140,7 @@ describe("endpoints of the client", () => {
       assert.strictEqual(yield* opened(Client.layer({ endpoints })), "opened")
       assert.include(yield* opened(Client.layer({ endpoints: ["a b"] })), "\"a b\" is not an endpoint")
       assert.include(yield* opened(Client.layer({ endpoints: [] })), "no endpoint")
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("can come from the variables of dkvctl, or from others", () =>
     Effect.gen(function*() {
@@ -152,5 +153,5 @@ describe("endpoints of the client", () => {
       const own = Client.layerConfig({ endpoints: Config.Array(Schema.String, "STORE") })
       assert.strictEqual(yield* opened(own, { STORE: "a:1,b:1" }), "opened")
       assert.include(yield* opened(own, { STORE: "a:1,b c:1" }), "\"b c:1\" is not an endpoint")
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 })

@@ -2,10 +2,11 @@
 import { Transaction } from "@dkv/client"
 import type { Kv } from "@dkv/kv"
 import type { Operation } from "@dkv/protocol"
-import { bytes, connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { bytes, inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { passing, setUp } from "../Parts.ts"
+import { setUp } from "../Parts.ts"
 
 const names = ["a", "b", "c"]
 
@@ -88,7 +89,7 @@ it.effect("transactions have no limit, and travel four at a time, in a cluster b
     }
     Object.assign(kvs[0]!.service, { transact })
     const one = client.transact({ else: { found: Transaction.get("k") } })
-    yield* passing(Effect.replicateEffect(one, 40, { concurrency: "unbounded" }))
+    yield* Effect.replicateEffect(one, 40, { concurrency: "unbounded" })
     assert.deepStrictEqual(groups.map(({ length }) => length), Array.from({ length: 10 }, () => 4))
     assert.isTrue(groups.flat().every(({ answerBytesMax }) => answerBytesMax === undefined))
-  }).pipe(Effect.scoped))
+  }).pipe(inVirtualTime))

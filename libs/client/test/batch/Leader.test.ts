@@ -1,33 +1,29 @@
 /** To which member a client of several members sends its writes and its reads. */
 import { Limits } from "@dkv/client"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Client } from "@dkv/client"
-import { type Member, passing, setUp } from "../Parts.ts"
+import { type Member, setUp } from "../Parts.ts"
 
 const names = ["a", "b", "c"]
 
 /** Makes a write and a read at the same time, again and again, while time passes. */
 const use = (client: Client.Client["Service"], calls: number) =>
-  passing(
-    Effect.gen(function*() {
-      for (let call = 0; call < calls; call++) {
-        yield* Effect.all([client.get(`k${call}`, { consistency: "stale" }), client.put(`k${call}`, "v")], {
-          concurrency: "unbounded"
-        })
-        yield* Effect.sleep(10)
-      }
-    }),
-    60_000
-  )
+  Effect.gen(function*() {
+    for (let call = 0; call < calls; call++) {
+      yield* Effect.all([client.get(`k${call}`, { consistency: "stale" }), client.put(`k${call}`, "v")], {
+        concurrency: "unbounded"
+      })
+      yield* Effect.sleep(10)
+    }
+  })
 
 /** Lets each member report whether it leads. Only the one at `leader` does. The one at `silent` reports nothing. */
 const elect = (members: ReadonlyArray<Member>, leader: number, silent: number | undefined = undefined) =>
-  passing(
-    Effect.andThen(
-      Effect.forEach(members, (member, at) => at === silent ? Effect.void : member.leads(at === leader)),
-      Effect.sleep(10)
-    )
+  Effect.andThen(
+    Effect.forEach(members, (member, at) => at === silent ? Effect.void : member.leads(at === leader)),
+    Effect.sleep(10)
   )
 
 const sum = (counts: ReadonlyArray<number>): number => counts.reduce((total, count) => total + count, 0)
@@ -57,7 +53,7 @@ describe("a client of several members", () => {
         { writes: 0, reads: 0 },
         { writes: 20, reads: 0 }
       ])
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("makes no second connection for a few writes, nor when the current member leads", () =>
     Effect.gen(function*() {
@@ -67,7 +63,7 @@ describe("a client of several members", () => {
       const near = yield* setUp(names, names, "a")
       yield* use(near.client, 100)
       assert.deepStrictEqual(near.members.map((member) => member.connections()), [1, 0, 0])
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("follows when another member becomes leader, also if it is the current member", () =>
     Effect.gen(function*() {
@@ -89,7 +85,7 @@ describe("a client of several members", () => {
         { writes: 0, reads: 0 },
         { writes: 0, reads: 0 }
       ])
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("leaves a leader when the current member reports another one, even if the old leader reports nothing", () =>
     Effect.gen(function*() {
@@ -99,17 +95,17 @@ describe("a client of several members", () => {
       yield* elect(members, 1, 2)
       yield* use(client, Limits.detoursMax - 1)
       assert.strictEqual(asked(members)[2]!.writes, 0)
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("leaves a leader that reports that it no longer leads", () =>
     Effect.gen(function*() {
       const { client, members } = yield* setUp(names, names, "c")
       yield* use(client, 40)
       asked(members)
-      yield* passing(Effect.andThen(members[2]!.leads(false), Effect.sleep(10)))
+      yield* Effect.andThen(members[2]!.leads(false), Effect.sleep(10))
       yield* use(client, 40)
       assert.strictEqual(asked(members)[2]!.writes, 0)
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("uses the current member when the leader is gone, and the leader when the current member is gone", () =>
     Effect.gen(function*() {
@@ -125,7 +121,7 @@ describe("a client of several members", () => {
       yield* others.members[0]!.stop
       yield* use(others.client, 20)
       assert.deepStrictEqual(asked(others.members).slice(1), [{ writes: 0, reads: 20 }, { writes: 20, reads: 0 }])
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("looks for the leader less and less often when it is not among its endpoints", () =>
     Effect.gen(function*() {
@@ -137,19 +133,19 @@ describe("a client of several members", () => {
       assert.strictEqual(third!.connections(), 0)
       assert.deepStrictEqual(asked(members)[0], { writes: 1000, reads: 1000 })
       const connections = second!.connections()
-      yield* passing(Effect.sleep(60_000), 70_000)
+      yield* Effect.sleep(60_000)
       assert.isAtMost(second!.connections(), connections + 1, "without calls")
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 
   it.effect("looks for a new leader soon, however long it has searched without success", () =>
     Effect.gen(function*() {
       const { client, members } = yield* setUp(names, ["a", "b"], "c")
       yield* use(client, 2000)
-      yield* passing(Effect.andThen(members[0]!.leads(false), Effect.sleep(10)))
+      yield* Effect.andThen(members[0]!.leads(false), Effect.sleep(10))
       yield* use(client, 20)
-      yield* passing(Effect.andThen(members[1]!.leads(true), Effect.sleep(10)))
+      yield* Effect.andThen(members[1]!.leads(true), Effect.sleep(10))
       asked(members)
       yield* use(client, 100)
       assert.isAtLeast(asked(members)[1]!.writes, 50)
-    }).pipe(Effect.scoped))
+    }).pipe(inVirtualTime))
 })

@@ -1,4 +1,5 @@
-import { connect, inVirtualTime, type Service, start } from "@dkv/fixtures/MemoryMembers"
+import { connect, type Service } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { ClientError } from "../../src/ClientError.ts"

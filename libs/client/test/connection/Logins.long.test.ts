@@ -4,7 +4,9 @@ import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Option, Stream } from "effect"
 import { Worker } from "node:worker_threads"
-import { bytes, connect, inVirtualTime, secure, start, tokenOfAnn, world } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { bytes, inVirtualTime, start, world } from "@dkv/fixtures/Members"
+import { secure, tokenOfAnn } from "@dkv/fixtures/Users"
 
 const names = ["a", "b", "c"]
 

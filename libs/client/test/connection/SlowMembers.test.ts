@@ -1,4 +1,5 @@
-import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 

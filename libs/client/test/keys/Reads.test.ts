@@ -1,6 +1,7 @@
 /** Reads that take a transaction or several pages, from members in this process. */
 import { Client, Transaction } from "@dkv/client"
-import { connect, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 

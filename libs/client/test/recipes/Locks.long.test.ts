@@ -4,7 +4,9 @@ import { Loopback } from "@dkv/protocol"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Option, Queue, Stream } from "effect"
-import { connect, inVirtualTime, secure, type Service, start } from "@dkv/fixtures/MemoryMembers"
+import { connect, type Service } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
+import { secure } from "@dkv/fixtures/Users"
 
 const names = ["a", "b", "c"]
 

@@ -1,6 +1,8 @@
 /** Progress of watches, from the client to members in this process. */
 import type { Watch } from "@dkv/client"
-import { connect, inVirtualTime, secure, type Service, start } from "@dkv/fixtures/MemoryMembers"
+import { connect, type Service } from "@dkv/fixtures/Clients"
+import { inVirtualTime, start } from "@dkv/fixtures/Members"
+import { secure } from "@dkv/fixtures/Users"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Queue, Stream } from "effect"

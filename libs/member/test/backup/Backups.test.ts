@@ -7,7 +7,8 @@ import { TestClock } from "effect/testing"
 import * as BackupDirectory from "../../src/backup/BackupDirectory.ts"
 import * as Limits from "../../src/Limits.ts"
 import * as PeriodicBackup from "../../src/backup/PeriodicBackup.ts"
-import { isUp, listOf, passing, services, stop, until, world } from "@dkv/fixtures/Members"
+import { isUp, listOf, makeWorld, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const content = (byte: number) => Stream.make(new Uint8Array(700).fill(byte), new Uint8Array(700).fill(byte))
 
@@ -25,7 +26,7 @@ const setUp = Effect.gen(function*() {
 
 const withMember = Effect.gen(function*() {
   const parts = yield* setUp
-  const member = yield* (yield* world).start("a", listOf(["a"]))
+  const member = yield* (yield* makeWorld).start("a", listOf(["a"]))
   yield* Effect.addFinalizer(() => stop(member))
   yield* until(isUp(member))
   const { client, kv, node } = yield* services(member)

@@ -12,8 +12,9 @@ import * as MemberOptions from "../../src/config/MemberOptions.ts"
 import * as MemberRecordFile from "../../src/node/MemberRecordFile.ts"
 import * as NodeRestore from "../../src/node/NodeRestore.ts"
 import * as Restore from "../../src/backup/Restore.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { FaultyDisk, Running } from "@dkv/fixtures/Members"
+import { type FaultyDisk, makeFaultyDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -30,7 +31,7 @@ const temporaryFile = Effect.map(
 /** The backup of a cluster with one short and one long value. */
 const savedWith = Effect.fnUntraced(function*(byte: number) {
   const path = yield* temporaryFile
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const member = yield* start("old", listOf(["old"]))
   yield* until(isUp(member))
   const { client, kv } = yield* services(member)
@@ -66,7 +67,7 @@ describe("a backup", () => {
     Effect.gen(function*() {
       const disk = yield* makeFaultyDisk
       const clusterId = yield* restore(yield* saved, disk)
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const first = yield* start(names[0]!, listOf(names), { disk })
       const others = [yield* start(names[1]!, listOf(names)), yield* start(names[2]!, listOf(names))]
       for (const member of [first, ...others]) yield* until(isUp(member))
@@ -100,7 +101,7 @@ describe("a backup", () => {
       for (const path of [oldest, oldest, newer, oldest, newer, oldest]) {
         const disk = yield* makeFaultyDisk
         yield* restore(path, disk)
-        const member = yield* (yield* world).start(names[0]!, listOf(names), { disk })
+        const member = yield* (yield* makeWorld).start(names[0]!, listOf(names), { disk })
         yield* until(isUp(member))
         const { client } = yield* services(member)
         revisions.push((yield* passing(client.put("a", "3"))).revision)
@@ -209,7 +210,7 @@ describe("members that were each restored", () => {
       const path = yield* saved
       for (const order of [[0, 1, 2], [2, 1, 0]]) {
         const disks = yield* restored([path, path, path])
-        const { start } = yield* world
+        const { start } = yield* makeWorld
         const members = yield* Effect.forEach(
           order,
           (at) => Effect.tap(start(names[at]!, listOf(names), { disk: disks[at]! }), passing(Effect.sleep(millis)))
@@ -222,7 +223,7 @@ describe("members that were each restored", () => {
     Effect.gen(function*() {
       const path = yield* saved
       const [late, early] = yield* restored([path, path])
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const first = yield* start(names[1]!, listOf(names), { disk: early! })
       yield* until(isUp(first))
       yield* passing((yield* services(first)).client.put("a", "3"))
@@ -240,7 +241,7 @@ describe("members that were each restored", () => {
     const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Error" && errors.push(String(message))))
     return Effect.gen(function*() {
       const disks = yield* restored([yield* saved, yield* savedWith(8)])
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const [one, other] = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
       const empty = yield* start(names[2]!, listOf(names))
       yield* passing(Effect.sleep("10 seconds"))
@@ -257,7 +258,7 @@ describe("members that were each restored", () => {
     Effect.gen(function*() {
       const path = yield* saved
       const disks = yield* restored([path, path], true)
-      const { network, start } = yield* world
+      const { network, start } = yield* makeWorld
       yield* network.partition(["dkv-0:2380"], ["dkv-1:2380"])
       const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
       yield* passing(Effect.sleep("10 seconds"))
@@ -270,7 +271,7 @@ describe("members that were each restored", () => {
     Effect.gen(function*() {
       const path = yield* saved
       const disks = yield* restored([path, path])
-      const { network, start } = yield* world
+      const { network, start } = yield* makeWorld
       yield* network.partition(["dkv-0:2380"], ["dkv-1:2380"])
       const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
       const [one, other] = yield* passing(Effect.forEach(members, services))
@@ -286,7 +287,7 @@ describe("members that were each restored", () => {
   it.effect("do not join the cluster that they replace, although it came from the same backup", () =>
     Effect.gen(function*() {
       const path = yield* saved
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disks = yield* restored([path, path, path])
       const members = yield* Effect.forEach(disks, (disk, at) => start(names[at]!, listOf(names), { disk }))
       const [, , last] = yield* passing(Effect.forEach(members, services))

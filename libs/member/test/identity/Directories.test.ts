@@ -4,8 +4,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option } from "effect"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Disk, Running } from "@dkv/fixtures/Members"
+import { type Disk, makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -28,7 +29,7 @@ const keys = (member: Running) =>
 
 /** Starts a separate cluster, writes `key` in it, and stops it. Returns the disks of its members. */
 const cluster = Effect.fnUntraced(function*(key: string) {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const disks = names.map(makeDisk)
   const members = yield* Effect.forEach(names, (name, at) => start(name, listOf(names), { disk: disks[at]! }))
   for (const member of members) yield* until(isUp(member))
@@ -42,7 +43,7 @@ const clusterOf = (disk: Disk) => Option.getOrThrow(Option.getOrThrow(disk.recor
 describe("a data directory in the wrong place", () => {
   it.effect("#33: a member that is started with the directory of another one is refused, and the message has both names", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = makeDisk()
       yield* start("dkv-0", listOf(["dkv-0"]), { disk }).pipe(
         Effect.tap((member) => until(isUp(member))),
@@ -60,7 +61,7 @@ describe("a data directory in the wrong place", () => {
       const ours = yield* cluster("ours")
       const theirs = yield* cluster("theirs")
       assert.notStrictEqual(clusterOf(ours[0]!), clusterOf(theirs[0]!))
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disks = [ours[0]!, ours[1]!, theirs[2]!]
       const members = yield* Effect.forEach(names, (name, at) => start(name, listOf(names), { disk: disks[at]! }))
       for (const member of members) yield* until(isUp(member))
@@ -85,7 +86,7 @@ describe("a data directory in the wrong place", () => {
     Effect.gen(function*() {
       const ours = yield* cluster("ours")
       const theirs = yield* cluster("theirs")
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const alone = yield* start("dkv-0", listOf(names), { disk: ours[0]! })
       const misplaced = yield* start("dkv-2", listOf(names), { disk: theirs[2]! })
       for (const member of [alone, misplaced]) yield* until(isUp(member))

@@ -1,13 +1,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { isUp, listOf, makeDisk, passing, services, until, world } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, services } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const list = listOf(names)
 
 const running = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const members = yield* Effect.forEach(names, (name) => start(name, list))
   for (const member of members) yield* until(isUp(member))
   return { start, members, client: (yield* services(members[2]!)).client }

@@ -8,8 +8,9 @@ import type { MemberIdentity } from "../../src/identity/MemberIdentity.ts"
 import * as LeaderLog from "../../src/run/LeaderLog.ts"
 import * as Relocation from "../../src/membership/Relocation.ts"
 import { FakeCluster, settled } from "../FakeCluster.ts"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Running } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 /**
  * Runs `upkeep` for five minutes on a member whose wall clock stands still, as if it were set back again and again.
@@ -56,7 +57,7 @@ const entryOf = (member: Running, name: string) =>
 describe("addresses", () => {
   it.effect("a member that is started with new addresses announces them to all", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = makeDisk()
       const others = yield* Effect.forEach(["dkv-0", "dkv-1"], (name) => start(name, list))
       const third = yield* start("dkv-2", list, { disk })
@@ -75,7 +76,7 @@ describe("a new peer address at which its member does not run", () => {
     "does not cost two voters their quorum for good (%s)",
     (name) =>
       Effect.gen(function*() {
-        const { start } = yield* world
+        const { start } = yield* makeWorld
         const both = yield* Effect.forEach(["dkv-0", "dkv-1"], (each) => start(each, list.slice(0, 2)))
         for (const member of both) yield* until(isUp(member))
         const { client, node } = yield* services(both[0]!)
@@ -153,7 +154,7 @@ describe("a lasting problem is logged even if the wall clock stands still:", () 
 describe("a cluster founded with --force-new-cluster", () => {
   it.effect("adds each listed member when it starts, promotes it to voter, and removes it from the pending ones", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = makeDisk()
       const first = yield* start("dkv-0", list, { forceNewCluster: true, disk })
       yield* until(isUp(first))
@@ -168,7 +169,7 @@ describe("a cluster founded with --force-new-cluster", () => {
 
   it.effect("does not add a member again that has left", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const first = yield* start("dkv-0", listOf(["dkv-0", "dkv-1"]), { forceNewCluster: true })
       yield* until(isUp(first))
       const second = yield* start("dkv-1", listOf(["dkv-0", "dkv-1"]))
@@ -189,7 +190,7 @@ describe("a cluster founded with --force-new-cluster", () => {
 describe("a new member", () => {
   it.effect("that is added by its id becomes a voter and serves the existing data", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const members = yield* Effect.forEach(names, (name) => start(name, list))
       for (const member of members) yield* until(isUp(member))
       const { kv, node } = yield* services(members[0]!)
@@ -233,7 +234,7 @@ describe("a new member", () => {
 describe("a member that the cluster does not have", () => {
   const four = listOf([...names, "dkv-3"])
   const three = Effect.gen(function*() {
-    const { start } = yield* world
+    const { start } = yield* makeWorld
     const disk = makeDisk()
     const members = yield* Effect.forEach(names, (name, at) => start(name, list, at === 2 ? { disk } : {}))
     for (const member of members) yield* until(isUp(member))
@@ -269,7 +270,7 @@ describe("a member that the cluster does not have", () => {
       yield* until(hasVoters(4))
       const { client } = yield* services(first)
       yield* passing(client.leaveMember("dkv-3"))
-      for (const options of [{ joins: true }, {}]) {
+      for (const options of [{ join: ["dkv-0:2380"] }, {}]) {
         yield* stop(fourth)
         fourth = yield* start("dkv-3", four, options)
         yield* passing(Effect.sleep("20 seconds"))
@@ -283,7 +284,7 @@ describe("a member that the cluster does not have", () => {
 
 describe("a removed member that had founded its cluster alone", () => {
   const removed = Effect.gen(function*() {
-    const { start } = yield* world
+    const { start } = yield* makeWorld
     const disk = makeDisk()
     const first = yield* start("a", listOf(["a"]), { disk })
     const others = yield* Effect.forEach(["b", "c"], (name) => start(name, listOf([name]), { join: ["a:2380"] }))

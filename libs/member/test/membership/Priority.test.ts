@@ -1,7 +1,8 @@
 /** Priorities, from the client call to the election. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { names, passing, peers, running, until } from "@dkv/fixtures/Members"
+import { names, peers, running } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 describe("member-update", () => {
   for (const distance of [1, 2]) {

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Option } from "effect"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Disk, Running } from "@dkv/fixtures/Members"
+import { type Disk, makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 
@@ -20,7 +21,7 @@ const addressesOf = (member: Running) =>
   )
 
 const founded = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const homes = yield* Effect.forEach(names, (name) =>
     Effect.gen(function*() {
       const disk = makeDisk()

@@ -1,6 +1,7 @@
 import { ClusterLevel, type Configuration } from "@dkv/raft"
-import { isUp, listOf, makeDisk, names, passing, running, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Services } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, names, running, services, type Services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { TestClock } from "effect/testing"
@@ -28,7 +29,7 @@ const atLevel = ({ node }: Services) => until(Effect.map(node.status, ({ level }
 
 /** A cluster of one with a reserved place. */
 const reserved = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const member = yield* start("first", listOf(["first"]))
   yield* until(isUp(member))
   const first = yield* services(member)
@@ -121,7 +122,7 @@ describe("a reserved place", () => {
 
   it.effect("is refused below its level, where older members may run", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const held = { keepLevel: true, witness: false }
       const member = yield* start("first", listOf(["first"]), held)
       yield* until(isUp(member))

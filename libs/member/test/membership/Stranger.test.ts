@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { isUp, listOf, makeDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Running } from "@dkv/fixtures/Members"
+import { makeDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const list = listOf(names)
@@ -11,7 +12,7 @@ const statusOf = (member: Running) => Effect.flatMap(services(member), ({ dkv })
 describe("a member that was down while the cluster changed", () => {
   it.effect("follows a leader that it does not know", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = makeDisk()
       const members = yield* Effect.forEach(names, (name) => start(name, list, name === "dkv-2" ? { disk } : {}))
       for (const member of members) yield* until(isUp(member))

@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import * as Limits from "../../src/Limits.ts"
 import * as LogFetch from "../../src/repair/LogFetch.ts"
 import { FakeCluster, settled } from "../FakeCluster.ts"
-import { passing } from "@dkv/fixtures/Members"
+import { passing } from "@dkv/fixtures/VirtualTime"
 
 const termOf = (index: number) => index <= 1000 ? 1 : 2
 

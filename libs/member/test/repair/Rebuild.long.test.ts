@@ -8,8 +8,10 @@ import { TestClock } from "effect/testing"
 import * as ControlMessage from "../../src/control/ControlMessage.ts"
 import { MemberRecord } from "../../src/identity/MemberRecord.ts"
 import * as Peers from "../../src/control/Peers.ts"
-import { isUp, listen, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { FaultyDisk, Running } from "@dkv/fixtures/Members"
+import { listen } from "@dkv/fixtures/Clients"
+import { type FaultyDisk, makeFaultyDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -34,7 +36,7 @@ const read = (member: Running, key: string, consistency: "linearizable" | "stale
 
 /** Starts a cluster of `names`, each on a disk that can be damaged, and writes something. */
 const founded = Effect.fnUntraced(function*(names: ReadonlyArray<string>) {
-  const { loopback, network, start } = yield* world
+  const { loopback, network, start } = yield* makeWorld
   const list = listOf(names)
   const disks = yield* Effect.forEach(names, () => makeFaultyDisk)
   const members = yield* Effect.forEach(names, (name, at) => start(name, list, { disk: disks[at]! }))
@@ -247,7 +249,7 @@ describe("a member with damaged data", () => {
 
   it.effect("finds the members that joined it, although it was started alone and only its state names them", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = yield* makeFaultyDisk
       const founder = yield* start("dkv-0", listOf(["dkv-0"]), { disk })
       yield* until(isUp(founder))
@@ -473,7 +475,7 @@ describe("a damaged state", () => {
 
   it.effect("of the only member that cannot be changed any more is written anew if the log is too short", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const disk = yield* makeFaultyDisk
       const log: NonNullable<FaultyDisk["parts"]["log"]> = ({ hasLog }) =>
         SegmentLog.layer({ directory: "/data/log", segmentBytes: 1000, mustExist: hasLog }).pipe(

@@ -7,14 +7,15 @@ import { TestClock } from "effect/testing"
 import * as ControlMessage from "../../src/control/ControlMessage.ts"
 import * as Limits from "../../src/Limits.ts"
 import * as StateComparison from "../../src/repair/StateComparison.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { Running } from "@dkv/fixtures/Members"
+import { makeFaultyDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
 /** Members with some keys, of which one then gets a wrong value of `k7`. */
 const different = Effect.fnUntraced(function*(names: ReadonlyArray<string>, which: "leader" | "follower") {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const disks = yield* Effect.forEach(names, () => makeFaultyDisk)
   const startAt = (at: number) => start(names[at]!, listOf(names), { disk: disks[at]! })
   const members = yield* Effect.forEach(names, (_, at) => startAt(at))
@@ -186,7 +187,7 @@ describe("a member with other data than the majority", () => {
 
   it.effect("gets one if its own cannot be read, before a client asks for it", () =>
     Effect.gen(function*() {
-      const { start } = yield* world
+      const { start } = yield* makeWorld
       const names = ["dkv-0", "dkv-1", "dkv-2"]
       const disks = yield* Effect.forEach(names, () => makeFaultyDisk)
       const members = yield* Effect.forEach(names, (name, at) => start(name, listOf(names), { disk: disks[at]! }))

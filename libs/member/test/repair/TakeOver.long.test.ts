@@ -5,15 +5,16 @@ import { Effect, Exit, Layer, Option } from "effect"
 import { TestClock } from "effect/testing"
 import { MemberRecord } from "../../src/identity/MemberRecord.ts"
 import * as TakeOver from "../../src/repair/TakeOver.ts"
-import { isUp, listOf, makeFaultyDisk, passing, services, stop, until, world } from "@dkv/fixtures/Members"
-import type { FaultyDisk } from "@dkv/fixtures/Members"
+import { type FaultyDisk, makeFaultyDisk } from "@dkv/fixtures/Disks"
+import { isUp, listOf, makeWorld, services, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
 const bytes = (text: string) => new TextEncoder().encode(text)
 
 /** Three stopped members, with one key written. */
 const lost = Effect.gen(function*() {
-  const { start } = yield* world
+  const { start } = yield* makeWorld
   const disks = yield* Effect.forEach(names, () => makeFaultyDisk)
   const members = yield* Effect.forEach(names, (name, at) => start(name, listOf(names), { disk: disks[at]! }))
   for (const member of members) yield* until(isUp(member))

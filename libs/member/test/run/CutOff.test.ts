@@ -1,4 +1,5 @@
-import { isUp, listOf, names, passing, peers, services, until, world } from "@dkv/fixtures/Members"
+import { isUp, listOf, makeWorld, names, peers, services } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 import { assert, it } from "@effect/vitest"
 import { Duration, Effect, Fiber } from "effect"
 
@@ -6,7 +7,7 @@ it.effect.each([500, 5000])(
   "a watch that needs a leader ends about three election timeouts of %i ms after its member is cut off",
   (electionTimeoutMillis) =>
     Effect.gen(function*() {
-      const { network, start } = yield* world
+      const { network, start } = yield* makeWorld
       const members = yield* Effect.forEach(names, (name) => start(name, listOf(names), { electionTimeoutMillis }))
       for (const member of members) yield* until(isUp(member))
       const all = yield* Effect.forEach(members, services)

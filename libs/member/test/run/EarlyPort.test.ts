@@ -1,6 +1,5 @@
 /** The client port of a member that waits for its cluster, and then for its data. */
-import { start, world } from "@dkv/fixtures/MemoryMembers"
-import { listOf } from "@dkv/fixtures/Members"
+import { listOf, start, world } from "@dkv/fixtures/Members"
 import { ClientPort } from "@dkv/server"
 import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"

@@ -1,7 +1,9 @@
 /** The notices about leadership that members send on batch connections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { listen, names, passing, running, stop, until } from "@dkv/fixtures/Members"
+import { listen } from "@dkv/fixtures/Clients"
+import { names, running, stop } from "@dkv/fixtures/Members"
+import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const cluster = Effect.gen(function*() {
   const { all, leads, loopback, members } = yield* running

@@ -3,7 +3,8 @@ import { Client, Lease, Transaction } from "@dkv/client"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Scope } from "effect"
 import * as Dkv from "../../src/Dkv.ts"
-import { passing, peers, running } from "@dkv/fixtures/Members"
+import { peers, running } from "@dkv/fixtures/Members"
+import { passing } from "@dkv/fixtures/VirtualTime"
 
 /** A lease whose scope closes while virtual time passes. */
 const held = Effect.fnUntraced(function*(client: Client.Client["Service"]) {

@@ -1,6 +1,6 @@
 /** What the queue promises beyond its contract: leases, fences, and costs that do not grow. */
 import { Client, ClientError } from "@dkv/client"
-import { inVirtualTime, world } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime, world } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Array as Arr, Clock, Deferred, Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"

@@ -1,6 +1,7 @@
 /** Processes with a client each, on one member in memory. */
 import { Client, ClientError } from "@dkv/client"
-import { connect, start } from "@dkv/fixtures/MemoryMembers"
+import { connect } from "@dkv/fixtures/Clients"
+import { start } from "@dkv/fixtures/Members"
 import { Effect, Layer, Stream } from "effect"
 
 type Service = Client.Client["Service"]

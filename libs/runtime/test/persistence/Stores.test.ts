@@ -1,5 +1,5 @@
 /** What the cache, the rate limiter and the configuration promise beyond their contracts. */
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Array as Arr, Config, ConfigProvider, Effect, Fiber, Schema } from "effect"
 import { Persistable, PersistedCache, Persistence, RateLimiter } from "effect/persistence"

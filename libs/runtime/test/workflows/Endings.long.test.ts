@@ -1,5 +1,5 @@
 /** Runs that fail or stop while other work is open. */
-import { inVirtualTime } from "@dkv/fixtures/MemoryMembers"
+import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { DurableClock, DurableDeferred, Workflow } from "effect/workflow"

@@ -1,5 +1,5 @@
 /** Effect's workflows. They run in real time, because their ids come from an asynchronous digest. */
-import { world } from "@dkv/fixtures/MemoryMembers"
+import { world } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"

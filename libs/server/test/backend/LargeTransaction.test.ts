@@ -1,7 +1,7 @@
 /** Transactions whose answers are larger than one result of the store, at a member in memory. */
 import { Bytes, KeyBounds } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
-import { bytes, start, world } from "@dkv/fixtures/MemoryMembers"
+import { bytes, start, world } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"

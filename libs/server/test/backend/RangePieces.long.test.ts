@@ -1,7 +1,7 @@
 /** Ranges that are larger than one result of the store, read from a member in memory. */
 import type { Kv } from "@dkv/kv"
 import { Bytes, KeyBounds, Operation } from "@dkv/protocol"
-import { bytes, start, world } from "@dkv/fixtures/MemoryMembers"
+import { bytes, start, world } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"

@@ -1,4 +1,4 @@
-import { bytes, inVirtualTime, start } from "@dkv/fixtures/MemoryMembers"
+import { bytes, inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Caller from "../../src/auth/Caller.ts"

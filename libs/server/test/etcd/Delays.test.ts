@@ -2,7 +2,7 @@
 import type { Kv } from "@dkv/kv"
 import { KV, Lease, Lock } from "@dkv/protocol/internal/etcd"
 import { RaftError } from "@dkv/raft"
-import { start, world } from "@dkv/fixtures/MemoryMembers"
+import { start, world } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { portOver } from "../HttpPorts.ts"

@@ -1,6 +1,6 @@
 /** Streams and waiting calls at a member that is cut off from the others. */
 import { Election, KV, Lease, Watch } from "@dkv/protocol/internal/etcd"
-import { start, world } from "@dkv/fixtures/MemoryMembers"
+import { start, world } from "@dkv/fixtures/Members"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Queue, Stream } from "effect"

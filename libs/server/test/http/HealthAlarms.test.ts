@@ -1,5 +1,5 @@
 /** The probes under alarms, as in etcd 3.6. */
-import { start, world } from "@dkv/fixtures/MemoryMembers"
+import { start, world } from "@dkv/fixtures/Members"
 import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"

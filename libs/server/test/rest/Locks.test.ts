@@ -1,7 +1,7 @@
 /** What a request for a lock leaves behind, and what it answers without a cluster. */
 import type { Kv } from "@dkv/kv"
 import { RaftError } from "@dkv/raft"
-import { start, world } from "@dkv/fixtures/MemoryMembers"
+import { start, world } from "@dkv/fixtures/Members"
 import { assert, expect, it } from "@effect/vitest"
 import { Effect, Exit, Latch, Scope } from "effect"
 import * as Http from "node:http"

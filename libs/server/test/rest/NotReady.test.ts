@@ -5,7 +5,8 @@ import { Effect, Schedule } from "effect"
 import * as FreePorts from "@dkv/testing/FreePorts"
 import { type Web, webOf } from "@dkv/testing/Web"
 import { asJson } from "../HttpPorts.ts"
-import { secure, start, world } from "@dkv/fixtures/MemoryMembers"
+import { start, world } from "@dkv/fixtures/Members"
+import { secure } from "@dkv/fixtures/Users"
 
 const names = ["a", "b", "c"]
 
