@@ -4,6 +4,7 @@
  * library, which they declare in `devDependencies`.
  */
 import { posix } from "node:path"
+import * as Graph from "./Graph.ts"
 import { dependenciesOf, packageOf } from "./Project.ts"
 import type { Project, Source } from "./Project.ts"
 import type { Import } from "./Syntax.ts"
@@ -80,7 +81,7 @@ export const check = (projects: ReadonlyArray<Project>): ReadonlyArray<Problem> 
       )
     ),
     ...projects.flatMap((project) => checkEntryPoint(project)),
-    ...circles(projects, byName)
+    ...checkCycles(byName)
   ]
 }
 
@@ -216,23 +217,12 @@ const checkEntryPoint = (project: Project): ReadonlyArray<Problem> => {
 }
 
 /** Checks that the `dependencies` between the packages of the workspace have no cycle. Those of tests may have one. */
-const circles = (projects: ReadonlyArray<Project>, byName: ReadonlyMap<string, Project>): ReadonlyArray<Problem> => {
-  const done = new Set<Project>()
-  const problems: Array<Problem> = []
-  const visit = (project: Project, path: ReadonlyArray<Project>): void => {
-    const start = path.indexOf(project)
-    if (start >= 0) {
-      const names = [...path.slice(start), project].map((member) => member.manifest.name)
-      problems.push({ at: `${project.root}/package.json`, message: `dependency cycle: ${names.join(" -> ")}` })
-      return
-    }
-    if (done.has(project)) return
-    for (const name of Object.keys(project.manifest.dependencies ?? {})) {
-      const target = byName.get(name)
-      if (target !== undefined) visit(target, [...path, project])
-    }
-    done.add(project)
-  }
-  for (const project of projects) visit(project, [])
-  return problems
+const checkCycles = (byName: ReadonlyMap<string, Project>): ReadonlyArray<Problem> => {
+  const graph = new Map(
+    [...byName].map(([name, { manifest }]) => [name, new Set(Object.keys(manifest.dependencies ?? {}))])
+  )
+  return Graph.cycles(graph).map((names) => ({
+    at: `${byName.get(names[0]!)!.root}/package.json`,
+    message: `dependency cycle: ${names.join(" -> ")}`
+  }))
 }

@@ -13,9 +13,9 @@ import { fileURLToPath } from "node:url"
 import * as Boundaries from "./Boundaries.ts"
 import * as Clean from "./Clean.ts"
 import * as Conventions from "./Conventions.ts"
+import * as Cycles from "./Cycles.ts"
 import * as Distribution from "./Distribution.ts"
 import * as Exports from "./Exports.ts"
-import * as Folders from "./Folders.ts"
 import * as Gateways from "./Gateways.ts"
 import * as Lockfile from "./Lockfile.ts"
 import * as Project from "./Project.ts"
@@ -43,7 +43,7 @@ const check = (): number => {
     ...projects.flatMap((project) => Conventions.checkFiles(project, projects)),
     ...Lockfile.check(JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as Lockfile.Lockfile),
     ...Boundaries.check(projects),
-    ...projects.flatMap((project) => [...Folders.check(project), ...Gateways.check(project)])
+    ...projects.flatMap((project) => [...Cycles.check(project), ...Gateways.check(project)])
   ]
   for (const { at, message } of problems) console.error(`${at}: ${message}`)
   console.error(problems.length === 0 ? `${projects.length} projects follow the rules` : `${problems.length} problems`)

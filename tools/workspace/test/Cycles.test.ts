@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Folders from "../src/Folders.ts"
+import * as Cycles from "../src/Cycles.ts"
 import type { Project } from "../src/Project.ts"
 
 const problemsOf = (files: Readonly<Record<string, ReadonlyArray<string>>>): ReadonlyArray<string> => {
@@ -7,15 +7,24 @@ const problemsOf = (files: Readonly<Record<string, ReadonlyArray<string>>>): Rea
     path,
     imports: specifiers.map((specifier, at) => ({ specifier, line: at + 1 }))
   }))
-  return Folders.check({ root: "libs/kv", sources } as unknown as Project).map(({ at, message }) => `${at} ${message}`)
+  return Cycles.check({ root: "libs/kv", sources } as unknown as Project).map(({ at, message }) => `${at} ${message}`)
 }
 
+describe("files", () => {
+  it.each(["src", "src/a", "test"])("may not form a cycle in %s", (folder) => {
+    const [a, b, c] = [`${folder}/A.ts`, `${folder}/B.ts`, `${folder}/C.ts`]
+    const problems = problemsOf({ [a]: ["./B.ts"], [b]: ["./C.ts"], [c]: ["./A.ts"] })
+    assert.lengthOf(problems, 1)
+    assert.include(problems[0], `${a}:1 imports ${b}, ${b}:1 imports ${c}, ${c}:1 imports ${a}`)
+  })
+})
+
 describe("folders", () => {
-  it("may import in one direction, and their own files in both", () => {
+  it("may import in one direction", () => {
     const files = {
       "src/index.ts": ["./a/A.ts"],
       "src/a/A.ts": ["./B.ts", "../b/C.ts", "effect"],
-      "src/a/B.ts": ["./A.ts", "../Limits.ts"],
+      "src/a/B.ts": ["../Limits.ts"],
       "src/b/C.ts": ["../Limits.ts"]
     }
     assert.isEmpty(problemsOf(files))
