@@ -58,7 +58,8 @@ it.effect(
             [["peer", true], ["peer_ca", false], ["client", true]]
           )
         }
-        for (const { backups, certificates } of yield* withBackups) {
+        for (const { backups, certificates, slowestSyncMillis } of yield* withBackups) {
+          assert.isNumber(slowestSyncMillis)
           assert.deepStrictEqual([backups, certificates], [{ intervalMillis: 3_600_000, failures: 0 }, undefined])
         }
       })))
