@@ -18,6 +18,4 @@ export class Progress extends Context.Service<Progress, {
       })
     })
   )
-
-  static readonly layerSilent = Layer.succeed(Progress)({ say: () => Effect.void })
 }

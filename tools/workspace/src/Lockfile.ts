@@ -1,5 +1,5 @@
 /**
- * Checks that `package-lock.json` has the native packages of every system that the README names. npm 10 installs only
+ * Checks that `package-lock.json` has the native packages of every system that the manual names. npm 10 installs only
  * what the lock has, and a lock that was written on one system can lack those of the others.
  */
 import type { Problem } from "./Boundaries.ts"

@@ -1,4 +1,4 @@
-/** The build and the native packages work on the systems that the README names. */
+/** The build and the native packages work on the systems that the manual names. */
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -38,7 +38,7 @@ it("TypeScript runs on a system for which @effect/tsgo has no compiler installed
   assert.include(stderr, "without the Effect diagnostics")
 })
 
-it("the native packages need no newer libraries of Linux than the README names", () => {
+it("the native packages need no newer libraries of Linux than the manual names", () => {
   for (const [prefix, newest] of [["GLIBC_2", 34], ["GLIBCXX_3\\.4", 30]] as const) {
     const needed = ["x64", "arm64"].flatMap((arch) =>
       ["rocksdb-native", "fs-native-extensions"].flatMap((name) => {
