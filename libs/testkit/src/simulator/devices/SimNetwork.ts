@@ -5,6 +5,7 @@
  */
 import { ClusterLevel, Transport } from "@dkv/raft"
 import type { MemberId } from "@dkv/raft"
+import { concat } from "@dkv/raft/codec/Bytes"
 import { Effect, Layer } from "effect"
 import type { Prng } from "@dkv/world/Prng"
 import type { Machine, World } from "@dkv/world/World"
@@ -240,15 +241,4 @@ export class SimNetwork {
 const directionOf = (from: MemberId, to: MemberId): string => `${from}>${to}`
 
 /** Concatenates the chunks. */
-export const join = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
-  if (chunks.length === 1) return chunks[0]!
-  let length = 0
-  for (const chunk of chunks) length += chunk.length
-  const joined = new Uint8Array(length)
-  let at = 0
-  for (const chunk of chunks) {
-    joined.set(chunk, at)
-    at += chunk.length
-  }
-  return joined
-}
+export const join = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => chunks.length === 1 ? chunks[0]! : concat(chunks)

@@ -4,7 +4,7 @@ import type { Configuration, Entry, HardState, LogIndex, LogStore, Term } from "
 import * as ConfigurationCodec from "@dkv/raft/codec/ConfigurationCodec"
 
 /** A configuration and its index in the log. */
-export interface Standing {
+export interface LoggedConfiguration {
   readonly index: LogIndex
   readonly configuration: Configuration.Configuration
 }
@@ -16,7 +16,7 @@ export class DurableLog {
   /** Terms of the entries after `previousIndex`. */
   terms: Array<Term> = []
   /** Configurations after `previousIndex`, in order. */
-  configurations: Array<Standing> = []
+  configurations: Array<LoggedConfiguration> = []
 
   /** Returns the content of a log that was opened. */
   static of(recovered: LogStore.Recovered): DurableLog {
@@ -24,7 +24,7 @@ export class DurableLog {
     log.hardState = recovered.hardState
     log.previousIndex = recovered.previousIndex
     log.previousTerm = recovered.previousTerm
-    log.configurations = recovered.configurations.map(standing)
+    log.configurations = recovered.configurations.map(configurationOf)
     for (const [position, run] of recovered.termRuns.entries()) {
       const end = recovered.termRuns[position + 1]?.index ?? recovered.lastIndex + 1
       for (let index = run.index; index < end; index++) log.terms.push(run.term)
@@ -57,13 +57,16 @@ export class DurableLog {
       this.configurations = this.configurations.filter((before) => before.index < index)
       for (const entry of write.entries) {
         this.terms.push(entry.term)
-        if (entry.kind === EntryKind.Configuration) this.configurations.push(standing(entry))
+        if (entry.kind === EntryKind.Configuration) this.configurations.push(configurationOf(entry))
       }
     }
   }
 }
 
-const standing = ({ data, index }: Entry.Entry): Standing => ({ index, configuration: ConfigurationCodec.decode(data) })
+const configurationOf = ({ data, index }: Entry.Entry): LoggedConfiguration => ({
+  index,
+  configuration: ConfigurationCodec.decode(data)
+})
 
 /**
  * Returns the first synced entry that is missing after a restart. An entry may have been replaced by a write that was

@@ -47,7 +47,7 @@ interface Applied {
 }
 
 /** A member's candidacy. */
-interface Standing {
+interface Candidacy {
   readonly term: Term
   /** The configurations by which the candidate may count its votes, even votes that arrive late. */
   readonly configurations: ReadonlyArray<Configuration.Configuration>
@@ -90,7 +90,7 @@ export class Watch {
   private readonly boots = new Map<MemberId, Boot>()
   private readonly leaders = new Map<Term, MemberId>()
   /** The last candidacy of each member. */
-  private readonly stood = new Map<MemberId, Standing>()
+  private readonly candidacies = new Map<MemberId, Candidacy>()
   private readonly sentEntries = new SentEntries()
   private readonly proposed = new Proposed()
   /** Votes that were sent, by member and term. */
@@ -132,8 +132,8 @@ export class Watch {
       case "TimeoutNow":
         return this.onHandOver(from, to)
       case "VoteRequest":
-        if (message.preVote || this.stood.get(from)?.term === message.term) return
-        this.stood.set(from, { term: message.term, configurations: this.configurationsOf(from) })
+        if (message.preVote || this.candidacies.get(from)?.term === message.term) return
+        this.candidacies.set(from, { term: message.term, configurations: this.configurationsOf(from) })
         return this.onStand(from)
       case "VoteReply": {
         if (!message.granted || message.preVote) return
@@ -262,9 +262,9 @@ export class Watch {
       vote === id,
       () => `${name(id)} leads term ${term}, but the vote on its disk is for ${name(vote ?? "")}`
     )
-    const standing = this.stood.get(id)
+    const candidacy = this.candidacies.get(id)
     // A single voter sends no vote requests.
-    const configurations = standing?.term === term ? standing.configurations : this.configurationsOf(id)
+    const configurations = candidacy?.term === term ? candidacy.configurations : this.configurationsOf(id)
     if (configurations.length === 0) return
     this.rules.check(
       "a quorum of durable votes elects",
