@@ -4,7 +4,7 @@ export const stepMillisMax = 900_000
 /** The same for one example of the documentation, which takes about a second. */
 export const snippetMillisMax = 60_000
 
-/** The same for a whole tutorial, which takes about 15 s. */
+/** The same for a whole tutorial, which takes under half a minute. */
 export const tutorialMillisMax = 300_000
 
 /** How much of a command's output is kept; the older part is dropped. All keys that a load has written must fit. */

@@ -39,7 +39,7 @@ type Titles = ReadonlyMap<Item, string>
 /** The text of each page, by the name of its file. */
 export const pages = async (): Promise<ReadonlyMap<string, string>> => {
   const project = await Sources.read(entryPoints.map(({ name }) => join(libraries, `${sourceOf(name)}.ts`)))
-  const modules = entryPoints.map(({ only = /^(?!Limits$|Login$|Connector$)\w/, ...entry }) => {
+  const modules = entryPoints.map(({ only = /^\w/, ...entry }) => {
     const module = project.children!.find(({ name }) => name === sourceOf(entry.name).replace("/index", ""))!
     return { ...entry, exported: new Map(titled(module.children!.filter(({ name }) => only.test(name)), "")) }
   })

@@ -12,7 +12,7 @@ export const isFunction = (item: Item): boolean =>
 /** Returns paragraphs, some of which may be empty. */
 export const describe = (item: Item, title: string): ReadonlyArray<string> =>
   item.kindOf(ReflectionKind.Namespace)
-    ? [commentOf(item)]
+    ? []
     : [["```ts", ...headsOf(item, title), "```"].join("\n"), commentOf(item), listOf(membersOf(item))]
 
 /** The types of dkv that a declaration names. */
@@ -49,8 +49,10 @@ const genericsOf = ({ typeParameters = [] }: Item | SignatureReflection): string
     : `<${typeParameters.map(({ name, type }) => type ? `${name} extends ${type}` : name).join(", ")}>`
 
 const callOf = (signature: SignatureReflection, mayWrap: boolean): string => {
-  const parameters = (signature.parameters ?? []).map(({ defaultValue, flags, name, type }) =>
-    `${name}${flags.isOptional || defaultValue ? "?" : ""}: ${type}`
+  const parameters = (signature.parameters ?? []).flatMap(({ defaultValue, flags, name, type }) =>
+    flags.isRest && type?.type === "tuple" ?
+      type.elements.map(String) :
+      `${name}${flags.isOptional || defaultValue ? "?" : ""}: ${type}`
   )
   const call = (list: string): string => `${genericsOf(signature)}(${list}): ${signature.type}`
   const line = call(parameters.join(", "))
@@ -99,6 +101,10 @@ const listOf = (members: ReadonlyArray<Item>): string =>
   }).join("\n\n")
 
 const commentOf = (item: Item): string => {
+  // TypeDoc gives an interface without a comment that of its base, which seldom fits.
+  const inherited = (item.extendedTypes ?? []).map((base) =>
+    base.type === "reference" && Comment.combineDisplayParts(base.reflection?.comment?.summary)
+  )
   const parts = [
     item,
     ...item.getAllSignatures(),
@@ -112,5 +118,5 @@ const commentOf = (item: Item): string => {
       )
     ]
   )
-  return [...new Set(texts)].join("\n\n").trim().replaceAll("@dkv/", "dkv/")
+  return [...new Set(texts)].filter((text) => !inherited.includes(text)).join("\n\n").trim().replaceAll("@dkv/", "dkv/")
 }

@@ -3,8 +3,11 @@ import { basename, join } from "node:path"
 import { Application, Converter, makeRecursiveVisitor, ReflectionKind, TSConfigReader, UnknownType } from "typedoc"
 import type { ProjectReflection, SomeType, TypeScript } from "typedoc"
 
-/** TypeDoc expands computed types. Above this length, a type is shown as it is written, if that is much shorter. */
-const expandedCharactersMax = 250
+/** TypeDoc expands computed types. Above this length, a type is shown as it is written. */
+const expandedCharactersMax = 1200
+
+/** Exports, and types that exports name, which are not meant for programs. */
+const internals: ReadonlyArray<string> = ["Connector", "Limits", "Login", "Loopback", "Parts"]
 
 export const read = async (entryPoints: Array<string>): Promise<ProjectReflection> => {
   const application = await Application.bootstrapWithPlugins({
@@ -30,17 +33,20 @@ export const read = async (entryPoints: Array<string>): Promise<ProjectReflectio
     // `typeof put` would name something that the reader cannot see.
     if (symbol !== undefined && item.type?.type === "query" && item.kindOf(ReflectionKind.Variable)) {
       item.type = context.converter.convertType(context.withScope(item), context.checker.getTypeOfSymbol(symbol))
-    } else clarify(item, symbol?.valueDeclaration)
+    } else clarify(item, symbol?.declarations?.[0])
   })
   application.converter.on(Converter.EVENT_CREATE_SIGNATURE, (_, signature, source) => {
     clarify(signature, source)
     for (const [index, parameter] of (signature.parameters ?? []).entries()) {
-      clarify(parameter, source?.parameters[index])
+      clarify(parameter, parameter.flags.isRest ? undefined : source?.parameters[index])
       parameter.name = (parameter.flags.isRest ? "..." : "") + parameter.name.replace("__namedParameters", "options")
     }
   })
   const project = await application.convert()
   if (project === undefined) throw new Error("TypeDoc cannot read the sources")
+  for (const item of project.getReflectionsByKind(ReflectionKind.SomeExport)) {
+    if (internals.includes(item.name)) project.removeReflection(item)
+  }
   return project
 }
 
@@ -52,7 +58,7 @@ const clarify = (
   const [expanded, written] = [String(item.type), source?.type?.getText().replaceAll(/\s+/g, " ")]
   if (written === undefined) return
   // An object type of another package is expanded without its members.
-  if (expanded.includes("<{}") || expanded.length > Math.max(expandedCharactersMax, 3 * written.length)) {
+  if (/(?:^|<|\| )\{\}/.test(expanded) || expanded.length > expandedCharactersMax) {
     item.type = new UnknownType(written)
   }
 }
