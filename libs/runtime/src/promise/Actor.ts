@@ -14,7 +14,9 @@ type OutputOf<S> = S extends Schemas.Standard<unknown, infer A> ? A : never
 
 interface Definition<State, Payloads, Calls> extends Omit<Actor.LayerOptions, "retry"> {
   readonly initial: State
+  /** Checks each state, and may add defaults to it. */
   readonly state?: Schemas.Standard<unknown, State> | undefined
+  /** Raise it when stored states need `migrate`. */
   readonly version?: number | undefined
   readonly migrate?: ((stored: unknown, version: number) => NoInfer<State>) | undefined
   /** The schemas of payloads, by the names of their calls. */
@@ -55,7 +57,7 @@ const checkFields = Fields.known(
   "maxIdleTime"
 )
 
-/** `name` is part of the keys of its actors: with another name, they have no state. */
+/** Defines a type of actor. `name` is part of the keys of its actors: with another name, they have no state. */
 export const actor = <State, Calls, Payloads extends Record<string, Schemas.Standard> = Record<never, never>>(
   name: string,
   definition: Definition<State, Payloads, Calls>

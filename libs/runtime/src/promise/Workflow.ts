@@ -30,6 +30,7 @@ export interface Run<Payload = never> extends Caller.Caller {
     work: (attempt: Attempt) => A | PromiseLike<A>,
     options?: StepOptions<NoInfer<A>>
   ) => Promise<A>
+  /** Waits without taking memory, also across restarts. */
   readonly sleep: (name: string, time: Duration.Input) => Promise<void>
   /** Returns the value of an event, true if it has none, and undefined after the timeout. */
   readonly wait: {
@@ -49,6 +50,7 @@ export interface Run<Payload = never> extends Caller.Caller {
   readonly continueWith: (payload: Payload) => Promise<never>
 }
 
+/** Defines an event that runs can wait for. The schema checks its value. */
 export const event = <Input = void, Output = Input>(
   name: string,
   schema?: Schemas.Standard<Input, Output>
@@ -72,6 +74,7 @@ const checkFields = Fields.known("payload", "key", "events", "run")
 const checkStep = Fields.known("timeout", "retry", "limit", "formerly", "undo")
 const checkWait = Fields.known("timeout")
 
+/** Defines a workflow. Its `run` is replayed, so it awaits only what comes from its first argument. */
 export const workflow = <Payload extends object, Result, Input = Payload>(
   name: string,
   definition: Definition<Payload, Result, Input>
