@@ -137,9 +137,9 @@ it("an old run takes an added step whose result the body uses", async () => {
 it("the timeout of a step aborts its signal, and its later calls change nothing", async () => {
   const errors: Array<unknown> = []
   const Flow = flowOf((run) =>
-    run.step("slow", async ({ attempt, signal }) => {
+    run.step("slow", async ({ attempt, ...rest }) => {
       if (attempt > 1) return attempt
-      await once(signal, "abort")
+      await once(rest.signal, "abort")
       return await run.send(Box, "a").put("late").catch((error) => errors.push(error))
     }, { timeout: "1 second" })
   )

@@ -189,15 +189,21 @@ const compensate = (owner: Bridge.Owner, compensation: () => unknown): Effect.Ef
 class OwnAttempt implements Attempt {
   readonly key: string
   readonly attempt: number
+  declare readonly signal: AbortSignal
   readonly #bridge: Bridge.Bridge
 
   constructor({ attempt, key }: Workflows.Attempt, bridge: Bridge.Bridge) {
     this.key = key
     this.attempt = attempt
     this.#bridge = bridge
+    Object.defineProperty(this, "signal", OwnAttempt.signal)
   }
 
-  get signal(): AbortSignal {
-    return this.#bridge.signal
+  /** `{ ...attempt }` would lose a getter of the class, and one in an object literal is slow to make. */
+  private static readonly signal: PropertyDescriptor = {
+    enumerable: true,
+    get(this: OwnAttempt): AbortSignal {
+      return this.#bridge.signal
+    }
   }
 }
