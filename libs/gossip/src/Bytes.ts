@@ -1,5 +1,4 @@
 /** The fields of the binary layouts: big-endian, with lengths before contents. */
-import * as Base from "@dkv/base"
 import { Result } from "effect"
 import * as Crypto from "node:crypto"
 
@@ -111,15 +110,20 @@ export class Writer {
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /** Mutable. Throws `Malformed`. Arrays are views of the input. */
-export class Reader extends Base.Reader {
-  declare readonly bytes: Buffer
+export class Reader {
+  private readonly buffer: Buffer
+  private offset = 0
 
   constructor(bytes: Uint8Array) {
-    super(bufferOf(bytes))
+    this.buffer = bufferOf(bytes)
+  }
+
+  get remaining(): number {
+    return this.buffer.length - this.offset
   }
 
   uint(bytes: 1 | 2 | 4 | 6): number {
-    return this.bytes.readUIntBE(this.advance(bytes), bytes)
+    return this.buffer.readUIntBE(this.take(bytes), bytes)
   }
 
   boolean(): boolean {
@@ -129,11 +133,11 @@ export class Reader extends Base.Reader {
   }
 
   raw(count: number): Buffer {
-    return this.bytes.subarray(this.advance(count), this.offset)
+    return this.buffer.subarray(this.take(count), this.offset)
   }
 
   hash(count: number = hashBytes): Hash {
-    return this.bytes.toString("latin1", this.advance(count), this.offset)
+    return this.buffer.toString("latin1", this.take(count), this.offset)
   }
 
   blob(lengthBytes: 2 | 4 = 2): Buffer {
@@ -155,7 +159,9 @@ export class Reader extends Base.Reader {
     return Array.from({ length }, read)
   }
 
-  protected override fail(reason: string): void {
-    throw new Malformed(reason)
+  private take(count: number): number {
+    if (count > this.remaining) throw new Malformed("the bytes end too early")
+    this.offset += count
+    return this.offset - count
   }
 }
