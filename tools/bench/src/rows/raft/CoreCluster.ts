@@ -10,9 +10,9 @@ import type { Input } from "@dkv/raft/core/Input"
 import { LogShape } from "@dkv/raft/core/LogShape"
 import type { Outputs } from "@dkv/raft/core/Output"
 
-const ids: ReadonlyArray<MemberId> = ["0000000000000001", "0000000000000002", "0000000000000003"]
+export const ids: ReadonlyArray<MemberId> = ["0000000000000001", "0000000000000002", "0000000000000003"]
 
-const configuration: Configuration.Configuration = {
+export const configuration: Configuration.Configuration = {
   ...Configuration.empty,
   members: ids.map((id, index) => ({
     id,

@@ -4,31 +4,17 @@
  */
 import { Kv, KvStateMachine } from "@dkv/kv"
 import type { MemberId, RaftError } from "@dkv/raft"
-import { Configuration, RaftNode } from "@dkv/raft"
+import { RaftNode } from "@dkv/raft"
 import { MemoryLog, MemoryStorage } from "@dkv/storage"
 import { MemoryNetwork, TransportMemory } from "@dkv/transport"
 import { Context, Effect, Layer, Option } from "effect"
 import { BenchError } from "../../BenchError.ts"
 import { startMillis, valueBytes } from "../../Limits.ts"
 import { keyOf, value } from "../../load/Workload.ts"
+import { configuration, ids } from "./CoreCluster.ts"
 import * as CountingStateMachine from "./CountingStateMachine.ts"
 
 const clusterId = "00000000000000cc"
-const ids: ReadonlyArray<MemberId> = ["0000000000000001", "0000000000000002", "0000000000000003"]
-
-const configuration: Configuration.Configuration = {
-  ...Configuration.empty,
-  members: ids.map((id, index) => ({
-    id,
-    name: `dkv-${index}`,
-    peerAddress: `peer-${index}`,
-    clientAddress: "",
-    autoPromote: false,
-    witness: false,
-    priority: 0
-  })),
-  voters: ids
-}
 
 /** The replicated state: a counter of commands, or a key-value store in memory. */
 export type State = "counting" | "kv"
