@@ -1,8 +1,9 @@
 /** The calls of a `Store` that write. The state machine makes each comparison, in the order of the log. */
 import { type Duration, Effect, Option } from "effect"
-import { millisOf } from "../arguments/CallOptions.ts"
+import { type CallOptions, millisOf } from "../arguments/CallOptions.ts"
 import type { Bytes, Client } from "../Client.ts"
 import type { ClientError } from "../ClientError.ts"
+import * as Limits from "../Limits.ts"
 import { deleteAll } from "../recipes/DeleteAll.ts"
 import { bytesOf } from "../keys/Range.ts"
 import { StoreError } from "./StoreError.ts"
@@ -42,13 +43,18 @@ export const removeTree: (
 ) => Effect.Effect<void, Failure> = Effect.fnUntraced(function*(client, directory) {
   const key = keyOf(directory)
   const range = { prefix: prefixOf(directory) }
-  const steps = { below: Transaction.removeRange(range), ...key !== "" && { own: Transaction.remove(key) } }
-  const atOnce = Effect.map(
-    client.transact({ then: steps }),
-    (outcome) => outcome.succeeded && Object.values(outcome.results).some(({ deleted }) => deleted > 0)
-  )
+  const below = Transaction.removeRange(range)
+  const own = key === "" ? undefined : { own: Transaction.remove(key) }
+  const run = (steps: Record<string, typeof below>, options?: CallOptions): Effect.Effect<boolean, ClientError> =>
+    Effect.map(
+      client.transact({ then: steps }, options),
+      (outcome) => outcome.succeeded && Object.values(outcome.results).some(({ deleted }) => deleted > 0)
+    )
+  // From level 3 on, the last step may have any size. The first order refuses a tree that needs the long deadline.
+  const small = run({ below, ...own })
+  const large = run({ ...own, below }, { timeout: Limits.deleteAllMillis })
   const inSteps = deleteAll(client, range).pipe(
-    Effect.andThen(atOnce),
+    Effect.andThen(small),
     Effect.as(true),
     Effect.mapError((cause) =>
       new StoreError({
@@ -58,7 +64,7 @@ export const removeTree: (
       })
     )
   )
-  const wasThere = yield* Effect.catchIf(atOnce, ({ detail }) => detail === "RangeTooLarge", () => inSteps)
+  const wasThere = yield* small.pipe(Effect.catchIf(isTooLarge, () => large), Effect.catchIf(isTooLarge, () => inSteps))
   if (!wasThere) return yield* directoryNotFound(directory)
 })
 
@@ -99,6 +105,8 @@ export const atomicDelete: (
   if (succeeded && previous.lastIndex > 0) return
   return yield* Option.isNone(current) ? keyNotFound(path) : keyModified(path, previous)
 })
+
+const isTooLarge = ({ detail }: ClientError): boolean => detail === "RangeTooLarge"
 
 /** In libkv, a time to live of 0 is none. */
 const lastingOf = ({ ttl = 0 }: WriteOptions = {}): Transaction.Lasting => millisOf(ttl) === 0 ? {} : { ttl }
