@@ -60,7 +60,7 @@ describe("the types of all releases", { timeout: 600_000 }, () => {
   // It changes today's declarations, so it comes last.
   it("differ from declarations with planted changes", () => {
     const changes = planted.map(([module, name, from, to, change]) => {
-      const { file } = today.origins.get(`@dkv/${module}`)!.get(name)!
+      const { file } = today.origins.get(`@dkv/${module}`)!.get(name === "Client" ? "Service" : name)!
       Declarations.edit(Declarations.fileOf(file!), (text) => text.replace(from, to))
       return `${commits.at(-1)!.slice(0, 7)} @dkv/${module} ${name}: ${change}`
     })
