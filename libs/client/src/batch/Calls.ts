@@ -474,8 +474,10 @@ const refusalOf = (call: Call, result: Operation.Result): Operation.Failed | und
 }
 
 /** The message of a refusal advises to try again. That is wrong if another attempt may have taken effect. */
-const describe = ({ message, reason }: Failure, mayBeWritten: boolean): string =>
-  mayBeWritten && reason !== undefined && reason !== "Unknown" ? `an attempt was refused with ${reason}` : message
+const describe = ({ message, reason }: Failure, mayBeWritten: boolean): string => {
+  if (!mayBeWritten || reason === undefined || reason === "Unknown") return message
+  return reason === "NoLeader" ? "the member has no leader" : `an attempt was refused with ${reason}`
+}
 
 const busy = `${Limits.callsMax} calls wait for an answer; nothing was sent, try again later`
 
