@@ -37,8 +37,13 @@ export const tryNpx = async ({ folder, tarball }: Site): Promise<void> => {
   const options = Shell.withVariables(folder("npx"), { npm_config_cache: cache.cwd })
   const npx = (name: string): Members.Command => ["npx", "--yes", `--package=${tarball}`, name]
   await Shell.run("npx", [...npx("dkvctl").slice(1), "--version"], options)
-  // Each call of npx takes seconds, and the other ways try the remaining commands.
-  await Members.withCluster(npx("dkv"), options, (endpoints) => Members.tryCalls(npx("dkvctl"), options, endpoints))
+  // Each call of npx takes seconds, and the other ways try three members and the remaining commands.
+  await Members.withMembers(
+    npx("dkv"),
+    options,
+    ([member]) => Members.tryCalls(npx("dkvctl"), options, member!.endpoint),
+    1
+  )
 }
 
 export const tryPnpm = async (site: Site): Promise<void> => {

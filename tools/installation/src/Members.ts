@@ -110,10 +110,10 @@ export const withCluster = <A>(
   use: (endpoints: string) => Promise<A>
 ): Promise<A> => withMembers(dkv, options, (members) => use(endpointsOf(members)))
 
-/** Writes through one member and reads through another. */
+/** Writes through one member and reads through another, if there is one. */
 export const tryCalls = async (dkvctl: Command, options: Shell.Options, endpoints: string): Promise<void> => {
   const call = (...args: ReadonlyArray<string>) => Shell.run(dkvctl[0], [...dkvctl.slice(1), ...args], options)
-  const [first, second] = endpoints.split(",")
+  const [first, second = first] = endpoints.split(",")
   await call(`--endpoint=${first}`, `--timeout=${clusterMillisMax}ms`, "set", "greeting", "hello")
   const answer = await call(`--endpoint=${second}`, `--timeout=${clusterMillisMax}ms`, "get", "greeting")
   if (answer.trim() !== "hello") throw new Error(`dkvctl get printed ${JSON.stringify(answer)} instead of hello`)
