@@ -52,7 +52,9 @@ const withEffect: typeof run = (seed, trace) =>
       0,
       prng.pick([2, 4, Load.kinds.length])
     )
-    const [isDeployed, hasBomb, runsAhead] = [prng.chance(0.3), prng.chance(0.2), prng.chance(0.5)]
+    // Any ten seeds have a shop that is deployed.
+    const isDeployed = prng.chance(0.3) || seed % 10 === 7
+    const [hasBomb, runsAhead] = [prng.chance(0.2), prng.chance(0.5)]
     const kinds: ReadonlyArray<Kind> = isShop ? ["purchase"] : isDeployed ? [...some, "visit", "visit"] : some
     const parts = prng.shuffled(Shop.parts).slice(0, prng.pick([3, 4, Shop.parts.length]))
     const mistake = isShop && prng.chance(0.6) ? prng.pick(Shop.mistakes) : undefined
