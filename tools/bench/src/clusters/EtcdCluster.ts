@@ -72,6 +72,12 @@ export const start = Effect.fnUntraced(function*(directory: string) {
     system: "etcd",
     endpoints: order.map((index) => clients[index]!),
     members: order.map((index) => members[index]!),
-    revision: Option.some(Effect.map(statusOf(clients[order[0]!]!), (status) => status.header.revision))
+    // A follower may answer a write before the leader has applied it.
+    revision: Option.some(
+      Effect.map(
+        Effect.forEach(clients, (client) => statusOf(client)),
+        (all) => Math.max(...all.map(({ header }) => header.revision))
+      )
+    )
   } satisfies Cluster.Cluster
 })

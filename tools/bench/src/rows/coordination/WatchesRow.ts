@@ -3,7 +3,7 @@
  * the writers of dkv.
  */
 import { Client } from "@dkv/client"
-import { Maintenance, Watch } from "@dkv/protocol/internal/etcd"
+import { Watch } from "@dkv/protocol/internal/etcd"
 import { Context, Effect, FileSystem, Layer, Schedule, Stream } from "effect"
 import { performance } from "node:perf_hooks"
 import { fileURLToPath } from "node:url"
@@ -96,15 +96,13 @@ const throughEtcdApi = Effect.fnUntraced(function*(options: Options, system: "dk
   const { field } = EtcdCalls
   const watching = yield* EtcdStore.connect(endpoints[1]!)
   const request = { requestUnion: { case: "createRequest" as const, value: EtcdStore.prefixOf(prefix) } }
-  // Decoding 50 000 answers a second would take a core, so they are read as a message without fields.
   yield* watching.streaming(
-    { ...Watch.method.watch, output: Maintenance.method.status.input },
+    Watch.method.watch,
     Stream.concat(Stream.fromArray(Array.from({ length: watchers }, () => request)), Stream.never)
   ).pipe(
-    Stream.runForEach(({ $unknown = [] }) =>
+    Stream.runForEach(({ events }) =>
       Effect.sync(() => {
-        // The events are field 11, and each ends with the value of its key.
-        for (const { data, no } of $unknown) if (no === 11) record.current.record(delayOf(data))
+        for (const { kv } of events) record.current.record(delayOf(kv!.value))
       })
     ),
     Effect.forkScoped
