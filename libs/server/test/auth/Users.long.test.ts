@@ -70,7 +70,7 @@ const test = (name: string, run: (client: Service) => Effect.Effect<void, unknow
 const endOf = (watch: Stream.Stream<unknown, unknown>) => Effect.timeout(resultOf(Stream.runDrain(watch)), "30 seconds")
 
 describe("a user", () => {
-  test("gets what his roles allow, in every kind of call", (client) =>
+  test("gets what the roles allow, in every kind of call", (client) =>
     Effect.gen(function*() {
       yield* secure(client)
       const ann = yield* as({ user: "ann", password: Redacted.make("pw") })
