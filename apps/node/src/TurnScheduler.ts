@@ -12,17 +12,17 @@ interface Task {
   run: (() => void) | undefined
 }
 
-export const make = (): Scheduler.MixedScheduler => {
+export const make = (nowMillis: () => number = () => performance.now()): Scheduler.MixedScheduler => {
   let waiting: Array<Task> = []
   let isPlanned = false
 
   const runAll = (): void => {
-    const end = performance.now() + Limits.turnMillisMax
+    const end = nowMillis() + Limits.turnMillisMax
     do {
       const tasks = waiting
       waiting = []
       for (const task of tasks) task.run?.()
-    } while (waiting.length > 0 && performance.now() < end)
+    } while (waiting.length > 0 && nowMillis() < end)
     isPlanned = waiting.length > 0
     if (isPlanned) setImmediate(runAll)
   }

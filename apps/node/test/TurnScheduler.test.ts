@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import * as TurnScheduler from "../src/TurnScheduler.ts"
 
 /** Runs tasks on one dispatcher of a new scheduler. */
-const schedule = () => {
-  const dispatcher = TurnScheduler.make().makeDispatcher()
+const schedule = (nowMillis?: () => number) => {
+  const dispatcher = TurnScheduler.make(nowMillis).makeDispatcher()
   return (task: () => void) => dispatcher.scheduleTask(task, 0)
 }
 
@@ -13,7 +13,7 @@ const ended = (begin: (done: () => void) => void) => Effect.callback<void>((resu
 describe("TurnScheduler", () => {
   it.live("runs what a task schedules in the same turn of the event loop, after the tasks that wait", () =>
     Effect.gen(function*() {
-      const later = schedule()
+      const later = schedule(() => 0)
       const order: Array<string> = []
       yield* ended((done) => {
         later(() => {
