@@ -130,9 +130,12 @@ export const make = Effect.fnUntraced(function*(target: Options): Effect.fn.Retu
           if (!call?.stream?.write(Envelope.wrap(Message.encode(method.input, request)))) writable.closeUnsafe()
         })).pipe(Effect.andThen(writable.await), Effect.map(() => call?.stream?.end()))
       return inbox.messages.pipe(
-        Stream.mapEffect((bytes) => Effect.fromResult(Message.decode(method.output, bytes))),
         Stream.mapError(toError),
-        Stream.mergeEffect(sending)
+        // Before `mapEffect`, which splits the batches.
+        Stream.mergeEffect(sending),
+        Stream.mapEffect((bytes) =>
+          Effect.mapErrorEager(Effect.fromResult(Message.decode(method.output, bytes)), toError)
+        )
       )
     }))
 
