@@ -92,14 +92,15 @@ const render = (row: Row): string => {
     case "Series":
       return SeriesTable.render(row)
     case "Skipped":
-      return `${row.row}: skipped. ${row.reason}`
+      return `${row.row}: ${row.failed ? "failed" : "skipped"}. ${row.reason}`
   }
 }
 
 const skipped = (row: RowName) => (error: BenchError | Missing): Row => ({
   _tag: "Skipped",
   row,
-  reason: error.message
+  reason: error.message,
+  failed: error._tag !== "Missing"
 })
 
 /** A row that cannot be measured is reported as skipped, with the reason. The other rows still run. */

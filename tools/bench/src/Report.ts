@@ -76,7 +76,7 @@ export const Row = Schema.Union([
     remarks: Schema.Array(Schema.String)
   }),
   Schema.TaggedStruct("Series", { row: Schema.String, series: Schema.Array(Series) }),
-  Schema.TaggedStruct("Skipped", { row: Schema.String, reason: Schema.String })
+  Schema.TaggedStruct("Skipped", { row: Schema.String, reason: Schema.String, failed: Schema.Boolean })
 ])
 export type Row = typeof Row.Type
 

@@ -92,7 +92,7 @@ const bench = Command.make(
     scale: positive(
       Flag.Finite("scale").pipe(
         Flag.withDescription(
-          "Factor for the sizes of the rows transactions, pages, keys, lock-queue, leased-puts, kubernetes, actor-memory and workflow-memory, such as 0.01 for a quick trial"
+          "Factor for the sizes of most rows, such as 0.01 for a quick trial"
         ),
         Flag.withDefault(1)
       ),
@@ -116,6 +116,7 @@ const bench = Command.make(
     const chartFile = yield* outputFile(chart)
     const report = yield* Bench.run({ ...options, baseline })
     if (Option.isSome(jsonFile)) yield* write(jsonFile.value, `${yield* Schema.encodeEffect(Report.Json)(report)}\n`)
+    if (report.rows.some((row) => row._tag === "Skipped" && row.failed)) process.exitCode = 1
     if (Option.isNone(chartFile)) return
     const bars = Chart.barsOf(report.rows.flatMap((row) => row._tag === "Cluster" ? row.cells : []))
     if (bars.length === 0) {

@@ -1,3 +1,4 @@
+import { need } from "@dkv/testing/Programs"
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem, Option, Schema } from "effect"
@@ -29,6 +30,17 @@ describe("npm run bench", () => {
       assert.isTrue(row?._tag === "Series" && row.series.every(({ figure }) => figure.values.length === 2))
       assert.strictEqual(report.versions.node, process.version)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
+
+  it.live("measures the rows with watchers on dkv and etcd", (test) =>
+    Effect.gen(function*() {
+      need(test, "etcd")
+      const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+      const output = yield* spawner.string(
+        bench("--only=watches,lease-end", "--scale=0.001", "--rounds=1", "--seconds=0.2", "--warmup=0")
+      )
+      assert.include(output, "the same through dkv's etcd API")
+      assert.include(output, "CPU time of etcd")
+    }).pipe(Effect.provide(NodeServices.layer)), 600_000)
 
   it.live("refuses a chart without the cluster row, before it measures", () =>
     Effect.gen(function*() {

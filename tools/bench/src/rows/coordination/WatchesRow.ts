@@ -16,7 +16,7 @@ import { otherWatchers, watchedPutsPerSecond, watchers } from "../../Limits.ts"
 import * as EtcdCalls from "../../load/EtcdCalls.ts"
 import * as EtcdStore from "../../load/EtcdStore.ts"
 import * as SteadyPuts from "../../load/SteadyPuts.ts"
-import type { Options } from "../../Options.ts"
+import { type Options, scaled } from "../../Options.ts"
 import { Progress } from "../../Progress.ts"
 import type { Row } from "../../Report.ts"
 import * as Statistics from "../../Statistics.ts"
@@ -46,7 +46,6 @@ const putSteadily = Effect.fnUntraced(function*<E>(
     if (wait > 0) yield* Effect.sleep(wait)
     yield* Effect.forkScoped(Effect.suspend(() => put(`${prefix}${at % 1000}`, timed())))
   }
-  yield* Effect.sleep("1 second")
 })
 
 /** A client that begins with the member at this position. */
@@ -61,12 +60,16 @@ const measure = Effect.fnUntraced(function*<E>(
   { seconds, warmupSeconds }: Options,
   system: { readonly record: { current: Histogram }; readonly put: Parameters<typeof putSteadily<E>>[1] }
 ) {
-  yield* Effect.scoped(putSteadily(1 + warmupSeconds, system.put))
-  const histogram = system.record.current = new Histogram()
-  yield* Effect.scoped(putSteadily(seconds, system.put))
-  const missing = Math.round(seconds * watchedPutsPerSecond) * watchers - histogram.count
-  if (missing !== 0) return yield* new BenchError({ message: `the watchers have missed ${missing} changes` })
-  return histogram
+  const during = Effect.fnUntraced(function*(seconds: number) {
+    const histogram = system.record.current = new Histogram()
+    const missing = () => Math.ceil(seconds * watchedPutsPerSecond) * watchers - histogram.count
+    yield* putSteadily(seconds, system.put)
+    yield* Effect.repeat(Effect.sleep("100 millis"), { until: () => missing() <= 0, times: 300 })
+    if (missing() !== 0) return yield* new BenchError({ message: `the watchers have missed ${missing()} changes` })
+    return histogram
+  }, Effect.scoped)
+  yield* during(1 + warmupSeconds)
+  return yield* during(seconds)
 })
 
 const dkv = Effect.fnUntraced(function*(options: Options) {
@@ -117,7 +120,8 @@ const throughEtcdApi = Effect.fnUntraced(function*(options: Options, system: "dk
 }, Effect.scoped)
 
 /** Puts per second of many callers, without and with the watchers of other keys, in turns. */
-const others = Effect.fnUntraced(function*({ dataDirectory, rounds, seconds }: Options) {
+const others = Effect.fnUntraced(function*(options: Options) {
+  const { dataDirectory, rounds, seconds } = options
   const files = yield* FileSystem.FileSystem
   const directory = yield* Cluster.temporaryDirectory(dataDirectory, "watches")
   const { endpoints } = yield* DkvCluster.start(directory)
@@ -129,7 +133,7 @@ const others = Effect.fnUntraced(function*({ dataDirectory, rounds, seconds }: O
     const watchers = yield* Cluster.spawn({
       name: "the program with the watches",
       command: process.execPath,
-      args: [program, `${otherWatchers}`, ...endpoints],
+      args: [program, `${scaled(options, otherWatchers)}`, ...endpoints],
       logFile
     })
     const isReady = Effect.map(files.readFileString(logFile), (log) => log.includes("ready"))
@@ -188,7 +192,7 @@ export const run = Effect.fnUntraced(
         { name: "the same through dkv's etcd API", unit: "ms", figure: Statistics.spread(compatible) },
         { name: "that over etcd", unit: "times", figure: Statistics.ratios(compatible, theirs) },
         {
-          name: `puts/s with ${otherWatchers} watchers of other keys, over none`,
+          name: `puts/s with ${scaled(options, otherWatchers)} watchers of other keys, over none`,
           unit: "times",
           figure: Statistics.spread(ratios)
         }
