@@ -5,6 +5,7 @@ import { NodeDisk } from "@dkv/storage/node"
 import { Effect, Layer, Option, PlatformError } from "effect"
 import { createHash } from "node:crypto"
 import * as Fs from "node:fs/promises"
+import * as DirectoryOwner from "./DirectoryOwner.ts"
 import * as DkvNode from "./DkvNode.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { MemberRecord } from "../identity/MemberRecord.ts"
@@ -66,6 +67,7 @@ export const run = Effect.fnUntraced(
       return clusterId
     })
     const clusterId = yield* restore.pipe(
+      Effect.ensuring(DirectoryOwner.applyToFiles(dataDirectory)),
       Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
       Effect.scoped
     )

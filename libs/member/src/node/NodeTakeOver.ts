@@ -6,6 +6,7 @@ import { NodeDisk } from "@dkv/storage/node"
 import { Effect, Layer } from "effect"
 import type { Scope } from "effect"
 import * as MemberId from "../identity/MemberId.ts"
+import * as DirectoryOwner from "./DirectoryOwner.ts"
 import * as NodeParts from "./NodeParts.ts"
 import * as TakeOver from "../repair/TakeOver.ts"
 
@@ -31,6 +32,8 @@ export const open = Effect.fnUntraced(function*(dataDirectory: string): Effect.f
   yield* Effect.provide(mustExist(dataDirectory), NodeDisk.layer)
   const parts = NodeParts.dataOf({ dataDirectory })
   const context = yield* Layer.build(Layer.merge(parts.record, MemberId.layerSecure))
+  // RocksDB writes new files even for an inspection.
+  yield* Effect.addFinalizer(() => DirectoryOwner.applyToFiles(dataDirectory))
   const survivor = yield* Effect.provideContext(TakeOver.inspect(parts), context)
   return { survivor, takeOver: Effect.provideContext(TakeOver.run(parts, survivor), context) }
 })

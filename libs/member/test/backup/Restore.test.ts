@@ -11,6 +11,7 @@ import { TestClock } from "effect/testing"
 import * as MemberOptions from "../../src/config/MemberOptions.ts"
 import * as MemberRecordFile from "../../src/node/MemberRecordFile.ts"
 import * as NodeRestore from "../../src/node/NodeRestore.ts"
+import * as NodeTakeOver from "../../src/node/NodeTakeOver.ts"
 import * as Restore from "../../src/backup/Restore.ts"
 import { type FaultyDisk, makeFaultyDisk } from "@dkv/fixtures/Disks"
 import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
@@ -177,6 +178,27 @@ describe("a backup", () => {
       Fs.cpSync(path, copy)
       yield* Effect.provide(NodeRestore.run(copy, { name: "dkv-0", dataDirectory }), NodeFileSystem.layer)
       assert.isTrue(Fs.existsSync(copy))
+    }))
+
+  it.live("that root restores, inspects or recovers belongs to the owner of the data directory", (test) =>
+    Effect.gen(function*() {
+      const path = yield* Effect.provide(saved, TestClock.layer())
+      const dataDirectory = `${Path.dirname(path)}/data`
+      Fs.mkdirSync(`${dataDirectory}/backups`, { recursive: true })
+      const canChown = yield* Effect.isSuccess(Effect.try(() => Fs.chownSync(dataDirectory, 65_532, 65_532)))
+      if (!canChown) test.skip("only root can give files to another user")
+      const filesOfRoot = (): Array<string> =>
+        Fs.readdirSync(dataDirectory, { recursive: true, encoding: "utf8" })
+          .filter((name) => Fs.lstatSync(`${dataDirectory}/${name}`).uid === 0)
+
+      yield* Effect.provide(NodeRestore.run(path, { name: "dkv-0", dataDirectory }), NodeFileSystem.layer)
+      assert.deepStrictEqual(filesOfRoot(), ["backups"])
+      yield* Effect.scoped(NodeTakeOver.open(dataDirectory))
+      assert.deepStrictEqual(filesOfRoot(), ["backups"])
+      Fs.symlinkSync(path, `${dataDirectory}/damaged`)
+      yield* Effect.scoped(Effect.flatMap(NodeTakeOver.open(dataDirectory), ({ takeOver }) => takeOver))
+      assert.deepStrictEqual(filesOfRoot(), ["backups"])
+      assert.strictEqual(Fs.statSync(path).uid, 0, "the target of a link keeps its owner")
     }))
 
   it.effect("that cannot be read is refused with the reason of the system", () =>
