@@ -59,9 +59,7 @@ export const price = (
   return [
     `If ${name} continues alone:`,
     `- Data that the others acknowledged and ${name} does not have is lost.`,
-    `- Entries ${
-      applied.index + 1
-    } to ${lastIndex} of the log take effect, even if they were never acknowledged to their callers.`,
+    ...lastIndex > applied.index ? [unapplied(applied.index + 1, lastIndex)] : [],
     ...damaged?.part === "log"
       ? [
         `- The log is damaged: entries behind ${applied.index} that only the log has may be lost, even if they were acknowledged.`
@@ -77,8 +75,13 @@ export const price = (
         others.join(", ")
       } must not be started again with their old data: the cluster gets a new id and refuses them. ` +
         "Remove their data directories first."
-  ].filter((line) => lastIndex > applied.index || !line.startsWith("- Entries")).join("\n")
+  ].join("\n")
 }
+
+const unapplied = (first: number, last: number): string =>
+  first === last
+    ? `- Entry ${last} of the log takes effect, even if it was never acknowledged to its caller.`
+    : `- Entries ${first} to ${last} of the log take effect, even if they were never acknowledged to their callers.`
 
 /** The message for a recovery that an earlier run has started and not completed. */
 export const decided = ({ name }: Survivor): string =>
