@@ -2,6 +2,7 @@
 import { PathSetting } from "@dkv/cli"
 import { Config, Effect, Option } from "effect"
 import { Flag } from "effect/cli"
+import * as Params from "./Params.ts"
 import { defaultEndpoint, defaultTimeout, formats } from "./Settings.ts"
 import type { Typed } from "./Settings.ts"
 
@@ -47,10 +48,7 @@ export const programVariables = [
 ] as const
 
 const described = (name: Name, metavar: string, description: string): Flag.Flag<string> =>
-  Flag.String(name).pipe(
-    Flag.withMetavar(metavar),
-    Flag.withDescription(`${description} [$${variableOf(name)}]`)
-  )
+  Params.text(name, metavar, `${description} [$${variableOf(name)}]`)
 
 /** The text of a flag or of its variable, and which of them it came from. */
 const typed = (name: Name, text: Flag.Flag<string>): Flag.Flag<Option.Option<Typed>> =>
@@ -102,9 +100,9 @@ export const shared = {
     described("password", "TEXT", "Password of --user; others may see it in the list of processes")
   ),
   loginToken: typed("login-token", described("login-token", "TOKEN", "Log in with a token of dkvctl login")),
-  plainLogin: Flag.Boolean("plain-login").pipe(
-    Flag.withDescription("Log in at other machines without TLS, too: anyone on the network path can read the password"),
-    Flag.withDefault(false)
+  plainLogin: Params.toggle(
+    "plain-login",
+    "Log in at other machines without TLS, too: anyone on the network path can read the password"
   ),
   writeOut: typed(
     "write-out",

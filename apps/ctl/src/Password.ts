@@ -1,15 +1,15 @@
 /** Asks for a password: at a terminal without showing it, else the first line of the input. */
 import { Effect, Redacted } from "effect"
 import { Screen } from "./terminal/Screen.ts"
-import { UsageError } from "./Settings.ts"
+import { wrong } from "./UsageError.ts"
 
-const noPassword = new UsageError({ message: "no password was given" })
+const noPassword = wrong("no password was given")
 
 const firstLine = Effect.gen(function*() {
   const bytes = yield* (yield* Screen).readAll
   const [line = ""] = new TextDecoder().decode(bytes).split(/\r?\n/)
   return line === ""
-    ? yield* new UsageError({ message: "the input has no password: write it there, or run this at a terminal" })
+    ? yield* wrong("the input has no password: write it there, or run this at a terminal")
     : Redacted.make(line)
 })
 
@@ -17,9 +17,7 @@ const firstLine = Effect.gen(function*() {
 export const ask = Effect.fnUntraced(function*(user: string, variable = "DKVCTL_PASSWORD", flag = "--user") {
   const typed = yield* (yield* Screen).askSecret?.(`Password of ${user}: `) ?? Effect.undefined
   return typed === undefined
-    ? yield* new UsageError({
-      message: `the password of ${user} is missing: set ${variable}, or write ${flag} ${user}:PASSWORD`
-    })
+    ? yield* wrong(`the password of ${user} is missing: set ${variable}, or write ${flag} ${user}:PASSWORD`)
     : Redacted.make(typed)
 })
 
@@ -31,5 +29,5 @@ export const choose = Effect.fnUntraced(function*(user: string) {
   if (password === undefined || password === "") return yield* noPassword
   return (yield* askSecret("The same again: ")) === password
     ? Redacted.make(password)
-    : yield* new UsageError({ message: "the two passwords differ: nothing was changed" })
+    : yield* wrong("the two passwords differ: nothing was changed")
 })

@@ -15,7 +15,7 @@ import { elsewhere, synonyms } from "./Suggestions.ts"
 import { ScreenError } from "./terminal/Screen.ts"
 import type { Screen } from "./terminal/Screen.ts"
 import type { Reach } from "./Session.ts"
-import { UsageError } from "./Settings.ts"
+import { UsageError } from "./UsageError.ts"
 import { version } from "./Version.ts"
 
 const oneLine = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, " ")

@@ -15,8 +15,9 @@ import {
 import { warn } from "./Log.ts"
 import * as Password from "./Password.ts"
 import { fromGiven, time } from "./Settings.ts"
-import type { Settings, Typed, UsageError } from "./Settings.ts"
+import type { Settings, Typed } from "./Settings.ts"
 import * as Tls from "./Tls.ts"
+import type { UsageError } from "./UsageError.ts"
 
 /** Makes the layer of a cluster from settings. Tests provide their own. */
 export class Reach extends Context.Service<Reach, (settings: Settings) => Layer.Layer<Cluster>>()("@dkv/ctl/Reach") {}

@@ -3,14 +3,10 @@ import { MissingUnit } from "@dkv/cli"
 import { Login } from "@dkv/client"
 import type { Client, LoginOptions } from "@dkv/client"
 import { Address, TimeText } from "@dkv/protocol"
-import { Result, Schema } from "effect"
+import { Result } from "effect"
 import type { Option } from "effect"
 import * as Limits from "./Limits.ts"
-
-/** The command or its variables are wrong. The message says what to write instead. Exit code 2. */
-export class UsageError extends Schema.TaggedError<UsageError>()("UsageError", {
-  message: Schema.String
-}) {}
+import { UsageError } from "./UsageError.ts"
 
 export const formats = ["simple", "json", "table"] as const
 export type Format = (typeof formats)[number]

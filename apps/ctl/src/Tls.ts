@@ -3,8 +3,8 @@ import { NamedFiles } from "@dkv/cli"
 import { Credentials } from "@dkv/tls"
 import { Effect } from "effect"
 import type { FileSystem } from "effect"
-import { UsageError } from "./Settings.ts"
 import type { Settings } from "./Settings.ts"
+import { UsageError, wrong } from "./UsageError.ts"
 
 /** Fails if a file cannot be read, or does not have what it needs. */
 export const check = Effect.fnUntraced(function*({ tls, tlsFiles }: Settings): Effect.fn.Return<
@@ -13,7 +13,7 @@ export const check = Effect.fnUntraced(function*({ tls, tlsFiles }: Settings): E
   FileSystem.FileSystem
 > {
   const fault = yield* NamedFiles.fault(tlsFiles)
-  if (fault !== undefined) return yield* new UsageError({ message: fault })
+  if (fault !== undefined) return yield* wrong(fault)
   if (tls === undefined) return
   yield* Effect.mapError(
     Credentials.read({ ...tls, trustedCaFile: tls.caFile }),

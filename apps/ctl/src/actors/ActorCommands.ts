@@ -1,12 +1,13 @@
 /** The commands below `dkvctl actors`. */
 import { type Entity, Messages, Purging, Repairs, Shards, States } from "@dkv/runtime/internal/admin"
 import { Effect } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
-import { UsageError } from "../Settings.ts"
+import { argument, help, textOption, toggle } from "../Params.ts"
+import { wrong } from "../UsageError.ts"
 import * as Answers from "./Answers.ts"
 import * as CallCommands from "./CallCommands.ts"
-import { argument, flags, handlers, help, optional, paging, text } from "./Group.ts"
+import { flags, handlers, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("actors").pipe(Command.withSharedFlags(flags))
 const { change, list, read } = handlers(group)
@@ -91,11 +92,11 @@ const retry = Command.make(
     messages: Argument.variadic(message),
     type: text("type", "All failed messages of this type"),
     id: text("id", "With --type: only those of this actor"),
-    all: Flag.Boolean("all").pipe(Flag.withDescription("All failed messages"), Flag.withDefault(false))
+    all: toggle("all", "All failed messages")
   },
   Effect.fnUntraced(function*({ all, messages, ...names }) {
     if ([all, messages.length > 0, names.type !== undefined].filter(Boolean).length !== 1) {
-      return yield* new UsageError({ message: "give exactly one of the ids of messages, --type and --all" })
+      return yield* wrong("give exactly one of the ids of messages, --type and --all")
     }
     yield* messages.length > 0
       ? change({}, (store) => Effect.forEach(messages, (message) => Repairs.retry(store, message)), Answers.done)
@@ -132,16 +133,12 @@ const purgeFailed = Command.make(
   {
     type: optional(type),
     id: optional(id),
-    message: Flag.String("message").pipe(
-      Flag.withMetavar("ID"),
-      Flag.withDescription("Only this message"),
-      Flag.optional
-    ),
-    all: Flag.Boolean("all").pipe(Flag.withDescription("Those of all actors"), Flag.withDefault(false))
+    message: textOption("message", "ID", "Only this message"),
+    all: toggle("all", "Those of all actors")
   },
   Effect.fnUntraced(function*({ all, message, ...names }) {
     if ([all, message._tag === "Some", names.type !== undefined].filter(Boolean).length !== 1) {
-      return yield* new UsageError({ message: "give exactly one of a type, --message and --all" })
+      return yield* wrong("give exactly one of a type, --message and --all")
     }
     yield* change(
       names,

@@ -6,9 +6,10 @@ import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import { Screen } from "../terminal/Screen.ts"
+import { argument, help } from "../Params.ts"
 import * as Answers from "./Answers.ts"
 import * as Cells from "./Cells.ts"
-import { argument, type Handlers, help, optional, text } from "./Group.ts"
+import { type Handlers, optional, text } from "./Group.ts"
 
 const { ActorStates, callMillis, Requests, Runs, Target, Values } = Outside
 

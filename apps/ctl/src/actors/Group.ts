@@ -2,7 +2,7 @@
 import { AdminError, Application, listDefault, listMax } from "@dkv/runtime/internal/admin"
 import type { Page, Store } from "@dkv/runtime/internal/admin"
 import { Config, Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { fromClient } from "../cluster/ClientFailure.ts"
 import { ExitCode } from "../ExitCode.ts"
@@ -10,31 +10,22 @@ import { Failure } from "../Failure.ts"
 import { actorsPrefixVariable } from "../Flags.ts"
 import * as Notation from "../keys/Notation.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
 import * as Text from "../terminal/Text.ts"
 import * as Cells from "./Cells.ts"
 
 export const flags = {
-  prefix: Flag.String("prefix").pipe(
-    Flag.withMetavar("TEXT"),
-    Flag.withDescription(`The prefix that the runners use (default: actors/) [$${actorsPrefixVariable}]`),
-    Flag.withFallbackConfig(Config.String(actorsPrefixVariable)),
-    Flag.optional,
-    Flag.map(Option.getOrUndefined)
-  ),
-  escaped: Flag.Boolean("escaped").pipe(
-    Flag.withDescription("Names and ids in the arguments have the escapes that lists print: \\n, \\t, \\\\, \\x1b"),
-    Flag.withDefault(false)
+  prefix: Params.text("prefix", "TEXT", `The prefix that the runners use (default: actors/) [$${actorsPrefixVariable}]`)
+    .pipe(Flag.withFallbackConfig(Config.String(actorsPrefixVariable)), Flag.optional, Flag.map(Option.getOrUndefined)),
+  escaped: Params.toggle(
+    "escaped",
+    "Names and ids in the arguments have the escapes that lists print: \\n, \\t, \\\\, \\x1b"
   )
 }
 
 export const text = (name: string, description: string, metavar = "TEXT"): Flag.Flag<string | undefined> =>
-  Flag.String(name).pipe(
-    Flag.withMetavar(metavar),
-    Flag.withDescription(description),
-    Flag.optional,
-    Flag.map(Option.getOrUndefined)
-  )
+  Params.optional(name, metavar, description)
 
 export const paging = {
   limit: Flag.Int("limit").pipe(
@@ -45,17 +36,8 @@ export const paging = {
   after: text("after", "Go on where the page before has ended", "POSITION")
 }
 
-export const argument = (name: string, description: string): Argument.Argument<string> =>
-  Argument.String(name).pipe(Argument.withDescription(description))
-
 export const optional = (given: Argument.Argument<string>): Argument.Argument<string | undefined> =>
   Argument.map(Argument.optional(given), Option.getOrUndefined)
-
-/** The first text is also the line in the list of commands. */
-export const help =
-  (summary: string, details = "") =>
-  <Name extends string, Input, Shared, E, R>(command: Command.Command<Name, Input, Shared, E, R>) =>
-    command.pipe(Command.withShortDescription(summary), Command.withDescription(`${summary}. ${details}`.trim()))
 
 export type Names = Readonly<Record<string, string | undefined>>
 

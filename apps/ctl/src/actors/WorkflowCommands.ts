@@ -6,11 +6,12 @@ import { groupSummaries } from "../Command.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import { warn } from "../Log.ts"
-import { UsageError } from "../Settings.ts"
+import { argument, help, toggle } from "../Params.ts"
+import { wrong } from "../UsageError.ts"
 import * as Answers from "./Answers.ts"
 import * as CallCommands from "./CallCommands.ts"
 import * as Cells from "./Cells.ts"
-import { argument, flags, handlers, help, type Names, optional, paging, text } from "./Group.ts"
+import { flags, handlers, type Names, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("workflows").pipe(Command.withSharedFlags(flags))
 const { change, list, read } = handlers(group)
@@ -62,10 +63,7 @@ const show = Command.make(
 const target = {
   ...filter,
   id: optional(id),
-  all: Flag.Boolean("all").pipe(
-    Flag.withDescription("In place of the key: all runs that list shows with the same name and flags"),
-    Flag.withDefault(false)
-  )
+  all: toggle("all", "In place of the key: all runs that list shows with the same name and flags")
 }
 
 interface Target extends Executions.TextFilter {
@@ -73,17 +71,15 @@ interface Target extends Executions.TextFilter {
   readonly all: boolean
 }
 
-const usage = (message: string): UsageError => new UsageError({ message })
-
 /** `names` are those of the action, which may have escapes. */
 const repair = Effect.fnUntraced(function*<Given extends Names>(
   { all, id, name, since, status, until }: Target,
   names: Given,
   actionOf: (names: Given) => RunRepairs.Action
 ) {
-  if (all === (id !== undefined)) return yield* usage("give either the name and the key of a run, or --all")
+  if (all === (id !== undefined)) return yield* wrong("give either the name and the key of a run, or --all")
   if (name !== undefined && id !== undefined) {
-    if ((status ?? since ?? until) !== undefined) return yield* usage("--status, --since and --until need --all")
+    if ((status ?? since ?? until) !== undefined) return yield* wrong("--status, --since and --until need --all")
     yield* change(
       { ...names, name, id },
       (store, plain) =>
@@ -151,7 +147,7 @@ const skip = Command.make(
   { ...target, step: optional(argument("step", "The name of the step, as show prints it")) },
   Effect.fnUntraced(function*(given) {
     const [id, step] = afterKey(given, given.step)
-    if (step === undefined) return yield* usage("give the name of the workflow, a key or --all, and a step")
+    if (step === undefined) return yield* wrong("give the name of the workflow, a key or --all, and a step")
     yield* repair({ ...given, id }, { step }, ({ step }) => ({ action: "skip", step }))
   })
 ).pipe(help(
@@ -168,10 +164,10 @@ const signal = Command.make(
   },
   Effect.fnUntraced(function*(given) {
     const [id, event, json] = afterKey(given, given.event, given.json)
-    if (event === undefined) return yield* usage("give the name of the workflow, a key or --all, and an event")
+    if (event === undefined) return yield* wrong("give the name of the workflow, a key or --all, and an event")
     const value = yield* Effect.try({
       try: (): unknown => json === undefined ? undefined : JSON.parse(json),
-      catch: () => usage(`the value ${Cells.text(json!)} is not JSON: a text needs quotes, such as '"yes"'`)
+      catch: () => wrong(`the value ${Cells.text(json!)} is not JSON: a text needs quotes, such as '"yes"'`)
     })
     yield* repair({ ...given, id }, { event }, ({ event }) => ({ action: "signal", event, value }))
   })

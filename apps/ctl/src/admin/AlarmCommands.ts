@@ -1,18 +1,18 @@
 /** The commands about alarms, which make the whole cluster refuse puts. */
 import { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import type { Cluster } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
 
 const kind = Argument.Literals("kind", Admin.Alarm.fields.kind.literals)
 
-const member = (description: string) =>
-  Flag.String("member").pipe(Flag.withMetavar("MEMBER"), Flag.withDescription(description), Flag.optional)
+const member = (description: string) => Params.textOption("member", "MEMBER", description)
 
 /** An id need not be that of a member: an alarm stays when its member leaves. */
 const idOf = Effect.fnUntraced(function*(cluster: Cluster["Service"], given: Option.Option<string>) {

@@ -2,28 +2,29 @@
 import { HomePath } from "@dkv/cli"
 import { BackupFile, Monotonic } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command } from "effect/cli"
 import { createHash } from "node:crypto"
 import * as Answer from "../Answer.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as Params from "../Params.ts"
 import * as FileErrors from "../terminal/FileErrors.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
 import * as CallDeadline from "../cluster/CallDeadline.ts"
 import * as WholeFile from "../terminal/WholeFile.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
 
-const file = (description: string) => Argument.String("file").pipe(Argument.withDescription(description))
+const file = (description: string) => Params.argument("file", description)
 
 const pathOf = (typed: string): Effect.Effect<string, UsageError> =>
   typed.trim() === ""
-    ? Effect.fail(new UsageError({ message: "the name of the file is empty" }))
+    ? wrong("the name of the file is empty")
     : typed === "-"
-    ? Effect.fail(new UsageError({ message: "a backup is a file that is read twice: give its name instead of -" }))
+    ? wrong("a backup is a file that is read twice: give its name instead of -")
     : Effect.succeed(HomePath.expand(typed))
 
 const failed = (message: string) => Failure.of(ExitCode.failed, message)
@@ -55,11 +56,9 @@ export const backupSave = Command.make(
   "backup-save",
   {
     file: file("Where to write the backup. An existing file is replaced once the new one is whole"),
-    stale: Flag.Boolean("stale").pipe(
-      Flag.withDescription(
-        "Save the state of the member at the endpoint alone: works without a majority, and may miss acknowledged writes"
-      ),
-      Flag.withDefault(false)
+    stale: Params.toggle(
+      "stale",
+      "Save the state of the member at the endpoint alone: works without a majority, and may miss acknowledged writes"
     )
   },
   (given) =>

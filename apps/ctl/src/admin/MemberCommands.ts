@@ -5,18 +5,17 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
-import { defaultPort, UsageError } from "../Settings.ts"
+import { defaultPort } from "../Settings.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
 
 const defaultPeerPort = 2380
 
-const member = Argument.String("member").pipe(Argument.withDescription("Name or id of the member"))
+const member = Params.argument("member", "Name or id of the member")
 
-const force = Flag.Boolean("force").pipe(
-  Flag.withDescription("Make the change even if the new majority does not answer"),
-  Flag.withDefault(false)
-)
+const force = Params.toggle("force", "Make the change even if the new majority does not answer")
 
 const noList = Failure.of(
   ExitCode.failed,
@@ -26,11 +25,9 @@ const noList = Failure.of(
 export const list = Command.make(
   "member-list",
   {
-    stale: Flag.Boolean("stale").pipe(
-      Flag.withDescription(
-        "Ask the member at the endpoint alone: works without a majority, and may miss recent changes"
-      ),
-      Flag.withDefault(false)
+    stale: Params.toggle(
+      "stale",
+      "Ask the member at the endpoint alone: works without a majority, and may miss recent changes"
     )
   },
   ({ stale }) =>
@@ -58,39 +55,28 @@ const whatNext = ({ autoPromote, role }: { readonly autoPromote: boolean; readon
 export const join = Command.make(
   "member-join",
   {
-    name: Argument.String("name").pipe(Argument.withDescription("Name of the new member")),
-    address: Argument.String("address").pipe(
-      Argument.withDescription("Its peer address, HOST:PORT, at which the other members can connect to it")
+    name: Params.argument("name", "Name of the new member"),
+    address: Params.argument("address", "Its peer address, HOST:PORT, at which the other members can connect to it"),
+    clientAddress: Params.textOption(
+      "client-address",
+      "HOST:PORT",
+      "Its client address, if the one that it reports is not the right one"
     ),
-    clientAddress: Flag.String("client-address").pipe(
-      Flag.withMetavar("HOST:PORT"),
-      Flag.withDescription("Its client address, if the one that it reports is not the right one"),
-      Flag.optional
-    ),
-    id: Flag.String("id").pipe(
-      Flag.withMetavar("ID"),
-      Flag.withDescription("Its id, 16 hex digits, if it cannot report it now"),
-      Flag.optional
-    ),
-    learner: Flag.Boolean("learner").pipe(
-      Flag.withDescription("Keep it a learner, which has all data and no vote, until member-promote"),
-      Flag.withDefault(false)
-    ),
-    witness: Flag.Boolean("witness").pipe(
-      Flag.withDescription(
-        "The member was started with --witness: it votes and holds no data. Needed only with --id; otherwise the member reports it"
-      ),
-      Flag.withDefault(false)
+    id: Params.textOption("id", "ID", "Its id, 16 hex digits, if it cannot report it now"),
+    learner: Params.toggle("learner", "Keep it a learner, which has all data and no vote, until member-promote"),
+    witness: Params.toggle(
+      "witness",
+      "The member was started with --witness: it votes and holds no data. Needed only with --id; otherwise the member reports it"
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const peerAddress = yield* address("ADDRESS", given.address, defaultPeerPort)
       const clientAddress = Option.isSome(given.clientAddress)
         ? yield* address("--client-address", given.clientAddress.value, defaultPort)
         : ""
       if (Option.isSome(given.id) && !/^[0-9a-f]{16}$/.test(given.id.value)) {
-        return yield* new UsageError({ message: `--id "${given.id.value}" is no id: 16 digits or letters a to f` })
+        return yield* wrong(`--id "${given.id.value}" is no id: 16 digits or letters a to f`)
       }
       const joined = yield* cluster.join({
         name: given.name,
@@ -108,7 +94,6 @@ export const join = Command.make(
         )
       )
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Adds a new member. Start it first, with --initial-cluster-state=existing and all members in --initial-cluster. The cluster contacts it at ADDRESS. " +
@@ -165,20 +150,19 @@ export const update = Command.make(
       Flag.optional
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       if (Option.isNone(given.priority)) {
-        return yield* new UsageError({ message: "there is nothing to change: give --priority" })
+        return yield* wrong("there is nothing to change: give --priority")
       }
       const priority = given.priority.value
       if (!isPriority(priority)) {
-        return yield* new UsageError({ message: `--priority ${priority} has more than 32 bits` })
+        return yield* wrong(`--priority ${priority} has more than 32 bits`)
       }
       const members = yield* cluster.update(given.member, { priority })
       const simple = `${given.member} has priority ${priority} now\n`
       yield* Answer.printChange(format, { ...ClusterAnswers.members(members), simple })
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Changes the priority of a member. Tables and JSON show all members afterwards. The priority matters at the next election: a voter first waits for voters with a higher priority. " +
@@ -194,9 +178,8 @@ export const update = Command.make(
 export const transfer = Command.make(
   "leader-transfer",
   {
-    member: Argument.String("member").pipe(
-      Argument.withDescription("Name or id of the next leader; the most up-to-date voter if absent"),
-      Argument.optional
+    member: Argument.optional(
+      Params.argument("member", "Name or id of the next leader; the most up-to-date voter if absent")
     )
   },
   (given) =>
@@ -220,8 +203,6 @@ export const transfer = Command.make(
 const address = (what: string, text: string, defaultPort: number): Effect.Effect<string, UsageError> => {
   const parsed = Address.fromText(text, defaultPort)
   return parsed === undefined || parsed.host === "" || (parsed.port === 0 && !Address.isPath(parsed.host))
-    ? Effect.fail(
-      new UsageError({ message: `${what} "${text}" is no address: write HOST:PORT, for example localhost:2383` })
-    )
+    ? wrong(`${what} "${text}" is no address: write HOST:PORT, for example localhost:2383`)
     : Effect.succeed(Address.format(parsed))
 }

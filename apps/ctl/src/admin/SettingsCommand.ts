@@ -5,15 +5,16 @@ import { Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
+import { wrong } from "../UsageError.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
 
 /** The size of the flag. Warns if the unit seems to be missing. */
 const spaceOf = Effect.fnUntraced(function*(text: string) {
   const bytes = SizeText.parse(text)
   if (bytes === undefined) {
-    return yield* new UsageError({ message: `--space-limit "${text}" is no size: write for example 500MB or 16GB` })
+    return yield* wrong(`--space-limit "${text}" is no size: write for example 500MB or 16GB`)
   }
   if (bytes > 0 && bytes < Limits.doubtfulBytes && Number(text) === bytes) {
     yield* warn(`--space-limit ${bytes} means ${bytes} bytes; write ${bytes}GB for gigabytes`)
@@ -57,12 +58,10 @@ export const settings = Command.make(
       Flag.withDescription("How many old revisions can be read; 0, the default, for no limit"),
       Flag.optional
     ),
-    spaceLimit: Flag.String("space-limit").pipe(
-      Flag.withMetavar("SIZE"),
-      Flag.withDescription(
-        "The most that keys, values and old revisions may take: 500MB, 16GB. Then writes are refused, but not deletes. Default: 8GiB; 0 for no limit"
-      ),
-      Flag.optional
+    spaceLimit: Params.textOption(
+      "space-limit",
+      "SIZE",
+      "The most that keys, values and old revisions may take: 500MB, 16GB. Then writes are refused, but not deletes. Default: 8GiB; 0 for no limit"
     )
   },
   ({ deadMemberMillis, deadMembers, historyMillis, historyRevisions, leaderLeases, spaceLimit }) =>

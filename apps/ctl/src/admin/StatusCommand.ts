@@ -1,20 +1,18 @@
 /** The command `status`: the state of all members, and what needs attention. */
 import { Findings } from "@dkv/protocol"
 import { Console, Effect, Option } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Text from "../terminal/Text.ts"
 import * as StatusAnswers from "./StatusAnswers.ts"
 import * as ClusterStatus from "./ClusterStatus.ts"
 
-const check = Flag.Boolean("check").pipe(
-  Flag.withDescription("Also exit with code 1 if anything in the cluster needs attention. For monitors"),
-  Flag.withDefault(false)
-)
+const check = Params.toggle("check", "Also exit with code 1 if anything in the cluster needs attention. For monitors")
 
 export const status = Command.make(
   "status",

@@ -4,15 +4,14 @@ import { Address } from "@dkv/protocol"
 import { Clock, DateTime, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import * as Params from "../Params.ts"
+import { wrong } from "../UsageError.ts"
 import * as CertFiles from "./CertFiles.ts"
 import * as CertRevocation from "./CertRevocation.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
 
 const flags = {
-  dir: Flag.String("dir").pipe(
-    Flag.withMetavar("DIRECTORY"),
-    Flag.withDescription("Where the authorities and certificates are (default: certs)"),
+  dir: Params.text("dir", "DIRECTORY", "Where the authorities and certificates are (default: certs)").pipe(
     Flag.withDefault("certs")
   ),
   days: Flag.Int("days").pipe(
@@ -24,8 +23,6 @@ const flags = {
 
 /** Ten years, as long as the authorities. */
 const daysMax = 3650
-
-const wrong = (message: string) => Effect.fail(new UsageError({ message }))
 
 const placeOf = Effect.fnUntraced(function*({ days, dir }: { readonly days: number; readonly dir: string }) {
   const directory = HomePath.expand(dir.trim()).replace(/(?<=.)[/\\]+$/, "")
@@ -65,8 +62,7 @@ const membersOf = Effect.fnUntraced(function*(texts: ReadonlyArray<string>) {
 export const create = Command.make(
   "cert-create",
   {
-    members: Argument.String("member").pipe(
-      Argument.withDescription("NAME=HOST of each member; the text of --initial-cluster does"),
+    members: Params.argument("member", "NAME=HOST of each member; the text of --initial-cluster does").pipe(
       Argument.variadic({ min: 1 })
     ),
     ...flags
@@ -118,7 +114,7 @@ export const create = Command.make(
 
 export const user = Command.make(
   "cert-user",
-  { user: Argument.String("user").pipe(Argument.withDescription("The name of the user")), ...flags },
+  { user: Params.argument("user", "The name of the user"), ...flags },
   Effect.fnUntraced(function*(given) {
     const { format } = yield* Session.settings
     const { directory, until } = yield* placeOf(given)
@@ -145,16 +141,11 @@ export const user = Command.make(
 export const revoke = Command.make(
   "cert-revoke",
   {
-    certificates: Argument.String("certificate").pipe(
-      Argument.withDescription(
-        "Its file, or the name of a user or member, which revokes all its valid certificates; without any, the lists stay as they are, or begin empty"
-      ),
-      Argument.variadic()
-    ),
-    undo: Flag.Boolean("undo").pipe(
-      Flag.withDescription("Remove the certificates from the list, so that they are accepted again"),
-      Flag.withDefault(false)
-    ),
+    certificates: Params.argument(
+      "certificate",
+      "Its file, or the name of a user or member, which revokes all its valid certificates; without any, the lists stay as they are, or begin empty"
+    ).pipe(Argument.variadic()),
+    undo: Params.toggle("undo", "Remove the certificates from the list, so that they are accepted again"),
     dir: flags.dir
   },
   Effect.fnUntraced(function*(given) {

@@ -9,12 +9,12 @@ import { constants } from "node:os"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import type { programVariables } from "../Flags.ts"
+import * as Params from "../Params.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 import * as ProcessTree from "./ProcessTree.ts"
-import { UsageError } from "../Settings.ts"
 import * as Text from "../terminal/Text.ts"
 
-export const argument = (description: string) =>
-  Argument.String("program").pipe(Argument.withDescription(description), Argument.variadic())
+export const argument = (description: string) => Params.argument("program", description).pipe(Argument.variadic())
 
 type Variables = { readonly [name in (typeof programVariables)[number]]?: string }
 
@@ -34,15 +34,13 @@ export const split = Effect.fnUntraced(function*(
 ): Effect.fn.Return<Split, UsageError> {
   const literals = yield* Arguments.Literals
   if (literals > all.length) {
-    return yield* new UsageError({
-      message: `there is no name: write one before --, as in dkvctl lock NAME -- ${name}`
-    })
+    return yield* wrong(`there is no name: write one before --, as in dkvctl lock NAME -- ${name}`)
   }
   // Two names would be one lock.
   if (name !== undefined && [name, ...all.slice(0, all.length - literals)].some(Text.isGarbled)) {
-    return yield* new UsageError({
-      message: "the name or value has bytes that are not UTF-8: set the terminal to UTF-8, or convert the script"
-    })
+    return yield* wrong(
+      "the name or value has bytes that are not UTF-8: set the terminal to UTF-8, or convert the script"
+    )
   }
   return { values: all.slice(0, all.length - literals), program: all.slice(all.length - literals) }
 })

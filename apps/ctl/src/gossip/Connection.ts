@@ -49,6 +49,7 @@ const open = Effect.fnUntraced(function*(given: Given, rootKey: string) {
       while: ({ reason }) => isPatient === true && reason === "Unavailable",
       schedule: Schedule.upTo(Schedule.spaced(gossipRetryMillis), { duration: timeout })
     }),
+    // gRPC has one code for an address without a member and for a member that cannot serve. Only the text differs.
     Effect.catchIf(
       ({ message, reason }) => reason === "Unavailable" && !/certificate|users|has stopped|gossip data/.test(message),
       ({ message }) =>

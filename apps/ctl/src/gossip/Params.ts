@@ -1,17 +1,8 @@
-/** Short forms for the flags and the help of the gossip commands. */
-import { Command, Flag } from "effect/cli"
+/** The flags that several gossip commands have, and the short forms that `dkv gossip` uses. */
+import type { Flag } from "effect/cli"
+import { textOr, toggle } from "../Params.ts"
 
-export const text = (name: string, metavar: string, description: string): Flag.Flag<string> =>
-  Flag.String(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(description))
-
-export const textOr = (name: string, metavar: string, description: string, byDefault: string): Flag.Flag<string> =>
-  Flag.withDefault(text(name, metavar, `${description} (default: ${byDefault})`), byDefault)
-
-export const optional = (name: string, metavar: string, description: string): Flag.Flag<string | undefined> =>
-  Flag.withDefault(text(name, metavar, description), undefined)
-
-export const toggle = (name: string, description: string): Flag.Flag<boolean> =>
-  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+export { help, optional, text, textOr, toggle } from "../Params.ts"
 
 export const keyType: Flag.Flag<string> = textOr(
   "type",
@@ -23,14 +14,3 @@ export const keyType: Flag.Flag<string> = textOr(
 export const dryRun: Flag.Flag<boolean> = toggle("dry-run", "Only list the keys, and change nothing")
 
 export const watch: Flag.Flag<boolean> = toggle("watch", "Go on, and print each key that is added, updated or removed")
-
-export const help =
-  (summary: string, details = "", ...examples: ReadonlyArray<string>) =>
-  <Name extends string, Input, Shared, E, R>(
-    command: Command.Command<Name, Input, Shared, E, R>
-  ): Command.Command<Name, Input, Shared, E, R> =>
-    command.pipe(
-      Command.withDescription(`${summary}. ${details}`.trim()),
-      Command.withShortDescription(summary),
-      Command.withExamples(examples.map((command) => ({ command })))
-    )

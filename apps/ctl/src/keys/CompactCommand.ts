@@ -14,12 +14,11 @@ export const compact = Command.make(
       Argument.optional
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const revision = yield* ReadFlags.valueOf("compact", given.revision)
       yield* Answer.printChange(format, KeyAnswers.compacted(yield* cluster.compact(revision)))
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Compacts the history: removes all revisions before the given one, so that they take no disk space. Present values stay. The space is given back in the background."

@@ -5,21 +5,20 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as Params from "../Params.ts"
 import * as Suggestions from "../Suggestions.ts"
 import { prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
 import { idFlag, lifeOf } from "../leases/LeaseCommands.ts"
-import { UsageError } from "../Settings.ts"
 import * as Text from "../terminal/Text.ts"
 
 const none = new Uint8Array(0)
-
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
 
 const ifRevision = Flag.Int("if-revision").pipe(
   Flag.withMetavar("REVISION"),
@@ -35,13 +34,13 @@ const expectedOf = (given: Option.Option<number>): Effect.Effect<number | undefi
     ? wrong(`--if-revision ${given.value} is not a revision: give a number from 0 up`)
     : Effect.succeed(Option.getOrUndefined(given))
 
-const key = (description: string) => Argument.String("key").pipe(Argument.withDescription(description))
+const key = (description: string) => Params.argument("key", description)
 
 export const get = Command.make(
   "get",
   { key: key("The key"), ...ReadFlags.flags, ...Notation.flags },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const bytes = yield* keyBytes(given.key, notation)
       const { kvs } = yield* cluster.range(
@@ -57,7 +56,6 @@ export const get = Command.make(
       }
       yield* Answer.print(format, KeyAnswers.keyValue(found, notation))
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Prints the value of a key: its exact bytes, so that you can pipe it into a file. Exit code 3 if there is no such key."
@@ -106,44 +104,38 @@ export const set = Command.make(
   "set",
   {
     key: key("The key"),
-    value: Argument.String("value").pipe(
-      Argument.withDescription(
+    value: Argument.optional(
+      Params.argument(
+        "value",
         "The value, which may be empty (\"\"); - reads its exact bytes from the input. Put -- before a value that begins with -"
-      ),
-      Argument.optional
+      )
     ),
     ifRevision,
-    ttl: Flag.String("ttl").pipe(
-      Flag.withMetavar("TIME"),
-      Flag.withDescription(
-        "Delete the key after this time (30s, 5m), unless it is set again. Parts of a second are rounded up"
-      ),
-      Flag.optional
+    ttl: Params.textOption(
+      "ttl",
+      "TIME",
+      "Delete the key after this time (30s, 5m), unless it is set again. Parts of a second are rounded up"
     ),
     lease: idFlag("lease").pipe(
       Flag.withDescription("Delete the key when this lease ends"),
       Flag.optional
     ),
-    keepValue: Flag.Boolean("keep-value").pipe(
-      Flag.withDescription(
-        "In place of a value: change only the lease or the time to live. Exit code 3 if there is no such key"
-      ),
-      Flag.withDefault(false)
+    keepValue: Params.toggle(
+      "keep-value",
+      "In place of a value: change only the lease or the time to live. Exit code 3 if there is no such key"
     ),
-    keepLease: Flag.Boolean("keep-lease").pipe(
-      Flag.withDescription("The key keeps its lease or its time to live. Exit code 3 if there is no such key"),
-      Flag.withDefault(false)
+    keepLease: Params.toggle(
+      "keep-lease",
+      "The key keeps its lease or its time to live. Exit code 3 if there is no such key"
     ),
-    text: Flag.Boolean("text").pipe(
-      Flag.withDescription(
-        "With -: the input is text. Store it as UTF-8, without byte-order mark, carriage returns and the last line end"
-      ),
-      Flag.withDefault(false)
+    text: Params.toggle(
+      "text",
+      "With -: the input is text. Store it as UTF-8, without byte-order mark, carriage returns and the last line end"
     ),
     ...Notation.flags
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const bytes = yield* keyBytes(given.key, notation)
       const expected = yield* expectedOf(given.ifRevision)
@@ -174,7 +166,6 @@ export const set = Command.make(
       })
       yield* Answer.printChange(format, Answer.changed(revision, Option.none()))
     }))
-  })
 ).pipe(
   Command.withAlias("put"),
   Command.withDescription(
@@ -196,8 +187,8 @@ export const set = Command.make(
 export const getMany = Command.make(
   "get-many",
   { keys: key("The keys").pipe(Argument.atLeast(1)), ...ReadFlags.flags, ...Notation.flags },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const { kvs, revision } = yield* cluster.getMany(
         yield* Effect.forEach(given.keys, (key) => keyBytes(key, notation)),
@@ -210,7 +201,6 @@ export const getMany = Command.make(
       const missing = given.keys.filter((_, at) => Option.isNone(kvs[at]!))
       if (missing.length > 0) return yield* Failure.of(ExitCode.notFound, `there is no key ${missing.join(", ")}`)
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Reads several keys at one revision, and prints them as range does. Exit code 3 if one of them does not exist; the others are still printed."
@@ -227,24 +217,19 @@ export const increment = Command.make(
       Argument.withDescription("The integer to add (default: 1). Put -- before a negative one"),
       Argument.withDefault(1)
     ),
-    ttl: Flag.String("ttl").pipe(
-      Flag.withMetavar("TIME"),
-      Flag.withDescription("If the key is new, delete it after this time (30s, 5m)"),
-      Flag.optional
-    ),
+    ttl: Params.textOption("ttl", "TIME", "If the key is new, delete it after this time (30s, 5m)"),
     lease: idFlag("lease").pipe(
       Flag.withDescription("If the key is new, delete it when this lease ends"),
       Flag.optional
     ),
     ...Notation.flags
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const bytes = yield* keyBytes(given.key, yield* Notation.notationOf(given))
       const sum = yield* cluster.increment(bytes, given.by, yield* lastingOf(given))
       yield* Answer.printChange(format, KeyAnswers.sum(sum))
     }))
-  })
 ).pipe(
   Command.withAlias("incr"),
   Command.withDescription(
@@ -262,17 +247,13 @@ const deleteKey = Command.make(
   "delete",
   {
     key: key("The key").pipe(Argument.optional),
-    prefix: Flag.String("prefix").pipe(
-      Flag.withMetavar("TEXT"),
-      Flag.withDescription("All keys that begin with this, instead of one key"),
-      Flag.optional
-    ),
-    all: Flag.Boolean("all").pipe(Flag.withDescription("All keys of the store"), Flag.withDefault(false)),
+    prefix: Params.textOption("prefix", "TEXT", "All keys that begin with this, instead of one key"),
+    all: Params.toggle("all", "All keys of the store"),
     ifRevision,
     ...Notation.flags
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const expected = yield* expectedOf(given.ifRevision)
       const count = Number(Option.isSome(given.key)) + Number(Option.isSome(given.prefix)) + Number(given.all)
@@ -299,7 +280,6 @@ const deleteKey = Command.make(
       const advice = deleted === 0 && Option.isSome(given.key) ? Suggestions.ifPattern(given.key.value, "delete") : ""
       if (advice !== "") yield* warn(`there is no such key${advice}`)
     }))
-  })
 ).pipe(
   Command.withAlias("del"),
   Command.withDescription(

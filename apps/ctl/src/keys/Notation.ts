@@ -3,30 +3,25 @@
  * any bytes, and the output of `range` can be used as arguments.
  */
 import { Effect } from "effect"
-import { Flag } from "effect/cli"
-import { UsageError } from "../Settings.ts"
+import * as Params from "../Params.ts"
 import * as Text from "../terminal/Text.ts"
 import type { Notation } from "../terminal/Text.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 
 export const flags = {
-  escaped: Flag.Boolean("escaped").pipe(
-    Flag.withDescription("Keys and values in the arguments have the escapes that range prints: \\n, \\t, \\\\, \\xff"),
-    Flag.withDefault(false)
+  escaped: Params.toggle(
+    "escaped",
+    "Keys and values in the arguments have the escapes that range prints: \\n, \\t, \\\\, \\xff"
   ),
-  base64: Flag.Boolean("base64").pipe(
-    Flag.withDescription("Keys and values are in Base64, in the arguments and in the output of range"),
-    Flag.withDefault(false)
-  )
+  base64: Params.toggle("base64", "Keys and values are in Base64, in the arguments and in the output of range")
 }
 
 export const notationOf = (
   given: { readonly base64: boolean; readonly escaped: boolean }
 ): Effect.Effect<Notation, UsageError> =>
   given.escaped && given.base64
-    ? Effect.fail(new UsageError({ message: "--escaped and --base64 exclude each other: give one" }))
+    ? wrong("--escaped and --base64 exclude each other: give one")
     : Effect.succeed(given.escaped ? "escaped" : given.base64 ? "base64" : "text")
-
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
 
 /**
  * The bytes of an argument. `what` is its name in messages. `advice` is added to the message if the bytes cannot be

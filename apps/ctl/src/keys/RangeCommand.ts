@@ -5,15 +5,14 @@ import { Argument, Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import { behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
 import type * as Text from "../terminal/Text.ts"
-
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
 
 const sortKeys = {
   "key": "key",
@@ -53,36 +52,17 @@ const detailsOf = Effect.fnUntraced(function*(given: Given): Effect.fn.Return<Op
 export const range = Command.make(
   "range",
   {
-    from: Argument.String("from").pipe(
-      Argument.withDescription("First key, inclusive (default: the first of all)"),
-      Argument.optional
-    ),
-    to: Argument.String("to").pipe(
-      Argument.withDescription("End, exclusive (default: after the last of all)"),
-      Argument.optional
-    ),
-    prefix: Flag.String("prefix").pipe(
-      Flag.withMetavar("TEXT"),
-      Flag.withDescription("Only keys that begin with this, instead of from and to"),
-      Flag.optional
-    ),
+    from: Argument.optional(Params.argument("from", "First key, inclusive (default: the first of all)")),
+    to: Argument.optional(Params.argument("to", "End, exclusive (default: after the last of all)")),
+    prefix: Params.textOption("prefix", "TEXT", "Only keys that begin with this, instead of from and to"),
     limit: Flag.Int("limit").pipe(
       Flag.withMetavar("COUNT"),
       Flag.withDescription("At most this many keys (default: all)"),
       Flag.optional
     ),
-    reverse: Flag.Boolean("reverse").pipe(
-      Flag.withDescription("From the last key to the first"),
-      Flag.withDefault(false)
-    ),
-    keysOnly: Flag.Boolean("keys-only").pipe(
-      Flag.withDescription("Print the keys without their values"),
-      Flag.withDefault(false)
-    ),
-    countOnly: Flag.Boolean("count-only").pipe(
-      Flag.withDescription("Print only the number of keys"),
-      Flag.withDefault(false)
-    ),
+    reverse: Params.toggle("reverse", "From the last key to the first"),
+    keysOnly: Params.toggle("keys-only", "Print the keys without their values"),
+    countOnly: Params.toggle("count-only", "Print only the number of keys"),
     sortBy: Flag.Literals("sort-by", sortNames).pipe(
       Flag.withDescription("The order of the keys (default: key). Another order needs a --limit, or few keys"),
       Flag.optional
@@ -100,8 +80,8 @@ export const range = Command.make(
     ...ReadFlags.flags,
     ...Notation.flags
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const limit = Option.getOrElse(given.limit, () => Infinity)
       if (limit < 1) return yield* wrong(`--limit ${limit} is too small: give at least 1`)
@@ -153,7 +133,6 @@ export const range = Command.make(
         }))
       yield* print(all, last)
     }))
-  })
 ).pipe(
   Command.withAlias("ls"),
   Command.withDescription(

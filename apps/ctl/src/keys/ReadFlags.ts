@@ -2,24 +2,19 @@
 import type { Operation } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
+import { type UsageError, wrong } from "../UsageError.ts"
 
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
-
-const stale = Flag.Boolean("stale").pipe(
-  Flag.withDescription(
-    "Read from the member at the endpoint alone: faster, works without a majority, and may miss recent writes"
-  ),
-  Flag.withDefault(false)
+const stale = Params.toggle(
+  "stale",
+  "Read from the member at the endpoint alone: faster, works without a majority, and may miss recent writes"
 )
 
-const maxStaleness = Flag.String("max-staleness").pipe(
-  Flag.withMetavar("TIME"),
-  Flag.withDescription(
-    "The result has all writes older than this time (500ms, 5s, 1m), and may miss newer ones. The member contacts the leader only if it has not done so within that time"
-  ),
-  Flag.optional
+const maxStaleness = Params.textOption(
+  "max-staleness",
+  "TIME",
+  "The result has all writes older than this time (500ms, 5s, 1m), and may miss newer ones. The member contacts the leader only if it has not done so within that time"
 )
 
 /** A flag that takes a revision. */

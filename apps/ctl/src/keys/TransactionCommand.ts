@@ -7,7 +7,7 @@ import * as Answer from "../Answer.ts"
 import { warn } from "../Log.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
+import { UsageError, wrong } from "../UsageError.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
 import * as ReadFlags from "./ReadFlags.ts"
 import * as TransactionText from "./TransactionText.ts"
@@ -20,15 +20,14 @@ export const transaction = Command.make(
     yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { readAll } = yield* Screen
       const text = TextFile.decode(yield* readAll)
-      if (text === undefined) return yield* new UsageError({ message: "the input is not text in UTF-8 or UTF-16" })
+      if (text === undefined) return yield* wrong("the input is not text in UTF-8 or UTF-16")
       const parsed = TransactionText.parse(text)
       if (Result.isFailure(parsed)) return yield* new UsageError({ message: parsed.failure })
       const onlyReads = Operation.onlyReads(parsed.success)
       if (!onlyReads && consistency !== "linearizable") {
-        return yield* new UsageError({
-          message:
-            "--stale and --max-staleness are for a transaction that only reads, but this one writes: leave the flag out"
-        })
+        return yield* wrong(
+          "--stale and --max-staleness are for a transaction that only reads, but this one writes: leave the flag out"
+        )
       }
       const result = yield* cluster.transact(parsed.success, consistency)
       yield* (onlyReads ? Answer.print : Answer.printChange)(format, KeyAnswers.transaction(result))

@@ -10,16 +10,15 @@ import { behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import type { Bounds } from "../cluster/KeyBounds.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
+import { wrong } from "../UsageError.ts"
 import * as KeyAnswers from "./KeyAnswers.ts"
 import * as Notation from "./Notation.ts"
 import * as RangePages from "./RangePages.ts"
 import { revisionFlag, valueOf } from "./ReadFlags.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
 import * as Text from "../terminal/Text.ts"
 import * as CallDeadline from "../cluster/CallDeadline.ts"
-
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
 
 const boundsOf = Effect.fnUntraced(function*(
   keys: ReadonlyArray<string>,
@@ -72,28 +71,18 @@ export const watch = Command.make(
   "watch",
   {
     args: ChildCommand.argument("The key (default: all keys); after --, a program to run for each change"),
-    prefix: Flag.String("prefix").pipe(
-      Flag.withMetavar("TEXT"),
-      Flag.withDescription("All keys that begin with this"),
-      Flag.optional
-    ),
+    prefix: Params.textOption("prefix", "TEXT", "All keys that begin with this"),
     after: revisionFlag("after", "Begin with the changes after this revision (default: the changes from now on)"),
-    initial: Flag.Boolean("initial").pipe(
-      Flag.withDescription("Begin with the keys that are there now, as if they had just been put"),
-      Flag.withDefault(false)
-    ),
-    previous: Flag.Boolean("previous").pipe(
-      Flag.withDescription("With -w json: also print each key as it was before"),
-      Flag.withDefault(false)
-    ),
+    initial: Params.toggle("initial", "Begin with the keys that are there now, as if they had just been put"),
+    previous: Params.toggle("previous", "With -w json: also print each key as it was before"),
     only: Flag.Literals("only", ["puts", "deletes"]).pipe(
       Flag.withDescription("Leave out the other changes"),
       Flag.optional
     ),
     ...Notation.flags
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format, ...settings }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format, ...settings }, cluster) {
       const notation = yield* Notation.notationOf(given)
       const { program, values } = yield* ChildCommand.split(given.args)
       const bounds = yield* boundsOf(values, given.prefix, notation)
@@ -133,7 +122,6 @@ export const watch = Command.make(
                 : warn(`${program[0]} ended with exit code ${exitCode} at revision ${event.revision}`)
           ), { discard: true }))
     }, Effect.scoped))
-  })
 ).pipe(
   Command.withDescription(
     "Prints the changes of a key, a range or everything as they happen, until Ctrl-C: PUT, key and value, or DELETE and key, with the escapes of range. " +

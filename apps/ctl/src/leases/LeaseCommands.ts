@@ -7,8 +7,9 @@ import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
-import { UsageError } from "../Settings.ts"
+import { wrong } from "../UsageError.ts"
 import * as LeaseAnswers from "./LeaseAnswers.ts"
 
 const parseId = (text: string): Option.Option<LeaseId.LeaseId> => Option.fromUndefinedOr(LeaseId.parse(text))
@@ -32,7 +33,7 @@ const ended = (id: LeaseId.LeaseId) =>
  */
 export const lifeOf = Effect.fnUntraced(function*(text: string, from: string) {
   if (/^\s*\d+\s*$/.test(text)) {
-    return yield* new UsageError({ message: `${from} ${text} has no unit: write ${text.trim()}s for seconds` })
+    return yield* wrong(`${from} ${text} has no unit: write ${text.trim()}s for seconds`)
   }
   return yield* Session.millisOf({ text, from }, Infinity)
 })
@@ -48,23 +49,20 @@ export const leaseTimeOf = Effect.fnUntraced(function*(text: string, from: strin
 export const grant = Command.make(
   "lease-grant",
   {
-    time: Argument.String("time").pipe(
-      Argument.withDescription("How long the lease lasts unless it is renewed: 30s, 5m; at least 2s")
-    ),
+    time: Params.argument("time", "How long the lease lasts unless it is renewed: 30s, 5m; at least 2s"),
     id: idFlag("id").pipe(
       Flag.withDescription("An id of your choice: any integer of 64 bits but 0 (default: a random one)"),
       Flag.optional
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const ttlMillis = yield* leaseTimeOf(given.time, "lease-grant")
       yield* Answer.printChange(
         format,
         LeaseAnswers.granted(yield* cluster.grantLease(ttlMillis, Option.getOrUndefined(given.id)))
       )
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Begins a lease, and prints its id. Keys that are set with --lease ID are deleted when the lease ends."
@@ -79,12 +77,11 @@ export const grant = Command.make(
 export const revoke = Command.make(
   "lease-revoke",
   { id },
-  Effect.fnUntraced(function*({ id }) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  ({ id }) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { deleted, revision } = yield* cluster.revokeLease(id)
       yield* Answer.printChange(format, Answer.changed(revision, Option.some(deleted)))
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Ends a lease, deletes its keys, and prints their number. Exit code 3 if there is no such lease."
@@ -96,13 +93,10 @@ export const keepAlive = Command.make(
   "lease-keep-alive",
   {
     id,
-    once: Flag.Boolean("once").pipe(
-      Flag.withDescription("Renew it once, instead of until Ctrl-C"),
-      Flag.withDefault(false)
-    )
+    once: Params.toggle("once", "Renew it once, instead of until Ctrl-C")
   },
-  Effect.fnUntraced(function*({ id, once }) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  ({ id, once }) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       let lastMillis = 0
       while (true) {
         const renewed = cluster.renewLease(id)
@@ -118,7 +112,6 @@ export const keepAlive = Command.make(
         yield* Effect.sleep(ttlMillis / 3)
       }
     }))
-  })
 ).pipe(
   Command.withDescription("Renews a lease again and again, until Ctrl-C. Exit code 3 when it has ended."),
   Command.withShortDescription("Renew a lease"),
@@ -131,8 +124,8 @@ export const keepAlive = Command.make(
 export const show = Command.make(
   "lease-show",
   { id },
-  Effect.fnUntraced(function*({ id }) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  ({ id }) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       for (const meant of LeaseId.meaningsOf(id)) {
         const lease = yield* cluster.lease(meant)
         if (Option.isNone(lease)) continue
@@ -142,7 +135,6 @@ export const show = Command.make(
       }
       return yield* ended(id)
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Prints the time that a lease has left, and its keys. Exit code 3 if there is no such lease."

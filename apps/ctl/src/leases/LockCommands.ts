@@ -1,37 +1,32 @@
 /** The commands that wait for a lock or a leadership, and hold it. */
 import { Effect, Option, Stream } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import * as ChildCommand from "../child/ChildCommand.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
 import type { Cluster, Hold, HoldOptions } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
+import * as Params from "../Params.ts"
+import { wrong } from "../UsageError.ts"
 import * as LeaseAnswers from "./LeaseAnswers.ts"
 import { leaseTimeOf, lifeOf } from "./LeaseCommands.ts"
 import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import type { Format } from "../Settings.ts"
-import { UsageError } from "../Settings.ts"
 
-const wrong = (message: string): Effect.Effect<never, UsageError> => Effect.fail(new UsageError({ message }))
-
-const ttl = Flag.String("ttl").pipe(
-  Flag.withMetavar("TIME"),
-  Flag.withDescription("How long the others wait if this machine dies: at least 2s"),
+const ttl = Params.text("ttl", "TIME", "How long the others wait if this machine dies: at least 2s").pipe(
   Flag.withDefault("10s")
 )
 
-const wait = Flag.String("wait").pipe(
-  Flag.withMetavar("TIME"),
-  Flag.withDescription(
-    "Give up after this time (0s: at once), with exit code 5 if another program has it (default: wait for ever)"
-  ),
-  Flag.optional
+const wait = Params.textOption(
+  "wait",
+  "TIME",
+  "Give up after this time (0s: at once), with exit code 5 if another program has it (default: wait for ever)"
 )
 
-const name = Argument.String("name").pipe(Argument.withDescription("The name that all have in common"))
+const name = Params.argument("name", "The name that all have in common")
 
 /** The time of the lease, and how much of it is left for the program to end. */
 const timesOf = Effect.fnUntraced(function*(ttl: string) {
@@ -89,8 +84,8 @@ const hold = Effect.fnUntraced(function*(
 export const lock = Command.make(
   "lock",
   { name, args: ChildCommand.argument("After --: the program to run while the lock is held"), ttl, wait },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { program, values } = yield* ChildCommand.split(given.args, given.name)
       if (values.length > 0) {
         return yield* wrong(`write -- before the program: dkvctl lock ${given.name} -- ${values[0]}`)
@@ -103,7 +98,6 @@ export const lock = Command.make(
         )
       )
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Waits for a lock, first come, first served, and runs a program while it is held. The exit code is that of the program. " +
@@ -125,15 +119,13 @@ export const elect = Command.make(
     args: ChildCommand.argument("The value that the others see, such as an address; after --, a program to run"),
     ttl,
     wait,
-    listen: Flag.Boolean("listen").pipe(
-      Flag.withDescription(
-        "Only print the token and the value of the leader, each time they change. Without a leader, the line is empty"
-      ),
-      Flag.withDefault(false)
+    listen: Params.toggle(
+      "listen",
+      "Only print the token and the value of the leader, each time they change. Without a leader, the line is empty"
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { program, values } = yield* ChildCommand.split(given.args, given.name)
       const [value, ...others] = values
       if (given.listen) {
@@ -155,7 +147,6 @@ export const elect = Command.make(
         )
       )
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Waits until this candidate leads, and holds on until Ctrl-C, or until a program after -- has ended. When it stops or dies, the next in the queue leads."

@@ -3,23 +3,17 @@ import { PathSetting } from "@dkv/cli"
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { fromPasswordVariable } from "../Flags.ts"
+import * as Params from "../Params.ts"
 import type { Typed } from "../Settings.ts"
 
 const typed = (name: string, metavar: string, description: string): Flag.Flag<Typed> =>
-  Flag.String(name).pipe(
-    Flag.withMetavar(metavar),
-    Flag.withDescription(description),
-    Flag.map((text) => ({ text, from: `--${name}` }))
-  )
+  Params.text(name, metavar, description).pipe(Flag.map((text) => ({ text, from: `--${name}` })))
 
 const file = (name: string, description: string) =>
   typed(name, "FILE", description).pipe(
     Flag.mapEffect((given) => Effect.map(PathSetting.resolve("dkvctl", given), (text): Typed => ({ ...given, text }))),
     Flag.optional
   )
-
-const toggle = (name: string, description: string): Flag.Flag<boolean> =>
-  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
 export const mirror = Command.make(
   "mirror",
@@ -31,8 +25,11 @@ export const mirror = Command.make(
     user: Flag.optional(
       typed("from-user", "NAME[:PASSWORD]", `Log in at etcd as this user [password: $${fromPasswordVariable}]`)
     ),
-    compare: toggle("compare", "Only compare both sides, and change nothing; a mirror may run meanwhile"),
-    finish: toggle("finish", "Copy the last changes when etcd gets no more puts, compare both sides, and end the move")
+    compare: Params.toggle("compare", "Only compare both sides, and change nothing; a mirror may run meanwhile"),
+    finish: Params.toggle(
+      "finish",
+      "Copy the last changes when etcd gets no more puts, compare both sides, and end the move"
+    )
   },
   (given) => Effect.flatMap(Effect.promise(() => import("./Start.ts")), ({ start }) => start(given))
 ).pipe(

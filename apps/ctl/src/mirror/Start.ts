@@ -5,8 +5,9 @@ import { optionsOf } from "../cluster/ClusterClient.ts"
 import { fromPasswordVariable } from "../Flags.ts"
 import * as Password from "../Password.ts"
 import * as Session from "../Session.ts"
-import { fromGiven, type Settings, type Typed, UsageError } from "../Settings.ts"
+import { fromGiven, type Settings, type Typed } from "../Settings.ts"
 import * as Tls from "../Tls.ts"
+import { wrong } from "../UsageError.ts"
 import * as Comparison from "./Comparison.ts"
 import * as Mirror from "./Mirror.ts"
 import * as Source from "./Source.ts"
@@ -31,8 +32,6 @@ export const start = Effect.fnUntraced(function*(given: Given) {
   if (given.compare) return yield* Comparison.run(source, client, settings)
   yield* Mirror.run(source, client, { format: settings.format, finishes: given.finish })
 }, Effect.scoped)
-
-const wrong = (message: string): UsageError => new UsageError({ message })
 
 const settingsOfEtcd = Effect.fnUntraced(function*({ cacert, cert, from, key, user }: Given, shared: Settings) {
   if (Option.isSome(cert) !== Option.isSome(key)) {

@@ -7,6 +7,7 @@ import type { Cluster } from "../cluster/Cluster.ts"
 import { ExitCode } from "../ExitCode.ts"
 import { Failure } from "../Failure.ts"
 import * as KeyAnswers from "../keys/KeyAnswers.ts"
+import * as Params from "../Params.ts"
 import * as FileErrors from "../terminal/FileErrors.ts"
 import * as ForeignExport from "./ForeignExport.ts"
 import type { ImportRecord, Pair } from "../cluster/ImportRecord.ts"
@@ -25,11 +26,7 @@ import * as Text from "../terminal/Text.ts"
 import { LineError } from "../terminal/TextLines.ts"
 import * as WholeFile from "../terminal/WholeFile.ts"
 
-const prefix = Flag.String("prefix").pipe(
-  Flag.withMetavar("TEXT"),
-  Flag.withDescription("Only keys that begin with this"),
-  Flag.optional
-)
+const prefix = Params.textOption("prefix", "TEXT", "Only keys that begin with this")
 
 const prefixOf = (given: { readonly prefix: Option.Option<string>; readonly escaped: boolean }) =>
   Notation.bytesOf("the prefix", Option.getOrElse(given.prefix, () => ""), given.escaped ? "escaped" : "text")
@@ -41,16 +38,13 @@ const pathOf = (given: { readonly file: Option.Option<string> }): string | undef
 export const exportKeys = Command.make(
   "export",
   {
-    file: Argument.String("file").pipe(
-      Argument.withDescription("Where to write (default: the output)"),
-      Argument.optional
-    ),
+    file: Argument.optional(Params.argument("file", "Where to write (default: the output)")),
     prefix,
     escaped: Notation.flags.escaped,
     revision: ReadFlags.flags.revision
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*(_, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*(_, cluster) {
       const path = pathOf(given)
       const revision = yield* ReadFlags.revisionOf(given)
       const pages = RangePages.stream(cluster, prefixBounds(yield* prefixOf(given)), {
@@ -73,7 +67,6 @@ export const exportKeys = Command.make(
       const keys = yield* Ref.get(count)
       yield* warn(`${path} has ${keys} ${keys === 1 ? "key" : "keys"}`)
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Writes keys and values as JSON Lines, all at one revision: {\"key\":\"a\",\"value\":\"1\"}. Bytes that are not UTF-8 are in keyBase64 and valueBase64. Leases and times to live are left out, so imported keys stay. For people and other systems; a backup of everything is backup-save."
@@ -138,10 +131,7 @@ const warningOnce = (): (record: ImportRecord) => Effect.Effect<void> => {
 export const importKeys = Command.make(
   "import",
   {
-    file: Argument.String("file").pipe(
-      Argument.withDescription("What to read (default: the input)"),
-      Argument.optional
-    ),
+    file: Argument.optional(Params.argument("file", "What to read (default: the input)")),
     prefix,
     escaped: Notation.flags.escaped,
     format: Flag.Literals("format", ["jsonl", "etcd", "consul"]).pipe(
@@ -151,8 +141,8 @@ export const importKeys = Command.make(
       Flag.optional
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const path = pathOf(given)
       const wanted = yield* prefixOf(given)
       const fileSystem = yield* FileSystem.FileSystem
@@ -182,7 +172,6 @@ export const importKeys = Command.make(
       }
       yield* Answer.printChange(format, KeyAnswers.count(yield* putAll(cluster, Stream.tap(pairs, warningOnce()))))
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Writes the keys and values of JSON Lines, as export writes them, and prints their number. A line may have a time to live: \"ttl\":\"30s\". Other fields get a warning. With --format it reads an export of etcd or Consul. Other keys stay as they are. A file with a wrong line changes nothing; of a pipe, the lines before it are written. Exit code 4 if only a part was imported."

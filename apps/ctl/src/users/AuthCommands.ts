@@ -34,8 +34,8 @@ const authDisable = Command.make(
 const authStatus = Command.make(
   "auth-status",
   {},
-  Effect.fnUntraced(function*() {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  () =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { enabled, roles, users } = yield* cluster.access
       const state = enabled ? "on" : "off"
       yield* Answer.print(format, {
@@ -45,7 +45,6 @@ const authStatus = Command.make(
         rows: [[state, String(users.length), String(roles.length)]]
       })
     }))
-  })
 ).pipe(
   Command.withDescription("Tells whether authorization is on."),
   Command.withShortDescription("Whether only users are served")

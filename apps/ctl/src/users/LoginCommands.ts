@@ -1,22 +1,19 @@
 /** The commands `dkvctl login` and `dkvctl logout`, which get and end a token. */
 import { Login } from "@dkv/client"
 import { Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
-import { wrong } from "./AccessChange.ts"
+import { wrong } from "../UsageError.ts"
 
 const login = Command.make(
   "login",
   {
-    ttl: Flag.String("ttl").pipe(
-      Flag.withMetavar("TIME"),
-      Flag.withDescription("How long the token lasts: 30m, 8h (default: 1h)"),
-      Flag.optional
-    )
+    ttl: Params.textOption("ttl", "TIME", "How long the token lasts: 30m, 8h (default: 1h)")
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const ttlMillis = Option.isNone(given.ttl)
         ? undefined
         : yield* Session.millisOf({ text: given.ttl.value, from: "--ttl" }, Infinity)
@@ -29,7 +26,6 @@ const login = Command.make(
         rows: [[user, text, String(lasts / 1000)]]
       })
     }))
-  })
 ).pipe(
   Command.withDescription(
     "Prints a token for the user of --user or of the certificate. It works on all members, in --login-token or in the variable DKVCTL_LOGIN_TOKEN, until its time is over, a logout, or a new password."
@@ -44,13 +40,12 @@ const login = Command.make(
 const logout = Command.make(
   "logout",
   {
-    token: Argument.String("token").pipe(
-      Argument.withDescription("The token that login has printed (default: the one of this login)"),
-      Argument.optional
+    token: Argument.optional(
+      Params.argument("token", "The token that login has printed (default: the one of this login)")
     )
   },
-  Effect.fnUntraced(function*(given) {
-    yield* Session.run(Effect.fnUntraced(function*({ login }, cluster) {
+  (given) =>
+    Session.run(Effect.fnUntraced(function*({ login }, cluster) {
       const own = login !== undefined && "token" in login ? login.token : undefined
       const token = Option.isNone(given.token) ? own : Login.tokenOf(given.token.value)
       if (token === undefined) {
@@ -62,7 +57,6 @@ const logout = Command.make(
       }
       yield* cluster.logOut(token)
     }))
-  })
 ).pipe(Command.withDescription("Ends a token."), Command.withShortDescription("End a token"))
 
 export const commands = [login, logout] as const

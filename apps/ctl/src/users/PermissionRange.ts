@@ -1,11 +1,12 @@
 /** The keys of a permission, as they are typed and as they are printed. */
 import type { Admin } from "@dkv/protocol"
 import { Effect, Option } from "effect"
-import { Argument, Flag } from "effect/cli"
+import { Argument } from "effect/cli"
 import { behindAll, first, prefixBounds } from "../cluster/KeyBounds.ts"
 import * as Notation from "../keys/Notation.ts"
+import * as Params from "../Params.ts"
 import * as Text from "../terminal/Text.ts"
-import { wrong } from "./AccessChange.ts"
+import { wrong } from "../UsageError.ts"
 
 const unbounded = Uint8Array.of(0)
 
@@ -22,13 +23,9 @@ export const rangeText = ({ end, key }: Pick<Admin.Permission, "key" | "end">): 
 export const permissionText = (permission: Admin.Permission): string => `${permission.kind} ${rangeText(permission)}`
 
 export const rangeFlags = {
-  key: Argument.String("key").pipe(Argument.withDescription("The key, or the first one"), Argument.optional),
-  end: Argument.String("end").pipe(Argument.withDescription("The end, which is not included"), Argument.optional),
-  prefix: Flag.String("prefix").pipe(
-    Flag.withMetavar("TEXT"),
-    Flag.withDescription("All keys that begin with this; an empty text means everything"),
-    Flag.optional
-  ),
+  key: Argument.optional(Params.argument("key", "The key, or the first one")),
+  end: Argument.optional(Params.argument("end", "The end, which is not included")),
+  prefix: Params.textOption("prefix", "TEXT", "All keys that begin with this; an empty text means everything"),
   ...Notation.flags
 }
 

@@ -1,17 +1,19 @@
 /** The commands `dkvctl role`: roles and their permissions. */
 import { Effect } from "effect"
-import { Argument, Command } from "effect/cli"
+import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
 import * as Text from "../terminal/Text.ts"
-import { change, role, wrong } from "./AccessChange.ts"
+import { wrong } from "../UsageError.ts"
+import { change, role } from "./AccessChange.ts"
 import { permissionText, rangeFlags, rangeOf, rangeText } from "./PermissionRange.ts"
 
 const roleList = Command.make(
   "role-list",
   {},
-  Effect.fnUntraced(function*() {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  () =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { roles } = yield* cluster.access
       yield* Answer.print(format, {
         simple: roles.map(({ name, permissions }) => `${name}\t${permissions.map(permissionText).join(", ")}\n`).join(
@@ -33,7 +35,6 @@ const roleList = Command.make(
         )
       })
     }))
-  })
 ).pipe(
   Command.withDescription("Lists the roles with their permissions. The role root is not listed: it may do everything."),
   Command.withShortDescription("List roles")
@@ -63,7 +64,7 @@ const roleGrant = Command.make(
   "role-grant-permission",
   {
     role,
-    kind: Argument.String("kind").pipe(Argument.withDescription("read, write or readwrite")),
+    kind: Params.argument("kind", "read, write or readwrite"),
     ...rangeFlags
   },
   Effect.fnUntraced(function*(given) {

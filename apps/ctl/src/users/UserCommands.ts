@@ -1,18 +1,19 @@
 /** The commands `dkvctl user`: users, their passwords and their roles. */
 import { Effect, Redacted } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
+import * as Params from "../Params.ts"
 import * as Password from "../Password.ts"
 import * as Session from "../Session.ts"
 import { change, role } from "./AccessChange.ts"
 
-const user = Argument.String("user").pipe(Argument.withDescription("The name of the user"))
+const user = Params.argument("user", "The name of the user")
 
 const userList = Command.make(
   "user-list",
   {},
-  Effect.fnUntraced(function*() {
-    yield* Session.run(Effect.fnUntraced(function*({ format }, cluster) {
+  () =>
+    Session.run(Effect.fnUntraced(function*({ format }, cluster) {
       const { enabled, users } = yield* cluster.access
       yield* Answer.print(format, {
         simple: users.map(({ name, roles }) => `${name}\t${roles.join(",")}\n`).join(""),
@@ -21,12 +22,11 @@ const userList = Command.make(
         rows: users.map(({ hasPassword, name, roles }) => [name, roles.join(", "), hasPassword ? "yes" : "no"])
       })
     }))
-  })
 ).pipe(Command.withDescription("Lists the users with their roles."), Command.withShortDescription("List users"))
 
-const withoutPassword = Flag.Boolean("no-password").pipe(
-  Flag.withDescription("The user has no password, and connects with a certificate of this name"),
-  Flag.withDefault(false)
+const withoutPassword = Params.toggle(
+  "no-password",
+  "The user has no password, and connects with a certificate of this name"
 )
 
 const passwordOf = (name: string, isWithout: boolean) =>
