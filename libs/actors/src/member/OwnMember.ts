@@ -51,8 +51,9 @@ const greeting = (config: MemberConfig.MemberConfig, isAlone: boolean): string =
     `${isAlone ? "data" : `replica ${config.name}`} in ${Path.resolve(config.dataDirectory)}`
 }
 
-const adviceFor = ({ message }: { readonly message: string }): string =>
-  /^Peer port .* another port$/.test(message)
+/** The cause comes from the member's thread, so only its text has the code of the system. */
+const adviceFor = ({ _tag, cause }: { readonly _tag: string; readonly cause?: unknown }): string =>
+  _tag === "TransportError" && cause instanceof Error && cause.message.includes("EADDRINUSE")
     ? " with the option port, or in DKV_INITIAL_CLUSTER for a replica"
     : ""
 

@@ -1,13 +1,15 @@
 /** Requests to other members by address, outside the connections of raft. */
-import { Control } from "@dkv/transport"
+import { Control, PeerPort } from "@dkv/transport"
 import { Effect } from "effect"
 import * as MemberNames from "./MemberNames.ts"
 import * as ControlMessage from "./ControlMessage.ts"
 
-/** The reason why there is no usable answer. Only for people to read. */
+/** The reason why there is no usable answer. */
 export interface Silence {
   readonly _tag: "Silence"
   readonly message: string
+  /** The member runs, but does not serve requests yet. */
+  readonly isStarting: boolean
 }
 
 /** Sends one request and returns the answer. Fails with `Silence` if no valid answer arrives within `timeoutMillis`. */
@@ -20,5 +22,9 @@ export const ask = Effect.fnUntraced(
     names.note(ControlMessage.membersIn(answer))
     return answer
   },
-  Effect.mapError((error): Silence => ({ _tag: "Silence", message: error.message }))
+  Effect.mapError(({ cause, message }): Silence => ({
+    _tag: "Silence",
+    message,
+    isStarting: cause instanceof PeerPort.DialError && cause.refusal === "NotReady"
+  }))
 )

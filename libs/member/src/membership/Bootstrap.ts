@@ -86,11 +86,11 @@ export const probeListed = (self: MemberIdentity): Effect.Effect<ReadonlyArray<R
     (listed) =>
       Effect.match(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis), {
         onSuccess: (answer): Reply => ({ listed, answer: Option.some(answer) }),
-        // A member refuses with `NotReady` for a moment while it starts: that is no reason worth a log line.
-        onFailure: ({ message }): Reply => ({
+        // A member refuses requests for a moment while it starts: that is no reason worth a log line.
+        onFailure: ({ isStarting, message }): Reply => ({
           listed,
           answer: Option.none(),
-          ...(message.includes("NotReady") ? {} : { silence: message.replace(`${listed.peerAddress}: `, "") })
+          ...(isStarting ? {} : { silence: message.replace(`${listed.peerAddress}: `, "") })
         })
       }),
     { concurrency: "unbounded" }

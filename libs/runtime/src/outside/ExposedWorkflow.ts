@@ -65,7 +65,7 @@ const start = (
       if (!(defect instanceof ClusterError.PersistenceError)) return Effect.die(defect)
       const { cause, message } = defect
       return Effect.fail(
-        isFull(cause) || message.includes(Headroom.refusal)
+        isFull(cause) || cause instanceof Headroom.NoRoom
           ? Problem.make("unavailable", message)
           : Problem.unknown(message)
       )

@@ -3,7 +3,7 @@
  * messages are refused a little earlier.
  */
 import { Monotonic } from "@dkv/protocol"
-import { Effect, Fiber, FiberSet } from "effect"
+import { Data, Effect, Fiber, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../Limits.ts"
 import type { Store } from "../store/Store.ts"
@@ -13,6 +13,9 @@ export type Admit = (bytes: number) => Effect.Effect<boolean>
 
 export const refusal = "the store is full, but for the room that actors need to handle their messages: " +
   "wait for them, or raise the limit with dkvctl cluster-settings --space-limit"
+
+/** New work was refused, and nothing was stored. */
+export class NoRoom extends Data.TaggedError("NoRoom")<{ readonly message: string }> {}
 
 export interface Headroom {
   readonly forNewWork: Admit

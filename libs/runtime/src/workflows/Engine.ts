@@ -227,7 +227,8 @@ const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {
     const found = yield* Requests.find(parts.store, start.envelope.address)
     if (found !== undefined) return found
     if (!hasRoom) {
-      return yield* persistenceError({ message: `${Format.titleOf(start)} was not started: ${Headroom.refusal}` })
+      const message = `${Format.titleOf(start)} was not started: ${Headroom.refusal}`
+      return yield* persistenceError(new Headroom.NoRoom({ message }))
     }
   }
   return undefined

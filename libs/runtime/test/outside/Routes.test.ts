@@ -120,6 +120,18 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
   )
 
   test(
+    "refuse to start a workflow in an almost full store with a known outcome",
+    Effect.fnUntraced(function*() {
+      const { ask, client } = yield* start
+      yield* client.put("filler", "x".repeat(900_000))
+      const { spaceBytes } = yield* Effect.delay(client.status, "10 seconds")
+      yield* client.clusterSettings({ spaceBytesMax: spaceBytes! + 50_000 })
+      expect(yield* Effect.delay(ask("POST /start/Order", { id: "a" }), "10 seconds"))
+        .toMatchObject([503, { message: expect.stringContaining("the room that actors need") }])
+    })
+  )
+
+  test(
     "follow a migrated state, give a slow reader the newest, and keep the connection alive",
     Effect.fnUntraced(function*() {
       const { ask, client, events } = yield* start
