@@ -24,7 +24,7 @@ import { type Activation, moved, type Shard, type Shared } from "./host/Activati
 import * as Gate from "./host/Gate.ts"
 import * as Handover from "./host/Handover.ts"
 import type { Behaviour } from "./host/Instance.ts"
-import { type Call, putOff, type Trouble } from "./host/Job.ts"
+import { type Call, putOff, type Stall } from "./host/Job.ts"
 import * as Loads from "./host/Loads.ts"
 import { Notices } from "./host/Notices.ts"
 import * as Pacing from "./host/Pacing.ts"
@@ -55,7 +55,7 @@ export interface Host {
   readonly admit: () => void
   readonly trouble: () => string | undefined
   readonly residents: () => number
-  readonly count: (status: Trouble["status"]) => number
+  readonly count: (status: Stall["status"]) => number
 }
 
 export interface Parts {

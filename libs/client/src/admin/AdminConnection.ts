@@ -13,7 +13,7 @@ import { ClientError, unavailable } from "../ClientError.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import type { Greeted } from "../connection/Greeting.ts"
 import * as Limits from "../Limits.ts"
-import { describe } from "../connection/SocketTrouble.ts"
+import { describe } from "../connection/SocketErrors.ts"
 
 export type AdminClient = RpcClient.FromGroup<typeof Admin.group, RpcClientError.RpcClientError>
 

@@ -12,7 +12,7 @@ import * as CallSpan from "./CallSpan.ts"
 import { ClientError } from "../ClientError.ts"
 import type { Greeted } from "../connection/Greeting.ts"
 import * as Limits from "../Limits.ts"
-import { describe } from "../connection/SocketTrouble.ts"
+import { describe } from "../connection/SocketErrors.ts"
 
 interface Batch {
   readonly calls: ReadonlyArray<Call>

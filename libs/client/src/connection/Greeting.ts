@@ -10,7 +10,7 @@ import type { NonEmptyReadonlyArray } from "effect/Array"
 import { Socket } from "effect/socket"
 import { ClientError, unavailable } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
-import { describe } from "./SocketTrouble.ts"
+import { describe } from "./SocketErrors.ts"
 
 /** How long a client with this many endpoints waits for a connection. */
 export const connectMillisOf = (endpoints: number): number =>

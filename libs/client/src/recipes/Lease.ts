@@ -82,7 +82,7 @@ const keep = Effect.fnUntraced(
         new LeaseLost({
           message: end === "ended"
             ? `lease ${id} has ended`
-            : `lease ${id} could not be renewed for ${limitMillis} ms: ${kept.trouble ?? Renewal.silence}`
+            : `lease ${id} could not be renewed for ${limitMillis} ms: ${kept.lastFailure ?? Renewal.silence}`
         })
     )
     const keeping = renewUntil === undefined ? renewing : Effect.gen(function*() {

@@ -11,7 +11,7 @@ export interface Kept {
   /** When the grant or the last renewal was sent. The cluster counts from a later time, so the lease never ends there first. */
   since: number
   /** Why the last attempt has failed. */
-  trouble?: string | undefined
+  lastFailure?: string | undefined
 }
 
 export interface Options {
@@ -40,12 +40,12 @@ export const run: (client: Client["Service"], lease: Kept, options: Options) => 
       const renewed = yield* Effect.result(
         Effect.timeoutOption(client.renewLease(lease.id, { timeout }), Math.ceil(Math.min(left(), timeout)))
       )
-      if (renewed._tag === "Failure") lease.trouble = renewed.failure.message
-      else if (renewed.success._tag === "None") lease.trouble ??= silence
+      if (renewed._tag === "Failure") lease.lastFailure = renewed.failure.message
+      else if (renewed.success._tag === "None") lease.lastFailure ??= silence
       else if (renewed.success.value === 0) return "ended"
       else {
         lease.since = askedAt
-        lease.trouble = undefined
+        lease.lastFailure = undefined
         failures = 0
         yield* onRenewed
       }

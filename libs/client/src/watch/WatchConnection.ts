@@ -8,7 +8,7 @@ import type { Socket } from "effect/socket"
 import { type ClientError, unavailable } from "../ClientError.ts"
 import type { Greeter } from "../connection/Greeter.ts"
 import type { Greeted } from "../connection/Greeting.ts"
-import { describe } from "../connection/SocketTrouble.ts"
+import { describe } from "../connection/SocketErrors.ts"
 import * as Limits from "../Limits.ts"
 import type { WatchTable } from "./WatchTable.ts"
 

@@ -38,7 +38,7 @@ export const make = Effect.fnUntraced(function*(
   /** The watches that fail if no member confirms them, with the time after which they do. */
   const impatient = new Map<OpenWatch, number>()
   const impatientAdded = new Signal()
-  let trouble = "no member has answered"
+  let lastFailure = "no member has answered"
 
   const serve = Effect.gen(function*() {
     const failover = new Failover(health)
@@ -51,10 +51,10 @@ export const make = Effect.fnUntraced(function*(
       )
       table.disconnected()
       if (result._tag === "Success") continue
-      trouble = `${to}: ${result.failure.message}`
+      lastFailure = `${to}: ${result.failure.message}`
       if (failover.isRefusedByAll(to, result.failure)) {
         const { detail } = result.failure
-        const message = detail === undefined ? `${trouble}: this member may be too old for watches` : trouble
+        const message = detail === undefined ? `${lastFailure}: this member may be too old for watches` : lastFailure
         const error = new ClientError({ reason: "Incompatible", message, ...detail !== undefined && { detail } })
         // A member that has served a watch knows watches. What answers in its place now is not ready, or will be replaced.
         for (const watch of [...table.served.values()]) {
@@ -72,7 +72,7 @@ export const make = Effect.fnUntraced(function*(
     for (const [watch, millis] of [...impatient]) {
       if (!table.served.has(watch.id) || at - watch.confirmedAt <= millis) continue
       table.end(watch)
-      watch.fail(unavailable(`no member has confirmed the watch for ${millis} ms (last failure: ${trouble})`))
+      watch.fail(unavailable(`no member has confirmed the watch for ${millis} ms (last failure: ${lastFailure})`))
     }
   })
 
@@ -103,7 +103,7 @@ export const make = Effect.fnUntraced(function*(
       )
       yield* Effect.timeoutOrElse(Deferred.await(watch.begun), {
         duration: timeoutMillis,
-        orElse: () => Effect.fail(unavailable(`the watch has not begun within ${timeoutMillis} ms: ${trouble}`))
+        orElse: () => Effect.fail(unavailable(`the watch has not begun within ${timeoutMillis} ms: ${lastFailure}`))
       })
       return watch
     })
@@ -129,7 +129,7 @@ export const make = Effect.fnUntraced(function*(
         duration: timeoutMillis,
         orElse: () =>
           Effect.fail(
-            unavailable(`the watches have not caught up within ${timeoutMillis} ms (last failure: ${trouble})`)
+            unavailable(`the watches have not caught up within ${timeoutMillis} ms (last failure: ${lastFailure})`)
           )
       })
     )

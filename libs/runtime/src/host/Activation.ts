@@ -115,10 +115,10 @@ export class Activation implements Owner {
     if (jobs.head === undefined && jobs.mailbox?.isParked === true) shared.mailboxes.unpark(jobs.mailbox)
     if (shard.state === "lost") return jobs.putOffCalls(moved)
     if (
-      jobs.hold !== undefined && jobs.head?.trouble?.status === "blocked" &&
-      jobs.head.trouble.reason !== Headroom.refusal
+      jobs.hold !== undefined && jobs.head?.stall?.status === "blocked" &&
+      jobs.head.stall.reason !== Headroom.refusal
     ) {
-      return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.trouble.reason}`)
+      return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.stall.reason}`)
     }
     if (this.running !== undefined || this.waits > 0 || shard.state !== "open") return
     const behaviour = shared.behaviours.get(this.address.entityType)
@@ -244,7 +244,7 @@ export class Activation implements Owner {
     if (state === "dropped") return
     if (state === "cancelled") return this.die(job, Cause.die(new Error("an operator has cancelled the call")))
     if (Exit.isSuccess(exit)) {
-      if (job._tag === "Sent") this.jobs.head = job.trouble = undefined
+      if (job._tag === "Sent") this.jobs.head = job.stall = undefined
       exit.value.keep?.()
       return this.uncommitted.push(exit.value)
     }
@@ -259,12 +259,12 @@ export class Activation implements Owner {
     if (!this.isBusy) this.revision = undefined
     this.shared.wake(this)
     if (job._tag === "Call") return putOff(job, `it is blocked: ${reason}`)
-    if (job.trouble?.reason !== reason) job.trouble = { status: "blocked", reason, since: now }
+    if (job.stall?.reason !== reason) job.stall = { status: "blocked", reason, since: now }
     // A type may only be late, and then its handler runs in this process.
     if (this.instance !== undefined) job.isSuspect = false
     this.park(
       job,
-      Effect.sleep(Math.min(Math.max(now - job.trouble.since, Limits.tickMillis), Limits.blockedMillisMax))
+      Effect.sleep(Math.min(Math.max(now - job.stall.since, Limits.tickMillis), Limits.blockedMillisMax))
     )
   }
 

@@ -33,8 +33,8 @@ export const pause = (instance: Instance, job: Sent, cause: Cause.Cause<unknown>
       yield* Effect.logWarning(`${title} has died, and is set aside`, cause)
       return yield* report(instance, job, cause)
     }
-    if (job.trouble?.status !== "retrying") {
-      job.trouble = { status: "retrying", reason: Cause.prettyErrors(cause)[0]!.message, since: now }
+    if (job.stall?.status !== "retrying") {
+      job.stall = { status: "retrying", reason: Cause.prettyErrors(cause)[0]!.message, since: now }
     }
     if (isFirst) yield* Effect.logWarning(`${title} has died, and is tried again`, cause)
     yield* Effect.sleep(millis ?? Limits.attemptPauseMillisMax)

@@ -39,11 +39,11 @@ export interface Sent {
   pauseAfter?: (defect: unknown) => Effect.Effect<number | undefined>
   /** It is set aside with this defect, and its handler does not run again. */
   verdict?: { readonly defect: unknown }
-  trouble?: Trouble | undefined
+  stall?: Stall | undefined
 }
 
 /** Why a job does not end. */
-export interface Trouble {
+export interface Stall {
   readonly status: "blocked" | "retrying" | "running"
   readonly reason: string
   /** On the monotonic clock. */

@@ -11,7 +11,7 @@ import { stepsOf } from "../store/Changes.ts"
 import * as Records from "../store/Records.ts"
 import * as Warnings from "../Warnings.ts"
 import type { Activation, Running, Shared } from "./Activation.ts"
-import type { Job, Trouble } from "./Job.ts"
+import type { Job, Stall } from "./Job.ts"
 
 /** Mutable. */
 interface Shown {
@@ -27,7 +27,7 @@ const linesMax = 20
 
 /** Mutable. */
 export class Notices {
-  private shown = new Map<Trouble | Running, Shown>()
+  private shown = new Map<Stall | Running, Shown>()
   private readonly ended = new Set<string>()
   private readonly shared: Shared
   private readonly session: Session
@@ -41,7 +41,7 @@ export class Notices {
     return this.shown.size + this.ended.size === 0
   }
 
-  count(status: Trouble["status"]): number {
+  count(status: Stall["status"]): number {
     let count = 0
     for (const { notice } of this.shown.values()) if (notice.status === status) count++
     return count
@@ -52,7 +52,7 @@ export class Notices {
     return Effect.flatMap(Clock.currentTimeMillis, (wallMillis) => {
       const [now, before, lines] = [this.shared.now(), this.shown, [] as Array<string>]
       this.shown = new Map()
-      const show = (activation: Activation, job: Job, cause: Trouble | Running): void => {
+      const show = (activation: Activation, job: Job, cause: Stall | Running): void => {
         const { address } = activation
         if (before.has(cause)) return void this.shown.set(cause, before.get(cause)!)
         const { reason, status } = "status" in cause
@@ -84,10 +84,10 @@ export class Notices {
         const isSlow = running !== undefined && now - running.since >= Limits.slowMillis
         if (isSlow) show(activation, running.job, running)
         if (
-          head?.trouble !== undefined && now - head.trouble.since >= Limits.tickMillis &&
+          head?.stall !== undefined && now - head.stall.since >= Limits.tickMillis &&
           !(isSlow && running.job === head)
         ) {
-          show(activation, head, head.trouble)
+          show(activation, head, head.stall)
         }
       }
       for (const [cause, { key }] of before) if (key !== undefined && !this.shown.has(cause)) this.ended.add(key)

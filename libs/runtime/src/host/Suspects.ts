@@ -109,14 +109,14 @@ export const make = <Actor>({ client, layout }: Store, { fork, now, wake }: Surr
   const admit = (job: Sent): Effect.Effect<void> =>
     Effect.suspend(() => {
       const [{ address, requestId }, left] = [job.entry.record.envelope, Deferred.makeUnsafe<boolean>()]
-      const { trouble } = job
-      job.trouble ??= { status: "retrying", reason: "its runner has died, so it waits for its turn", since: now() }
+      const { stall } = job
+      job.stall ??= { status: "retrying", reason: "its runner has died, so it waits for its turn", since: now() }
       job.leave = (hasCommitted) => {
         job.leave = undefined
         Deferred.doneUnsafe(left, Effect.succeed(hasCommitted))
       }
       return Effect.flatMap(enter({ requestId, title: titleOf(address, job.message), left }, job), (why) => {
-        job.trouble = trouble
+        job.stall = stall
         if (why === undefined) return Effect.void
         job.verdict = { defect: new Error(`${why}: its handler seems to end the process`) }
         return Effect.logError(`${why}, so the message ${requestId} is set aside`)

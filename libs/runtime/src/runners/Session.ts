@@ -74,7 +74,7 @@ export const make = Effect.fnUntraced(function*(
       timeoutMillisMax: ttlMillis,
       onRenewed
     })
-    return end === "ended" ? "it has ended" : own.trouble ?? "the process was paused"
+    return end === "ended" ? "it has ended" : own.lastFailure ?? "the process was paused"
   }, Effect.scoped)
 
   const hold = Effect.gen(function*() {
@@ -110,7 +110,7 @@ export const make = Effect.fnUntraced(function*(
   yield* Effect.raceFirst(Deferred.await(first), Deferred.await(failed))
   return {
     tenure: Effect.suspend(() => Deferred.await(next)),
-    trouble: () => kept?.trouble,
+    trouble: () => kept?.lastFailure,
     end: (lease, why) =>
       Effect.suspend(() =>
         current?.lease === lease ? Effect.asVoid(Deferred.succeed(current.ended, why)) : Effect.void

@@ -25,7 +25,7 @@ import * as Restarts from "./Restarts.ts"
 import { Rows } from "../replay/Rows.ts"
 import type { Shared } from "./Shared.ts"
 import * as Stops from "./Stops.ts"
-import * as Strays from "./Strays.ts"
+import * as OrphanedMessages from "./OrphanedMessages.ts"
 import { Writer } from "../replay/Writer.ts"
 
 /** The place of a run among those of its type. */
@@ -78,7 +78,7 @@ export class Run {
     return Effect.gen({ self: this }, function*() {
       while (!this.isClosing && this.messages.length > 0) {
         if (this.address.entityType === Format.clockType) {
-          yield* Effect.forEach(this.messages, (message) => Strays.endClock(this.shared, message))
+          yield* Effect.forEach(this.messages, (message) => OrphanedMessages.endClock(this.shared, message))
           continue
         }
         // The writer interrupts a round whose journal is out of date.
@@ -243,7 +243,7 @@ export class Run {
   private dismiss(loaded: Stops.Loaded, known: ReadonlyArray<Entry>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { journal, writer } = loaded
-      if (journal.start === undefined) yield* Strays.keepEvents(loaded, this.address)
+      if (journal.start === undefined) yield* OrphanedMessages.keepEvents(loaded, this.address)
       else if (
         journal.result?._tag === "Complete" &&
         known.some(({ record }) => ["parent", "resume"].includes(record.envelope.tag))
