@@ -1,7 +1,7 @@
 /** Runs checks of the package, several at a time, and prints the outcome and the time of each. */
 import { isStrict, type Skippable } from "@dkv/testing/Programs"
 import { checksAtOnceMax } from "./Limits.ts"
-import type { Site } from "./Site.ts"
+import type { Site } from "./site/Site.ts"
 
 export interface Check {
   readonly title: string

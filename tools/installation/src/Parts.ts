@@ -1,15 +1,15 @@
 /** The checks of the package, in parts that can be run alone. */
 import type { Check } from "./Check.ts"
-import * as ClientOnly from "./ClientOnly.ts"
-import * as Docs from "./Docs.ts"
-import * as EffectVersions from "./EffectVersions.ts"
-import * as Examples from "./Examples.ts"
-import * as Installers from "./Installers.ts"
-import * as OldRelease from "./OldRelease.ts"
-import * as Project from "./Project.ts"
-import * as Snippets from "./Snippets.ts"
-import * as Tutorials from "./Tutorials.ts"
-import * as Upgrade from "./Upgrade.ts"
+import * as ClientOnly from "./installers/ClientOnly.ts"
+import * as Docs from "./docs/Docs.ts"
+import * as EffectVersions from "./installers/EffectVersions.ts"
+import * as Examples from "./docs/Examples.ts"
+import * as Installers from "./installers/Installers.ts"
+import * as OldRelease from "./upgrades/OldRelease.ts"
+import * as Project from "./site/Project.ts"
+import * as Snippets from "./docs/Snippets.ts"
+import * as Tutorials from "./docs/Tutorials.ts"
+import * as Upgrade from "./upgrades/Upgrade.ts"
 
 type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
 

@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import * as Check from "./Check.ts"
 import * as Parts from "./Parts.ts"
-import * as Site from "./Site.ts"
+import * as Site from "./site/Site.ts"
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(Parts.all)
 if (!names.every((name) => Object.hasOwn(Parts.all, name))) {

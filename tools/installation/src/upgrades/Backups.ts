@@ -1,9 +1,10 @@
 /** Backups between an older release and the programs of today. */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { expect, until } from "./Load.ts"
-import * as Members from "./Members.ts"
-import * as Shell from "./Shell.ts"
+import assert from "node:assert"
+import { until } from "../site/Until.ts"
+import * as Members from "../site/Members.ts"
+import * as Shell from "../site/Shell.ts"
 
 /** The files in the folder of the upgrade: of the old cluster, of the new programs with `--keep-level`, and of the end. */
 export const files = { old: "old.dkv", kept: "kept.dkv", raised: "raised.dkv" } as const
@@ -24,7 +25,7 @@ export const check = async (
   await restore(old, files.kept)
   if (hasLevelRisen) {
     const refusal = await restore(old, files.raised).then(() => "it was restored", (error: Error) => error.message)
-    expect(/has layout version \d+, this program reads/.test(refusal), `the old program on a newer backup: ${refusal}`)
+    assert(/has layout version \d+, this program reads/.test(refusal), `the old program on a newer backup: ${refusal}`)
   } else {
     await restore(old, files.raised)
   }

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 
-export const root: string = join(import.meta.dirname, "..", "..", "..")
+export const root: string = join(import.meta.dirname, "..", "..", "..", "..")
 
 const manifest: {
   readonly engines: { readonly node: string }

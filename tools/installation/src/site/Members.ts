@@ -1,7 +1,7 @@
 /** A cluster on this machine, each started with an installed `dkv`. */
 import type { ChildProcess } from "node:child_process"
 import { join } from "node:path"
-import { clusterMillisMax } from "./Limits.ts"
+import { clusterMillisMax } from "../Limits.ts"
 import * as Ports from "./Ports.ts"
 import * as Shell from "./Shell.ts"
 

@@ -10,15 +10,17 @@ import { cpSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs
 import { join } from "node:path"
 import * as ActorUpgrade from "./ActorUpgrade.ts"
 import * as Backups from "./Backups.ts"
-import { clusterMillisMax } from "./Limits.ts"
-import { expect, startLoad, until } from "./Load.ts"
-import * as Members from "./Members.ts"
+import { clusterMillisMax } from "../Limits.ts"
+import assert from "node:assert"
+import { startLoad } from "./Load.ts"
+import { until } from "../site/Until.ts"
+import * as Members from "../site/Members.ts"
 import * as OldRelease from "./OldRelease.ts"
-import * as Ports from "./Ports.ts"
-import * as Project from "./Project.ts"
+import * as Ports from "../site/Ports.ts"
+import * as Project from "../site/Project.ts"
 import * as Secure from "./Secure.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
 import * as Tenants from "./Tenants.ts"
 
 interface Status {
@@ -87,7 +89,7 @@ const upgrade = (
       await save(Backups.files.old)
       await replace(today.dkv, "--keep-level")
       for (const { level } of await statuses()) {
-        expect(level === release.level, `with --keep-level, the level is ${level}`)
+        assert(level === release.level, `with --keep-level, the level is ${level}`)
       }
       await save(Backups.files.kept)
       await replace(old.dkv)
@@ -104,9 +106,9 @@ const upgrade = (
     const contents = await Promise.all(
       members.map(({ endpoint }) => call(today, endpoint, "--write-out=json", "range"))
     )
-    for (const content of contents) expect(content === contents[0], "the members hold different data")
+    for (const content of contents) assert(content === contents[0], "the members hold different data")
     const values = await call(today, endpoints, "range", "--prefix=key-")
-    for (const key of written) expect(values.includes(`value of ${key}\n`), `${key} was acknowledged and is lost`)
+    for (const key of written) assert(values.includes(`value of ${key}\n`), `${key} was acknowledged and is lost`)
 
     const hasLevelRisen = release.level < levelOfToday
     if (hasLevelRisen) {
@@ -146,9 +148,9 @@ const refuses = async (dkv: Members.Command, dataDirectory: string, options: She
     [...dkv.slice(1), ...args],
     options
   ).then(() => "it ended without an error", (error: Error) => error.message)
-  expect(/version/.test(reason), `the old program does not name the version: ${reason}`)
-  expect(logOf(copy) === before, "the old program changed the log of a newer version")
-  expect(!readdirSync(copy).includes("damaged"), "the old program took newer data for damaged")
+  assert(/version/.test(reason), `the old program does not name the version: ${reason}`)
+  assert(logOf(copy) === before, "the old program changed the log of a newer version")
+  assert(!readdirSync(copy).includes("damaged"), "the old program took newer data for damaged")
 }
 
 /** Names, sizes and contents of the log's files. */

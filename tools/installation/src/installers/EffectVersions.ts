@@ -5,15 +5,15 @@
 import { once } from "node:events"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Docs from "./Docs.ts"
+import * as Docs from "../docs/Docs.ts"
 import * as Embedded from "./Embedded.ts"
-import { clusterMillisMax } from "./Limits.ts"
-import { until } from "./Load.ts"
-import * as Ports from "./Ports.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
-import * as Snippets from "./Snippets.ts"
+import { clusterMillisMax } from "../Limits.ts"
+import { until } from "../site/Until.ts"
+import * as Ports from "../site/Ports.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
+import * as Snippets from "../docs/Snippets.ts"
 
 export const tryNewest = async (site: Site): Promise<void> => {
   await tryReadme(site.newest)

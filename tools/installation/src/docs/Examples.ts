@@ -5,13 +5,13 @@
 import { need } from "@dkv/testing/Programs"
 import { cpSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
-import * as Check from "./Check.ts"
-import * as Clone from "./Clone.ts"
-import { clusterMillisMax } from "./Limits.ts"
-import * as Ports from "./Ports.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
+import * as Check from "../Check.ts"
+import * as Clone from "../site/Clone.ts"
+import { clusterMillisMax } from "../Limits.ts"
+import * as Ports from "../site/Ports.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
 
 /** Commands that do not end by themselves. */
 const serverCommands: ReadonlySet<string> = new Set(["npx dkv", "npm start", "node main.ts 1", "node main.ts 2"])

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { expect } from "./Load.ts"
+import assert from "node:assert"
 
 const file = "steps.txt"
 
@@ -58,12 +58,12 @@ export const check = (folder: string, killed: number, listed: ReadonlyArray<List
         }`
       ]
   })
-  expect(
+  assert(
     problems.length === 0,
     `${problems.length} of ${runs.size} runs are wrong:\n${problems.slice(0, 20).join("\n")}`
   )
-  expect(listed.length === runs.size, `the list has ${listed.length} runs instead of ${runs.size}`)
-  expect(
+  assert(listed.length === runs.size, `the list has ${listed.length} runs instead of ${runs.size}`)
+  assert(
     runs.values().some((all) => /old.*new.*old.*new/.test(all.map(({ version }) => version).join())),
     "no run has moved back to an old runner"
   )

@@ -1,9 +1,9 @@
 /** A user's TypeScript program with a member in it. It loads every package that has native code. */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Ports from "./Ports.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
+import * as Ports from "../site/Ports.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
 
 /** Type checks the program with the packages of `project`, and runs it. */
 export const tryIn = async (project: Shell.Options): Promise<void> => {

@@ -1,13 +1,13 @@
 /** The ways to install the package. The commands for pnpm and esbuild come from the docs. */
 import { cpSync, symlinkSync } from "node:fs"
 import { basename, delimiter, join } from "node:path"
-import * as Clone from "./Clone.ts"
-import * as Docs from "./Docs.ts"
+import * as Clone from "../site/Clone.ts"
+import * as Docs from "../docs/Docs.ts"
 import * as Embedded from "./Embedded.ts"
-import * as Members from "./Members.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
+import * as Members from "../site/Members.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
 
 const versions = { pnpm: "12.31.0", esbuild: "0.28.2" } as const
 

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process"
 import type { ChildProcess } from "node:child_process"
 import { delimiter } from "node:path"
 import * as Clone from "./Clone.ts"
-import { outputCharactersMax, stepMillisMax } from "./Limits.ts"
+import { outputCharactersMax, stepMillisMax } from "../Limits.ts"
 
 export type Environment = Readonly<Record<string, string | undefined>>
 

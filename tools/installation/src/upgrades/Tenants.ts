@@ -1,7 +1,8 @@
 /** A user, a lease and a watch that an older `dkvctl` begins before an upgrade. All of them have to outlast it. */
-import { expect, until } from "./Load.ts"
-import type * as Members from "./Members.ts"
-import * as Shell from "./Shell.ts"
+import assert from "node:assert"
+import { until } from "../site/Until.ts"
+import type * as Members from "../site/Members.ts"
+import * as Shell from "../site/Shell.ts"
 
 /** The variables with which `dkvctl` logs in as root. */
 export const login: Shell.Environment = { DKVCTL_USER: "root", DKVCTL_PASSWORD: "a password for this test" }
@@ -33,16 +34,16 @@ export const begin = async ([name, ...flags]: Members.Command, options: Shell.Op
     check: async (written) => {
       const printed = () => watched.text().match(/(?<=value of )key-\d+/g) ?? []
       await until(async () => {
-        expect(watch.exitCode === null, `the watch has ended: ${watched.error()}`)
+        assert(watch.exitCode === null, `the watch has ended: ${watched.error()}`)
         return printed().at(-1) === written.at(-1)
       })
-      expect(printed().join() === written.join(), `the watch has missed or repeated changes: ${printed().join(" ")}`)
-      expect(keeper.exitCode === null, `the lease is no longer renewed: ${kept.error()}`)
-      expect((await call("get", "leased")).trim() === "alive", "the key of the lease is lost")
+      assert(printed().join() === written.join(), `the watch has missed or repeated changes: ${printed().join(" ")}`)
+      assert(keeper.exitCode === null, `the lease is no longer renewed: ${kept.error()}`)
+      assert((await call("get", "leased")).trim() === "alive", "the key of the lease is lost")
       await call("lease-revoke", lease)
-      expect(await call("range", "--prefix=leased") === "", "the key has outlasted its lease")
+      assert(await call("range", "--prefix=leased") === "", "the key has outlasted its lease")
       const refusal = await anonymous("get", "before").then(() => "it was accepted", (error: Error) => error.message)
-      expect(/log in/.test(refusal), `a read without a login: ${refusal}`)
+      assert(/log in/.test(refusal), `a read without a login: ${refusal}`)
     },
     stop: () => [keeper, watch].forEach((child) => Shell.signal(child, "SIGKILL"))
   }

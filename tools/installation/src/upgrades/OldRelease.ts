@@ -5,11 +5,11 @@
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { build } from "rolldown"
-import { Unavailable } from "./Check.ts"
-import type * as Members from "./Members.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
+import { Unavailable } from "../Check.ts"
+import type * as Members from "../site/Members.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
 
 export interface Release {
   readonly commit: string

@@ -1,10 +1,12 @@
 /**
  * Moves a running cluster to TLS, and then to users, under load and by the steps of `docs/guides/operations/tls.md` and `users.md`. No write may fail.
  */
-import { clusterMillisMax } from "./Limits.ts"
-import { expect, startLoad, until } from "./Load.ts"
-import * as Members from "./Members.ts"
-import * as Shell from "./Shell.ts"
+import { clusterMillisMax } from "../Limits.ts"
+import assert from "node:assert"
+import { startLoad } from "./Load.ts"
+import { until } from "../site/Until.ts"
+import * as Members from "../site/Members.ts"
+import * as Shell from "../site/Shell.ts"
 
 export const run = async (
   members: ReadonlyArray<Members.Member>,
@@ -52,8 +54,8 @@ export const run = async (
   await as("root", "user", "grant-role", "writer", "writer")
   await as("root", "auth", "enable")
   const denied = await as("writer", "set", "before", "x").then(() => "it was accepted", (error: Error) => error.message)
-  expect(denied.includes("writer may not write"), `a write without permission: ${denied}`)
+  assert(denied.includes("writer may not write"), `a write without permission: ${denied}`)
   const written = await load.stop()
   const content = await as("root", "--write-out=json", "range", "--prefix=secure/")
-  for (const key of written) expect(content.includes(`"value of ${key}"`), `${key} was acknowledged and is lost`)
+  for (const key of written) assert(content.includes(`"value of ${key}"`), `${key} was acknowledged and is lost`)
 }

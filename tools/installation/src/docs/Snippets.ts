@@ -6,11 +6,11 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Snippet } from "./Docs.ts"
-import { clusterMillisMax, snippetMillisMax } from "./Limits.ts"
-import * as Members from "./Members.ts"
-import * as Ports from "./Ports.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
+import { clusterMillisMax, snippetMillisMax } from "../Limits.ts"
+import * as Members from "../site/Members.ts"
+import * as Ports from "../site/Ports.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
 
 /** `dkv` is the command of the member. Fails with the problems of all snippets. */
 export const tryAll = async (

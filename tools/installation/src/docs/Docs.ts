@@ -1,7 +1,7 @@
 /** The documentation as it is in an installed package: its pages, their links, and the comments of its code. */
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import * as Clone from "./Clone.ts"
+import * as Clone from "../site/Clone.ts"
 
 /** A block of TypeScript that imports something. */
 export interface Snippet {

@@ -1,12 +1,12 @@
 /** A project that installs the package with only the client, as the README says. */
 import { existsSync, globSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as Clone from "./Clone.ts"
-import * as Docs from "./Docs.ts"
-import * as Project from "./Project.ts"
-import * as Shell from "./Shell.ts"
-import type { Site } from "./Site.ts"
-import * as Snippets from "./Snippets.ts"
+import * as Clone from "../site/Clone.ts"
+import * as Docs from "../docs/Docs.ts"
+import * as Project from "../site/Project.ts"
+import * as Shell from "../site/Shell.ts"
+import type { Site } from "../site/Site.ts"
+import * as Snippets from "../docs/Snippets.ts"
 
 /** The type of each result is checked, and a wrong call is an error, so `any` does not pass. */
 const commonJs = `
