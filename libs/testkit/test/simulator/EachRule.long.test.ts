@@ -8,7 +8,7 @@ import { Command, Kv, Outcome } from "@dkv/kv"
 import { type Entry, EntryKind, RaftNode } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Option, Stream } from "effect"
-import * as Aftermath from "../../src/simulator/run/FinalChecks.ts"
+import * as FinalChecks from "../../src/simulator/run/FinalChecks.ts"
 import { MaintenanceLoad } from "../../src/simulator/loads/MaintenanceLoad.ts"
 import { Holders } from "../../src/simulator/model/Holders.ts"
 import { DkvRun, Names, Options, Prng, Rules, SimCluster, Stack, World } from "../../src/simulator/index.ts"
@@ -286,7 +286,7 @@ const cases: { readonly [Rule in Rules.Rule]: Case } = {
     const [rules, world] = [new Rules.Rules(), new World.World(1, { shuffle: false })]
     const machine = world.machine()
     const members = ["one", "two"].map((text) => ({ id: a, machine, contents: Effect.succeed(text) }))
-    Aftermath.compare(members as unknown as ReadonlyArray<SimMember.SimMember>, rules, () => {})
+    FinalChecks.compare(members as unknown as ReadonlyArray<SimMember.SimMember>, rules, () => {})
     world.step()
     return rules.violation
   },
