@@ -6,7 +6,7 @@ export const text = (name: string, metavar: string, description: string): Flag.F
   Flag.String(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(description))
 
 export const textOr = (name: string, metavar: string, description: string, byDefault: string): Flag.Flag<string> =>
-  Flag.withDefault(text(name, metavar, `${description} (default: ${byDefault})`), byDefault)
+  Flag.withDefault(text(name, metavar, description), byDefault)
 
 export const optional = (name: string, metavar: string, description: string): Flag.Flag<string | undefined> =>
   Flag.withDefault(text(name, metavar, description), undefined)

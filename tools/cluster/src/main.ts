@@ -19,19 +19,19 @@ const workspace = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)
 
 const flags = {
   nodes: Flag.Int("nodes").pipe(
-    Flag.withDescription(`Number of members, 1 to ${Limits.nodesMax} (default: 3)`),
+    Flag.withDescription(`Number of members, 1 to ${Limits.nodesMax}`),
     Flag.withDefault(3)
   ),
   dataDir: Flag.String("data-dir").pipe(
-    Flag.withDescription("Directory for the data and logs of the members (default: .data in the clone)"),
+    Flag.withDescription("Directory for the data and logs of the members"),
     Flag.withDefault(`${workspace}/.data`)
   ),
   clientPort: Flag.Int("client-port").pipe(
-    Flag.withDescription("Client port of the first member; the others follow (default: 3000)"),
+    Flag.withDescription("Client port of the first member; the others follow"),
     Flag.withDefault(3000)
   ),
   peerPort: Flag.Int("peer-port").pipe(
-    Flag.withDescription("Peer port of the first member; the others follow (default: 2380)"),
+    Flag.withDescription("Peer port of the first member; the others follow"),
     Flag.withDefault(2380)
   ),
   tls: Flag.Boolean("tls").pipe(
@@ -43,7 +43,7 @@ const flags = {
     Flag.withDefault(false)
   ),
   gossipPort: Flag.Int("gossip-port").pipe(
-    Flag.withDescription("Gossip port of the first member; its control port and the others follow (default: 9021)"),
+    Flag.withDescription("Gossip port of the first member; its control port and the others follow"),
     Flag.withDefault(9021)
   )
 }

@@ -33,7 +33,7 @@ const sections = async (
     prose(description.replace("the variable in brackets", "its variable")),
     table(
       ["argument", "meaning"],
-      args.map(({ description, name }) => [`\`${name}\``, prose(Option.getOrElse(description, () => ""))])
+      args.map((argument) => [`\`${argument.name}\``, prose(meaningOf(argument))])
     ),
     shell(
       examples.map(({ command, description }) => description === undefined ? command : `# ${description}\n${command}`)
@@ -76,8 +76,12 @@ const helpOf = async (program: Program, path: ReadonlyArray<string>): Promise<He
   return help
 }
 
-const flagRow = ({ aliases, description, name, type }: HelpDoc.FlagDoc): ReadonlyArray<string> => {
-  const [before = "", variable, after = ""] = Option.getOrElse(description, () => "").split(/ \[\$(\w+)\]/)
+const meaningOf = ({ defaultValue, description }: Pick<HelpDoc.ArgDoc, "defaultValue" | "description">): string =>
+  Option.getOrElse(description, () => "") +
+  (typeof defaultValue === "string" || typeof defaultValue === "number" ? ` (default: ${defaultValue})` : "")
+
+const flagRow = ({ aliases, name, type, ...flag }: HelpDoc.FlagDoc): ReadonlyArray<string> => {
+  const [before = "", variable, after = ""] = meaningOf(flag).split(/ \[\$(\w+)\]/)
   return [
     [`--${name}${type === "boolean" ? "" : ` ${type}`}`, ...aliases].map((flag) => `\`${flag}\``).join(", "),
     variable === undefined ? "" : `\`${variable}\``,

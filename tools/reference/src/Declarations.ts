@@ -51,7 +51,7 @@ const genericsOf = ({ typeParameters = [] }: Item | SignatureReflection): string
 const callOf = (signature: SignatureReflection, mayWrap: boolean): string => {
   const parameters = (signature.parameters ?? []).flatMap(({ defaultValue, flags, name, type }) =>
     flags.isRest && type?.type === "tuple" ?
-      type.elements.map(String) :
+      type.elements.map((element) => String(element).replace(/^(\w+)(\??)$/, "options$2: $1")) :
       `${name}${flags.isOptional || defaultValue ? "?" : ""}: ${type}`
   )
   const call = (list: string): string => `${genericsOf(signature)}(${list}): ${signature.type}`
@@ -70,10 +70,12 @@ const membersOf = (item: Item): ReadonlyArray<Item> => {
     ? base.typeArguments?.[1]
     : undefined
   const provided = membersOfType(item.kindOf(ReflectionKind.TypeAlias) ? item.type : service)
-  return [...provided, ...(provided.length === 0 && literalOf(item) || item).children ?? []].filter(({ flags, name }) =>
-    /^\w/.test(name) && !(name === "constructor" && flags.isInherited)
-  )
+  return [...provided, ...(provided.length === 0 && literalOf(item) || item).children ?? []].filter(isShown)
 }
+
+/** The constructors that Effect generates only repeat the fields, or cannot be called. */
+const isShown = ({ name, signatures }: Item): boolean =>
+  name === "constructor" ? !/args$|^_$/.test(signatures?.[0]?.parameters?.[0]?.name ?? "_") : /^\w/.test(name)
 
 /** Returns none, unless the members describe the whole type. */
 const membersOfType = (type: SomeType | undefined): ReadonlyArray<Item> => {

@@ -39,12 +39,12 @@ export const read = async (entryPoints: Array<string>): Promise<ProjectReflectio
     clarify(signature, source)
     for (const [index, parameter] of (signature.parameters ?? []).entries()) {
       clarify(parameter, parameter.flags.isRest ? undefined : source?.parameters[index])
-      parameter.name = (parameter.flags.isRest ? "..." : "") + parameter.name.replace("__namedParameters", "options")
     }
   })
   const project = await application.convert()
   if (project === undefined) throw new Error("TypeDoc cannot read the sources")
-  for (const item of project.getReflectionsByKind(ReflectionKind.SomeExport)) {
+  for (const item of project.getReflectionsByKind(ReflectionKind.SomeExport | ReflectionKind.Parameter)) {
+    item.name = (item.flags.isRest ? "..." : "") + item.name.replace("__namedParameters", "options")
     if (internals.includes(item.name)) project.removeReflection(item)
   }
   return project
@@ -58,14 +58,17 @@ const clarify = (
   const [expanded, written] = [String(item.type), source?.type?.getText().replaceAll(/\s+/g, " ")]
   if (written === undefined) return
   // An object type of another package is expanded without its members.
-  if (/(?:^|<|\| )\{\}/.test(expanded) || expanded.length > expandedCharactersMax) {
+  if (
+    /(?:^|<|\| )\{\}/.test(expanded) || written.startsWith("Config.Wrap") || expanded.length > expandedCharactersMax
+  ) {
     item.type = new UnknownType(written)
   }
 }
 
-/** These names of Effect mean nothing without their module: `Input` becomes `Duration.Input`. */
+/** These names of Effect mean nothing without their module: `Input` becomes `Duration.Input`. Bytes need no argument. */
 const qualify = makeRecursiveVisitor({
   reference: (type) => {
+    if (type.name === "Uint8Array") type.typeArguments = []
     if (type.package !== "effect" || !["Any", "Input", "Top"].includes(type.name)) return
     type.name = `${basename(type.symbolId!.packagePath).split(".")[0]}.${type.name}`
   }

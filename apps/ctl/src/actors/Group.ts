@@ -30,7 +30,7 @@ export const text = (name: string, description: string, metavar = "TEXT"): Flag.
 export const paging = {
   limit: Flag.Int("limit").pipe(
     Flag.withMetavar("N"),
-    Flag.withDescription(`At most so many rows, up to ${listMax} (default: ${listDefault})`),
+    Flag.withDescription(`At most so many rows, up to ${listMax}`),
     Flag.withDefault(listDefault)
   ),
   after: text("after", "Go on where the page before has ended", "POSITION")

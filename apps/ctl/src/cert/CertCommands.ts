@@ -11,12 +11,12 @@ import * as CertRevocation from "./CertRevocation.ts"
 import * as Session from "../Session.ts"
 
 const flags = {
-  dir: Params.text("dir", "DIRECTORY", "Where the authorities and certificates are (default: certs)").pipe(
+  dir: Params.text("dir", "DIRECTORY", "Where the authorities and certificates are").pipe(
     Flag.withDefault("certs")
   ),
   days: Flag.Int("days").pipe(
     Flag.withMetavar("DAYS"),
-    Flag.withDescription("How long the certificates are valid (default: 365)"),
+    Flag.withDescription("How long the certificates are valid"),
     Flag.withDefault(365)
   )
 }

@@ -18,7 +18,7 @@ import { dryRun, help, keyType, optional, text, textOr, toggle, watch } from "./
 import * as Values from "./Values.ts"
 
 const group = Command.make("gossip").pipe(Command.withSharedFlags({
-  rootKey: text("root-key", "FILE", `The root's public key (default: root_key.pem) [$${variables.rootKey}]`).pipe(
+  rootKey: text("root-key", "FILE", `The root's public key [$${variables.rootKey}]`).pipe(
     Flag.withFallbackConfig(Config.String(variables.rootKey)),
     Flag.withDefault("root_key.pem"),
     Flag.mapEffect((text) => PathSetting.resolve("dkvctl", { text, from: "--root-key" }))

@@ -214,7 +214,7 @@ export const increment = Command.make(
   {
     key: key("The key"),
     by: Argument.Int("by").pipe(
-      Argument.withDescription("The integer to add (default: 1). Put -- before a negative one"),
+      Argument.withDescription("The integer to add. Put -- before a negative one"),
       Argument.withDefault(1)
     ),
     ttl: Params.textOption("ttl", "TIME", "If the key is new, delete it after this time (30s, 5m)"),
@@ -283,7 +283,7 @@ const deleteKey = Command.make(
 ).pipe(
   Command.withAlias("del"),
   Command.withDescription(
-    "Deletes a key, or all keys with a prefix, and prints the number of deleted keys. They are deleted in one step; below level 3 of the cluster, more than 100 000 keys take several. It succeeds even if there is no such key. Exit code 4 if the outcome is not known."
+    "Deletes a key, or all keys with a prefix, and prints the number of deleted keys. They are deleted in one step. It succeeds even if there is no such key. Exit code 4 if the outcome is not known."
   ),
   Command.withShortDescription("Delete a key, or all keys with a prefix"),
   Command.withExamples([

@@ -47,10 +47,7 @@ export interface PageOptions extends RangeOptions {
 export interface StreamOptions extends RangeOptions {
   /** Order the keys by this, and equal ones by key. With `version` or `value`, each page reads the whole range. */
   readonly sortBy?: Operation.SortKey | undefined
-  /**
-   * The most keys that one call of the stream reads. Default `Limits.pageKeysMax`. A page is shorter if it reaches 4
-   * MiB.
-   */
+  /** The most keys that one call of the stream reads. Default 1000. A page is shorter if it reaches 4 MiB. */
   readonly pageSize?: number | undefined
 }
 

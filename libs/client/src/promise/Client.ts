@@ -47,7 +47,7 @@ export interface Client extends UsualCalls, Held.HeldCalls, AsyncDisposable {
       options: Effects.GrantOptions<bigint> & { readonly id: bigint } & Abortable
     ) => Promise<Effects.Granted<bigint>>)
     & Shelled<Service["grantLease"]>
-  /** As `deleteRange`, with time for millions of keys, and in several steps if a cluster below level 3 refuses so many keys. */
+  /** As `deleteRange`, with time for millions of keys. */
   readonly deleteAll: Shelled<Service["deleteRange"]>
   /**
    * Replaces the text of a key by the result of `change`, as one atomic step, and returns it. `change` runs again if others write

@@ -15,7 +15,7 @@ type Deleted = Effect.Effect<Operation.DeleteResult, ClientError>
  * with `Unknown`: repeat it.
  *
  * A million keys take longer than the usual deadline. So without a `timeout` of its own, the call checks that the cluster
- * answers, and then waits for up to `Limits.deleteAllMillis`.
+ * answers, and then waits for up to 5 minutes.
  */
 export const deleteAll = (client: Calls, range: DeleteRangeOptions): Deleted =>
   // A range that is no object fails in the checks of the calls.

@@ -74,7 +74,7 @@ export interface SchemaStore<S extends Schema.Constraint> {
   ) => Effect.Effect<boolean, Failure, S["EncodingServices"]>
   /**
    * Replaces the value by the result of `f`, as one atomic step, and returns the new value. `f` runs again if others
-   * change the key in the meantime. Fails with `Busy` if they do so `Limits.updateAttemptsMax` times.
+   * change the key in the meantime. Fails with `Busy` if they do so 100 times.
    */
   readonly modify: (
     key: string,

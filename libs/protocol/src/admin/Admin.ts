@@ -17,7 +17,7 @@ export class MemberView extends Schema.Class<MemberView>("dkv/MemberView")({
   role: Schema.Literals(["voter", "learner", "witness"]),
   /** Whether the leader promotes this learner automatically when it has caught up. */
   autoPromote: Schema.Boolean,
-  /** Priority in elections. The default is 0. Older versions of dkv do not send this field. */
+  /** Priority in elections. The default is 0. */
   priority: Schema.Number.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0))),
   isLeader: Schema.Boolean
 }) {}
@@ -96,11 +96,11 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   peers: Schema.Array(PeerView),
   /** Why the member does not serve requests; none if it does. */
   fenced: Schema.Option(Schema.String),
-  /** The id of the member's cluster. Older versions of dkv do not send this field. */
+  /** The id of the member's cluster. */
   cluster: Schema.optionalKey(Schema.String),
   /** What a member that belongs to no cluster yet is waiting for. */
   waiting: Schema.optionalKey(Schema.String),
-  /** The level of the cluster: what all its members know. Older versions of dkv do not send this field. */
+  /** The level of the cluster: what all its members know. */
   level: Schema.optionalKey(Schema.Number),
   /** Names of the members that keep the cluster from the next level, as far as this one knows. */
   levelHeldBackBy: Schema.optionalKey(Schema.Array(Schema.String)),
@@ -113,7 +113,7 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   diskBytes: Schema.optionalKey(Schema.Number),
   /**
    * Each other member, and for how long it has not answered this leader, or has had no connection from this member if that
-   * does not lead. Older versions of dkv send neither this field nor those below.
+   * does not lead.
    */
   contacts: Schema.optionalKey(
     Schema.Array(Schema.Struct({ id: Schema.String, silentMillis: Schema.optionalKey(Schema.Int) }))
@@ -150,7 +150,7 @@ export class SettingsView extends Schema.Class<SettingsView>("dkv/SettingsView")
   deadMembers: Schema.Literals(["off", "warn", "replace"]),
   /** A voter counts as dead after it has not answered for this time. */
   deadMemberMillis: Schema.Number,
-  /** How long old revisions are kept, and how many; 0 for no limit. Members of protocol version 1 do not send these fields. */
+  /** How long old revisions are kept, and how many; 0 for no limit. */
   historyMillis: Schema.optionalKey(Schema.Number),
   historyRevisions: Schema.optionalKey(Schema.Number),
   /** The limit of the store's size in bytes; 0 for no limit. */

@@ -18,7 +18,7 @@ export interface MemberState {
    * does. `silent`: it does not. `unknown`: only members of an older version have answered, and none of them leads.
    */
   readonly presence: "active" | "silent" | "unknown"
-  /** A silent member has not answered for at least this time. Older versions do not report it. */
+  /** A silent member has not answered for at least this time. */
   readonly silentMillis: number | undefined
   /** Committed entries that are not in its log, as the leader has it. */
   readonly behindEntries: number | undefined

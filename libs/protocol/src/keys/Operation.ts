@@ -83,7 +83,6 @@ export interface Range {
   readonly end: Uint8Array
   readonly limit: number
   readonly reverse: boolean
-  /** Needs version 2 of the client protocol. */
   readonly details?: RangeDetails | undefined
 }
 
@@ -128,7 +127,7 @@ export interface Condition {
   readonly target: ConditionTarget
   readonly relation: Relation
   /**
-   * Bytes for `value`, and a number for all others. For `lease`, also a bigint. A number above `Limits.leaseIdMax` is
+   * Bytes for `value`, and a number for all others. For `lease`, also a bigint. A number from 2^52 on is
    * compared with `KeyValue.lease`, and everything else with the exact id.
    */
   readonly expected: Uint8Array | number | bigint
@@ -188,7 +187,7 @@ export interface Transaction {
   readonly failure: ReadonlyArray<Step>
   /**
    * If the keys that it returns may have more bytes, it changes nothing and is refused as `AnswerTooLarge` (`AnswerLimits`).
-   * Only for the outermost transaction. Needs version 3 of the client protocol, and cluster level 3.
+   * Only for the outermost transaction.
    */
   readonly answerBytesMax?: number | undefined
 }

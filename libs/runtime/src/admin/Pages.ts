@@ -7,7 +7,7 @@ import type { Store } from "../store/Store.ts"
 import { AdminError } from "./AdminError.ts"
 
 export interface Paging {
-  /** Default `Limits.listDefault`. */
+  /** Default 100. */
   readonly limit?: number | undefined
   /** The `next` of the page before, from the same list with the same filters. */
   readonly after?: string | undefined

@@ -65,7 +65,7 @@ export interface Workflow extends Progress {
   readonly name: string
   /** The execution id. */
   readonly id: string
-  /** Its `idempotencyKey`. A caller of layout 1 does not store it. */
+  /** Its `idempotencyKey`. */
   readonly key?: string
   readonly payload: unknown
   readonly startedMillis: number

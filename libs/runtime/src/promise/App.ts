@@ -6,6 +6,7 @@ import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actor/Actor.ts"
 import { ActorError } from "../ActorError.ts"
 import * as InProgram from "../admin/InProgram.ts"
+import type { Page, Paging } from "../admin/Pages.ts"
 import * as Exposing from "../outside/Exposing.ts"
 import * as Handler from "../outside/Handler.ts"
 import type { Services } from "../Runtime.ts"
@@ -28,7 +29,6 @@ export interface Program {
 }
 
 type Named = string | Caller.Either<Workflow.Any>
-type Promised<F extends (...given: never) => unknown> = Promise<Effect.Success<ReturnType<F>>>
 
 export interface Calls extends Caller.Caller {
   /** The state now, and after each change. */
@@ -38,17 +38,14 @@ export interface Calls extends Caller.Caller {
     actor: D,
     options?: { readonly prefix?: string | undefined }
   ) => AsyncIterable<{ readonly id: string; readonly state: Caller.StateOf<D> }>
-  /** Finds and repairs runs. */
-  readonly workflows:
-    {
-      readonly [Name in "list" | "count" | "repairAll"]: (
-        ...given: Parameters<typeof InProgram[Name]>
-      ) => Promised<typeof InProgram[Name]>
-    } &
-    {
-      readonly show: (workflow: Named, key: string) => Promise<InProgram.Details>
-      readonly repair: (workflow: Named, key: string, action: InProgram.Action) => Promise<void>
-    }
+  /** Finds and repairs runs. An `AdminError` has the `reason` `NotFound`, `Invalid` or `Refused`. */
+  readonly workflows: {
+    readonly list: (options?: InProgram.Filter & Paging) => Promise<Page<InProgram.Run>>
+    readonly count: (filter?: InProgram.Filter) => Promise<Array<InProgram.Count>>
+    readonly show: (workflow: Named, key: string) => Promise<InProgram.Details>
+    readonly repair: (workflow: Named, key: string, action: InProgram.Action) => Promise<void>
+    readonly repairAll: (filter: InProgram.Filter, action: InProgram.Action) => Promise<InProgram.Repaired>
+  }
   /** Serves what the program exposes. */
   readonly fetch: Handler.Handler
 }
