@@ -8,7 +8,7 @@ import { join } from "node:path"
 import * as Docs from "../docs/Docs.ts"
 import * as Embedded from "./Embedded.ts"
 import { clusterMillisMax } from "../Limits.ts"
-import { until } from "../site/Until.ts"
+import * as Members from "../site/Members.ts"
 import * as Ports from "../site/Ports.ts"
 import * as Project from "../site/Project.ts"
 import * as Shell from "../site/Shell.ts"
@@ -42,7 +42,7 @@ const tryCalls = async (hosting: Shell.Options, calling: Shell.Options): Promise
   const child = Shell.start("node", ["host.js"], options)
   const [output, ended] = [Shell.collect(child), once(child, "close")]
   try {
-    await until(async () => output.text().includes("the host is ready") || child.exitCode !== null)
+    await Members.until(async () => output.text().includes("the host is ready") || child.exitCode !== null)
     if (child.exitCode !== null) throw new Error("the host has ended")
     await Snippets.run(caller(member), calling)
   } catch (error) {

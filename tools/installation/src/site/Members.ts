@@ -1,6 +1,7 @@
 /** A cluster on this machine, each started with an installed `dkv`. */
 import type { ChildProcess } from "node:child_process"
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 import { clusterMillisMax } from "../Limits.ts"
 import * as Ports from "./Ports.ts"
 import * as Shell from "./Shell.ts"
@@ -135,5 +136,18 @@ export const tryPages = async (endpoints: string): Promise<void> => {
     const response = await fetch(`http://${endpoints.split(",")[0]}${path}`)
     const text = await response.text()
     if (!response.ok) throw new Error(`GET ${path} got status ${response.status}: ${text}`)
+  }
+}
+
+/** Repeats `attempt` until it gives true. Fails with the last error once that takes too long. */
+export const until = async (attempt: () => Promise<boolean>): Promise<void> => {
+  const deadline = performance.now() + clusterMillisMax
+  while (true) {
+    const outcome = await attempt().catch((error: unknown) => error)
+    if (outcome === true) return
+    if (performance.now() > deadline) {
+      throw outcome === false ? new Error("the cluster did not get there in time") : outcome
+    }
+    await sleep(100)
   }
 }

@@ -8,7 +8,6 @@ import { once } from "node:events"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { clusterMillisMax } from "../Limits.ts"
-import { until } from "../site/Until.ts"
 import * as Members from "../site/Members.ts"
 import * as Orders from "./Orders.ts"
 import * as Ports from "../site/Ports.ts"
@@ -67,15 +66,15 @@ const upgrade = async (
   const rounds = (): Array<number> =>
     callers.map(({ output }) => Number(output.text().match(/(?<=round )\d+/g)?.at(-1) ?? 0))
   const goesOn = async (runner: Started): Promise<Started> => {
-    await until(async () => runner.output.text().includes("at work"))
+    await Members.until(async () => runner.output.text().includes("at work"))
     const before = rounds()
-    await until(async () => rounds().every((count, at) => count >= before[at]! + 4))
+    await Members.until(async () => rounds().every((count, at) => count >= before[at]! + 4))
     return runner
   }
   let stage = 0
   const nextStage = async (): Promise<void> => {
     for (const { child } of callers) child.stdin!.write(`${stage}\n`)
-    await until(async () => Orders.haveToured(folder, stage))
+    await Members.until(async () => Orders.haveToured(folder, stage))
     stage++
   }
   const add = (file: string): Promise<Started> => goesOn(start(file, ports.pop()!))
@@ -98,7 +97,7 @@ const upgrade = async (
   await stop(rolledBack, "SIGTERM", await add(today))
   await nextStage()
   for (const { child } of callers) child.stdin!.end()
-  await until(async () => callers.every(({ output }) => output.text().includes("all is exact")))
+  await Members.until(async () => callers.every(({ output }) => output.text().includes("all is exact")))
   return second.child.pid!
 }
 

@@ -2,7 +2,6 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import assert from "node:assert"
-import { until } from "../site/Until.ts"
 import * as Members from "../site/Members.ts"
 import * as Shell from "../site/Shell.ts"
 
@@ -32,6 +31,6 @@ export const check = async (
   await Members.withMembers(today.dkv, await restore(today, files.old), async ([member]) => {
     const [name, ...args] = today.dkvctl
     const get = () => Shell.run(name, [...args, `--endpoint=${member!.endpoint}`, "get", "before"], options)
-    await until(async () => (await get()).trim() === "the upgrade")
+    await Members.until(async () => (await get()).trim() === "the upgrade")
   }, 1)
 }

@@ -4,7 +4,6 @@
 import { clusterMillisMax } from "../Limits.ts"
 import assert from "node:assert"
 import { startLoad } from "./Load.ts"
-import { until } from "../site/Until.ts"
 import * as Members from "../site/Members.ts"
 import * as Shell from "../site/Shell.ts"
 
@@ -38,7 +37,7 @@ export const run = async (
           "get",
           "before"
         )
-      await until(async () => (await isBack()).trim() === "the upgrade")
+      await Members.until(async () => (await isBack()).trim() === "the upgrade")
     }
   }
   await restart("--peer-tls=accept", "--client-tls=accept")

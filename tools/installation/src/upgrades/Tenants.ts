@@ -1,7 +1,6 @@
 /** A user, a lease and a watch that an older `dkvctl` begins before an upgrade. All of them have to outlast it. */
 import assert from "node:assert"
-import { until } from "../site/Until.ts"
-import type * as Members from "../site/Members.ts"
+import * as Members from "../site/Members.ts"
 import * as Shell from "../site/Shell.ts"
 
 /** The variables with which `dkvctl` logs in as root. */
@@ -33,7 +32,7 @@ export const begin = async ([name, ...flags]: Members.Command, options: Shell.Op
   return {
     check: async (written) => {
       const printed = () => watched.text().match(/(?<=value of )key-\d+/g) ?? []
-      await until(async () => {
+      await Members.until(async () => {
         assert(watch.exitCode === null, `the watch has ended: ${watched.error()}`)
         return printed().at(-1) === written.at(-1)
       })

@@ -13,7 +13,6 @@ import * as Backups from "./Backups.ts"
 import { clusterMillisMax } from "../Limits.ts"
 import assert from "node:assert"
 import { startLoad } from "./Load.ts"
-import { until } from "../site/Until.ts"
 import * as Members from "../site/Members.ts"
 import * as OldRelease from "./OldRelease.ts"
 import * as Ports from "../site/Ports.ts"
@@ -76,12 +75,14 @@ const upgrade = (
       for (const member of members) {
         await member.stop()
         member.start(dkv, ...args)
-        await until(async () => (await call(old, member.endpoint, "get", "before")).trim() === "the upgrade")
-        if (isFirst && dkv === today.dkv && member === members[0]) await until(() => seesOlderMembers(member.endpoint))
+        await Members.until(async () => (await call(old, member.endpoint, "get", "before")).trim() === "the upgrade")
+        if (isFirst && dkv === today.dkv && member === members[0]) {
+          await Members.until(() => seesOlderMembers(member.endpoint))
+        }
       }
     }
 
-    await until(() => call(old, endpoints, "set", "before", "the upgrade").then(() => true))
+    await Members.until(() => call(old, endpoints, "set", "before", "the upgrade").then(() => true))
     const tenants = isFirst ? undefined : await Tenants.begin(ctl(old, endpoints), anonymous)
     if (tenants !== undefined) options = Shell.withVariables(anonymous, Tenants.login)
     const load = startLoad((key) => call(old, endpoints, "set", key, `value of ${key}`))
@@ -94,7 +95,7 @@ const upgrade = (
       await save(Backups.files.kept)
       await replace(old.dkv)
       await replace(today.dkv)
-      await until(async () => (await statuses()).every(({ level }) => level === levelOfToday))
+      await Members.until(async () => (await statuses()).every(({ level }) => level === levelOfToday))
       await save(Backups.files.raised)
       await tenants?.check(await load.stop())
     } finally {
@@ -116,7 +117,7 @@ const upgrade = (
       await first!.stop()
       await refuses(old.dkv, first!.dataDirectory, options)
       first!.start(today.dkv)
-      await until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
+      await Members.until(async () => (await call(today, first!.endpoint, "get", "before")).trim() === "the upgrade")
     }
     await (isFirst ? Secure.run(members, today, options) : Backups.check(old, today, hasLevelRisen, options))
   })
