@@ -16,6 +16,13 @@ export const concat = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
   return joined
 }
 
+/** The order of keys, as unsigned bytes: negative if `one` comes first, and 0 if they are equal. */
+export const compare = (one: Uint8Array, other: Uint8Array): number => {
+  const length = Math.min(one.length, other.length)
+  for (let at = 0; at < length; at++) if (one[at] !== other[at]) return one[at]! - other[at]!
+  return one.length - other.length
+}
+
 export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
 export const putUint32 = (target: Uint8Array, offset: number, value: number): void => {

@@ -22,7 +22,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "libs/base": [],
   "libs/telemetry": ["base"],
   "libs/raft": ["base", "telemetry"],
-  "libs/storage": ["raft", "telemetry"],
+  "libs/storage": ["base", "raft", "telemetry"],
   "libs/transport": ["base", "raft", "tls", "telemetry"],
   "libs/kv": ["base", "raft", "storage", "protocol", "telemetry"],
   "libs/protocol": ["base"],

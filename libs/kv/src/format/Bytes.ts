@@ -4,7 +4,7 @@
  */
 import { getUint64 } from "@dkv/base/Bytes"
 
-export { getInt64, getUint32, getUint64, putInt64, putUint32, putUint64 } from "@dkv/base/Bytes"
+export { compare, getInt64, getUint32, getUint64, putInt64, putUint32, putUint64 } from "@dkv/base/Bytes"
 
 interface Latin1 {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
@@ -109,11 +109,4 @@ export const equals = (a: Uint8Array, b: Uint8Array): boolean => {
   if (a.length !== b.length) return false
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
   return true
-}
-
-/** Order of keys, as unsigned bytes. */
-export const compare = (a: Uint8Array, b: Uint8Array): number => {
-  const length = Math.min(a.length, b.length)
-  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
-  return a.length - b.length
 }

@@ -1,4 +1,5 @@
 /** The bounds of ranges of keys, as in etcd's `RangeRequest`, and how a long range is read page by page. */
+import { compare } from "@dkv/base/Bytes"
 import { Effect, Option, Stream } from "effect"
 import * as Bytes from "../Bytes.ts"
 import * as Limits from "../Limits.ts"
@@ -71,11 +72,6 @@ export const pages = <E, R>(
     }))
 }
 
-/** The order of keys: negative if `one` comes first, and 0 if they are equal. */
-export const compare = (one: Uint8Array, other: Uint8Array): number => {
-  const length = Math.min(one.length, other.length)
-  for (let at = 0; at < length; at++) if (one[at] !== other[at]) return one[at]! - other[at]!
-  return one.length - other.length
-}
+export { compare }
 
 const isBelow = (one: Uint8Array, other: Uint8Array): boolean => compare(one, other) < 0

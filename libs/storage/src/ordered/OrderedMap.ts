@@ -3,6 +3,7 @@
  * snapshot only increments a number. After it, a node is copied before its first change. A node is removed only when it
  * is empty; nodes are not merged.
  */
+import { compare } from "@dkv/base/Bytes"
 
 const nodeEntriesMax = 64
 
@@ -42,15 +43,7 @@ const { latin1Slice } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, from: number, to: number) => string
 }
 
-/** Compares unsigned bytes. A prefix comes before longer keys. */
-export const compare = (a: Uint8Array, b: Uint8Array): number => {
-  const length = Math.min(a.length, b.length)
-  for (let at = 0; at < length; at++) {
-    const difference = a[at]! - b[at]!
-    if (difference !== 0) return difference
-  }
-  return a.length - b.length
-}
+export { compare }
 
 /** Returns the number of names that are less than `name`. */
 const below = (names: ReadonlyArray<Name>, name: Name): number => {
