@@ -33,7 +33,7 @@ interface Garbage {
 
 /**
  * The cleaner has to pass revisions this much faster than new ones come, or the disk would fill under constant writes. If it does
- * not, it makes no pauses, and takes longer steps.
+ * not, it makes no pauses, and takes longer steps. If it is still too slow at the next compaction, it delays the writes.
  */
 const leadMin = 2
 const hastyStepFactor = 8
@@ -66,8 +66,11 @@ const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrite
   let end = first
   for (; end < Math.min(goal, store.meta.compactedRevision); end = yield* cleanedRevision(store)) {
     const begun = now()
-    const isBehind = store.meta.compactedRevision > goal || end - first < leadMin * (store.meta.revision - revision)
-    const removed = yield* store.exclusive(step(store, first, isBehind ? hastyStepFactor : 1))
+    const isOvertaken = store.meta.compactedRevision > goal
+    const isSlow = end - first < leadMin * (store.meta.revision - revision)
+    const isBehind = isOvertaken || isSlow
+    const next = step(store, first, isBehind ? hastyStepFactor : 1)
+    const removed = yield* store.exclusive(isOvertaken && isSlow ? store.delayingWrites(next) : next)
     garbage.bytes += removed ?? 0
     if (isBehind && removed !== undefined) continue
     const pause = removed === undefined ? Limits.cleaningWaitMillis : (now() - begun) * Limits.cleaningPauseFactor

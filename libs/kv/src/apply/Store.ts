@@ -47,6 +47,9 @@ export interface Options {
   readonly lingerMillis?: number
 }
 
+/** A batch waits at most this long for the cleaner. One of its steps can take seconds, and reads wait for batches. */
+const writeDelayMillisMax = 100
+
 export class Store {
   readonly storage: Storage.Storage["Service"]
   readonly rows: Rows
@@ -60,6 +63,7 @@ export class Store {
 
   /** Raised when there may be old revisions to remove. */
   readonly compacted = new Signal()
+  private readonly undelayed = Latch.makeUnsafe(true)
   private readonly lock = Semaphore.makeUnsafe(1)
 
   readonly leases = new LeaseTable()
@@ -105,6 +109,11 @@ export class Store {
   /** Runs an effect while the whole state is not being replaced. */
   exclusive<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return this.lock.withPermits(1)(effect)
+  }
+
+  /** Each batch waits until `effect` ends, or for `writeDelayMillisMax`. Use it within `exclusive`. */
+  delayingWrites<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.acquireUseRelease(this.undelayed.close, () => effect, () => this.undelayed.open)
   }
 
   /** Writes rows that no command has changed, in order with those of the commands. Use it within `exclusive`. */
@@ -227,13 +236,16 @@ export class Store {
     commands: ReadonlyArray<Entry.Entry>,
     raft: StateMachine.RaftMeta
   ): Effect.Effect<ReadonlyArray<Uint8Array>, Failure> {
-    return Effect.suspend(() => {
+    const apply: Effect.Effect<ReadonlyArray<Uint8Array>, Failure> = Effect.suspend(() => {
       if (this.failure !== undefined) return Effect.fail(this.failure)
-      if (this.behind.pendingBytes > Limits.pendingBytesMax) {
-        return Effect.flatMap(this.settled, () => this.apply(commands, raft))
-      }
+      if (this.behind.pendingBytes > Limits.pendingBytesMax) return Effect.flatMap(this.settled, () => apply)
       return Effect.onError(Effect.gen(() => this.run(commands, raft)), () => this.discard)
     })
+    return Effect.suspend(() =>
+      this.undelayed.isOpen()
+        ? apply
+        : Effect.andThen(Effect.timeoutOption(this.undelayed.await, writeDelayMillisMax), apply)
+    )
   }
 
   private *run(commands: ReadonlyArray<Entry.Entry>, raft: StateMachine.RaftMeta): Work<ReadonlyArray<Uint8Array>> {

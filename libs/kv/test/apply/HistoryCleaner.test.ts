@@ -1,7 +1,7 @@
-/** When the cleaner pauses, and which disk space it asks the storage to free. */
+/** When the cleaner pauses or delays writes, and which disk space it asks the storage to free. */
 import type { Storage } from "@dkv/storage"
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
 import * as Command from "../../src/command/Command.ts"
 import { type Machine, open, put, turns } from "../Harness.ts"
@@ -54,5 +54,35 @@ describe("the cleaner", () => {
       yield* storage.gate.open
       yield* Effect.replicateEffect(second, 2)
       assert.strictEqual(freedAt[0], isBusy ? 2000 : 3000)
+    }))
+
+  it.effect.each([
+    { name: "delays no write before the next compaction", isOvertaken: false, stepMillis: 500, delay: 0 },
+    {
+      name: "delays a write for a step once the next compaction has come",
+      isOvertaken: true,
+      stepMillis: 30,
+      delay: 30
+    },
+    { name: "delays no write for more than 100 ms", isOvertaken: true, stepMillis: 500, delay: 100 }
+  ])("is slower than the writers, and $name", ({ delay, isOvertaken, stepMillis }) =>
+    Effect.gen(function*() {
+      const { service } = new MapStorage()
+      const [begins, scans] = [Latch.makeUnsafe(true), Latch.makeUnsafe(true)]
+      const kv = yield* open({
+        ...service,
+        sizeBytes: begins.whenOpen(Effect.succeed(1)),
+        scan: (options) => scans.whenOpen(service.scan(options))
+      })
+      yield* kv.apply([put("a", "1"), put("a", "2")])
+      yield* begins.close
+      yield* Effect.andThen(compactAll(kv), turns(100))
+      yield* kv.apply([put("a", "3")])
+      if (isOvertaken) yield* compactAll(kv)
+      yield* Effect.all([scans.close, begins.open, turns(100)])
+      const write = yield* Effect.forkChild(Effect.andThen(kv.apply([put("a", "4")]), Clock.currentTimeMillis))
+      yield* Effect.forkChild(Effect.delay(scans.open, stepMillis))
+      yield* Effect.replicateEffect(Effect.andThen(turns(100), TestClock.adjust(10)), 60)
+      assert.strictEqual(yield* Fiber.join(write), delay)
     }))
 })
