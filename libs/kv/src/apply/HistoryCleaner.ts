@@ -63,6 +63,7 @@ const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrite
   const first = yield* cleanedRevision(store)
   const { compactedRevision: goal, revision } = store.meta
   garbage.bytes ??= excessOf(store.meta.space, yield* store.measure)
+  const delays = store.writeDelay.count
   let end = first
   for (; end < Math.min(goal, store.meta.compactedRevision); end = yield* cleanedRevision(store)) {
     const begun = now()
@@ -70,11 +71,14 @@ const rest = Effect.fnUntraced(function*(store: Store, garbage: Garbage, rewrite
     const isSlow = end - first < leadMin * (store.meta.revision - revision)
     const isBehind = isOvertaken || isSlow
     const next = step(store, first, isBehind ? hastyStepFactor : 1)
-    const removed = yield* store.exclusive(isOvertaken && isSlow ? store.delayingWrites(next) : next)
+    const removed = yield* store.exclusive(isOvertaken && isSlow ? store.writeDelay.during(next) : next)
     garbage.bytes += removed ?? 0
     if (isBehind && removed !== undefined) continue
     const pause = removed === undefined ? Limits.cleaningWaitMillis : (now() - begun) * Limits.cleaningPauseFactor
     yield* Effect.sleep(Math.min(Limits.cleaningPauseMillisMax, pause))
+  }
+  if (store.writeDelay.count > delays) {
+    yield* Effect.logInfo("writes were delayed, because they came faster than old revisions could be removed")
   }
   const { reclaim } = store.storage
   if (reclaim === undefined) return

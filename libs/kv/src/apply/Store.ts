@@ -29,6 +29,7 @@ import { BatchApplier } from "./BatchApplier.ts"
 import { BatchPlanner } from "./BatchPlanner.ts"
 import { Draft } from "./Draft.ts"
 import * as Removal from "./Removal.ts"
+import { WriteDelay } from "./WriteDelay.ts"
 
 export interface Options {
   /** Rows kept in memory, in bytes. Default `Limits.cacheBytesMax`. */
@@ -47,9 +48,6 @@ export interface Options {
   readonly lingerMillis?: number
 }
 
-/** A batch waits at most this long for the cleaner. One of its steps can take seconds, and reads wait for batches. */
-const writeDelayMillisMax = 100
-
 export class Store {
   readonly storage: Storage.Storage["Service"]
   readonly rows: Rows
@@ -63,7 +61,7 @@ export class Store {
 
   /** Raised when there may be old revisions to remove. */
   readonly compacted = new Signal()
-  private readonly undelayed = Latch.makeUnsafe(true)
+  readonly writeDelay = new WriteDelay()
   private readonly lock = Semaphore.makeUnsafe(1)
 
   readonly leases = new LeaseTable()
@@ -109,11 +107,6 @@ export class Store {
   /** Runs an effect while the whole state is not being replaced. */
   exclusive<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return this.lock.withPermits(1)(effect)
-  }
-
-  /** Each batch waits until `effect` ends, or for `writeDelayMillisMax`. Use it within `exclusive`. */
-  delayingWrites<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.acquireUseRelease(this.undelayed.close, () => effect, () => this.undelayed.open)
   }
 
   /** Writes rows that no command has changed, in order with those of the commands. Use it within `exclusive`. */
@@ -241,11 +234,7 @@ export class Store {
       if (this.behind.pendingBytes > Limits.pendingBytesMax) return Effect.flatMap(this.settled, () => apply)
       return Effect.onError(Effect.gen(() => this.run(commands, raft)), () => this.discard)
     })
-    return Effect.suspend(() =>
-      this.undelayed.isOpen()
-        ? apply
-        : Effect.andThen(Effect.timeoutOption(this.undelayed.await, writeDelayMillisMax), apply)
-    )
+    return this.writeDelay.admit(commands, apply)
   }
 
   private *run(commands: ReadonlyArray<Entry.Entry>, raft: StateMachine.RaftMeta): Work<ReadonlyArray<Uint8Array>> {

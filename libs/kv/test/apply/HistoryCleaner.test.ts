@@ -57,32 +57,33 @@ describe("the cleaner", () => {
     }))
 
   it.effect.each([
-    { name: "delays no write before the next compaction", isOvertaken: false, stepMillis: 500, delay: 0 },
-    {
-      name: "delays a write for a step once the next compaction has come",
-      isOvertaken: true,
-      stepMillis: 30,
-      delay: 30
-    },
-    { name: "delays no write for more than 100 ms", isOvertaken: true, stepMillis: 500, delay: 100 }
-  ])("is slower than the writers, and $name", ({ delay, isOvertaken, stepMillis }) =>
-    Effect.gen(function*() {
-      const { service } = new MapStorage()
-      const [begins, scans] = [Latch.makeUnsafe(true), Latch.makeUnsafe(true)]
-      const kv = yield* open({
-        ...service,
-        sizeBytes: begins.whenOpen(Effect.succeed(1)),
-        scan: (options) => scans.whenOpen(service.scan(options))
+    { name: "delays nothing before the next compaction", isOvertaken: false, delay: 0 },
+    { name: "delays many writes until its step ends", stepMillis: 30, delay: 30 },
+    { name: "delays them for at most 100 ms", delay: 100 },
+    { name: "does not delay a few small writes", puts: 255, delay: 0 },
+    { name: "delays a few large writes", puts: 3, bytes: 600_000, delay: 100 }
+  ])(
+    "is slower than the writers, and $name",
+    ({ bytes = 1, delay, isOvertaken = true, puts = 300, stepMillis = 500 }) =>
+      Effect.gen(function*() {
+        const { service } = new MapStorage()
+        const [begins, scans] = [Latch.makeUnsafe(true), Latch.makeUnsafe(true)]
+        const kv = yield* open({
+          ...service,
+          sizeBytes: begins.whenOpen(Effect.succeed(1)),
+          scan: (options) => scans.whenOpen(service.scan(options))
+        })
+        yield* kv.apply([put("a", "1"), put("a", "2")])
+        yield* begins.close
+        yield* Effect.andThen(compactAll(kv), turns(100))
+        yield* kv.apply([put("a", "3")])
+        if (isOvertaken) yield* compactAll(kv)
+        yield* Effect.all([scans.close, begins.open, turns(100)])
+        const writes = Effect.replicateEffect(Effect.suspend(() => kv.apply([put("a", "x".repeat(bytes))])), puts)
+        const write = yield* Effect.forkChild(Effect.andThen(writes, Clock.currentTimeMillis))
+        yield* Effect.forkChild(Effect.delay(scans.open, stepMillis))
+        yield* Effect.replicateEffect(Effect.andThen(turns(100), TestClock.adjust(10)), 60)
+        assert.strictEqual(yield* Fiber.join(write), delay)
       })
-      yield* kv.apply([put("a", "1"), put("a", "2")])
-      yield* begins.close
-      yield* Effect.andThen(compactAll(kv), turns(100))
-      yield* kv.apply([put("a", "3")])
-      if (isOvertaken) yield* compactAll(kv)
-      yield* Effect.all([scans.close, begins.open, turns(100)])
-      const write = yield* Effect.forkChild(Effect.andThen(kv.apply([put("a", "4")]), Clock.currentTimeMillis))
-      yield* Effect.forkChild(Effect.delay(scans.open, stepMillis))
-      yield* Effect.replicateEffect(Effect.andThen(turns(100), TestClock.adjust(10)), 60)
-      assert.strictEqual(yield* Fiber.join(write), delay)
-    }))
+  )
 })
