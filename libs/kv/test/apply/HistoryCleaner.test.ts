@@ -58,13 +58,14 @@ describe("the cleaner", () => {
 
   it.effect.each([
     { name: "delays nothing before the next compaction", isOvertaken: false, delay: 0 },
-    { name: "delays many writes until its step ends", stepMillis: 30, delay: 30 },
+    { name: "delays nothing while it keeps pace", isSlow: false, delay: 0 },
+    { name: "that is behind delays many writes until its step ends", stepMillis: 30, delay: 30 },
     { name: "delays them for at most 100 ms", delay: 100 },
     { name: "does not delay a few small writes", puts: 255, delay: 0 },
     { name: "delays a few large writes", puts: 3, bytes: 600_000, delay: 100 }
   ])(
-    "is slower than the writers, and $name",
-    ({ bytes = 1, delay, isOvertaken = true, puts = 300, stepMillis = 500 }) =>
+    "$name",
+    ({ bytes = 1, delay, isOvertaken = true, isSlow = true, puts = 300, stepMillis = 500 }) =>
       Effect.gen(function*() {
         const { service } = new MapStorage()
         const [begins, scans] = [Latch.makeUnsafe(true), Latch.makeUnsafe(true)]
@@ -75,8 +76,9 @@ describe("the cleaner", () => {
         })
         yield* kv.apply([put("a", "1"), put("a", "2")])
         yield* begins.close
-        yield* Effect.andThen(compactAll(kv), turns(100))
-        yield* kv.apply([put("a", "3")])
+        yield* kv.applyBytes([Command.encodeCompaction((yield* kv.reader.revision) - 1)])
+        yield* turns(100)
+        if (isSlow) yield* kv.apply([put("a", "3")])
         if (isOvertaken) yield* compactAll(kv)
         yield* Effect.all([scans.close, begins.open, turns(100)])
         const writes = Effect.replicateEffect(Effect.suspend(() => kv.apply([put("a", "x".repeat(bytes))])), puts)
