@@ -448,3 +448,6 @@ export const linkSilentTicksMax = 1
 /** A member keeps the watches for so many pairs of a user and an application, each for this time after its last request. So it keeps a link. */
 export const relaysMax = 1024
 export const relayIdleMillis = 60_000
+
+/** A second shared transaction of a runner begins if so many actors wait for it. With fewer, it would cost more than it saves. */
+export const overlapUnitsMin = 24

@@ -2,6 +2,9 @@
  * Commits the work of many actors in one transaction. A runner has one such transaction in flight, and all that ends meanwhile goes
  * into the next. No answer leaves before its commit.
  *
+ * Many actors would then move in step: the runner rests while the store commits, and the store rests while the handlers run. So a large
+ * group is divided, and its halves take turns.
+ *
  * Conditions are checked before all writes. So actors share a transaction only if they use their own keys alone. Other work gets a
  * transaction for itself.
  */
@@ -44,8 +47,9 @@ export const make = Effect.fnUntraced(function*(
   fences: Fences,
   onTake: () => void
 ): Effect.fn.Return<Gate, never, Scope.Scope> {
-  const added = new Signal()
+  const changed = new Signal()
   const waiting: Array<() => Unit | undefined> = []
+  let inFlight = 0
   let trouble: string | undefined
   const isOwned = ({ lock }: Unit): boolean => isHeld(fences, lock)
 
@@ -92,10 +96,18 @@ export const make = Effect.fnUntraced(function*(
   const commit = (units: ReadonlyArray<Unit>): Effect.Effect<void> =>
     units.length === 0 ? Effect.void : Effect.flatMap(attempt(units), commit)
 
+  const mayBegin = (): boolean => inFlight < 2 && waiting.length >= (inFlight === 0 ? 1 : Limits.overlapUnitsMin)
+
+  const onEnd = (): void => {
+    inFlight--
+    if (mayBegin()) changed.raise()
+  }
+
   const round = Effect.gen(function*() {
     const shared: Array<Unit> = []
+    const half = inFlight === 0 && waiting.length >= 2 * Limits.overlapUnitsMin ? waiting.length / 2 : Infinity
     let [taken, parts, bytes] = [0, 0, 0]
-    for (; taken < waiting.length && parts < shareMax.parts && bytes < shareMax.bytes; taken++) {
+    for (; taken < Math.min(waiting.length, half) && parts < shareMax.parts && bytes < shareMax.bytes; taken++) {
       const unit = waiting[taken]!()
       if (unit === undefined) continue
       parts += unit.parts
@@ -107,13 +119,17 @@ export const make = Effect.fnUntraced(function*(
     }
     waiting.splice(0, taken)
     onTake()
-    yield* commit(shared)
+    inFlight++
+    yield* Effect.forkChild(Effect.map(commit(shared), onEnd), { startImmediately: true })
   })
-  const next = Effect.suspend(() => waiting.length === 0 ? added.wait : Effect.andThen(Effect.yieldNow, round))
+  const next = Effect.suspend(() => mayBegin() ? Effect.andThen(Effect.yieldNow, round) : changed.wait)
   yield* Effect.forkScoped(Effect.forever(next, { disableYield: true }))
 
   return {
-    add: (take) => void (waiting.push(take) === 1 && added.raise()),
+    add: (take) => {
+      waiting.push(take)
+      if (mayBegin()) changed.raise()
+    },
     size: () => waiting.length,
     trouble: () => trouble
   }
