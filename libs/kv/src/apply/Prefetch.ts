@@ -15,6 +15,7 @@ export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<str
   const ended = Effect.sync(() => void running--)
   return (keys) =>
     Effect.suspend(() => {
+      if (store.rows.index.isComplete) return Effect.void
       if (running >= Limits.prefetchLoadsMax || keys.length > Limits.prefetchKeysMax) return Effect.void
       const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax))
       if (loading === undefined) return Effect.void

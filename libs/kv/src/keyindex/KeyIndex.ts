@@ -45,6 +45,10 @@ export class KeyIndex {
   private pages: Array<IndexPage> = []
   /** The next page that `trim` looks at. */
   private hand = 0
+  /** The pages that are not loaded. */
+  private gaps = 0
+  /** The last result of `pageOf`. The keys of a transaction are often neighbours. */
+  private last: IndexPage | undefined
 
   constructor(bytesMax: number = Limits.indexBytesMax) {
     this.bytesMax = bytesMax
@@ -55,11 +59,17 @@ export class KeyIndex {
     this.replace(0, this.pages.length, [new IndexPage(allKeys)])
   }
 
+  /** Whether it has all keys of the store. */
+  get isComplete(): boolean {
+    return this.gaps === 0
+  }
+
   /** The page that has the key in its range. */
   pageOf(key: string): IndexPage {
-    const page = this.pages[this.positionOf(key)]!
+    const { last } = this
+    const page = last?.isLoaded === true && key < last.to && key >= last.from ? last : this.pages[this.positionOf(key)]!
     page.isUsed = true
-    return page
+    return this.last = page
   }
 
   /**
@@ -189,9 +199,13 @@ export class KeyIndex {
   private replace(position: number, count: number, pages: ReadonlyArray<IndexPage>): void {
     for (const page of this.pages.splice(position, count, ...pages)) {
       this.bytes -= page.size
+      this.gaps -= Number(!page.isLoaded)
       page.isLoaded = false
     }
-    for (const page of pages) this.bytes += page.size
+    for (const page of pages) {
+      this.bytes += page.size
+      this.gaps += Number(!page.isLoaded)
+    }
   }
 
   /** Joins the pages from `first` to `last` with their neighbours, if both are of one kind and small. */
