@@ -100,13 +100,13 @@ const make = Effect.gen(function*() {
       ? effect
       : Effect.andThen(ownSession(options), effect)
   const transact: Transact = (ops, options) =>
-    loading(reader, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options)))
+    loading(reader.prefetch, ops, TransactionKeys.keysOf, checking(options, operations.transact(ops, options)))
   const { backup, freeSpace, history, leases, space } = reader
   const watches = yield* WatchService.make(raft, reader)
   const keeper = leases === undefined ? undefined : yield* LeaseKeeper.make(raft, leases, reader.access)
   return Kv.of({
     ...operations,
-    write: (ops, options) => loading(reader, ops, singleKey, checking(options, write(ops, options))),
+    write: (ops, options) => loading(reader.prefetch, ops, singleKey, checking(options, write(ops, options))),
     transact: readOnly === undefined ? transact : aroundLog(transact, readOnly),
     ...history === undefined ? {} : { history },
     ...space === undefined
@@ -140,7 +140,7 @@ const make = Effect.gen(function*() {
         ))
     },
     read: (ops, options) =>
-      options.consistency === "stale" ? read(ops, options) : loading(reader, ops, singleKey, read(ops, options))
+      options.consistency === "stale" ? read(ops, options) : loading(reader.prefetchValues ?? reader.prefetch, ops, singleKey, read(ops, options))
   })
 })
 
@@ -148,7 +148,7 @@ const notOwn = new RaftError({ reason: "Expired", message: "this session belongs
 
 /** Runs `effect`, and loads the rows of the keys while it waits for raft. */
 const loading = <Op, A>(
-  { prefetch }: KvReader["Service"],
+  prefetch: KvReader["Service"]["prefetch"],
   ops: ReadonlyArray<Op>,
   keysOf: (op: Op) => ReadonlyArray<string>,
   effect: Effect.Effect<A, RaftError>

@@ -32,6 +32,9 @@ export class KvReader extends Context.Service<KvReader, {
    */
   readonly prefetch?: (keys: ReadonlyArray<string>) => Effect.Effect<void>
 
+  /** Optional: the same with their values, for a read. */
+  readonly prefetchValues?: (keys: ReadonlyArray<string>) => Effect.Effect<void>
+
   /** Revision of the last applied change. */
   readonly revision: Effect.Effect<number>
 

@@ -73,7 +73,8 @@ const make = Effect.fnUntraced(function*(options: Options) {
       counts.read(transactions.length)
       return LocalRead.transact(store, transactions)
     },
-    prefetch: Prefetch.make(store, scope),
+    prefetch: Prefetch.make(store, scope, "rows"),
+    prefetchValues: Prefetch.make(store, scope, "values"),
     revision: Effect.sync(() => store.meta.revision),
     history: Effect.sync(() => ({ ...store.meta.history, compactedRevision: store.meta.compactedRevision })),
     space: Effect.sync(() => ({ ...store.meta.space, revision: store.meta.revision })),

@@ -5,19 +5,23 @@
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Scope } from "effect"
+import { lacksInline } from "../format/CurrentRow.ts"
 import * as Limits from "../Limits.ts"
 import type { Store } from "./Store.ts"
 
+/** A command needs the revisions of its keys, which the index has. A read also needs their values. */
+export type Need = "rows" | "values"
+
 /** Begins to load the rows of the keys, unless they are too many. */
-export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
+export const make = (store: Store, scope: Scope.Scope, need: Need): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
   let running = 0
   const begun = Effect.sync(() => void running++)
   const ended = Effect.sync(() => void running--)
   return (keys) =>
     Effect.suspend(() => {
-      if (store.rows.index.isComplete) return Effect.void
+      if (need === "rows" && store.rows.index.isComplete) return Effect.void
       if (running >= Limits.prefetchLoadsMax || keys.length > Limits.prefetchKeysMax) return Effect.void
-      const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax))
+      const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax), need)
       if (loading === undefined) return Effect.void
       // A failure comes again when the rows are needed.
       const counted = Effect.acquireUseRelease(begun, () => Effect.ignore(loading), () => ended)
@@ -28,10 +32,15 @@ export const make = (store: Store, scope: Scope.Scope): (keys: ReadonlyArray<str
 /** Completes when the rows are loaded. Undefined if all are in memory. */
 const load = (
   store: Store,
-  keys: ReadonlyArray<string>
+  keys: ReadonlyArray<string>,
+  need: Need
 ): Effect.Effect<void, StateMachine.StateMachineError> | undefined => {
   const { rows } = store
-  const names = keys.filter((key) => !rows.index.pageOf(key).isLoaded && rows.find(key) === undefined)
+  const names = keys.filter((key) => {
+    if (need === "rows" && rows.index.pageOf(key).isLoaded) return false
+    const row = rows.find(key)
+    return row === undefined || (need === "values" && lacksInline(row))
+  })
   if (names.length === 0 || store.replacing || store.failure !== undefined) return undefined
   return store.reading(Effect.gen(function*() {
     const remember = rows.cacheSince(rows.behind.confirmed)

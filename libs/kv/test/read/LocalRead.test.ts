@@ -53,6 +53,19 @@ describe("a key that is loaded ahead", () => {
       assert.strictEqual(yield* kv.show(range("a", "c")), "a=2@2/3/2 b=1@4/4/1")
     }))
 
+  it.effect("has its value in memory if a read has asked for it, also if the index has the key", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      yield* Effect.scoped(Effect.flatMap(open(storage), (kv) => kv.apply([put("a", "1"), put("b", "2")])))
+      const kv = yield* open(storage)
+      assert.strictEqual(yield* kv.show(range("b", "c")), "b=2@3/3/1")
+      yield* kv.reader.prefetchValues!(["a"])
+      for (let i = 0; i < 10; i++) yield* Effect.yieldNow
+      const reads = storage.reads
+      assert.strictEqual(yield* kv.show(range("a", "")), "a=1@2/2/1")
+      assert.strictEqual(storage.reads, reads)
+    }))
+
   it.effect("is not loaded if it is too long, or if many other loads wait for the storage", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()

@@ -172,6 +172,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     read: (...asked) => Effect.suspend(() => current === undefined ? unreadable : current.reader.read(...asked)),
     transact: (transactions) => Effect.suspend(() => current?.reader.transact?.(transactions) ?? unreadable),
     prefetch: (keys) => Effect.suspend(() => current?.reader.prefetch?.(keys) ?? Effect.void),
+    prefetchValues: (keys) => Effect.suspend(() => current?.reader.prefetchValues?.(keys) ?? Effect.void),
     revision: Effect.suspend(() => current === undefined ? Effect.succeed(0) : current.reader.revision),
     // Without a state there is nothing to compact.
     history: Effect.suspend(() =>
