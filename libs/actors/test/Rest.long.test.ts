@@ -45,6 +45,9 @@ it.live.each([{ name: "layer", layer: DkvNode.layer }, { name: "layerWorker", la
           runs: [],
           states: [{ state: 7 }]
         })
+        expect(await ok("GET /v1/actors/space?prefix=apps/shop/")).toEqual({
+          types: [{ kind: "actor", name: "Account", bytes: expect.any(Number) }]
+        })
         for (const list of ["blocked", "slow"]) {
           assert.deepStrictEqual(await ok(`GET /v1/actors/${list}?prefix=other/`), { items: [] })
         }

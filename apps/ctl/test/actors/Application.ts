@@ -44,7 +44,7 @@ export const make = Effect.gen(function*() {
   const keys = (prefix: string) =>
     Stream.runCollect(Stream.map(client.stream({ prefix: `actors/${prefix}` }), ({ key }) => Client.text(key)))
 
-  return { client, runner, dkvctl, json, exitCode, keys }
+  return { client, cluster: cluster.service, runner, dkvctl, json, exitCode, keys }
 })
 
 export const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean): Effect.Effect<A, E, R> =>

@@ -1,0 +1,38 @@
+import { Workflows } from "@dkv/actors"
+import { world } from "@dkv/fixtures/Members"
+import { assert, it } from "@effect/vitest"
+import { Array as Arr, Effect, Schema } from "effect"
+import { Workflow } from "effect/workflow"
+import * as SpaceSentence from "../../src/admin/SpaceSentence.ts"
+import * as Application from "./Application.ts"
+
+const Report = Workflow.make("Report", {
+  payload: { id: Schema.Int, text: Schema.String },
+  idempotencyKey: ({ id }) => String(id)
+})
+
+it.live("actors space and the status of a store that fills up name the types, the largest first", () =>
+  Effect.gen(function*() {
+    const { client, cluster, dkvctl, json, runner } = yield* Application.make
+    const sentences = (kind: "StoreFillsUp" | "SlowDisk") =>
+      SpaceSentence.of(cluster, [{ kind, severity: "warning", members: [], message: "", advice: "" }])
+    assert.deepStrictEqual(yield* sentences("StoreFillsUp"), [])
+
+    const { run } = yield* runner(Report.toLayer(() => Workflows.step("print", Effect.void)))
+    const text = "x".repeat(10_000)
+    yield* run(Effect.forEach(Arr.range(1, 100), (id) => Report.execute({ id, text }), { concurrency: 10 }))
+    yield* client.put("actors/state/Cart/ann", `{"version":1,"state":7}`)
+
+    const { types } = yield* json("actors", "space")
+    assert.deepStrictEqual(types.map(({ kind, name }: Record<string, string>) => `${kind} ${name}`), [
+      "workflow Report",
+      "actor Cart"
+    ])
+    assert.approximately(types[0].bytes, 1_100_000, 100_000)
+    assert.match((yield* dkvctl("actors", "space")).text, /^workflow\tReport\t1\.\d MiB\nactor\tCart\t\d+ B\n$/)
+    assert.match(
+      (yield* sentences("StoreFillsUp"))[0]!,
+      /most room goes to the workflow Report \(about 1\.\d MiB\), the actor Cart/
+    )
+    assert.deepStrictEqual(yield* sentences("SlowDisk"), [])
+  }).pipe(Effect.provide(world)))
