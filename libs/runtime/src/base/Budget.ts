@@ -12,9 +12,9 @@ const inBytes = [
   "outsideBytesMax"
 ] as const
 
-export type Budget = Readonly<
-  Record<(typeof inBytes)[number] | "mailboxMax" | "mailboxFloor" | "refillMin" | "pageMax", number>
->
+const counts = ["mailboxMax", "mailboxFloor", "refillMin", "pageMax", "overlapUnitsMin"] as const
+
+export type Budget = Readonly<Record<(typeof inBytes | typeof counts)[number], number>>
 
 /** The full sizes. Tests give small limits, so that a few messages reach them. */
 export const Budget: Context.Reference<Budget> = Context.Reference<Budget>("@dkv/actors/Budget", {
@@ -22,8 +22,8 @@ export const Budget: Context.Reference<Budget> = Context.Reference<Budget>("@dkv
 })
 
 /** `share` comes from `MemoryShare.of`. */
-export const scaled = (full: Budget, share: number): Budget => {
-  const { mailboxFloor, mailboxMax, pageMax, refillMin } = full
-  const bytes = Object.fromEntries(inBytes.map((name) => [name, Math.ceil(full[name] * share)]))
-  return { ...bytes, mailboxFloor, mailboxMax, pageMax, refillMin } as Budget
-}
+export const scaled = (full: Budget, share: number): Budget =>
+  Object.fromEntries([
+    ...counts.map((name) => [name, full[name]]),
+    ...inBytes.map((name) => [name, Math.ceil(full[name] * share)])
+  ]) as Budget

@@ -218,6 +218,9 @@ export const sliceStepsMax = 1024
 /** While so much work waits for a read, the CPU or a commit, no further actor or run begins with its inbox. */
 export const queuedMax = 512
 
+/** A second shared transaction of a runner begins if so many actors wait for it. With fewer, it would cost more than it saves. */
+export const overlapUnitsMin = 24
+
 /** The timers that a runner moves into inboxes at once. A shard begins with the second number, and takes more while more are due. */
 export const movedTimersMax = 512
 export const movedTimersMin = 4
@@ -448,6 +451,3 @@ export const linkSilentTicksMax = 1
 /** A member keeps the watches for so many pairs of a user and an application, each for this time after its last request. So it keeps a link. */
 export const relaysMax = 1024
 export const relayIdleMillis = 60_000
-
-/** A second shared transaction of a runner begins if so many actors wait for it. With fewer, it would cost more than it saves. */
-export const overlapUnitsMin = 24

@@ -12,6 +12,7 @@ import { type ClientError, Transaction } from "@dkv/client"
 import { Signal } from "@dkv/protocol"
 import { Array as Arr, Effect } from "effect"
 import type { Scope } from "effect"
+import { Budget } from "../base/Budget.ts"
 import * as Limits from "../base/Limits.ts"
 import { isFull, isOutage, persistently } from "../base/Retries.ts"
 import { Changes, type Size, stepsOf } from "./Changes.ts"
@@ -47,6 +48,7 @@ export const make = Effect.fnUntraced(function*(
   fences: Fences,
   onTake: () => void
 ): Effect.fn.Return<Gate, never, Scope.Scope> {
+  const { overlapUnitsMin } = yield* Budget
   const changed = new Signal()
   const waiting: Array<() => Unit | undefined> = []
   let inFlight = 0
@@ -96,7 +98,7 @@ export const make = Effect.fnUntraced(function*(
   const commit = (units: ReadonlyArray<Unit>): Effect.Effect<void> =>
     units.length === 0 ? Effect.void : Effect.flatMap(attempt(units), commit)
 
-  const mayBegin = (): boolean => inFlight < 2 && waiting.length >= (inFlight === 0 ? 1 : Limits.overlapUnitsMin)
+  const mayBegin = (): boolean => inFlight < 2 && waiting.length >= (inFlight === 0 ? 1 : overlapUnitsMin)
 
   const onEnd = (): void => {
     inFlight--
@@ -105,7 +107,7 @@ export const make = Effect.fnUntraced(function*(
 
   const round = Effect.gen(function*() {
     const shared: Array<Unit> = []
-    const half = inFlight === 0 && waiting.length >= 2 * Limits.overlapUnitsMin ? waiting.length / 2 : Infinity
+    const half = inFlight === 0 && waiting.length >= 2 * overlapUnitsMin ? waiting.length / 2 : Infinity
     let [taken, parts, bytes] = [0, 0, 0]
     for (; taken < Math.min(waiting.length, half) && parts < shareMax.parts && bytes < shareMax.bytes; taken++) {
       const unit = waiting[taken]!()

@@ -27,7 +27,7 @@ export const events = [
 
 type Kind = Load.Kind | "purchase"
 
-/** With these, a few messages make a runner read its inboxes in pages. */
+/** With these, a few messages make a runner read its inboxes in pages, and have two transactions in flight. */
 const tiny: Budget = {
   ...Budget.defaultValue(),
   heldBytesMax: 30_000,
@@ -35,7 +35,8 @@ const tiny: Budget = {
   mailboxMax: 8,
   mailboxFloor: 6,
   refillMin: 1,
-  pageMax: 2
+  pageMax: 2,
+  overlapUnitsMin: 1
 }
 
 const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000, failed: 60_000 }
