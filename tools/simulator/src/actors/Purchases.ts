@@ -48,14 +48,30 @@ export class Purchases implements Shop.Outside {
       this.all.push(purchase)
       yield* insist(Shop.Purchase.execute(payload, { discard: true }))
       purchase.isStarted = true
-      yield* Effect.sleep(yield* below((yield* Random.nextBoolean) ? 1500 : 5000))
-      if (yield* Random.nextBoolean) {
+      const isImpatient = parts.includes("voucher") && (yield* this.isVoucherLate(payload))
+      if (!isImpatient) yield* Effect.sleep(yield* below((yield* Random.nextBoolean) ? 1500 : 5000))
+      if (isImpatient || (yield* Random.nextBoolean)) {
         purchase.mayFail = true
         yield* insist(Shop.Purchase.interrupt(executionId))
         if (yield* Random.nextBoolean) return
       }
       const token = DurableDeferred.tokenFromExecutionId(Approval, { workflow: Shop.Purchase, executionId })
       yield* DurableDeferred.succeed(Approval, { token, value: "approved" })
+    })
+  }
+
+  /**
+   * Whether the bank has booked a voucher, and its activity has not ended in time. Then its runner has probably crashed.
+   * An interrupt at this moment reaches the next owner before that has repeated the activity.
+   */
+  private isVoucherLate(payload: Shop.Payload): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function*() {
+      const name = Shop.nameOf(payload)
+      const isBooked = (): boolean => this.bank.payments.has(`${name}.voucher`)
+      for (let looks = 0; looks < 30 && !isBooked(); looks++) yield* Effect.sleep(100)
+      if (!isBooked()) return false
+      yield* Effect.sleep(Shop.voucherMillis + 300)
+      return this.rounds.get(name)!.hasVoucher !== true
     })
   }
 

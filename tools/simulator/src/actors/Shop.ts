@@ -1,11 +1,11 @@
 /** Purchases that pay at the bank, in several releases. The payload of a purchase lists its parts, so each has another shape. */
 import { type Actors, Workflows } from "@dkv/actors"
 import { Effect, Layer, Schema } from "effect"
-import { Workflow } from "effect/workflow"
+import { Activity, Workflow } from "effect/workflow"
 import { type Bank, Declined } from "./Bank.ts"
 import { Approval, Journal, journalOf } from "./Program.ts"
 
-export const parts = ["loop", "limit", "rate", "child", "stock", "race", "sleep", "decline"] as const
+export const parts = ["loop", "limit", "rate", "child", "stock", "race", "sleep", "decline", "voucher"] as const
 export type Part = (typeof parts)[number]
 
 /** The releases that are rolled back. */
@@ -41,6 +41,8 @@ export interface Round {
   mayDie: boolean
   /** A payment has won its race. One that loses is refunded. */
   hasTip?: boolean
+  /** A body has got the result of the activity that redeems a voucher. */
+  hasVoucher?: boolean
 }
 
 export interface Outside {
@@ -62,6 +64,9 @@ export const layer = (outside: Outside, release: Release): Layer.Layer<never, ne
 }
 
 const timeout = 1000
+
+/** How long the activity of a voucher goes on after the bank has answered. A crash in this time leaves no record of it. */
+export const voucherMillis = 1500
 
 const charge = (bank: Bank, step: string, purpose: string, limit?: Workflows.Limit) =>
   Workflows.step(step, ({ key }) => bank.charge(key, purpose), {
@@ -109,7 +114,8 @@ const purposes: Partial<Record<Part, ReadonlyArray<string>>> = {
   loop: ["loop.a1", "loop.a2", "loop.b1", "loop.b2"],
   limit: ["limit"],
   rate: ["rate"],
-  child: ["child"]
+  child: ["child"],
+  voucher: ["voucher"]
 }
 
 const perform = Effect.fnUntraced(function*(bank: Bank, round: Round, part: Part, id: string) {
@@ -130,6 +136,14 @@ const perform = Effect.fnUntraced(function*(bank: Bank, round: Round, part: Part
         Delivery.execute({ id }),
         (receipt) => Workflows.step("recall", ({ key }) => bank.refund(key, receipt), { timeout })
       )
+    case "voucher": {
+      const redeem = Effect.eventually(Effect.timeout(bank.charge(id, id), timeout))
+      yield* Purchase.withCompensation(
+        Activity.make({ name: "redeem", success: Schema.String, execute: Effect.tap(redeem, Effect.sleep(voucherMillis)) }),
+        (receipt) => Workflows.step("reissue", ({ key }) => bank.refund(key, receipt), { timeout })
+      )
+      return round.hasVoucher = true
+    }
     case "stock":
       return yield* Purchase.withCompensation(
         append("call", id, 1),
