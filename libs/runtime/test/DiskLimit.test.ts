@@ -33,7 +33,7 @@ test(
 )
 
 test(
-  "the settings of an operator stay",
+  "the settings of an operator stay, until the key of the disks is emptied",
   Effect.fnUntraced(function*() {
     const { client, look } = yield* open
     yield* look("a", 300)
@@ -41,6 +41,9 @@ test(
     yield* look("a", 600)
     yield* client.clusterSettings({ spaceBytesMax: 8 * gibibyte })
     assert.deepStrictEqual([yield* look("a", 900), (yield* client.clusterSettings()).historyRevisions], [8, 0])
+    yield* client.clusterSettings({ spaceBytesMax: 20 * gibibyte })
+    yield* client.put("actors/disks", "")
+    assert.strictEqual(yield* look("a", 900), 300)
   })
 )
 

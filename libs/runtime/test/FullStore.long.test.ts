@@ -5,6 +5,7 @@ import { Effect, Layer, Logger, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
 import { Actor, Limits } from "../src/index.ts"
+import * as OwnTimes from "../src/retention/OwnTimes.ts"
 import * as Removal from "../src/workflows/journal/Removal.ts"
 import * as Records from "../src/storage/Records.ts"
 import * as Runners from "./Runners.ts"
@@ -63,6 +64,21 @@ test(
     const { run } = yield* Effect.retry(Effect.delay(process(program, { retention }), 1000), { times: 5 })
     yield* run(take)
     assert.strictEqual(yield* run(Sink.state("one")), messages + 1)
+  })
+)
+
+test(
+  "a runner that cannot start on a full store removes runs by the times that its program has declared",
+  Effect.fnUntraced(function*() {
+    const { keys, process, runner } = yield* filled
+    yield* Effect.andThen(runner.stop, Effect.sleep(retention.workflows))
+    const startWith = (own: number, workflows: number) =>
+      failureOf(process(program, { retention: { workflows } })).pipe(
+        Effect.provideService(OwnTimes.Declared, [Child.annotate(OwnTimes.Retention, own)]),
+        Effect.andThen(keys("ended/"))
+      )
+    assert.lengthOf(yield* startWith(Infinity, 1000), 2)
+    assert.lengthOf(yield* startWith(1000, Infinity), 1)
   })
 )
 

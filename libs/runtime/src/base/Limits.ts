@@ -130,6 +130,9 @@ export const removedKeysMax = 500
 export const sweepMillisMin = 1000
 export const sweepMillisMax = 3_600_000
 
+/** For so long after its start, a runner removes no runs of a workflow that its program has not registered. */
+export const registerMillis: number = 5 * 60_000
+
 /** The default time of the lease of a queue's worker. It outlasts an election. The elements of a killed worker return after it. */
 export const queueLeaseMillis = 5000
 

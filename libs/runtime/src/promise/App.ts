@@ -10,6 +10,7 @@ import type { Page, Paging } from "../admin/Pages.ts"
 import * as Exposing from "../http/Exposing.ts"
 import * as Handler from "../http/Handler.ts"
 import type { Services } from "../actors/Service.ts"
+import { Declared } from "../retention/OwnTimes.ts"
 import * as Digests from "../workflows/body/Digests.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
@@ -129,6 +130,7 @@ export const open = <E>(program: Program, base: Layer.Layer<Services, E>): Promi
     Object.keys(program).length === 0 ? base : Layer.provideMerge(layerOf(program), base),
     scope
   ).pipe(
+    Effect.provideService(Declared, (program.workflows ?? []).map(({ effect }) => effect)),
     Effect.map((context) => ({
       app: {
         ...appOf(context, Deferred.await(closed), () => scope.state._tag === "Closed"),

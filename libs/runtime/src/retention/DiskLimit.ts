@@ -1,6 +1,7 @@
 /**
  * Lets the limit of an application's own store follow the disks of its replicas. Each replica notes its disk in one shared key,
- * and the smallest one counts. The key also has the limit that was set here. Any other limit is an operator's, and stays.
+ * and the smallest one counts. The key also has the limit that was set here. Any other limit is an operator's, and stays
+ * until the operator empties the key.
  */
 import { type ClientError, Transaction } from "@dkv/client"
 import { Effect, Option } from "effect"
@@ -36,8 +37,8 @@ export const adjust = Effect.fnUntraced(function*({ client, layout }: Store): Ef
   const { diskBytes = 0, diskFreeBytes, name, spaceBytes, spaceBytesMax: present } = yield* client.status
   if (diskFreeBytes === undefined || spaceBytes === undefined || present === undefined) return
   const stored = Option.getOrUndefined(yield* client.get(layout.disks))
-  const before: Disks = stored === undefined
-    ? { bytes: {}, limits: [Limits.defaultSpaceBytes] }
+  const before: Disks = stored === undefined || stored.value.length === 0
+    ? { bytes: {}, limits: [stored === undefined ? Limits.defaultSpaceBytes : present] }
     : Records.decode(stored)
   if (!before.limits.includes(present)) return
   const own = diskFreeBytes + diskBytes

@@ -8,6 +8,7 @@ import type { Scope } from "effect"
 import * as Limits from "../base/Limits.ts"
 import type { Store } from "../storage/Store.ts"
 import * as Warnings from "../base/Warnings.ts"
+import type { OwnTimes } from "./OwnTimes.ts"
 import * as Retention from "./Retention.ts"
 
 export interface Relief {
@@ -20,13 +21,14 @@ export interface Relief {
 /** A process that only calls has no `times`, and removes nothing. */
 export const relieve = Effect.fnUntraced(function*(
   store: Store,
-  times: Retention.Times | undefined
+  times: Retention.Times | undefined,
+  own: OwnTimes
 ): Effect.fn.Return<Relief, never, Scope.Scope> {
   if (times === undefined) return { store, idle: Effect.void }
   const idle = Latch.makeUnsafe(true)
   // The removal must not have the fence or the transaction of the handler whose write was refused.
   const fork = yield* FiberHandle.makeRuntime<never>()
-  const removal = Retention.removeDue(store, times).pipe(
+  const removal = Retention.removeDue(store, times, own).pipe(
     Effect.flatMap((count) =>
       count === 0 ? Effect.void : Effect.logInfo(
         `the store is full, so this runner has removed ${count} finished messages and workflows. ` +

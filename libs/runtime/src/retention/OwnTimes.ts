@@ -3,10 +3,13 @@
  * them, it would remove those runs too early.
  */
 import { Client, type ClientError } from "@dkv/client"
-import { Context, type Duration, Effect, Option, Result, Stream } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Context, type Duration, Effect, Option, Result, type Scope, Stream } from "effect"
 import type { Workflow } from "effect/workflow"
 import { millisOf } from "../base/Durations.ts"
+import * as Limits from "../base/Limits.ts"
 import { persistently } from "../base/Retries.ts"
+import { part } from "../storage/Layout.ts"
 import type { Store } from "../storage/Store.ts"
 
 /**
@@ -26,33 +29,72 @@ export const Retention: Context.Reference<Duration.Input | undefined> = Context.
   { defaultValue: () => undefined }
 )
 
-/** In milliseconds, by the name of the workflow as a key has it. */
-export const read = ({ client, layout }: Store): Effect.Effect<Map<string, number>, ClientError> =>
-  Effect.map(
-    Stream.runCollect(client.stream({ prefix: layout.retentions })),
-    (all) =>
-      new Map(
-        all.map(({ key, value }) => [Client.keyText(key).slice(layout.retentions.length), Number(Client.text(value))])
-      )
-  )
+/** The workflows that a program names before its runner starts. A full store lets no runner start, but removes runs by their times. */
+export const Declared: Context.Reference<ReadonlyArray<Workflow.Any>> = Context.Reference<ReadonlyArray<Workflow.Any>>(
+  "@dkv/actors/Declared",
+  { defaultValue: () => [] }
+)
+
+/** The times in milliseconds. A type is the name of a workflow as a key has it. */
+export interface Kept {
+  readonly own: ReadonlyMap<string, number>
+  /**
+   * Whether the program may still register this type. Until then, its runs must not go by the default:
+   *
+   *     One deploy shortens the default to a day, and gives invoices ten years. Their layer waits for a database.
+   */
+  readonly isAwaited: (type: string) => boolean
+}
+
+export interface OwnTimes {
+  readonly read: Effect.Effect<Kept, ClientError>
+  /** Stores the retention that the code gives a type. */
+  readonly announce: (workflow: Workflow.Any, defaultMillis: number) => Effect.Effect<void, never, Scope.Scope>
+}
+
+export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<OwnTimes> {
+  const { client, layout } = store
+  const now = yield* Monotonic.reader
+  const startedAt = now()
+  const inCode = new Map<string, number | undefined>()
+  // A wrong time fails the start later, and must remove nothing until then.
+  for (const one of yield* Declared) inCode.set(part(one._tag), Result.getOrElse(millisIn(one), () => Infinity))
+
+  const read = Effect.map(Stream.runCollect(client.stream({ prefix: layout.retentions })), (all): Kept => {
+    const own = new Map(
+      all.map(({ key, value }) => [Client.keyText(key).slice(layout.retentions.length), Number(Client.text(value))])
+    )
+    // The store may lack the time of this code, or have that of newer code.
+    for (const [type, millis] of inCode) if (millis !== undefined) own.set(type, Math.max(millis, own.get(type) ?? 0))
+    const known = new Set(inCode.keys())
+    const isStarting = now() - startedAt < Limits.registerMillis
+    return { own, isAwaited: (type) => isStarting && !known.has(type) }
+  })
+
+  const announce: OwnTimes["announce"] = (workflow, defaultMillis) =>
+    Effect.suspend(() => {
+      const { _tag } = workflow
+      const millis = Result.getOrThrow(millisIn(workflow))
+      inCode.set(part(_tag), millis)
+      const stored = write(store, layout.retention(_tag), millis, defaultMillis)
+      return Effect.asVoid(Effect.forkScoped(persistently(`store the retention of ${_tag}`)(stored)))
+    })
+
+  return { read, announce }
+})
+
+const millisIn = ({ _tag, annotations }: Workflow.Any): Result.Result<number | undefined, Error> => {
+  const given = Context.get(annotations, Retention)
+  return given === undefined ? Result.succeed(undefined) : millisOf(`the retention of ${_tag}`, given)
+}
 
 /**
- * Stores the retention that the code gives a type. Code without one never shortens the stored time, because a removal is final:
+ * Code without a time never shortens the stored one, because a removal is final:
  *
  *     A release keeps its invoices for ten years. Its rollback must not remove those that are older than a week.
  */
-export const announce = Effect.fnUntraced(
-  function*({ client, layout }: Store, { _tag, annotations }: Workflow.Any, defaultMillis: number) {
-    const given = Context.get(annotations, Retention)
-    const millis = given === undefined ? undefined : Result.getOrThrow(millisOf(`the retention of ${_tag}`, given))
-    const key = layout.retention(_tag)
-    const write = Effect.gen(function*() {
-      const stored = Option.getOrUndefined(
-        Option.map(yield* client.get(key), ({ value }) => Number(Client.text(value)))
-      )
-      if (millis !== undefined && millis !== stored) yield* client.put(key, String(millis))
-      else if (millis === undefined && stored !== undefined && stored <= defaultMillis) yield* client.delete(key)
-    })
-    yield* Effect.forkScoped(persistently(`store the retention of ${_tag}`)(write))
-  }
-)
+const write = Effect.fnUntraced(function*({ client }: Store, key: string, millis: number | undefined, defaultMillis: number) {
+  const stored = Option.getOrUndefined(Option.map(yield* client.get(key), ({ value }) => Number(Client.text(value))))
+  if (millis !== undefined && millis !== stored) yield* client.put(key, String(millis))
+  else if (millis === undefined && stored !== undefined && stored <= defaultMillis) yield* client.delete(key)
+})

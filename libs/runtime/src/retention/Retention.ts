@@ -12,7 +12,7 @@ import type { Store } from "../storage/Store.ts"
 import * as Time from "../base/Time.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
-import * as OwnTimes from "./OwnTimes.ts"
+import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
@@ -20,33 +20,28 @@ export type Times = Readonly<Record<Layout.Kind, number>>
 export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Kind>
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
-export const run = (store: Store, commits: Commits, times: Times): Effect.Effect<void> =>
+export const run = (store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.Effect<void> =>
   Effect.forEach(
     [
-      sweepRuns(store, commits, times.workflows),
-      ...kinds.filter((kind) => times[kind] < Infinity).map((kind) => sweep(store, commits, kind, times[kind]))
+      sweepRuns(store, commits, own, times.workflows),
+      ...kinds.filter((kind) => times[kind] < Infinity).map((kind) => sweep(store, commits, own, kind, times[kind]))
     ],
     (step: Effect.Effect<void, Error>) => Effect.forever(persistently("remove finished messages")(step)),
     { concurrency: "unbounded", discard: true }
   )
 
 /** Removes all that is due now, and returns its number. It only deletes, so it works on a full store. */
-export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times) {
+export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times, ownTimes: OwnTimes) {
   const commits = makeCommits(store, ShardLocks.none)
   const now = yield* Clock.currentTimeMillis
-  let removed = 0
-  for (let isDone = false; !isDone;) {
-    const round = yield* Runs.round(store, commits, times.workflows, now, false)
-    removed += round.removed
-    isDone = round.removed === 0 || round.dueAt > now
-  }
-  const own = yield* OwnTimes.read(store)
+  const kept = yield* ownTimes.read
+  let removed = yield* Runs.removeDue(store, commits, kept, times.workflows, now)
   for (const kind of kinds.filter((kind) => times[kind] < now)) {
     const from = store.layout.allFinished(kind)
     const due = store.client.stream({ from, to: from + Layout.timePart(now - times[kind]) })
     removed += yield* Stream.runSum(
       kind === "workflows"
-        ? Stream.mapEffect(due, (one) => removeWorkflow(store, commits, own, one), { concurrency: Limits.readsMax })
+        ? Stream.mapEffect(due, (one) => removeWorkflow(store, commits, kept, one), { concurrency: Limits.readsMax })
         : Stream.mapEffect(Stream.grouped(due, Limits.batchMax), (some) => removeUnneeded(store, commits, some))
     )
   }
@@ -54,11 +49,11 @@ export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times)
 })
 
 /** Removes the runs that are due, and sleeps until there are more, or until a workflow gets another retention. */
-const sweepRuns = Effect.fnUntraced(function*(store: Store, commits: Commits, keptMillis: number) {
+const sweepRuns = Effect.fnUntraced(function*(store: Store, commits: Commits, own: OwnTimes, keptMillis: number) {
   const { client, layout } = store
   const now = yield* Clock.currentTimeMillis
   const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
-  const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, keptMillis, now, true)
+  const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, yield* own.read, keptMillis, now)
   if (dueAt <= now) return
   yield* Effect.raceFirst(
     Stream.runHead(client.watch({ prefix: layout.retentions, afterRevision: revision })),
@@ -67,7 +62,7 @@ const sweepRuns = Effect.fnUntraced(function*(store: Store, commits: Commits, ke
 })
 
 /** Removes a batch, or sleeps until there is one. */
-const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: Layout.Kind, keptMillis: number) {
+const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, own: OwnTimes, kind: Layout.Kind, keptMillis: number) {
   const now = yield* Clock.currentTimeMillis
   const prefix = store.layout.allFinished(kind)
   const { kvs, more, revision } = yield* store.client.page({
@@ -75,9 +70,9 @@ const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, kind: 
     to: prefix + Layout.timePart(now - keptMillis + 1),
     limit: Limits.removedMax
   })
-  if (kind === "workflows") {
-    const own = kvs.length === 0 ? new Map() : yield* OwnTimes.read(store)
-    yield* Effect.forEach(kvs, (finished) => removeWorkflow(store, commits, own, finished, now), together)
+  if (kind === "workflows" && kvs.length > 0) {
+    const kept = yield* own.read
+    yield* Effect.forEach(kvs, (finished) => removeWorkflow(store, commits, kept, finished, now), together)
   } else {
     yield* Effect.forEach(
       Arr.chunksOf(kvs, Limits.batchMax),
@@ -155,7 +150,7 @@ export const remove: (store: Store, all: ReadonlyArray<Client.KeyValue>) => Effe
 const removeWorkflow = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
-  own: ReadonlyMap<string, number>,
+  { isAwaited, own }: Kept,
   finished: Client.KeyValue,
   relistAt?: number
 ) {
@@ -164,7 +159,8 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const [replies, request] = (yield* client.getMany(keys.map((key) => layout.prefix + key))).kvs
   const isCurrent = Option.exists(replies!, ({ modRevision }) => modRevision === revision)
   const run = isCurrent ? Option.getOrUndefined(Option.map(request!, Records.decode<Records.Request>)) : undefined
-  const keptMillis = run && own.get(Layout.part(Format.nameOf(run.envelope.address)))
+  const type = run === undefined ? "" : Layout.part(Format.nameOf(run.envelope.address))
+  const keptMillis = run && (relistAt !== undefined && isAwaited(type) ? Infinity : own.get(type))
   const isKept = keptMillis !== undefined && (yield* Clock.currentTimeMillis) <
       Format.timeOf(Records.exitOf(Records.decode(Option.getOrThrow(replies!)))!.id) + keptMillis
   const isNeeded = run !== undefined && (isKept || (yield* Removal.hasRunningParent(store, run)))

@@ -3,7 +3,7 @@
  * its own. The record in that list has all that the removal needs, so a batch takes one read and one commit.
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Effect, Option } from "effect"
+import { Array as Arr, Effect, Number as Num, Option, Stream } from "effect"
 import * as Limits from "../base/Limits.ts"
 import { stepsOf } from "../storage/Changes.ts"
 import type { Commits } from "../storage/Commits.ts"
@@ -13,10 +13,9 @@ import * as Records from "../storage/Records.ts"
 import type { Store } from "../storage/Store.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
-import * as OwnTimes from "./OwnTimes.ts"
+import type { Kept } from "./OwnTimes.ts"
 
 export interface Round {
-  readonly removed: number
   /** No run that is listed now is due before this time. */
   readonly dueAt: number
   /** The shortest retention of any type. */
@@ -31,58 +30,58 @@ interface Listed {
   readonly record: Format.Ended & { readonly revision: number }
 }
 
-/**
- * Removes a page of each type.
- *
- * @param mayRelist whether the store takes more than deletes
- */
+/** Removes a page of each type. */
 export const round = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, defaultMillis: number, now: number, mayRelist: boolean) {
+  function*(store: Store, commits: Commits, { isAwaited, own }: Kept, defaultMillis: number, now: number) {
     const { client, layout } = store
-    const [types, own] = yield* Effect.all([folders(store, layout.allEnded), OwnTimes.read(store)], { concurrency: 2 })
-    const ofType = Effect.fnUntraced(function*(part: string) {
-      const keptMillis = own.get(part) ?? defaultMillis
-      const prefix = `${layout.allEnded}${part}/`
-      const end = prefix + Layout.timePart(now - keptMillis + 1)
+    const dueAtOf = Effect.fnUntraced(function*(type: string) {
+      if (isAwaited(type)) return now + Limits.sweepMillisMin
+      const keptMillis = own.get(type) ?? defaultMillis
+      const { from, to } = dueRange(store, type, now - keptMillis)
       // Times are digits, and ":" follows them.
       const [due, later] = yield* Effect.all([
-        client.page({ from: prefix, to: end, limit: Limits.removedMax }),
-        client.page({ from: end, to: `${prefix}:`, limit: 1, keysOnly: true })
+        client.page({ from, to, limit: Limits.removedMax }),
+        client.page({ from: to, to: `${from}:`, limit: 1, keysOnly: true })
       ], { concurrency: 2 })
-      const markMillis = Math.min(own.get(part) ?? Infinity, Limits.lateEventMillis)
-      const counts = yield* Effect.forEach(
-        Arr.chunksOf(due.kvs.map(listedOf), Limits.batchMax),
-        (some) => remove(store, commits, some, markMillis, mayRelist ? now : undefined),
+      yield* Effect.forEach(
+        Arr.chunksOf(due.kvs, Limits.batchMax),
+        (some) => remove(store, commits, some, own.get(type), now),
         { concurrency: "unbounded" }
       )
+      if (due.more) return now
       const [next] = later.kvs
-      const dueAt = due.more
-        ? now
-        : next === undefined
-        ? Infinity
-        : Layout.timeOf(Client.keyText(next.key)) + keptMillis
-      return { removed: counts.reduce((sum, count) => sum + count, 0), dueAt }
+      return next === undefined ? Infinity : Layout.timeOf(Client.keyText(next.key)) + keptMillis
     })
-    const listedOf = (stored: Client.KeyValue): Listed => {
-      const key = Client.keyText(stored.key)
-      const ended = Records.decode<Format.Ended>(stored)
-      const record = { ...ended, revision: ended.revision ?? stored.modRevision }
-      const workflowName = record.name ?? Layout.textOf(key.slice(layout.allEnded.length).split("/")[0]!)
-      return {
-        key,
-        entity: Format.entityOf({ workflowName, executionId: record.id }),
-        requestId: Layout.idOf(key),
-        record
-      }
-    }
-    const all = yield* Effect.forEach(types, ofType, { concurrency: Limits.readsMax })
-    return {
-      removed: all.reduce((sum, { removed }) => sum + removed, 0),
-      dueAt: Math.min(...all.map(({ dueAt }) => dueAt)),
-      keptMillisMin: Math.min(defaultMillis, ...own.values())
-    } satisfies Round
+    const all = yield* Effect.forEach(yield* folders(store, layout.allEnded), dueAtOf, { concurrency: Limits.readsMax })
+    return { dueAt: Math.min(...all), keptMillisMin: Math.min(defaultMillis, ...own.values()) } satisfies Round
   }
 )
+
+/** Removes all runs that are due, and returns their number. It only deletes, so it works on a full store. */
+export const removeDue = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, { own }: Kept, defaultMillis: number, now: number) {
+    const ofType = (type: string) =>
+      store.client.stream(dueRange(store, type, now - (own.get(type) ?? defaultMillis))).pipe(
+        Stream.grouped(Limits.batchMax),
+        Stream.mapEffect((some) => remove(store, commits, some, own.get(type), undefined)),
+        Stream.runSum
+      )
+    return Num.sumAll(yield* Effect.forEach(yield* folders(store, store.layout.allEnded), ofType))
+  }
+)
+
+const dueRange = ({ layout }: Store, type: string, endedAt: number): Readonly<Record<"from" | "to", string>> => {
+  const from = `${layout.allEnded}${type}/`
+  return { from, to: from + Layout.timePart(endedAt + 1) }
+}
+
+const listedOf = ({ layout }: Store, stored: Client.KeyValue): Listed => {
+  const key = Client.keyText(stored.key)
+  const ended = Records.decode<Format.Ended>(stored)
+  const record = { ...ended, revision: ended.revision ?? stored.modRevision }
+  const workflowName = record.name ?? Layout.textOf(key.slice(layout.allEnded.length).split("/")[0]!)
+  return { key, entity: Format.entityOf({ workflowName, executionId: record.id }), requestId: Layout.idOf(key), record }
+}
 
 /**
  * A run stays if it was restarted meanwhile. One whose parent may still replay is listed again at `relistAt`, or else stays where
@@ -92,11 +91,13 @@ const remove = Effect.fnUntraced(
   function*(
     store: Store,
     commits: Commits,
-    all: ReadonlyArray<Listed>,
-    markMillis: number,
+    stored: ReadonlyArray<Client.KeyValue>,
+    ownMillis: number | undefined,
     relistAt: number | undefined
   ) {
     const { client, layout } = store
+    const all = stored.map((one) => listedOf(store, one))
+    const markMillis = Math.min(ownMillis ?? Infinity, Limits.lateEventMillis)
     const children = all.filter(({ record }) => record.hasParents === true)
     const needed = new Set(yield* Effect.filter(children, (one) => isNeeded(store, one), { concurrency: "unbounded" }))
     const others = all.filter((one) => !needed.has(one))
@@ -128,11 +129,13 @@ const remove = Effect.fnUntraced(
   }
 )
 
-const isNeeded = (store: Store, { entity }: Listed): Effect.Effect<boolean, ClientError> =>
-  Effect.flatMap(
-    store.client.get(store.layout.keyed(entity, "run", "")),
-    Option.match({
-      onNone: () => Effect.succeed(false),
-      onSome: (stored) => Removal.hasRunningParent(store, Records.decode<Format.Row>(stored))
-    })
-  )
+/** A child that was restarted is listed twice. Only the record of its present result counts. */
+const isNeeded = Effect.fnUntraced(
+  function*(store: Store, { entity, record, requestId }: Listed): Effect.fn.Return<boolean, ClientError> {
+    const { client, layout } = store
+    const { kvs } = yield* client.getMany([layout.keyed(entity, "run", ""), layout.replies(requestId)])
+    const [start, reply] = kvs.map(Option.getOrUndefined)
+    return start !== undefined && reply?.modRevision === record.revision &&
+      (yield* Removal.hasRunningParent(store, Records.decode<Format.Row>(start)))
+  }
+)

@@ -60,7 +60,8 @@ export { Actors, type Services }
 export const makeStores = Effect.fnUntraced(
   function*({ leaseMillis, memoryShare, prefix, runner, sharding }: Checked, addressOf: Host.Parts["addressOf"]) {
     const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix) }
-    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention)
+    const ownTimes = yield* OwnTimes.make(plain)
+    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes)
     const generator = yield* Snowflake.Generator
     const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
     const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
@@ -91,6 +92,7 @@ export const makeStores = Effect.fnUntraced(
     return {
       sender,
       host,
+      ownTimes,
       ready: Readiness.wait(owners, session, locks, sharding),
       store,
       secret,
@@ -116,7 +118,7 @@ export const make = Effect.fnUntraced(function*(
     const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
     return { shardId: { group, id }, ...Format.entityOf(run) }
   }
-  const { commits, fences, host, inbox, messages, ready, runners, secret, sender, session, store } = yield* Effect
+  const { commits, fences, host, inbox, messages, ownTimes, ready, runners, secret, sender, session, store } = yield* Effect
     .provideContext(
       makeStores(options, addressOf),
       base
@@ -155,7 +157,7 @@ export const make = Effect.fnUntraced(function*(
     yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
-      Retention.run(store, commits, options.runner.retention),
+      Retention.run(store, commits, options.runner.retention, ownTimes),
       Metrics.ofStore(store),
       Metrics.ofUsage(store),
       (yield* Listing.maintain(access, sender.owners)).singleton
@@ -178,7 +180,7 @@ export const make = Effect.fnUntraced(function*(
   })
   const registerWorkflow: Engine.Parts["register"] = Effect.fnUntraced(function*(definition) {
     if (options.runner === undefined) return
-    yield* OwnTimes.announce(store, definition.workflow, options.runner.retention.workflows)
+    yield* ownTimes.announce(definition.workflow, options.runner.retention.workflows)
     yield* host.registerWorkflow({ ...definition, context: contextFor(definition.context) }, own.isShutdown)
     // `Sharding` begins to hand its shards over when the scope of an entity closes.
     yield* own.registerEntity(Entity.make(`dkv/Workflow/${definition.workflow._tag}`, []), Effect.succeed({}))

@@ -1,9 +1,9 @@
 /**
- * Commits the work of many actors in one transaction. A runner has one such transaction in flight, and all that ends meanwhile goes
+ * Commits the work of many actors in one transaction. All that ends while a transaction is in flight goes
  * into the next. No answer leaves before its commit.
  *
  * Many actors would then move in step: the runner rests while the store commits, and the store rests while the handlers run. So a large
- * group is divided, and its halves take turns.
+ * group is divided, and each half has a transaction in flight.
  *
  * Conditions are checked before all writes. So actors share a transaction only if they use their own keys alone. Other work gets a
  * transaction for itself.

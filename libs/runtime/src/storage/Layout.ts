@@ -45,6 +45,7 @@ export class Layout {
   readonly allRequests: string
   readonly allResults: string
   readonly allEnded: string
+  readonly allRemoved: string
   readonly disks: string
   readonly retentions: string
 
@@ -66,6 +67,7 @@ export class Layout {
     this.allResults = `${prefix}result/`
     this.disks = `${prefix}disks`
     this.allEnded = `${prefix}ended/`
+    this.allRemoved = `${prefix}removed/`
     this.retentions = `${prefix}retention/`
   }
 
@@ -157,7 +159,7 @@ export class Layout {
   }
 
   removed({ entityId, entityType }: Entity): string {
-    return `${this.prefix}removed/${part(entityType)}/${part(entityId)}`
+    return `${this.allRemoved}${part(entityType)}/${part(entityId)}`
   }
 
   limit(key: string): string {

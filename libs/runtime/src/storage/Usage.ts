@@ -21,17 +21,18 @@ export interface Use {
 /** The largest first. It takes a few reads for each type. */
 export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Use>, ClientError> {
   const { layout } = store
-  const ranges = [layout.allRequests, layout.states, layout.allResults]
+  const ranges = [layout.allRequests, layout.allRemoved, layout.states, layout.allResults]
   const types = new Set((yield* Effect.forEach(ranges, (range) => folders(store, range), together)).flat())
   const ofType = Effect.fnUntraced(function*(part: string): Effect.fn.Return<Use, ClientError> {
     const type = textOf(part)
     const samples = yield* Effect.forEach(ranges, (range) => sample(store, `${range}${part}/`), together)
     const bytes = Num.sumAll(samples.map(({ kvs, scale }) => scale * bytesOf(kvs)))
+    const marks = samples[1]!
     return type.startsWith(workflowTypes)
       ? {
         kind: "workflow",
         name: type.slice(workflowTypes.length),
-        bytes: bytes + (yield* besideRuns(store, samples[0]!))
+        bytes: bytes + (yield* besideRuns(store, samples[0]!)) + marks.scale * marks.kvs.length * listedMarkBytes
       }
       : { kind: "actor", name: type, bytes }
   })
@@ -75,3 +76,4 @@ const besideRuns = Effect.fnUntraced(function*({ client, layout }: Store, { kvs,
 })
 
 const listedBytes = 300
+const listedMarkBytes = 200

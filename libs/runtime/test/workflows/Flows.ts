@@ -109,8 +109,10 @@ export const open = Effect.gen(function*() {
 
 export const test = (
   name: string,
-  body: (flows: Effect.Success<typeof open>) => Effect.fn.Return<void, unknown, Effect.Services<typeof open>>
-): void => Virtual.test(name, () => Effect.provideService(Effect.flatMap(open, Effect.fnUntraced(body)), Seen, []))
+  body: (flows: Effect.Success<typeof open>) => Effect.fn.Return<void, unknown, Effect.Services<typeof open>>,
+  millisMax?: number
+): void =>
+  Virtual.test(name, () => Effect.provideService(Effect.flatMap(open, Effect.fnUntraced(body)), Seen, []), millisMax)
 
 /** The outcome, or where the run is stuck, and then its effects. */
 export const ends = Effect.fnUntraced(function*({ outcome, run, seen }: Effect.Success<typeof open>, expected: string) {

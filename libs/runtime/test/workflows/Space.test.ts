@@ -3,11 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
+import * as Limits from "../../src/base/Limits.ts"
 import * as Exits from "../../src/workflows/journal/Exits.ts"
 import * as Folded from "../../src/workflows/journal/Folded.ts"
 import * as Format from "../../src/workflows/journal/Format.ts"
 import { until } from "../Runners.ts"
-import { act, Counter, go, inOrder, interrupt, no, ok, options, program, step, test } from "./Flows.ts"
+import { act, Counter, Flow, go, inOrder, interrupt, no, ok, options, program, step, test } from "./Flows.ts"
 
 const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
 const start = Format.row("1234567890123456789", address, "run", "", {})
@@ -109,12 +110,39 @@ test(
     yield* Effect.andThen(code(...flows), Effect.forEach(flows, (flow) => run(flow.execute({ id: "one" }))))
     yield* Effect.sleep(5000)
     assert.deepStrictEqual(yield* kept, ["Long", "Usual"])
-    yield* Effect.andThen(code(flowOf("Long")), Effect.sleep(10_000))
+    yield* Effect.andThen(code(flowOf("Usual"), flowOf("Long")), Effect.sleep(10_000))
     assert.deepStrictEqual(yield* kept, ["Long"])
     yield* Effect.andThen(code(flowOf("Long", 1000)), Effect.sleep(2000))
     assert.isEmpty(yield* kept)
   }
 )
+
+test("a shorter default spares a workflow whose longer retention is registered late", function*(flows) {
+  const { deploy, keys, run } = flows
+  const [Invoice, Gone] = [Workflow.make("Invoice", options), Workflow.make("Gone", options)]
+  const layerOf = (flow: typeof Invoice | typeof Gone) => flow.toLayer(() => act("work"))
+  const kept = Effect.map(keys("ended/"), (all) => all.map((key) => key.split("/")[0]))
+  yield* deploy(Layer.merge(layerOf(Invoice), layerOf(Gone)))
+  yield* Effect.all([run(Invoice.execute({ id: "one" })), run(Gone.execute({ id: "one" })), Effect.sleep(2000)])
+  const late = Effect.as(Effect.sleep(5000), layerOf(Invoice.annotate(Workflows.Retention, Infinity)))
+  yield* deploy(Layer.unwrap(late), { retention: { workflows: 1000 } })
+  assert.deepStrictEqual(yield* kept, ["Gone", "Invoice"])
+  yield* Effect.sleep(Limits.registerMillis)
+  assert.deepStrictEqual(yield* kept, ["Invoice"])
+}, 2 * Limits.registerMillis)
+
+test("a restarted child is kept for its parent, and removed after that", function*(flows) {
+  const { deploy, keys, logged, outcome, repair, signal, suspend } = flows
+  const code = program(({ id }) => id === "child" ? ok(act("work")) : ok(Flow.execute({ id: "child" }), go))
+  yield* Effect.andThen(deploy(code, { retention: { workflows: 5000 } }), suspend("parent"))
+  yield* Effect.andThen(repair({ action: "restart" }, "child"), outcome("child"))
+  assert.lengthOf(yield* keys("ended/"), 2)
+  yield* Effect.andThen(deploy(code, { retention: { workflows: 100 } }), Effect.sleep(8000))
+  assert.lengthOf(yield* keys("ended/"), 1)
+  assert.isEmpty(logged("could not remove"))
+  yield* signal("go", "parent")
+  yield* until(keys("request/"), ({ length }) => length === 0)
+})
 
 test("runs wait before they use up the reserve, and can be ended meanwhile", function*(flows) {
   const { client, deploy, logged, outcome, reaches, repair, run, start } = flows
