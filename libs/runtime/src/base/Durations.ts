@@ -1,6 +1,6 @@
 /** Reads a time as a program gives it. */
 import { TimeText } from "@dkv/protocol"
-import { Duration, Option, Result } from "effect"
+import { Duration, Option, Predicate, Result } from "effect"
 import { ActorsError } from "./ActorsError.ts"
 
 /** `"30s"` works as in `dkvctl`. */
@@ -11,6 +11,11 @@ export const millisOf = (
 ): Result.Result<number, ActorsError> => {
   // `Duration` takes both for no time at all.
   const isMistake = Number.isNaN(input) || input instanceof Date
+  const unknown = unknownUnitOf(input)
+  if (unknown !== undefined) {
+    const message = `${name} ${JSON.stringify(input)} is no time: ${unknown}. Write for example { days: 30 }`
+    return Result.fail(new ActorsError({ message }))
+  }
   const short = typeof input === "string" ? TimeText.parse(input) : undefined
   const millis = short?.hasUnit === true
     ? short.millis
@@ -18,4 +23,15 @@ export const millisOf = (
   return !isMistake && millis >= least
     ? Result.succeed(millis)
     : Result.fail(new ActorsError({ message: `${name} "${String(input)}" is no time: write for example "30 seconds"` }))
+}
+
+const units = ["weeks", "days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds"]
+
+/** `Duration` ignores other fields, so `{ years: 1 }` would be no time at all. */
+const unknownUnitOf = (input: unknown): string | undefined => {
+  if (!Predicate.isObject(input) || Duration.isDuration(input) || input instanceof Date) return undefined
+  const fields = Object.entries(input)
+  const other = fields.find(([unit, count]) => !units.includes(unit) && count !== 0 && count !== undefined)?.[0]
+  if (other !== undefined) return `"${other}" is none of ${units.join(", ")}`
+  return units.some((unit) => unit in input) ? undefined : "it has no unit"
 }
