@@ -27,8 +27,22 @@ test(
   Effect.fnUntraced(function*() {
     const { client, look } = yield* open
     assert.deepStrictEqual([yield* look("a", 300), yield* look("a", 290), yield* look("a", 30, 4)], [100, 100, 10])
-    assert.deepStrictEqual([yield* look("a", 3, 4), yield* look("a", 3, 5)], [5, 5])
+    assert.deepStrictEqual([yield* look("a", 9, 4), yield* look("a", 9, 5), yield* look("a", 4, 3.5)], [5, 5, 3.75])
     assert.strictEqual((yield* client.clusterSettings()).historyRevisions, 100_000)
+  })
+)
+
+test(
+  "the limit follows the disk as soon as the member has measured it",
+  Effect.fnUntraced(function*() {
+    const { client } = yield* open
+    const disk: { diskFreeBytes: number | undefined } = { diskFreeBytes: undefined }
+    const status = Effect.map(client.status, (found) => ({ ...found, name: "a", diskBytes: 0, ...disk }))
+    yield* Effect.forkScoped(DiskLimit.run({ client: { ...client, status }, layout: new Layout("actors/") }))
+    yield* Effect.sleep(10_000)
+    disk.diskFreeBytes = 3 * gibibyte
+    yield* Effect.sleep(5000)
+    assert.strictEqual((yield* client.clusterSettings()).spaceBytesMax, gibibyte)
   })
 )
 

@@ -4,7 +4,7 @@
  * until the operator empties the key.
  */
 import { type ClientError, Transaction } from "@dkv/client"
-import { Effect, Option } from "effect"
+import { Effect, Option, Schedule } from "effect"
 import * as Limits from "../base/Limits.ts"
 import { isFull, persistently } from "../base/Retries.ts"
 import * as Records from "../storage/Records.ts"
@@ -18,18 +18,28 @@ export interface Disks {
   readonly limits: ReadonlyArray<number>
 }
 
-export const run = (store: Store): Effect.Effect<never> =>
-  Effect.delay(
+/** A member that has just started has not measured its disk yet. */
+export const run = (store: Store): Effect.Effect<never> => {
+  const isMeasured = Effect.map(
+    store.client.status,
+    ({ diskFreeBytes, spaceBytes }) => diskFreeBytes !== undefined && spaceBytes !== undefined
+  )
+  const look = Effect.andThen(
+    Effect.repeat(isMeasured, { until: (is) => is, schedule: Schedule.spaced(Limits.diskFirstCheckMillis) }),
+    adjust(store)
+  )
+  return Effect.delay(
     Effect.forever(
-      Effect.andThen(persistently("follow the size of the disk")(adjust(store)), Effect.sleep(Limits.diskCheckMillis))
+      Effect.andThen(persistently("follow the size of the disk")(look), Effect.sleep(Limits.diskCheckMillis))
     ),
     Limits.diskFirstCheckMillis
   )
+}
 
-/** A smaller disk never makes the store full at once, so its operator is warned first. */
+/** A smaller disk does not make the store full at once, so its operator is warned first. But the store must fill up before the disk. */
 export const limitOf = (diskBytes: number, usedBytes: number, present: number): number => {
   const share = Math.max(Math.floor(diskBytes * Limits.diskShare / mebibyte) * mebibyte, Limits.spaceBytesMin)
-  const limit = Math.max(share, Math.min(present, Math.ceil(usedBytes * 1.25)))
+  const limit = Math.max(share, Math.ceil(Math.min(present, usedBytes * 1.25, (usedBytes + diskBytes) / 2)))
   return isNear(limit, present) ? present : limit
 }
 
