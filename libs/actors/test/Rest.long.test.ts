@@ -45,9 +45,8 @@ it.live.each([{ name: "layer", layer: DkvNode.layer }, { name: "layerWorker", la
           runs: [],
           states: [{ state: 7 }]
         })
-        expect(await ok("GET /v1/actors/space?prefix=apps/shop/")).toEqual({
-          types: [{ kind: "actor", name: "Account", bytes: expect.any(Number) }]
-        })
+        expect((await ok("GET /v1/actors/space?prefix=apps/shop/")).types)
+          .toContainEqual({ kind: "actor", name: "Account", bytes: expect.any(Number) })
         for (const list of ["blocked", "slow"]) {
           assert.deepStrictEqual(await ok(`GET /v1/actors/${list}?prefix=other/`), { items: [] })
         }
@@ -68,6 +67,7 @@ it.live.each([{ name: "layer", layer: DkvNode.layer }, { name: "layerWorker", la
         assert.deepStrictEqual(await ok("GET /v1/actors", undefined, as("ann")), { prefixes: ["apps/shop/"] })
         expect(await ok(`${state}apps/shop/`, undefined, as("ann"))).toMatchObject({ id: "a/b", state: 7 })
         assert.strictEqual(await status(`${state}other/`, undefined, as("ann")), 403)
+        assert.strictEqual(await status("GET /v1/actors/space?prefix=apps/shop/", undefined, as("ann")), 200)
         assert.strictEqual(await status(`${state}other/`), 401)
         assert.strictEqual(
           await status(`${state}other/`, undefined, { authorization: `Basic ${btoa("root:wrong")}` }),

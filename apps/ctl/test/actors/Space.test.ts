@@ -25,14 +25,15 @@ it.live("actors space and the status of a store that fills up name the types, th
 
     const { types } = yield* json("actors", "space")
     assert.deepStrictEqual(types.map(({ kind, name }: Record<string, string>) => `${kind} ${name}`), [
+      "other ",
       "workflow Report",
       "actor Cart"
     ])
-    assert.approximately(types[0].bytes, 1_100_000, 100_000)
-    assert.match((yield* dkvctl("actors", "space")).text, /^workflow\tReport\t1\.\d MiB\nactor\tCart\t\d+ B\n$/)
+    assert.approximately(types[1].bytes, 1_100_000, 100_000)
+    assert.match((yield* dkvctl("actors", "space")).text, /\nworkflow\tReport\t1\.\d MiB\nactor\tCart\t\d+ B\n$/)
     assert.match(
       (yield* sentences("StoreFillsUp"))[0]!,
-      /most room goes to the workflow Report \(about 1\.\d MiB\), the actor Cart/
+      /most room goes to old revisions and keys outside .*, the workflow Report \(about 1\.\d MiB\), the actor Cart/
     )
     assert.deepStrictEqual(yield* sentences("SlowDisk"), [])
   }).pipe(Effect.provide(world)))

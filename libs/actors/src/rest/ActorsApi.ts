@@ -143,13 +143,15 @@ export const group = HttpApiGroup.make("actors").add(
   HttpApiEndpoint.get("space", "/actors/space", {
     query: { prefix },
     success: Struct({
-      types: List(Struct({ kind: Schema.Literals(["workflow", "actor", "messages"]), name: String, bytes: Int }))
+      types: List(
+        Struct({ kind: Schema.Literals(["workflow", "actor", "messages", "other"]), name: String, bytes: Int })
+      )
     }),
     error
   }).annotateMerge(
     about(
       "Estimate the room that each type takes",
-      "The largest come first. Waiting messages and timers count together."
+      "The largest come first. Waiting messages and timers count together. `other` is old revisions, and keys outside the application."
     )
   ),
   HttpApiEndpoint.get("search", "/actors/search", {

@@ -35,7 +35,7 @@ const together = { concurrency: Limits.batchMax }
 /** It takes the same few reads for any application. */
 export const totals = (store: Store): Effect.Effect<Totals, ClientError> => {
   const { client, layout } = store
-  const count = (prefix: string) => client.count({ prefix })
+  const count = (prefix: string) => client.count({ prefix, timeout: Limits.scanMillis })
   const runs = Rec.fromIterableWith(Format.statuses, (status) => [status, count(`${layout.runs}${status}/`)])
   return Effect.all({
     runners: count(layout.runners),
@@ -59,7 +59,10 @@ export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Retur
   const found = yield* Effect.forEach(Object.values(ranges), (prefix) => folders(store, prefix), together)
   const ofType = (type: string) =>
     Effect.map(
-      Effect.all(Rec.map(ranges, (range) => client.count({ prefix: `${range}${type}/` })), together),
+      Effect.all(
+        Rec.map(ranges, (range) => client.count({ prefix: `${range}${type}/`, timeout: Limits.scanMillis })),
+        together
+      ),
       (counts) => ({ type: textOf(type), ...counts, failed: failed.get(type)?.length ?? 0 })
     )
   const shards = yield* Shards.inUse(store)

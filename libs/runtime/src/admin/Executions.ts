@@ -96,7 +96,7 @@ export const count = Effect.fnUntraced(
         since < until ? yield* groupsOf(store, filter) : [],
         (group) =>
           Effect.map(
-            store.client.count({ from: group.prefix + since, to: group.prefix + until }),
+            store.client.count({ from: group.prefix + since, to: group.prefix + until, timeout: Limits.scanMillis }),
             (found) => add(group, found)
           ),
         { concurrency: Limits.readsMax }

@@ -10,6 +10,11 @@ import { Table } from "../../ui/Table.tsx"
 
 type Use = Answer<"actors", "space">["types"][number]
 
+const titles: Partial<Record<Use["kind"], string>> = {
+  messages: "Waiting messages and timers",
+  other: "Old revisions, and keys outside the application"
+}
+
 export const isTight = ({ findings }: Cluster): boolean =>
   findings.some(({ kind }) => ["StoreFillsUp", "StoreNearlyFull", "StoreFull"].includes(kind))
 
@@ -22,7 +27,7 @@ export const Space = ({ prefix }: { readonly prefix: string }): JSX.Element => (
           keyOf={({ kind, name }) => `${kind} ${name}`}
           empty="This application stores nothing."
           columns={{
-            Type: ({ kind, name }: Use) => kind === "messages" ? "Waiting messages and timers" : <Name text={name} />,
+            Type: ({ kind, name }: Use) => titles[kind] ?? <Name text={name} />,
             Kind: ({ kind }: Use) => kind,
             "Estimated size": ({ bytes }: Use) => Format.size(bytes)
           }}
