@@ -140,7 +140,9 @@ const make = Effect.gen(function*() {
         ))
     },
     read: (ops, options) =>
-      options.consistency === "stale" ? read(ops, options) : loading(reader.prefetchValues ?? reader.prefetch, ops, singleKey, read(ops, options))
+      options.consistency === "stale"
+        ? read(ops, options)
+        : loading(reader.prefetchValues ?? reader.prefetch, ops, singleKey, read(ops, options))
   })
 })
 

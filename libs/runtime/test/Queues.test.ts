@@ -24,14 +24,18 @@ const open = Effect.gen(function*() {
       return Effect.map(self.set(self.state + 1), () => self.state)
     }
   }))
-  yield* process(counters, {}, {
-    around: (commit) =>
-      Effect.acquireUseRelease(
-        Effect.sync(() => seen.inFlightMax = Math.max(seen.inFlightMax, ++seen.inFlight)),
-        () => Effect.andThen(store.await, Effect.delay(commit, 20)),
-        () => Effect.sync(() => seen.inFlight--)
-      )
-  })
+  yield* process(
+    counters,
+    {},
+    {
+      around: (commit) =>
+        Effect.acquireUseRelease(
+          Effect.sync(() => seen.inFlightMax = Math.max(seen.inFlightMax, ++seen.inFlight)),
+          () => Effect.andThen(store.await, Effect.delay(commit, 20)),
+          () => Effect.sync(() => seen.inFlight--)
+        )
+    }
+  )
   yield* owners
   return { caller: yield* process(), seen, store }
 })

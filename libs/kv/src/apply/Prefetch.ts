@@ -13,7 +13,11 @@ import type { Store } from "./Store.ts"
 export type Need = "rows" | "values"
 
 /** Begins to load the rows of the keys, unless they are too many. */
-export const make = (store: Store, scope: Scope.Scope, need: Need): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
+export const make = (
+  store: Store,
+  scope: Scope.Scope,
+  need: Need
+): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
   let running = 0
   const begun = Effect.sync(() => void running++)
   const ended = Effect.sync(() => void running--)

@@ -93,8 +93,10 @@ const millisIn = ({ _tag, annotations }: Workflow.Any): Result.Result<number | u
  *
  *     A release keeps its invoices for ten years. Its rollback must not remove those that are older than a week.
  */
-const write = Effect.fnUntraced(function*({ client }: Store, key: string, millis: number | undefined, defaultMillis: number) {
-  const stored = Option.getOrUndefined(Option.map(yield* client.get(key), ({ value }) => Number(Client.text(value))))
-  if (millis !== undefined && millis !== stored) yield* client.put(key, String(millis))
-  else if (millis === undefined && stored !== undefined && stored <= defaultMillis) yield* client.delete(key)
-})
+const write = Effect.fnUntraced(
+  function*({ client }: Store, key: string, millis: number | undefined, defaultMillis: number) {
+    const stored = Option.getOrUndefined(Option.map(yield* client.get(key), ({ value }) => Number(Client.text(value))))
+    if (millis !== undefined && millis !== stored) yield* client.put(key, String(millis))
+    else if (millis === undefined && stored !== undefined && stored <= defaultMillis) yield* client.delete(key)
+  }
+)

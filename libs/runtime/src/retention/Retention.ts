@@ -62,29 +62,31 @@ const sweepRuns = Effect.fnUntraced(function*(store: Store, commits: Commits, ow
 })
 
 /** Removes a batch, or sleeps until there is one. */
-const sweep = Effect.fnUntraced(function*(store: Store, commits: Commits, own: OwnTimes, kind: Layout.Kind, keptMillis: number) {
-  const now = yield* Clock.currentTimeMillis
-  const prefix = store.layout.allFinished(kind)
-  const { kvs, more, revision } = yield* store.client.page({
-    from: prefix,
-    to: prefix + Layout.timePart(now - keptMillis + 1),
-    limit: Limits.removedMax
-  })
-  if (kind === "workflows" && kvs.length > 0) {
-    const kept = yield* own.read
-    yield* Effect.forEach(kvs, (finished) => removeWorkflow(store, commits, kept, finished, now), together)
-  } else {
-    yield* Effect.forEach(
-      Arr.chunksOf(kvs, Limits.batchMax),
-      (some) => removeUnneeded(store, commits, some, now),
-      together
-    )
+const sweep = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, own: OwnTimes, kind: Layout.Kind, keptMillis: number) {
+    const now = yield* Clock.currentTimeMillis
+    const prefix = store.layout.allFinished(kind)
+    const { kvs, more, revision } = yield* store.client.page({
+      from: prefix,
+      to: prefix + Layout.timePart(now - keptMillis + 1),
+      limit: Limits.removedMax
+    })
+    if (kind === "workflows" && kvs.length > 0) {
+      const kept = yield* own.read
+      yield* Effect.forEach(kvs, (finished) => removeWorkflow(store, commits, kept, finished, now), together)
+    } else {
+      yield* Effect.forEach(
+        Arr.chunksOf(kvs, Limits.batchMax),
+        (some) => removeUnneeded(store, commits, some, now),
+        together
+      )
+    }
+    if (more) return
+    const [next] = (yield* store.client.page({ prefix, limit: 1, keysOnly: true })).kvs
+    const dueAt = next === undefined ? Infinity : Layout.timeOf(Client.keyText(next.key)) + keptMillis
+    yield* pause(store, prefix, revision, { now, dueAt, keptMillis })
   }
-  if (more) return
-  const [next] = (yield* store.client.page({ prefix, limit: 1, keysOnly: true })).kvs
-  const dueAt = next === undefined ? Infinity : Layout.timeOf(Client.keyText(next.key)) + keptMillis
-  yield* pause(store, prefix, revision, { now, dueAt, keptMillis })
-})
+)
 
 const together = { concurrency: "unbounded", discard: true } as const
 

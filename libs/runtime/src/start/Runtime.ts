@@ -118,11 +118,12 @@ export const make = Effect.fnUntraced(function*(
     const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
     return { shardId: { group, id }, ...Format.entityOf(run) }
   }
-  const { commits, fences, host, inbox, messages, ownTimes, ready, runners, secret, sender, session, store } = yield* Effect
-    .provideContext(
-      makeStores(options, addressOf),
-      base
-    )
+  const { commits, fences, host, inbox, messages, ownTimes, ready, runners, secret, sender, session, store } =
+    yield* Effect
+      .provideContext(
+        makeStores(options, addressOf),
+        base
+      )
   inbox.share(host)
   const access = { store, commits, nextId: sender.nextId }
   const calls = Serving.make(store, host, options.leaseMillis, inbox.mailboxes.budget.heldCallBytesMax)

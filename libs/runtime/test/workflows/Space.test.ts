@@ -1,8 +1,10 @@
 /** The space that runs take: while they work, when they have finished, and after their retention. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Result, Schema } from "effect"
+import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
-import { Workflows } from "../../src/index.ts"
+import { millisOf } from "../../src/base/Durations.ts"
+import { Actor, Workflows } from "../../src/index.ts"
 import * as Limits from "../../src/base/Limits.ts"
 import * as Exits from "../../src/workflows/journal/Exits.ts"
 import * as Folded from "../../src/workflows/journal/Folded.ts"
@@ -153,10 +155,44 @@ test("runs wait before they use up the reserve, and can be ended meanwhile", fun
   yield* until(Effect.sync(() => logged("runs wait")), ({ length }) => length > 0)
   yield* Effect.sleep(5000)
   yield* run(Counter.call("one").Add())
-  assert.match(logged("runs wait")[0]!, /The most room goes to the workflow Flow \(about [\d.]+ .iB\)/)
+  assert.match(logged("runs wait")[0]!, /The most room goes to .*the workflow Flow \(about [\d.]+ .iB\)/)
   const [killed, interrupted] = ids.splice(-2)
   yield* Effect.all([repair({ action: "kill" }, killed), repair(interrupt, interrupted)])
   yield* Effect.all([reaches("failed", killed), reaches("failed", interrupted), repair({ action: "purge" }, killed)])
   yield* client.clusterSettings({ spaceBytesMax: 0 })
   assert.deepStrictEqual(new Set(yield* Effect.forEach(ids, (id) => outcome(id))), new Set(["ok"]))
+})
+
+test("runs that wait for room end one by one, so that retention can free it", function*(flows) {
+  const { client, deploy, logged, outcome, suspend } = flows
+  const ids = ["a", "b", "c", "d", "e"]
+  yield* deploy(program(ok(Workflows.sleep("morning", 20_000), act("pack", 500), act("ship", 500))))
+  yield* client.clusterSettings({ historyMillis: 0 })
+  yield* Effect.forEach(ids, (id) => Effect.andThen(client.put(`filler/${id}`, "x".repeat(1_000_000)), suspend(id)))
+  const { spaceBytes } = yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
+  // The reserve is an eighth, and a little less than half of it is left.
+  yield* client.clusterSettings({ spaceBytesMax: Math.round(spaceBytes! / (1 - 0.46 / 8)) })
+  assert.deepStrictEqual(yield* Effect.forEach(ids, (id) => outcome(id)), ids.map(() => "ok"))
+  assert.isNotEmpty(logged("runs wait"))
+})
+
+test("calls that fill the store leave room to end a run", function*(flows) {
+  const { client, deploy, logged, reaches, repair, run, suspend } = flows
+  const Box = Actor.make("Box", { state: Schema.String, initial: "", calls: [Rpc.make("Fill")] })
+  const boxes = Box.toLayer((self) => ({ Fill: () => self.set("x".repeat(2000)) }))
+  yield* Effect.andThen(deploy(Layer.merge(program(go), boxes)), suspend())
+  yield* client.clusterSettings({ spaceBytesMax: 1024 * 1024 })
+  let filled = 0
+  yield* Effect.forkScoped(
+    run(Effect.forever(Effect.delay(Effect.suspend(() => Box.call(String(filled++)).Fill()), 10)))
+  )
+  yield* until(Effect.sync(() => logged("actors wait")), ({ length }) => length > 0)
+  yield* Effect.andThen(repair({ action: "kill" }), reaches("failed"))
+  const before = filled
+  yield* client.clusterSettings({ spaceBytesMax: 0 })
+  yield* until(Effect.sync(() => filled), (count) => count > before)
+})
+
+it.each([{ years: 1 }, { day: 1 }, { days: 1, months: 1 }, {}])("the retention %j is refused", (given) => {
+  assert.match(String(Result.merge(millisOf("the retention", given as never))), /is no time: .*{ days: 30 }/)
 })

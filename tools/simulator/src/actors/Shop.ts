@@ -139,7 +139,11 @@ const perform = Effect.fnUntraced(function*(bank: Bank, round: Round, part: Part
     case "voucher": {
       const redeem = Effect.eventually(Effect.timeout(bank.charge(id, id), timeout))
       yield* Purchase.withCompensation(
-        Activity.make({ name: "redeem", success: Schema.String, execute: Effect.tap(redeem, Effect.sleep(voucherMillis)) }),
+        Activity.make({
+          name: "redeem",
+          success: Schema.String,
+          execute: Effect.tap(redeem, Effect.sleep(voucherMillis))
+        }),
         (receipt) => Workflows.step("reissue", ({ key }) => bank.refund(key, receipt), { timeout })
       )
       return round.hasVoucher = true

@@ -95,25 +95,23 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGate + 1, bytes: turn.bytes })
   if (excess !== undefined) return yield* Effect.die(new Error(excess))
-  if (!changes.handler!.hasSent || (yield* hasRoom(setting, turn))) return turn
+  if (!changes.hasWrites || (yield* hasRoom(setting, turn))) return turn
   return job._tag === "Sent"
     ? yield* new Blocked({ message: Headroom.refusal })
     : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Headroom.refusal }))
 })
 
-/** A turn that frees as much as it writes always has room. */
+/** A turn that frees as much as it writes always has room. One that sends nothing waits for it. */
 const hasRoom = (
   { instance, sender: { headroom }, stateKey }: Setting,
-  { changes: { writes }, job }: Turn
+  { changes: { handler, writes }, job }: Turn
 ): Effect.Effect<boolean> => {
   let growth = writes.has(stateKey) ? -instance.bytes : 0
   for (const value of writes.values()) growth += value?.length ?? 0
   if (job._tag === "Sent") growth -= job.entry.bytes - Limits.messageOverheadBytes
-  return growth <= 0
-    ? Effect.succeed(true)
-    : job._tag === "Sent"
-    ? headroom.forBacklog(growth)
-    : headroom.forNewWork(growth)
+  if (growth <= 0) return Effect.succeed(true)
+  if (!handler!.hasSent) return Effect.as(headroom.forState(growth), true)
+  return job._tag === "Sent" ? headroom.forBacklog(growth) : headroom.forNewWork(growth)
 }
 
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */

@@ -6,6 +6,7 @@ import { Monotonic } from "@dkv/protocol"
 import { Data, Effect, Fiber, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import * as Warnings from "../../base/Warnings.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Usage from "../../storage/Usage.ts"
 
@@ -24,8 +25,12 @@ export interface Headroom {
   readonly forBacklog: Admit
   /** The same room, for the commits of runs. */
   readonly forRuns: Room
+  /** For one run of a runner at a time. It may use five eighths. */
+  readonly forFirstRun: Room
   /** For the results of the steps that were working when their runner began to stop. It may use three quarters. */
   readonly forStop: Room
+  /** Waits until a handler may add so many bytes to its state and its result. The last eighth is for operators and for locks. */
+  readonly forState: (bytes: number) => Effect.Effect<void>
   /** `refusal`, with the types that take the most room. */
   readonly explain: Effect.Effect<string>
 }
@@ -38,7 +43,11 @@ export interface Room {
 }
 
 export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Headroom, never, Scope.Scope> {
-  const [whole, half, forStop] = yield* Effect.forEach([1, 0.5, 0.25], (share) => leaving(store, share))
+  const whole = yield* leaving(store, 1)
+  const half = yield* leaving(store, 1 / 2)
+  const forFirstRun = yield* leaving(store, 3 / 8)
+  const forStop = yield* leaving(store, 1 / 4)
+  const most = yield* leaving(store, 1 / 8)
   const now = yield* Monotonic.reader
   const fork = yield* FiberSet.makeRuntime<never>()
   const measure = Effect.match(Usage.byType(store), {
@@ -55,7 +64,13 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     return measured.text.pollUnsafe() ??
       Effect.timeoutOrElse(Fiber.join(measured.text), { duration, orElse: () => Effect.succeed(refusal) })
   })
-  return { forNewWork: whole!.admit, forBacklog: half!.admit, forRuns: half!, forStop: forStop!, explain }
+  const pause = Effect.andThen(
+    Effect.flatMap(explain, (text) => Warnings.warn("no room for states", `actors wait: ${text}`)),
+    Effect.sleep(Limits.fullRetryMillis)
+  )
+  const forState: Headroom["forState"] = (bytes) =>
+    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : Effect.andThen(pause, forState(bytes)))
+  return { forNewWork: whole.admit, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain }
 })
 
 const leaving = Effect.fnUntraced(

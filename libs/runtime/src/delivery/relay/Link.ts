@@ -128,7 +128,7 @@ export class Link {
 
   private abandon(why: string): void {
     this.isDraining = true
-    const unknown = Effect.fail(Problem.unknown(`the connection to its runner has ended: ${why}`))
+    const unknown = Effect.fail(Problem.unknown(`the connection to its runner has ended: ${why || "it was closed"}`))
     for (const [number, reply] of [...this.replies]) {
       Deferred.doneUnsafe(reply, number <= this.lastSent ? unknown : Effect.succeed(declined))
     }

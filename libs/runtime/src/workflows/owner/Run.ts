@@ -208,6 +208,7 @@ export class Run {
         isGuarded,
         revisions: journal.revisions,
         room: () => this.roomFor(journal),
+        hasNewRoom: shared.precedence.released,
         explain: shared.sender.headroom.explain,
         onStale: () => fiber.interruptUnsafe()
       })
@@ -217,6 +218,7 @@ export class Run {
         Effect.tap(this.act(loaded, verdict), writer.flush()),
         Effect.sync(() => {
           writer.close()
+          shared.precedence.release(this)
           this.isBusy = false
           for (const message of this.mailbox.entries.values()) {
             if (message.state === "running") message.state = "claimed"
@@ -253,12 +255,13 @@ export class Run {
 
   /** An operator can end a run at any time, and so make room. */
   private roomFor({ events, result }: Journal): Room | undefined {
-    const { forRuns, forStop } = this.shared.sender.headroom
+    const { forFirstRun, forRuns, forStop } = this.shared.sender.headroom
     if (forRuns.isFree()) return forRuns
     const isEnded = (name: string | undefined): boolean => name === control.kill || name === control.interrupt
     const isEnding = result?._tag === "Complete" || events.keys().some(isEnded) ||
       this.messages.some(({ record }) => isEnded(record.key))
-    return isEnding ? undefined : this.isClosing ? forStop : forRuns
+    if (isEnding) return undefined
+    return this.isClosing ? forStop : this.shared.precedence.take(this) ? forFirstRun : forRuns
   }
 
   private dropAsleep(): void {

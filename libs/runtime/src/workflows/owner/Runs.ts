@@ -10,6 +10,7 @@ import type { HeldLock } from "../../placement/ShardLocks.ts"
 import { workflowTypes } from "../../storage/Layout.ts"
 import type { Definition } from "../body/Body.ts"
 import { Cache } from "./Cache.ts"
+import { Precedence } from "./Precedence.ts"
 import { type Place, Run } from "./Run.ts"
 import type { Shared } from "./Shared.ts"
 
@@ -23,7 +24,7 @@ interface Shard {
   isInDoubt: boolean
 }
 
-export interface Setting extends Omit<Shared, "cache" | "counts" | "definitions"> {
+export interface Setting extends Omit<Shared, "cache" | "counts" | "definitions" | "precedence"> {
   readonly cacheBytes: number
   /** The places of each type. */
   readonly places: () => number
@@ -58,6 +59,7 @@ export class Runs {
     this.shared = {
       ...setting,
       cache: new Cache(setting.cacheBytes),
+      precedence: new Precedence(),
       definitions: this.definitions,
       counts: this.counts
     }

@@ -11,6 +11,7 @@ import type { Access } from "../journal/Requests.ts"
 import type { Definition } from "../body/Body.ts"
 import type { Limiter } from "../journal/Limiter.ts"
 import type { Cache } from "./Cache.ts"
+import type { Precedence } from "./Precedence.ts"
 
 export interface Shared extends Access {
   readonly sender: Sender
@@ -23,6 +24,7 @@ export interface Shared extends Access {
     run: { readonly requestId: string; readonly title: string; readonly left: Deferred.Deferred<boolean> }
   ) => Effect.Effect<string | undefined>
   readonly cache: Cache
+  readonly precedence: Precedence
   readonly limiter: Limiter
   readonly pacing: Scheduler.Scheduler
   /** By the type of their entities. */

@@ -32,6 +32,8 @@ export interface Setting {
   readonly isGuarded: (key: string) => boolean
   /** The room that its next commit may use. Without one, it may use the whole reserve. */
   readonly room: () => Room | undefined
+  /** Returns when `room` may have another answer. */
+  readonly hasNewRoom: Effect.Effect<void>
   /** Why there is no room. */
   readonly explain: Effect.Effect<string>
   /** Another process has changed the run. Nothing more is written. */
@@ -75,10 +77,10 @@ export class Writer {
 
   /** Looks again after a pause, because an interrupt may have come. */
   private waitFor(room: Room): undefined {
-    const { explain, fork, gate } = this.setting
+    const { explain, fork, gate, hasNewRoom } = this.setting
     const pause = Effect.andThen(
       Effect.flatMap(explain, (text) => Warnings.warn("no room for runs", `runs wait: ${text}`)),
-      Effect.sleep(Limits.fullRetryMillis)
+      Effect.timeoutOption(hasNewRoom, Limits.fullRetryMillis)
     )
     fork(Effect.map(
       Effect.flatMap(room.admit(0), (isFree) => isFree ? Effect.void : pause),

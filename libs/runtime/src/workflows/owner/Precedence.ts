@@ -1,0 +1,33 @@
+/**
+ * While runs wait for room in the store, one at a time may use a little more. Otherwise they could wait for each other:
+ *
+ *     250 runs wake together, and store their first steps. Now none has room for its end, so retention frees nothing.
+ */
+import { Effect } from "effect"
+
+/** Mutable. */
+export class Precedence {
+  private holder: object | undefined
+  private readonly waiting = new Set<() => void>()
+
+  /** Whether this run has it. It gets it if no other one has. */
+  take(run: object): boolean {
+    return (this.holder ??= run) === run
+  }
+
+  release(run: object): void {
+    if (this.holder !== run) return
+    this.holder = undefined
+    this.waiting.values().next().value?.()
+  }
+
+  /** Returns after a release. Each one wakes only the run that has waited longest. */
+  readonly released: Effect.Effect<void> = Effect.callback<void>((resume) => {
+    const wake = (): void => {
+      this.waiting.delete(wake)
+      resume(Effect.void)
+    }
+    this.waiting.add(wake)
+    return Effect.sync(() => void this.waiting.delete(wake))
+  })
+}
