@@ -36,7 +36,7 @@ test(
   "the limit follows the disk as soon as the member has measured it",
   Effect.fnUntraced(function*() {
     const { client } = yield* open
-    const disk: { diskFreeBytes: number | undefined } = { diskFreeBytes: undefined }
+    const disk: { diskFreeBytes?: number } = {}
     const status = Effect.map(client.status, (found) => ({ ...found, name: "a", diskBytes: 0, ...disk }))
     yield* Effect.forkScoped(DiskLimit.run({ client: { ...client, status }, layout: new Layout("actors/") }))
     yield* Effect.sleep(10_000)

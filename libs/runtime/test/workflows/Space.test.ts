@@ -167,7 +167,7 @@ test("runs that wait for room end one by one, so that retention can free it", fu
   const { client, deploy, logged, outcome, suspend } = flows
   const ids = ["a", "b", "c", "d", "e"]
   yield* deploy(program(ok(Workflows.sleep("morning", 20_000), act("pack", 500), act("ship", 500))))
-  yield* client.clusterSettings({ historyMillis: 0 })
+  yield* client.clusterSettings({ historyTime: 0 })
   yield* Effect.forEach(ids, (id) => Effect.andThen(client.put(`filler/${id}`, "x".repeat(1_000_000)), suspend(id)))
   const { spaceBytes } = yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
   // The reserve is an eighth, and a little less than half of it is left.
