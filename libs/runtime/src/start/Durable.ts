@@ -10,6 +10,7 @@ import * as DiskLimit from "../retention/DiskLimit.ts"
 import type * as Runtime from "./Runtime.ts"
 import { Layout } from "../storage/Layout.ts"
 import * as DefaultAddress from "./DefaultAddress.ts"
+import * as Heap from "./Heap.ts"
 import { overTcp } from "./OverTcp.ts"
 import * as Predecessors from "./Predecessors.ts"
 import * as Settings from "./Settings.ts"
@@ -38,6 +39,8 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
     yield* Settings.check(given, Settings.durableFields)
     const [store, options] = [yield* Settings.storeOf(given), yield* Options.withVariables(given)]
     const { prefix } = yield* Effect.fromResult(Options.check(options, false))
+    const memoryBytes = yield* Effect.fromResult(Options.memoryBytesOf(options))
+    yield* Heap.fit(memoryBytes)
     if ("endpoints" in store) {
       const client = yield* remote(store)
       return Layer.provideMerge(
@@ -45,7 +48,6 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
         client
       )
     }
-    const memoryBytes = yield* Effect.fromResult(Options.memoryBytesOf(options))
     const { client, isAlone, ...peer } = yield* openMember({ ...store, memoryBytes })
     const takeOver = Predecessors.end({ client, layout: new Layout(prefix) })
     yield* Effect.catchIf(
