@@ -74,6 +74,8 @@ export interface Checked {
     readonly listen: Address.Address
     readonly retention: Retention.Times
     readonly workflowCacheBytes: number
+    /** Besides `maxResidentEntities`. */
+    readonly workingRunsMax: number
   } | undefined
 }
 
@@ -135,7 +137,9 @@ const runnerOf = (options: Options, memoryShare: number): Result.Result<Checked[
     if (typeof workflowCacheBytes !== "number" || !(workflowCacheBytes >= 0)) {
       return yield* wrong("workflowCacheBytes must be a number of bytes, such as 64 * 1024 * 1024, or 0")
     }
-    return { address, listen, retention: retention as Retention.Times, workflowCacheBytes }
+    const isChosen = options.sharding?.maxResidentEntities !== undefined
+    const workingRunsMax = isChosen ? Infinity : Math.ceil(Limits.workingRunsMax * memoryShare)
+    return { address, listen, retention: retention as Retention.Times, workflowCacheBytes, workingRunsMax }
   })
 
 const wrong = (message: string): Result.Result<never, ActorsError> => Result.fail(new ActorsError({ message }))

@@ -362,6 +362,9 @@ export const lostAttemptsMax = 10
 /** The journals of the runs that work on one runner. Further runs wait. At twice this size, runs leave between two steps. */
 export const workingBytesMax: number = 128 * 1024 * 1024
 
+/** The working runs of one type with the full memory. It shrinks to fit an eighth of the memory. `maxResidentEntities` is usually lower. */
+export const workingRunsMax = 20_000
+
 /** So many runs load their journals at once. */
 export const journalLoadsMax = 64
 

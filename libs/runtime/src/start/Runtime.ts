@@ -82,7 +82,8 @@ export const makeStores = Effect.fnUntraced(
       session,
       addressOf,
       config: sharding,
-      workflowCacheBytes: runner?.workflowCacheBytes ?? 0
+      workflowCacheBytes: runner?.workflowCacheBytes ?? 0,
+      workingRunsMax: runner?.workingRunsMax ?? Infinity
     })
     yield* Metrics.ofHost(host)
     const runners = Registry.make(store, session, owners.views.runners, locks, {

@@ -10,7 +10,7 @@ import * as Exits from "../../src/workflows/journal/Exits.ts"
 import * as Folded from "../../src/workflows/journal/Folded.ts"
 import * as Format from "../../src/workflows/journal/Format.ts"
 import { until } from "../Runners.ts"
-import { act, Counter, Flow, go, inOrder, interrupt, no, ok, options, program, step, test } from "./Flows.ts"
+import { act, Counter, Flow, go, inOrder, interrupt, no, note, ok, options, program, step, test } from "./Flows.ts"
 
 const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
 const start = Format.row("1234567890123456789", address, "run", "", {})
@@ -195,4 +195,17 @@ test("calls that fill the store leave room to end a run", function*(flows) {
 
 it.each([{ years: 1 }, { day: 1 }, { days: 1, months: 1 }, {}])("the retention %j is refused", (given) => {
   assert.match(String(Result.merge(millisOf("the retention", given as never))), /is no time: .*{ days: 30 }/)
+})
+
+test("a runner with little memory lets fewer runs work at a time", function*({ deploy, seen, start }) {
+  yield* deploy(program(ok(note("begun"), act("slow", 30_000))), {
+    memory: "256MiB",
+    sharding: { entityTerminationTimeout: 100 }
+  })
+  const places = Limits.workingRunsMax / 16
+  yield* Effect.forEach(Array.from({ length: places + 50 }, (_, at) => `run ${at}`), (id) => start(id), {
+    concurrency: 200
+  })
+  yield* Effect.sleep(900)
+  assert.lengthOf(seen.filter((text) => text === "begun"), places)
 })

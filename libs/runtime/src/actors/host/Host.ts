@@ -69,11 +69,12 @@ export interface Parts {
   readonly session: Session
   readonly addressOf: (run: Format.Reference) => Address
   readonly workflowCacheBytes: number
+  readonly workingRunsMax: number
   readonly config: ShardingConfig.ShardingConfig["Service"]
 }
 
 export const make = Effect.fnUntraced(function*(
-  { addressOf, commits, config, fences, inbox, sender, session, workflowCacheBytes }: Parts
+  { addressOf, commits, config, fences, inbox, sender, session, workflowCacheBytes, workingRunsMax }: Parts
 ): Effect.fn.Return<Host, never, Scope.Scope> {
   const { mailboxes } = inbox
   const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
@@ -121,7 +122,7 @@ export const make = Effect.fnUntraced(function*(
     pacing: scheduler,
     admitSuspect: shared.suspects.admitRun,
     limiter: yield* Limiter.make(access, (lock) => isHeld(fences, lock)),
-    places: () => limitOf(config.maxResidentEntities),
+    places: () => Math.min(limitOf(config.maxResidentEntities), workingRunsMax),
     cacheBytes: workflowCacheBytes,
     timeout: config.entityTerminationTimeout,
     onRoom
