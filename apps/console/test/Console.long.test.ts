@@ -448,6 +448,19 @@ describe("the cluster", () => {
   const card = (page: Page, name: string, role: string) =>
     page.getByRole("article", { name }).filter({ has: page.getByText(role, { exact: true }) })
 
+  test("shows which types take the room while the store is full", async ({ go, page }) => {
+    const { spaceBytesMax } = await stage.rest("GET /v1/status")
+    await stage.rest("PATCH /v1/settings", { spaceBytesMax: 1000 })
+    try {
+      await go("cluster")
+      await Promise.all([see(page, "The store is full"), see(page, "Room in shop/")])
+      await page.getByRole("row", { name: /^Order workflow [\d.]+ \w*B$/ }).waitFor()
+      assert.deepStrictEqual(await seriousFindings(page), [])
+    } finally {
+      await stage.rest("PATCH /v1/settings", { spaceBytesMax })
+    }
+  })
+
   test("gets another leader, and a member is added and removed, each after a word on the majority", async ({ go, page }) => {
     await stage.rest("POST /v1/leader", { to: "dkv-0" })
     await go("cluster")
