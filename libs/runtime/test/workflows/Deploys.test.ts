@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actors/Check.ts"
 import { Workflows } from "../../src/index.ts"
-import { act, bodyOf, go, inOrder, note, options, program, refusal, step, test } from "./Flows.ts"
+import { act, bodyOf, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
 
 const rest = inOrder(act("pack"), go, step("ship"))
 const good = inOrder(step("pay"), rest)
@@ -119,3 +119,12 @@ test(
     assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["pay", "refund", "tax", "undo tax"]])
   }
 )
+
+test("an added step does not wait for the place that a later step of its run holds", function*(flows) {
+  const limited = (name: string, millis: number) =>
+    Workflows.step(name, Effect.sleep(millis), { limit: { key: "bank", concurrent: 1 } })
+  yield* flows.deploy(program(ok(limited("charge", 20_000))), { sharding: { entityTerminationTimeout: 100 } })
+  yield* Effect.andThen(flows.start(), Effect.sleep(2000))
+  yield* flows.deploy(program(ok(limited("check", 0), limited("charge", 0))))
+  assert.strictEqual(yield* flows.outcome(), "ok")
+})

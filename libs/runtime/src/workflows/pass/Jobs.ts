@@ -8,8 +8,10 @@ import type { Lock } from "../../storage/Commits.ts"
 import type { Dependencies as BodyDependencies, Host } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import type { Action } from "../core/Action.ts"
+import type { State } from "../core/State.ts"
 import { type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
+import type { Ticket } from "../journal/Format.ts"
 import type { Limiter } from "../journal/Limiter.ts"
 
 export interface Dependencies extends BodyDependencies {
@@ -53,7 +55,9 @@ export class Jobs {
     const ticket = step.entry.ticket!
     const { address } = this.owner.state.journal.start!.envelope
     const wait = (until?: number) => ({ _tag: "Attempted", step, attempted: { _tag: "Wait", until } }) as const
+    const later = step.isAdded ? ticketsAhead(this.owner.state) : []
     const admission = Effect.gen(function*() {
+      for (const held of later) yield* limiter.release(lock, held)
       const needsPlace = needsTurn || limit.concurrent !== undefined
       if (needsPlace && !(yield* limiter.acquire(lock, ticket, limit, address))) return wait()
       const turn = needsTurn ? yield* limiter.reserve(lock, { ...ticket, key: limit.key }, limit) : undefined
@@ -189,3 +193,11 @@ export class Jobs {
     running.cancel ??= () => fiber.interruptUnsafe()
   }
 }
+
+/**
+ * The tickets of recorded steps that the body has not come to. An added step gives them up, and they queue again later:
+ *
+ *     "charge" has the only place of a limit when a deploy cuts it off. The new code puts "check" before it, with the same limit.
+ */
+const ticketsAhead = ({ cursor, journal }: State): Array<Ticket> =>
+  [...journal.entries].flatMap(([key, { ticket }]) => ticket === undefined || cursor.taken.has(key) ? [] : ticket)
