@@ -22,6 +22,8 @@ it.live("actors space and the status of a store that fills up name the types, th
     const text = "x".repeat(10_000)
     yield* run(Effect.forEach(Arr.range(1, 100), (id) => Report.execute({ id, text }), { concurrency: 10 }))
     yield* client.put("actors/state/Cart/ann", `{"version":1,"state":7}`)
+    // The old revisions alone take about as much as the runs.
+    for (const name of ["a", "b", "c", "d"]) yield* client.put(`files/${name}`, "x".repeat(500_000))
 
     const { types } = yield* json("actors", "space")
     assert.deepStrictEqual(types.map(({ kind, name }: Record<string, string>) => `${kind} ${name}`), [
