@@ -65,6 +65,42 @@ it("a body that awaits a foreign promise goes on, although it has begun a wait",
   expect(await app.execute(Flow, { id: "a" })).toBe(true)
 })
 
+it.each<[string, string, (run: Run) => Promise<unknown>]>([
+  ["a race", "running", (run) => Promise.race([run.wait(Go), run.step("a", () => 1)])],
+  [
+    "a failed Promise.all",
+    "running",
+    (run) => Promise.all([run.wait(Go), run.step("a", () => Promise.reject(new Failure("no")))]).catch(String)
+  ],
+  ["a race that dkv cannot see", "suspended", (run) => Promise.race([run.wait(Go).then(String), Promise.resolve()])]
+])(
+  "a body that awaits a foreign promise goes on without a cache, although %s has left a wait",
+  async (_, status, race) => {
+    let foreign = Promise.withResolvers<void>()
+    const Flow = flowOf(async (run) => {
+      await race(run)
+      await (foreign = Promise.withResolvers<void>()).promise
+    })
+    const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
+    const statusLater = () => app.skip("5 seconds").then(async () => (await app.workflows.show(Flow, "a")).status)
+    await app.start(Flow, { id: "a" })
+    expect(await statusLater()).toBe(status)
+    foreign.resolve()
+    // A replay awaits a new promise.
+    await statusLater()
+    foreign.resolve()
+    expect(await statusLater()).toBe("completed")
+  }
+)
+
+it("a run leaves the memory while Promise.any waits for the last of its members", async () => {
+  const Flow = flowOf((run) => Promise.any([run.wait(Go), run.step("a", () => Promise.reject(new Failure("no")))]))
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("5 seconds")
+  expect((await app.workflows.show(Flow, "a")).status).toBe("suspended")
+})
+
 const Careless = actor("Careless", {
   initial: { count: 0 } as { count: number; note?: string; cents?: number | undefined },
   state: z.object({ count: z.number(), cents: z.number().transform((euros) => 100 * euros).optional() }),

@@ -70,13 +70,15 @@ it("each emit of a run is an event of its own, and one that is dropped is logged
   expect(logged()).toContain("is dropped")
 })
 
-it("a step that only a stray branch awaits does not begin, and is logged", async () => {
+it("a step that only a stray branch awaits does not begin, and is logged for each run", async () => {
   const logged = logOf()
   let mails = 0
   const Flow = flowOf(async (run) => ["ann", "bob"].forEach(async () => await run.step("mail", () => mails++)))
   const app = await open({ workflows: [Flow] })
   await app.execute(Flow, { id: "a" })
-  expect([mails, logged()]).toEqual([0, expect.stringContaining(`its step "mail" had no result`)])
+  await app.execute(Flow, { id: "b" })
+  expect(mails).toBe(0)
+  for (const id of ["a", "b"]) expect(logged()).toContain(`"${id}" has ended while its step "mail" had no result`)
 })
 
 it("a branch with then goes on before one with await, as released journals have it", async () => {

@@ -125,7 +125,7 @@ export class Bridge implements AsyncDriver {
       else operation.fail(Cause.squash(exit.cause))
     }
     if (this.isOver) {
-      if (body?.outcome?._tag === "Suspended") this.warn(strayBranch)
+      this.onStray()
       cutOff()
       return operation
     }
@@ -157,7 +157,9 @@ export class Bridge implements AsyncDriver {
       return operation.isHandled ? Promise.allSettled([operation]) : operation
     })
     const left = this.open.values().find(({ isInRace, isSettled, kind }) => kind === "work" && !isInRace && !isSettled)
-    if (left !== undefined && this.body !== undefined) this.warn(leftStep(left.name))
+    if (left === undefined || this.body === undefined) return
+    const isLoss = this.body.state.steps.in.new.values().some(({ request }) => request.wait === undefined)
+    this.warn(leftStep(left.name), isLoss)
   }
 
   /** Waits until each branch has the results of its work. */
@@ -166,7 +168,7 @@ export class Bridge implements AsyncDriver {
   }
 
   isBusy(): boolean {
-    return !this.isOver && !this.open.values().some(({ isHandled, isSettled }) => isHandled && !isSettled)
+    return !this.isOver && !this.open.values().some(({ isWanted }) => isWanted)
   }
 
   unread(): ReadonlyArray<string> {
@@ -181,9 +183,13 @@ export class Bridge implements AsyncDriver {
     this.controller?.abort()
   }
 
-  warn(warning: string): void {
+  /** A loss is logged for each run, because an operator has to find them all. */
+  warn(warning: string, isLoss = false): void {
     const { id, name } = this.owner
-    Effect.runForkWith(this.context())(Warnings.warn(`${name} ${warning.slice(0, 200)}`, `${name} "${id}" ${warning}`))
+    const text = `${name} "${id}" ${warning}`
+    Effect.runForkWith(this.context())(
+      isLoss ? Effect.logWarning(text) : Warnings.warn(`${name} ${warning.slice(0, 200)}`, text)
+    )
   }
 
   private async follow(endOf: (operation: Operation<unknown>) => Promise<unknown> | undefined): Promise<void> {
@@ -214,9 +220,18 @@ export class Bridge implements AsyncDriver {
   }
 
   private end(exit: Exit.Exit<unknown, Failure>): void {
-    if (this.isOver) return
+    if (this.isOver) return this.onStray()
     this.close()
     storage.run(undefined, this.onEnd, exit)
+  }
+
+  /** The function goes on although it was cut off. If that was for a wait, its run does not only wait. */
+  private onStray(): void {
+    const { body } = this
+    if (body?.outcome?._tag !== "Suspended" || body.onStray === undefined) return
+    this.warn(strayBranch)
+    storage.run(undefined, body.onStray)
+    body.onStray = undefined
   }
 
   /** A compensation awaits a promise that will stay pending. */
@@ -228,7 +243,7 @@ export class Bridge implements AsyncDriver {
 const ended = "this handler or step has ended, so it can change nothing: await its work before it returns"
 const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
 const strayBranch =
-  "has left the memory while a branch awaited something that is no step. That branch waits for the next replay: move its work into run.step"
+  "has left the memory while a branch awaited something that is no step. A replay repeats that work: move it into run.step"
 const leftStep = (name: string | undefined): string =>
   `has ended while ${
     name === undefined ? "a call or a child" : `its step "${name}"`

@@ -25,11 +25,13 @@ export class Operation<A> extends Promise<A> {
   name: string | undefined
   cancel: (() => void) | undefined
   isAwaited = false
-  isHandled = false
   onAwait: (() => void) | undefined
   /** Whether the function has gone on at its result, or has used that later. */
   hasEffect = false
   private settledAt = Infinity
+  private hasFailed = false
+  /** Its handlers, and those of them that take a value. */
+  private handlers = 0
   private uses = 0
   private readonly result = Promise.withResolvers<unknown>()
   /** Passes the result on to this promise. Undefined once that is done. */
@@ -40,6 +42,18 @@ export class Operation<A> extends Promise<A> {
 
   get isSettled(): boolean {
     return this.settledAt < Infinity
+  }
+
+  get isHandled(): boolean {
+    return this.handlers > 0
+  }
+
+  /** Whether code may still wait for it. A race that is over does not, nor does a `Promise.all` that has failed. */
+  get isWanted(): boolean {
+    const over = this.joined?.filter(({ errors, values }) =>
+      errors.some(({ hasFailed }) => hasFailed) || values.some(({ hasFailed, isSettled }) => isSettled && !hasFailed)
+    )
+    return !this.isSettled && this.handlers > (over?.length ?? 0)
   }
 
   get isInRace(): boolean {
@@ -118,12 +132,13 @@ export class Operation<A> extends Promise<A> {
   /** The end of the function reports an error that it has not awaited. */
   fail(error: unknown): void {
     this.settledAt = ++settled
+    this.hasFailed = true
     this.result.promise.catch(() => {})
     this.result.reject(error)
   }
 
   private use(isAwaited: boolean): void {
-    this.isHandled = true
+    this.handlers++
     this.isAwaited ||= isAwaited
     this.hasEffect ||= isAwaited && this.isSettled
     this.uses += Number(isAwaited)

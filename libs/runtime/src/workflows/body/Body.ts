@@ -85,6 +85,8 @@ export class Body {
   timers = 0
   /** How its pass has ended. */
   outcome: Outcome | undefined
+  /** Called if it goes on after it has left the memory. Only an async function can. */
+  onStray: (() => void) | undefined
   private readonly dependencies: Dependencies
   private readonly context: Context.Context<never>
   private continued: BodyEnd | undefined

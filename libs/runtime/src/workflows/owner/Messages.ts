@@ -77,11 +77,11 @@ const acknowledge = ({ rows, shared, writer }: Stops.Loaded, message: InboxEntry
   writer.add({ fill: (changes) => rows.acknowledge(changes, message), done: () => shared.mailboxes.finish(message) })
 }
 
-/** Sends a run a message without a topic. */
-export const wakerOf = ({ commits, fork, nextId, store }: Shared, address: Address) => (): void =>
+/** Sends a run a message that wakes it. */
+export const wakerOf = ({ commits, fork, nextId, store }: Shared, address: Address, topic?: string) => (): void =>
   void fork(
     persistently("wake a workflow")(
-      commits.attempt((changes) => Requests.wake(store.layout, changes, nextId(), address))
+      commits.attempt((changes) => Requests.wake(store.layout, changes, nextId(), address, topic))
     )
   )
 

@@ -20,7 +20,7 @@ import * as Loading from "../journal/Loading.ts"
 import * as Requests from "../journal/Requests.ts"
 import { type Definition, nothing } from "../body/Body.ts"
 import { State } from "../core/State.ts"
-import { again } from "../pass/Leaving.ts"
+import { again, strayTopic } from "../pass/Leaving.ts"
 import { type Owner, Pass } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
 import * as Messages from "./Messages.ts"
@@ -359,6 +359,7 @@ export class Run {
         })
       )
       this.busyAfter = pass.leaving.busyAfter ?? -1
+      pass.body.onStray = Messages.wakerOf(shared, this.address, strayTopic)
       switch (end._tag) {
         case "Again":
           return
