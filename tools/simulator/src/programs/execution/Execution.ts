@@ -180,7 +180,9 @@ class Director {
       const left =
         Math.max(busy + quietMillis, cluster.changedAt + handoverMillis, cluster.recoveredAt + recoveryMillis) -
         world.now
-      if (left <= 0 && !await this.mayWait()) return
+      const { order } = recorder
+      // A timer may fire during that question.
+      if (left <= 0 && !await this.mayWait() && recorder.order === order && world.skippableFiredAt <= busy) return
       await new Promise<void>((resolve) => world.after(left > 0 ? Math.max(left, pollMillis) : quietMillis, resolve))
     }
   }

@@ -127,12 +127,13 @@ const operation = (op: Op, place: Place): Op => {
 const mayChange = (place: Place): boolean =>
   !isIn(place, "race", "any", "raceAll", "detach", "compensated") && !(isIn(place, "all") && hasRivalMessages(place))
 
-/** Calls and sends count in their order, and a change in one branch may change that. */
+/** Calls, sends and the waits for one event count in their order, and a change in one branch may change that. */
 const hasRivalMessages = ({ program }: Place): boolean =>
   allOps(program).some((op) =>
     op.kind === "all" &&
-    ["call", "send"].some((kind) =>
-      op.lanes.filter((lane) => opsOf(lane).some((each) => each.kind === kind)).length > 1
+    ["call", "send", "Paid", "Sent"].some((name) =>
+      op.lanes.filter((lane) => opsOf(lane).some((each) => (each.kind === "wait" ? each.event : each.kind) === name))
+        .length > 1
     )
   )
 
