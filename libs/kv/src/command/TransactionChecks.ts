@@ -89,17 +89,24 @@ const optionsFault = (
 
 interface Changes {
   readonly puts: Set<string>
-  readonly deletes: Array<Range>
+  /** Single keys are apart from ranges, so that a put is not compared with each of them. */
+  readonly deletes: Set<string>
+  readonly ranges: Array<Range>
 }
 
 /** What the operations may change on any path. Undefined if they change a key twice. */
 const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined => {
   const puts = new Set<string>()
-  // As in etcd, a delete without an upper bound does not count. The order of the operations then matters.
-  const deletes = steps.flatMap((step) =>
-    step._tag === "Delete" && !Layout.isUnbounded(step.end) ? [boundsOf(step)] : []
-  )
-  const isTaken = (key: string) => puts.has(key) || deletes.some(({ from, to }) => key >= from && key < to)
+  const deletes = new Set<string>()
+  const ranges: Array<Range> = []
+  for (const step of steps) {
+    // As in etcd, a delete without an upper bound does not count. The order of the operations then matters.
+    if (step._tag !== "Delete" || Layout.isUnbounded(step.end)) continue
+    if (step.end.length === 0) deletes.add(toText(step.key, 0, step.key.length))
+    else ranges.push(boundsOf(step))
+  }
+  const isTaken = (key: string) =>
+    puts.has(key) || deletes.has(key) || ranges.some(({ from, to }) => key >= from && key < to)
   for (const step of steps) {
     if (step._tag !== "Transaction") continue
     const paths = [changesOf(step.success), changesOf(step.failure)]
@@ -113,7 +120,10 @@ const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined =>
       }
     }
     for (const key of found) puts.add(key)
-    for (const path of paths) deletes.push(...path!.deletes)
+    for (const path of paths) {
+      for (const key of path!.deletes) deletes.add(key)
+      ranges.push(...path!.ranges)
+    }
   }
   for (const step of steps) {
     if (step._tag !== "Put") continue
@@ -121,5 +131,5 @@ const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined =>
     if (isTaken(key)) return undefined
     puts.add(key)
   }
-  return { puts, deletes }
+  return { puts, deletes, ranges }
 }

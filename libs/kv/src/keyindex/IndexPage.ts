@@ -3,7 +3,7 @@
  * range have in common is stored once. A page that is not loaded is a gap: it has a range, and no rows. A gap that was loaded before may
  * still have its summary. Mutable.
  */
-import { copy, empty, numberBytesMax, Numbers, putNumber } from "../format/Bytes.ts"
+import { copy, empty, numberBytesMax, Numbers, putNumber, putText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import type { Range } from "../format/KeyRange.ts"
 import * as Limits from "../Limits.ts"
@@ -26,6 +26,9 @@ export type Packed = readonly [key: string, rest: Uint8Array]
 
 const entry = new IndexEntry()
 const rest = new Uint8Array(restBytesMax)
+
+/** The key that is searched, as bytes. A loop reads those several times as fast as the characters of a string. */
+let sought = new Uint8Array(256)
 
 export const pack = (key: string, row: CurrentRow.CurrentRow, before: CurrentRow.CurrentRow): Packed => [
   key,
@@ -94,6 +97,9 @@ export class IndexPage implements Range, Summary {
     const { bytes, length } = this
     const shared = this.prefix.length
     const wanted = key.length - shared
+    if (key.length > sought.length) sought = new Uint8Array(key.length)
+    const own = sought
+    putText(own, 0, key)
     let offset = 0
     while (offset < length) {
       let keyBytes = bytes[offset]!
@@ -106,9 +112,9 @@ export class IndexPage implements Range, Summary {
         start = numbers.offset
       }
       const common = keyBytes < wanted ? keyBytes : wanted
-      let order = 0
-      for (let at = 0; order === 0 && at < common; at++) order = bytes[start + at]! - key.charCodeAt(shared + at)
-      if (order === 0) order = keyBytes - wanted
+      let at = 0
+      while (at < common && bytes[start + at] === own[shared + at]) at++
+      const order = at < common ? bytes[start + at]! - own[shared + at]! : keyBytes - wanted
       if (order >= 0) return order === 0 ? offset : ~offset
       offset = start + keyBytes + restBytes
     }
@@ -178,10 +184,10 @@ export class IndexPage implements Range, Summary {
 
   private write(offset: number, key: string, source: Uint8Array, restBytes: number): void {
     const { bytes } = this
-    const shared = this.prefix.length
-    let next = putNumber(bytes, putNumber(bytes, offset, key.length - shared), restBytes)
-    for (let at = shared; at < key.length; at++) bytes[next++] = key.charCodeAt(at)
-    copy(bytes, next, source, 0, restBytes)
+    const suffix = key.slice(this.prefix.length)
+    const next = putNumber(bytes, putNumber(bytes, offset, suffix.length), restBytes)
+    putText(bytes, next, suffix)
+    copy(bytes, next + suffix.length, source, 0, restBytes)
   }
 
   /** Replaces the bytes in `[start, end)` by room for `size` others. */
@@ -206,13 +212,17 @@ const lengths = new Uint8Array(2 * numberBytesMax)
 /** Pages of about the same size for the rows of a range, which are in key order. */
 export const divide = (range: Range, rows: ReadonlyArray<Packed>): Array<IndexPage> => {
   const page = new IndexPage(range, rows)
-  if (!page.isOverfull) return [page]
+  return page.isOverfull ? split(page, rows) : [page]
+}
+
+/** The same for a page that is overfull. */
+export const split = (page: IndexPage, rows: ReadonlyArray<Packed> = page.rows()): Array<IndexPage> => {
   const pages: Array<IndexPage> = []
   const count = Math.min(rows.length, Math.ceil(page.length / (Limits.indexPageBytes * Limits.indexFillShare)))
-  let { from } = range
+  let { from } = page
   for (let number = 1, start = 0; number <= count; number++) {
     const end = Math.floor(rows.length * number / count)
-    const to = number === count ? range.to : between(rows[end - 1]![0], rows[end]![0])
+    const to = number === count ? page.to : between(rows[end - 1]![0], rows[end]![0])
     pages.push(new IndexPage({ from, to }, rows.slice(start, end)))
     from = to
     start = end

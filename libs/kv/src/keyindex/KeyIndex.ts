@@ -12,7 +12,7 @@ import type { CurrentRow } from "../format/CurrentRow.ts"
 import { allKeys, type Range } from "../format/KeyRange.ts"
 import * as Limits from "../Limits.ts"
 import { IndexEntry } from "./IndexEntry.ts"
-import { divide, IndexPage, type Packed, type Summary } from "./IndexPage.ts"
+import { divide, IndexPage, type Packed, split, type Summary } from "./IndexPage.ts"
 
 export interface Visitor {
   /** Whether the entries of a page are not needed. `isWhole` is true if all of them are in the range. */
@@ -82,7 +82,7 @@ export class KeyIndex {
     page.set(key, row, before)
     this.bytes += page.bytes.length
     if (!page.isLoaded) return false
-    if (page.isOverfull) this.replace(this.positionOf(key), 1, divide(page, page.rows()))
+    if (page.isOverfull) this.replace(this.positionOf(key), 1, split(page))
     return true
   }
 
