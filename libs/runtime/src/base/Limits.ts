@@ -224,6 +224,9 @@ export const queuedMax = 512
 /** A second shared transaction of a runner begins if so many actors wait for it. With fewer, it would cost more than it saves. */
 export const overlapUnitsMin = 24
 
+/** A transaction waits so many turns of the event loop for the handlers and runs that can go on. */
+export const gatherTurnsMax = 4
+
 /** The timers that a runner moves into inboxes at once. A shard begins with the second number, and takes more while more are due. */
 export const movedTimersMax = 512
 export const movedTimersMin = 4

@@ -42,11 +42,17 @@ export interface Gate {
   readonly trouble: () => string | undefined
 }
 
+export interface Runner {
+  /** Whether handlers or runs wait for the CPU. */
+  readonly isWorking: () => boolean
+  readonly onTake: () => void
+}
+
 export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
   fences: Fences,
-  onTake: () => void
+  { isWorking, onTake }: Runner
 ): Effect.fn.Return<Gate, never, Scope.Scope> {
   const { overlapUnitsMin } = yield* Budget
   const changed = new Signal()
@@ -124,7 +130,10 @@ export const make = Effect.fnUntraced(function*(
     inFlight++
     yield* Effect.forkChild(Effect.map(commit(shared), onEnd), { startImmediately: true })
   })
-  const next = Effect.suspend(() => mayBegin() ? Effect.andThen(Effect.yieldNow, round) : changed.wait)
+  // The runs whose commit has just ended need two turns for their next step. Without them, each transaction would have half of the runs.
+  const gather = (turns: number): Effect.Effect<void> =>
+    Effect.flatMap(Effect.yieldNow, () => turns > 1 && isWorking() ? gather(turns - 1) : round)
+  const next = Effect.suspend(() => mayBegin() ? gather(Limits.gatherTurnsMax) : changed.wait)
   yield* Effect.forkScoped(Effect.forever(next, { disableYield: true }))
 
   return {

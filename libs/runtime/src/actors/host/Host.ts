@@ -89,7 +89,11 @@ export const make = Effect.fnUntraced(function*(
     woken.raise()
   }
   const onProgress = (): void => void (isHeldBack && onRoom())
-  const gate = yield* Gate.make(sender.store, commits, fences, onProgress)
+  const scheduler = Pacing.make(yield* Scheduler.Scheduler, now, onProgress)
+  const gate = yield* Gate.make(sender.store, commits, fences, {
+    isWorking: () => ready.size + scheduler.size() > 0,
+    onTake: onProgress
+  })
   const loads = yield* Loads.make(sender.store)
   const shared: Shared = {
     sender,
@@ -103,7 +107,6 @@ export const make = Effect.fnUntraced(function*(
     wake
   }
   const residents = new Residents(shared, limitOf(config.maxResidentEntities))
-  const scheduler = Pacing.make(yield* Scheduler.Scheduler, now, onProgress)
   const notices = new Notices(shared, session)
   const takes = (type: string): boolean => !entities.has(type)
   const ofType = (type: string): Array<Activation> =>
