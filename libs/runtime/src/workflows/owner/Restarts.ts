@@ -32,6 +32,11 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
         (kind === "marker"
           ? startedAt <= all[at]!.startedAt
           : Format.keyOf({ kind, name }) !== from && exit?._tag === "Success" && startedAt < all[at]!.endedAt!)
+  // A wait that stays needs its event in each replay, also if a dropped step has sent or taken the same one.
+  const needed = new Set(
+    all.filter((entry, index) => Format.hasEvent(entry) && (index < at || isKept(entry)))
+      .map(({ event, name }) => event ?? name)
+  )
   const drop = (entry: Format.Entry | undefined): Parameters<Writer["commit"]>[0] => (changes) => {
     if (entry === undefined || (isKept(entry) && entry.exit !== undefined)) return
     if (payload === undefined && Format.keyOf(entry) === Format.keyOf(Format.payloadStep)) return
@@ -47,12 +52,12 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     }
     // An operator's restart keeps the events from outside, because they do not come again.
     const isTaken = Format.hasEvent(entry) && !untaken.includes(entry.event ?? entry.name)
-    if (isTaken && (payload !== undefined || Format.keyOf(entry) === from)) {
+    if (isTaken && !needed.has(entry.event ?? entry.name) && (payload !== undefined || Format.keyOf(entry) === from)) {
       rows.removeEvent(changes, entry.event ?? entry.name)
     }
     // An event that a run has sent to itself stays for its next round, until a wait takes it.
     const isOwn = entry.kind === "send" && (payload === undefined || entry.name.startsWith(Format.racePrefix))
-    if (isOwn) rows.removeEvent(changes, entry.name)
+    if (isOwn && !needed.has(entry.name)) rows.removeEvent(changes, entry.name)
     if (entry.kind === "sleep") rows.removeEvent(changes, Format.clockPrefix + entry.name)
   }
   for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
