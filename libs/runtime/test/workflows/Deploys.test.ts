@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actors/Check.ts"
 import { Workflows } from "../../src/index.ts"
-import { act, bodyOf, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
+import { act, atOnce, bodyOf, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
 
 const rest = inOrder(act("pack"), go, step("ship"))
 const good = inOrder(step("pay"), rest)
@@ -127,4 +127,10 @@ test("an added step does not wait for the place that a later step of its run hol
   yield* Effect.andThen(flows.start(), Effect.sleep(2000))
   yield* flows.deploy(program(ok(limited("check", 0), limited("charge", 0))))
   assert.strictEqual(yield* flows.outcome(), "ok")
+})
+
+test("a renamed sleep that has ended beside a step blocks its run", function*({ deploy, reaches, signal, suspend }) {
+  const codeOf = (name: string) => program(ok(atOnce(Workflows.sleep(name, 2000), act("mail", 100)), go))
+  yield* Effect.all([deploy(codeOf("trial")), suspend(), Effect.sleep(5000), deploy(codeOf("free month")), signal()])
+  assert.include(String((yield* reaches("blocked")).error), `the recorded sleep "trial"`)
 })

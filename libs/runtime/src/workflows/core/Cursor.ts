@@ -14,7 +14,7 @@ export class Cursor {
   /** The entries that the code must take, the last one first. */
   private readonly required: Record<"body" | "undo", Array<Format.Entry>>
   /** The sleeps of the body that have ended, the last one first. */
-  private readonly sleeps: Array<Format.Entry>
+  private sleeps: Array<Format.Entry>
   /** The last entry of the body, until this pass has gone beyond it. */
   private frontier: string | undefined
   private lastPosition: number
@@ -67,6 +67,22 @@ export class Cursor {
     const sleep = this.firstUntaken(this.sleeps)
     const isNext = sleep !== undefined && sleep.position! < (this.missing(false)?.position ?? Infinity)
     if (isNext && this.isReplaying) this.required.body.push(sleep)
+  }
+
+  /**
+   * The same for the sleeps that had begun before the next recorded result, and have ended after it:
+   *
+   *     journal:  all(sleep "trial" (over), step "mail")
+   *     code:     all(sleep "free month",   step "mail")
+   */
+  requireSleepsBeside(): void {
+    const { endedAt } = this.missing(false) ?? {}
+    if (endedAt === undefined) return
+    const { body } = this.required
+    for (const sleep of this.sleeps.filter(({ startedAt }) => startedAt < endedAt)) {
+      body.splice(body.findLastIndex(({ position = Infinity }) => position > sleep.position!) + 1, 0, sleep)
+    }
+    this.sleeps = this.sleeps.filter(({ startedAt }) => startedAt >= endedAt)
   }
 
   /** Why the code does not fit the journal, if it ends here. `other` is a new step that it has asked for. */

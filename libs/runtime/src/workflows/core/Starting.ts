@@ -34,6 +34,8 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
     cursor.requireNextSleep()
+    // A short sleep may be missing from the journal although the code is the same.
+    if (request.wait!.millis > Waits.storedMillisMin) cursor.requireSleepsBeside()
   }
   step.after = state.newest?.key
   step.isInDoubt = state.followsCrash && !state.hasRecorded

@@ -6,7 +6,7 @@ import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
 /** A wait that is longer is stored at its start, so that a crash does not begin it again. */
-const storedMillisMin = 1000
+export const storedMillisMin = 1000
 
 /** Starts a wait, or looks whether it is over. */
 export const run = (state: State, step: Step): void => {

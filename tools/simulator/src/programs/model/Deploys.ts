@@ -32,6 +32,7 @@ const isSafe = (op: Op): boolean => {
 
 /** An added check may work, although one of its results makes the body throw before any recorded step. */
 const hasFailedCheck = (run: Facts): boolean =>
+  hasFailedEarly(run) ||
   run.visits.some(({ begun, op, pass }) =>
     op.kind === "branch" && op.test.change === "added" && pass.ended?.isOk === false &&
     !pass.visits.some((visit) =>
@@ -39,6 +40,11 @@ const hasFailedCheck = (run: Facts): boolean =>
       !isInParallel(visit)
     )
   )
+
+/** A step that a move has put before a recorded one counts as added. Only its real result can show that it fails. */
+const hasFailedEarly = (run: Facts): boolean =>
+  run.ops.some((op) => changeOf(op) === "moved") &&
+  run.works.some(({ visit }) => visit.ended?.isOk === false && visit.pass.release !== run.passes[0]!.release)
 
 function* blocked(run: Facts, inspection: Inspection): Breaches {
   const passes = passesBefore(run, inspection)
@@ -100,6 +106,11 @@ function* sleeps(run: Facts): Breaches {
     const [one, other] = names.map((name) => run.final?.steps.find((step) => step.name === name))
     const [first, second] = (one?.startedMillis ?? 0) < (other?.startedMillis ?? 0) ? [one, other] : [other, one]
     if (first?.status !== "completed" || second?.dueMillis === undefined) continue
+    const isLastRecord = !run.final!.steps.some((step) =>
+      step !== first && step.startedMillis < second.startedMillis &&
+      (step.stoppedMillis ?? Infinity) >= first.stoppedMillis!
+    )
+    if (isLastRecord) continue
     if (first.stoppedMillis! < second.startedMillis && second.dueMillis > second.startedMillis + commitMillis) {
       yield breach("sleptAgain", `${run.key} has slept as ${first.name}, and again as ${second.name}`)
     }
