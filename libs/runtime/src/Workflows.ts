@@ -28,7 +28,7 @@ import * as Steps from "./workflows/steps/Steps.ts"
 import * as Waits from "./workflows/steps/Waits.ts"
 
 export * from "./admin/InProgram.ts"
-export { Retention } from "./retention/OwnTimes.ts"
+export { withRetention } from "./retention/OwnTimes.ts"
 
 type InWorkflow = WorkflowEngine.WorkflowInstance
 

@@ -74,11 +74,27 @@ test(
     yield* Effect.andThen(runner.stop, Effect.sleep(retention.workflows))
     const startWith = (own: number, workflows: number) =>
       failureOf(process(program, { retention: { workflows } })).pipe(
-        Effect.provideService(OwnTimes.Declared, [Child.annotate(OwnTimes.Retention, own)]),
+        Effect.provideService(OwnTimes.Declared, [OwnTimes.withRetention(Child, own)]),
         Effect.andThen(keys("ended/"))
       )
     assert.lengthOf(yield* startWith(Infinity, 1000), 2)
     assert.lengthOf(yield* startWith(1000, Infinity), 1)
+  })
+)
+
+test(
+  "a runner that cannot start on a full store spares a workflow whose time it never gets to register",
+  Effect.fnUntraced(function*() {
+    const { client, keys, process } = yield* Runners.make
+    const Invoice = Workflow.make("Invoice", options)
+    const Ping = Workflow.make("Ping", options)
+    const codeOf = (invoice: typeof Invoice) =>
+      Layer.merge(invoice.toLayer(() => Effect.void), Ping.toLayer(() => Effect.void))
+    const { run, stop } = yield* process(codeOf(Invoice))
+    yield* Effect.all([run(Invoice.execute({ id: "one" })), run(Ping.execute({ id: "one" })), stop, Effect.sleep(2000)])
+    yield* client.raiseAlarm({ kind: "NoSpace" })
+    yield* failureOf(process(codeOf(OwnTimes.withRetention(Invoice, Infinity)), { retention: { workflows: 1000 } }))
+    assert.deepStrictEqual((yield* keys("ended/")).map((key) => key.split("/")[0]), ["Invoice"])
   })
 )
 

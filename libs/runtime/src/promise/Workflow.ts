@@ -1,6 +1,6 @@
 /** Workflows whose bodies are async functions. `docs/guides/workflows/workflows.md` is the manual. */
 // @effect-diagnostics asyncFunction:off
-import { Context, DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
+import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
 import { DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Workflows from "../Workflows.ts"
 import type { Body } from "../workflows/body/Body.ts"
@@ -85,13 +85,13 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     const key: unknown = keyOf(input)
     return (typeof key === "string" && key !== "") || `its key must be a text that is not empty, and is ${String(key)}`
   }, Schema.resolveAnnotations(base) as Schema.Annotations.Filter)
-  const effect = Workflow.make(name, {
+  const plain = Workflow.make(name, {
     payload: base.check(hasKey) as Struct<unknown>,
     success: Schemas.any,
     error: failureSchema,
-    idempotencyKey: keyOf,
-    annotations: Context.make(Workflows.Retention, definition.retention)
+    idempotencyKey: keyOf
   })
+  const effect = Workflows.withRetention(plain, definition.retention)
   const layer = effect.toLayer((input) =>
     inRun((body) => {
       const key = Payloads.storedKey(body.state.journal) ?? keyOf(input)

@@ -4,7 +4,7 @@
  */
 import { Client, type ClientError } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
-import { Context, type Duration, Effect, Option, Result, type Scope, Stream } from "effect"
+import { Context, type Duration, Effect, Option, Result, type Schema, type Scope, Stream } from "effect"
 import type { Workflow } from "effect/workflow"
 import { millisOf } from "../base/Durations.ts"
 import * as Limits from "../base/Limits.ts"
@@ -13,7 +13,7 @@ import { part } from "../storage/Layout.ts"
 import type { Store } from "../storage/Store.ts"
 
 /**
- * How long the finished runs of one workflow are kept. Without it, `retention.workflows` of the runner counts.
+ * Sets how long the finished runs of one workflow are kept. Without it, `retention.workflows` of the runner counts.
  *
  * **Example** (Keep these runs for an hour)
  *
@@ -21,13 +21,28 @@ import type { Store } from "../storage/Store.ts"
  * import { Workflows } from "dkv/actors"
  * import { Workflow } from "effect/workflow"
  *
- * const Ping = Workflow.make("Ping", { payload: {}, idempotencyKey: () => "one" }).annotate(Workflows.Retention, "1 hour")
+ * const Ping = Workflows.withRetention(Workflow.make("Ping", { payload: {}, idempotencyKey: () => "one" }), "1 hour")
  * ```
  */
-export const Retention: Context.Reference<Duration.Input | undefined> = Context.Reference<Duration.Input | undefined>(
-  "@dkv/actors/Retention",
-  { defaultValue: () => undefined }
-)
+export const withRetention = <
+  Name extends string,
+  Payload extends Workflow.AnyStructSchema,
+  Success extends Schema.Top,
+  Error extends Schema.Top
+>(
+  workflow: Workflow.Workflow<Name, Payload, Success, Error>,
+  time: Duration.Input | undefined
+): Workflow.Workflow<Name, Payload, Success, Error> => {
+  if (time !== undefined) defined.add(part(workflow._tag))
+  return workflow.annotate(Retention, time)
+}
+
+const Retention = Context.Reference<Duration.Input | undefined>("@dkv/actors/Retention", {
+  defaultValue: () => undefined
+})
+
+/** The types that have a time anywhere in this process. On a full store, the layers that would register them are never built. */
+const defined = new Set<string>()
 
 /** The workflows that a program names before its runner starts. A full store lets no runner start, but removes runs by their times. */
 export const Declared: Context.Reference<ReadonlyArray<Workflow.Any>> = Context.Reference<ReadonlyArray<Workflow.Any>>(
@@ -44,6 +59,8 @@ export interface Kept {
    *     One deploy shortens the default to a day, and gives invoices ten years. Their layer waits for a database.
    */
   readonly isAwaited: (type: string) => boolean
+  /** Whether the program has a time for this type, and has not registered it. Not even a full store removes those runs. */
+  readonly isUnknown: (type: string) => boolean
 }
 
 export interface OwnTimes {
@@ -68,7 +85,8 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     for (const [type, millis] of inCode) if (millis !== undefined) own.set(type, Math.max(millis, own.get(type) ?? 0))
     const known = new Set(inCode.keys())
     const isStarting = now() - startedAt < Limits.registerMillis
-    return { own, isAwaited: (type) => isStarting && !known.has(type) }
+    const isAwaited = (type: string): boolean => isStarting && !known.has(type)
+    return { own, isAwaited, isUnknown: (type) => isAwaited(type) && defined.has(type) }
   })
 
   const announce: OwnTimes["announce"] = (workflow, defaultMillis) =>

@@ -59,14 +59,15 @@ export const round = Effect.fnUntraced(
 
 /** Removes all runs that are due, and returns their number. It only deletes, so it works on a full store. */
 export const removeDue = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, { own }: Kept, defaultMillis: number, now: number) {
+  function*(store: Store, commits: Commits, { isUnknown, own }: Kept, defaultMillis: number, now: number) {
     const ofType = (type: string) =>
       store.client.stream(dueRange(store, type, now - (own.get(type) ?? defaultMillis))).pipe(
         Stream.grouped(Limits.batchMax),
         Stream.mapEffect((some) => remove(store, commits, some, own.get(type), undefined)),
         Stream.runSum
       )
-    return Num.sumAll(yield* Effect.forEach(yield* folders(store, store.layout.allEnded), ofType))
+    const types = yield* folders(store, store.layout.allEnded)
+    return Num.sumAll(yield* Effect.forEach(types.filter((type) => !isUnknown(type)), ofType))
   }
 )
 
