@@ -87,7 +87,7 @@ test(
   Effect.fnUntraced(function*() {
     const { client, keys, process } = yield* Runners.make
     const Invoice = Workflow.make("Invoice", options)
-    const Ping = Workflow.make("Ping", options)
+    const Ping = OwnTimes.withRetention(Workflow.make("Ping", options), 1500)
     const codeOf = (invoice: typeof Invoice) =>
       Layer.merge(invoice.toLayer(() => Effect.void), Ping.toLayer(() => Effect.void))
     const { run, stop } = yield* process(codeOf(Invoice))

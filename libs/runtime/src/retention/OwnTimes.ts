@@ -33,16 +33,19 @@ export const withRetention = <
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
   time: Duration.Input | undefined
 ): Workflow.Workflow<Name, Payload, Success, Error> => {
-  if (time !== undefined) defined.add(part(workflow._tag))
-  return workflow.annotate(Retention, time)
+  const annotated = workflow.annotate(Retention, time)
+  const type = part(workflow._tag)
+  const millis = Result.getOrElse(millisIn(annotated), () => Infinity)
+  if (millis !== undefined) defined.set(type, Math.max(millis, defined.get(type) ?? 0))
+  return annotated
 }
 
 const Retention = Context.Reference<Duration.Input | undefined>("@dkv/actors/Retention", {
   defaultValue: () => undefined
 })
 
-/** The types that have a time anywhere in this process. On a full store, the layers that would register them are never built. */
-const defined = new Set<string>()
+/** The longest time of each type anywhere in this process. On a full store, the layers that would register it are never built. */
+const defined = new Map<string, number>()
 
 /** The workflows that a program names before its runner starts. A full store lets no runner start, but removes runs by their times. */
 export const Declared: Context.Reference<ReadonlyArray<Workflow.Any>> = Context.Reference<ReadonlyArray<Workflow.Any>>(
@@ -59,8 +62,8 @@ export interface Kept {
    *     One deploy shortens the default to a day, and gives invoices ten years. Their layer waits for a database.
    */
   readonly isAwaited: (type: string) => boolean
-  /** Whether the program has a time for this type, and has not registered it. Not even a full store removes those runs. */
-  readonly isUnknown: (type: string) => boolean
+  /** The time that the program has defined for such a type, or 0. A full store cannot wait, and keeps its runs at least so long. */
+  readonly leastMillis: (type: string) => number
 }
 
 export interface OwnTimes {
@@ -86,7 +89,7 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     const known = new Set(inCode.keys())
     const isStarting = now() - startedAt < Limits.registerMillis
     const isAwaited = (type: string): boolean => isStarting && !known.has(type)
-    return { own, isAwaited, isUnknown: (type) => isAwaited(type) && defined.has(type) }
+    return { own, isAwaited, leastMillis: (type) => isAwaited(type) ? defined.get(type) ?? 0 : 0 }
   })
 
   const announce: OwnTimes["announce"] = (workflow, defaultMillis) =>

@@ -152,7 +152,7 @@ export const remove: (store: Store, all: ReadonlyArray<Client.KeyValue>) => Effe
 const removeWorkflow = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
-  { isAwaited, isUnknown, own }: Kept,
+  { isAwaited, leastMillis, own }: Kept,
   finished: Client.KeyValue,
   relistAt?: number
 ) {
@@ -162,9 +162,10 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const isCurrent = Option.exists(replies!, ({ modRevision }) => modRevision === revision)
   const run = isCurrent ? Option.getOrUndefined(Option.map(request!, Records.decode<Records.Request>)) : undefined
   const type = run === undefined ? "" : Layout.part(Format.nameOf(run.envelope.address))
-  const isSpared = relistAt === undefined ? isUnknown(type) : isAwaited(type)
-  const keptMillis = run && (isSpared ? Infinity : own.get(type))
-  const isKept = keptMillis !== undefined && (yield* Clock.currentTimeMillis) <
+  const keptMillis = relistAt !== undefined && isAwaited(type)
+    ? Infinity
+    : Math.max(own.get(type) ?? 0, leastMillis(type))
+  const isKept = run !== undefined && keptMillis > 0 && (yield* Clock.currentTimeMillis) <
       Format.timeOf(Records.exitOf(Records.decode(Option.getOrThrow(replies!)))!.id) + keptMillis
   const isNeeded = run !== undefined && (isKept || (yield* Removal.hasRunningParent(store, run)))
   if (isNeeded && relistAt === undefined) return 0

@@ -59,15 +59,15 @@ export const round = Effect.fnUntraced(
 
 /** Removes all runs that are due, and returns their number. It only deletes, so it works on a full store. */
 export const removeDue = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, { isUnknown, own }: Kept, defaultMillis: number, now: number) {
+  function*(store: Store, commits: Commits, { leastMillis, own }: Kept, defaultMillis: number, now: number) {
     const ofType = (type: string) =>
-      store.client.stream(dueRange(store, type, now - (own.get(type) ?? defaultMillis))).pipe(
-        Stream.grouped(Limits.batchMax),
-        Stream.mapEffect((some) => remove(store, commits, some, own.get(type), undefined)),
-        Stream.runSum
-      )
-    const types = yield* folders(store, store.layout.allEnded)
-    return Num.sumAll(yield* Effect.forEach(types.filter((type) => !isUnknown(type)), ofType))
+      store.client.stream(dueRange(store, type, now - Math.max(own.get(type) ?? defaultMillis, leastMillis(type))))
+        .pipe(
+          Stream.grouped(Limits.batchMax),
+          Stream.mapEffect((some) => remove(store, commits, some, own.get(type), undefined)),
+          Stream.runSum
+        )
+    return Num.sumAll(yield* Effect.forEach(yield* folders(store, store.layout.allEnded), ofType))
   }
 )
 
