@@ -1,12 +1,25 @@
 /** What a restart from a step leaves to the steps before it. */
-import { Effect } from "effect"
-import { act, ends, go, ok, program, send, test } from "./Flows.ts"
+import { Clock, Effect } from "effect"
+import { Workflows } from "../../src/index.ts"
+import { act, atOnce, ends, go, inOrder, ok, program, send, test } from "./Flows.ts"
 
-for (const [from, later] of [["mail/1", send()], ["go#2", go]] as const) {
-  test(`a restart from ${from} keeps the event that an earlier wait has taken`, function*(flows) {
-    const { deploy, outcome, repair, signal, suspend } = flows
-    yield* Effect.all([deploy(program(ok(go, act("mail", 100), later))), suspend(), signal(), outcome()])
-    yield* repair({ action: "restart", from })
-    yield* ends(flows, later === go ? "ok; mail" : "ok; mail,mail")
+test("a restart keeps the event of an earlier wait, although a dropped step has sent it too", function*(flows) {
+  const { deploy, outcome, repair, signal, suspend } = flows
+  yield* Effect.all([deploy(program(ok(go, act("mail", 100), send()))), suspend(), signal(), outcome()])
+  yield* repair({ action: "restart", from: "mail/1" })
+  yield* ends(flows, "ok; mail,mail")
+})
+
+for (const [where, join] of [["beside", atOnce], ["before", inOrder]] as const) {
+  test(`a restart within a deadline skips a sleep ${where} a step, whose date has passed`, function*(flows) {
+    const date = (yield* Clock.currentTimeMillis) + 5000
+    const launch = Effect.flatMap(
+      Clock.currentTimeMillis,
+      (now) => now < date ? Workflows.sleep("launch", date - now) : Effect.void
+    )
+    const work = ok(join(launch, act("mail", 100)), act("pack", 100), act("ship", 100))
+    yield* flows.deploy(program(Effect.race(Workflows.sleep("deadline", "30 days"), work)))
+    yield* Effect.andThen(flows.outcome(), flows.repair({ action: "restart", from: "ship/1" }))
+    yield* ends(flows, "ok; mail,pack,ship,ship")
   })
 }

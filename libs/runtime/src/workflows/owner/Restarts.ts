@@ -5,6 +5,7 @@
 import { Effect } from "effect"
 import type { Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
+import { isNamedSleep } from "../core/Cursor.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Rows } from "./Rows.ts"
@@ -32,15 +33,19 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
         (kind === "marker"
           ? startedAt <= all[at]!.startedAt
           : Format.keyOf({ kind, name }) !== from && exit?._tag === "Success" && startedAt < all[at]!.endedAt!)
-  // A wait that stays needs its event in each replay, also if a dropped step has sent or taken the same one.
+  // A wait that stays needs its event in each replay, also if a dropped step has sent the same one.
   const needed = new Set(
     all.filter((entry, index) => Format.hasEvent(entry) && (index < at || isKept(entry)))
       .map(({ event, name }) => event ?? name)
   )
+  // An open sleep around steps that stay, such as a deadline, begins again. Without its entry, it would look like a renamed one.
+  const isAround = (entry: Format.Entry): boolean =>
+    isNamedSleep(entry) && entry.exit === undefined && entry.startedAt < (all[at - 1]?.endedAt ?? 0)
   const drop = (entry: Format.Entry | undefined): Parameters<Writer["commit"]>[0] => (changes) => {
     if (entry === undefined || (isKept(entry) && entry.exit !== undefined)) return
     if (payload === undefined && Format.keyOf(entry) === Format.keyOf(Format.payloadStep)) return
-    if (!isKept(entry)) rows.removeEntry(changes, entry)
+    if (isAround(entry)) rows.putEntry(changes, { ...entry, dueAt: undefined })
+    else if (!isKept(entry)) rows.removeEntry(changes, entry)
     else if (entry.attempts !== undefined) {
       rows.putEntry(changes, {
         ...entry,
@@ -52,7 +57,7 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     }
     // An operator's restart keeps the events from outside, because they do not come again.
     const isTaken = Format.hasEvent(entry) && !untaken.includes(entry.event ?? entry.name)
-    if (isTaken && !needed.has(entry.event ?? entry.name) && (payload !== undefined || Format.keyOf(entry) === from)) {
+    if (isTaken && (payload !== undefined || Format.keyOf(entry) === from)) {
       rows.removeEvent(changes, entry.event ?? entry.name)
     }
     // An event that a run has sent to itself stays for its next round, until a wait takes it.
