@@ -172,3 +172,18 @@ for (const concurrent of [undefined, 5]) {
     }
   )
 }
+
+test("runs that have started apart share the transactions of their later steps", function*(flows) {
+  const { deploy, outcome } = flows
+  const steps = 50
+  let commits = 0
+  yield* deploy(
+    program(Effect.replicateEffect(Workflows.step("work", Effect.yieldNow), steps)),
+    {},
+    { around: (commit) => Effect.delay(Effect.tap(commit, Effect.sync(() => commits++)), 20) }
+  )
+  yield* outcome("first")
+  commits = 0
+  yield* Effect.forEach([0, 30, 55], (millis) => Effect.delay(outcome(String(millis)), millis), { concurrency: 3 })
+  assert.isBelow(commits, 1.5 * steps)
+})
