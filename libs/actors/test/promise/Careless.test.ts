@@ -93,6 +93,15 @@ it.each<[string, string, (run: Run) => Promise<unknown>]>([
   }
 )
 
+it("a foreign promise that outlasts each stay of its run causes only one replay", async () => {
+  const foreign: Array<() => void> = []
+  const Flow = flowOf((run) => Promise.race([run.wait(Go), new Promise<void>((resolve) => foreign.push(resolve))]))
+  const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
+  await app.start(Flow, { id: "a" })
+  for (let round = 0; round < 4; round++) await app.skip("90 seconds").then(() => foreign.at(-1)!())
+  expect(foreign).toHaveLength(2)
+})
+
 it("a run leaves the memory while Promise.any waits for the last of its members", async () => {
   const Flow = flowOf((run) => Promise.any([run.wait(Go), run.step("a", () => Promise.reject(new Failure("no")))]))
   const app = await open({ workflows: [Flow] })

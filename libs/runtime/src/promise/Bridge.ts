@@ -228,9 +228,9 @@ export class Bridge implements AsyncDriver {
   /** The function goes on although it was cut off. If that was for a wait, its run does not only wait. */
   private onStray(): void {
     const { body } = this
-    if (body?.outcome?._tag !== "Suspended" || body.onStray === undefined) return
+    if (body?.outcome?._tag !== "Suspended") return
     this.warn(strayBranch)
-    storage.run(undefined, body.onStray)
+    if (body.onStray !== undefined) storage.run(undefined, body.onStray)
     body.onStray = undefined
   }
 
@@ -243,7 +243,7 @@ export class Bridge implements AsyncDriver {
 const ended = "this handler or step has ended, so it can change nothing: await its work before it returns"
 const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
 const strayBranch =
-  "has left the memory while a branch awaited something that is no step. A replay repeats that work: move it into run.step"
+  "has left the memory while a branch awaited something that is no step. The next replay repeats that work: move it into run.step"
 const leftStep = (name: string | undefined): string =>
   `has ended while ${
     name === undefined ? "a call or a child" : `its step "${name}"`

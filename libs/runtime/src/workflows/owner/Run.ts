@@ -20,7 +20,7 @@ import * as Loading from "../journal/Loading.ts"
 import * as Requests from "../journal/Requests.ts"
 import { type Definition, nothing } from "../body/Body.ts"
 import { State } from "../core/State.ts"
-import { again, strayTopic } from "../pass/Leaving.ts"
+import { again } from "../pass/Leaving.ts"
 import { type Owner, Pass } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
 import * as Messages from "./Messages.ts"
@@ -46,6 +46,9 @@ export interface Place {
 }
 
 const { control } = Format
+
+/** The topic of the message by which an async function that has left wakes its run. */
+const strayTopic = "dkv/Stray"
 
 /** Mutable. */
 export class Run {
@@ -73,6 +76,7 @@ export class Run {
   private isClosing = false
   /** See `Leaving`. */
   private busyAfter = -1
+  private hasStrayed = false
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
 
@@ -351,6 +355,7 @@ export class Run {
         new State(loaded.journal, this.isInDoubt === true)
       )
       this.live = { loaded, pass }
+      this.hasStrayed ||= topics.includes(strayTopic)
       const end = yield* Effect.ensuring(
         pass.run(this.ownerOf(loaded), () => this.wake(loaded, pass, topics)),
         Effect.sync(() => {
@@ -359,7 +364,9 @@ export class Run {
         })
       )
       this.busyAfter = pass.leaving.busyAfter ?? -1
-      pass.body.onStray = Messages.wakerOf(shared, this.address, strayTopic)
+      // Each replay repeats the foreign work. So one that has brought no result is the last.
+      const mayWake = !this.hasStrayed || pass.state.hasRecorded
+      pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
         case "Again":
           return
@@ -382,7 +389,8 @@ export class Run {
   private ownerOf({ journal, rows, shared, writer }: Stops.Loaded): Owner {
     return {
       isCrowded: this.place.isCrowded,
-      patienceMillis: Math.min(Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
+      patienceMillis: Math.min(this.hasStrayed ? Infinity : Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
+      stayMillis: this.hasStrayed ? Limits.briefMillis : 0,
       put: (entry, own, done) =>
         writer.add({
           own,

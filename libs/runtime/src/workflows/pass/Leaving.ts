@@ -36,7 +36,6 @@ export class Leaving {
   private readonly body: Body
   /** `begun` lasts until the body is at rest. */
   private suspension: { readonly results: number; isBegun: boolean } | undefined
-  private hasStrayed = false
 
   constructor(dependencies: Dependencies, body: Body) {
     this.dependencies = dependencies
@@ -47,7 +46,7 @@ export class Leaving {
   get millis(): number {
     const { body: { state, style, timers }, dependencies: { isCrowded, isTestClock } } = this
     const linger = style === "plain" && isTestClock ? 0 : Limits.lingerMillis
-    if (timers > 0 || this.mayBeBusy || (this.hasStrayed && !state.hasRecorded)) return linger + Limits.briefMillis
+    if (timers > 0 || this.mayBeBusy) return linger + Limits.briefMillis
     if (isCrowded()) return linger
     const isCostly = state.steps.in.waiting.values().some((step) => {
       const { isBrief, isResident } = Task.of(step)
@@ -73,7 +72,6 @@ export class Leaving {
   /** What the core gets in place of an input. */
   filter(input: Input): Input {
     const { suspension } = this
-    this.hasStrayed ||= input._tag === "Wake" && input.topics.includes(strayTopic)
     if (suspension === undefined) return input
     if (input._tag === "Rest") suspension.isBegun = false
     const goesOn = input._tag === "BodyEnded" || input._tag === "Mark" ||
@@ -112,9 +110,6 @@ export class Leaving {
     return timers === 0 && steps.in.working.size === 0 && !isParked && (style === "async" || isLong || this.mayBeBusy)
   }
 }
-
-/** The topic of the message by which a function that has left wakes its run. */
-export const strayTopic = "dkv/Stray"
 
 export const suspended: Input = { _tag: "Drain", outcome: { _tag: "Suspended" } }
 export const again: Input = { _tag: "Drain", outcome: { _tag: "Again" } }

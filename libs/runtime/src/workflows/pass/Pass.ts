@@ -37,6 +37,8 @@ export interface Owner {
   readonly isCrowded: () => boolean
   /** How long a busy branch may take to ask for a recorded step, before the run is blocked. */
   readonly patienceMillis: number
+  /** A run that only waits stays at least so long. */
+  readonly stayMillis: number
 }
 
 /** With `Asleep`, the pass has not ended. It does nothing until it runs again. */
@@ -222,7 +224,7 @@ export class Pass {
     }
   }
 
-  private onIdle(idle: Idle, { onWork, patienceMillis }: Owner): void {
+  private onIdle(idle: Idle, { onWork, patienceMillis, stayMillis }: Owner): void {
     const { body: { timers }, leaving, state } = this
     // A short timer may move the body on.
     const timerMillis = timers > 0 ? Limits.briefMillis : 0
@@ -233,7 +235,7 @@ export class Pass {
       if (state.isBeyondJournal) onWork(state.now)
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
       else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.input({ _tag: "Overdue" })
-    } else if (this.isQuiet(leaving.millis)) {
+    } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()
       if (way === "cache") this.pause({ _tag: "Asleep" })
       else if (way === "drop") this.input(suspended)
