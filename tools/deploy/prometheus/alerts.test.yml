@@ -215,6 +215,7 @@ tests:
       - { series: 'dkv_store_full_seconds{job="dkv", instance="db1"}', values: 172800x90 }
       - { series: 'dkv_actors_space_bytes{job="shop", kind="workflow", name="Order"}', values: 900x90 }
       - { series: 'dkv_actors_space_bytes{job="shop", kind="actor", name="Cart"}', values: 20x90 }
+      - { series: 'dkv_actors_space_bytes{job="shop", kind="other"}', values: 2000x90 }
     alert_rule_test:
       - alertname: DkvStoreFillsUp
         eval_time: 1h
@@ -222,8 +223,8 @@ tests:
           - exp_labels: { job: dkv, severity: warning }
             exp_annotations:
               summary: >-
-                The store is full in 2d 0h 0m 0s. The most room goes to the workflow Order.
-                Shorten a retention, or raise the limit.
+                The store is full in 2d 0h 0m 0s. The largest type of shop is the workflow Order.
+                See dkvctl actors space. Then shorten a retention, purge runs, or raise the limit.
               runbook_url: docs/alerts.md#dkvstorefillsup
 
   - name: DkvAlarmRaised fires

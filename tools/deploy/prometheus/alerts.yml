@@ -113,9 +113,9 @@ groups:
         annotations:
           summary: >-
             The store is full in {{ $value | humanizeDuration }}.
-            {{- range query "topk(1, dkv_actors_space_bytes > 0)" }}
-            The most room goes to the {{ .Labels.kind }} {{ .Labels.name }}.{{ end }}
-            Shorten a retention, or raise the limit.
+            {{- range query "topk by (job) (1, dkv_actors_space_bytes{name!=''} > 0)" }}
+            The largest type of {{ .Labels.job }} is the {{ .Labels.kind }} {{ .Labels.name }}.{{ end }}
+            See dkvctl actors space. Then shorten a retention, purge runs, or raise the limit.
           runbook_url: docs/alerts.md#dkvstorefillsup
 
       - alert: DkvAlarmRaised

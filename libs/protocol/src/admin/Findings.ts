@@ -340,7 +340,7 @@ const ofSpace = (statuses: ReadonlyArray<StatusView>): Findings => {
     : ` At its present growth, it is full in ${Phrases.time(fullMillis)}.`
   const use = `${Math.floor(100 * fullest.share)} % of ${Phrases.size(fullest.max)}`
   const advice = "Delete keys and run dkvctl compact, or raise the limit with dkvctl cluster-settings --space-limit. " +
-    "If workflows take the room, shorten their retention."
+    "If workflows take the room, shorten their retention, or run dkvctl workflows purge."
   if (fullest.share < Limits.spaceWarningShare) {
     return forecast === "" ? [] : found("StoreFillsUp", [], `The store uses ${use}.${forecast}`, advice)
   }

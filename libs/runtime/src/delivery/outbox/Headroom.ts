@@ -14,7 +14,8 @@ import * as Usage from "../../storage/Usage.ts"
 export type Admit = (bytes: number) => Effect.Effect<boolean>
 
 export const refusal = "the store is full, but for the room that actors need to handle their messages: " +
-  "wait for them, shorten a retention, or raise the limit with dkvctl cluster-settings --space-limit"
+  "wait for them, shorten a retention, run dkvctl workflows purge, or raise the limit with dkvctl cluster-settings --space-limit. " +
+  "dkvctl actors space shows the size of each type"
 
 /** New work was refused, and nothing was stored. */
 export class NoRoom extends Data.TaggedError("NoRoom")<{ readonly message: string }> {}
