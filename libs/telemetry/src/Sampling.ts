@@ -1,4 +1,5 @@
 /** Gauges whose values take time to read. They are read in the background, and a scrape shows the last value. */
+import { Periodic } from "@dkv/base"
 import { Effect } from "effect"
 import type { Scope } from "effect"
 import * as Metrics from "./Metrics.ts"
@@ -31,5 +32,7 @@ export const every = Effect.fnUntraced(function*<E>(
       return Effect.logWarning(`${what} cannot be measured, so the metrics show an old value or none`, error)
     }
   })
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(once, Effect.sleep(pauseMillis))), { startImmediately: true })
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(once, Periodic.pause(pauseMillis))), {
+    startImmediately: true
+  })
 })

@@ -32,7 +32,7 @@ export const serve = Effect.fnUntraced(function*(
   table.connected(version)
   const check = Effect.gen(function*() {
     while (true) {
-      yield* Effect.sleep(Limits.watchSilenceMillis / 5)
+      yield* Effect.sleep(Math.ceil(receivedAt + Limits.watchSilenceMillis - now()) + 1)
       if (table.needsConnection) usedAt = now()
       else if (now() - usedAt > Limits.watchIdleMillis) return
       if (now() - receivedAt > Limits.watchSilenceMillis) {

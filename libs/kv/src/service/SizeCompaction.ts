@@ -4,6 +4,7 @@
  *
  * Every member notes how much was written up to some revisions, so that a new leader can tell where to cut.
  */
+import { Periodic } from "@dkv/base"
 import { Monotonic } from "@dkv/protocol"
 import { Phrases } from "@dkv/protocol/internal"
 import type { RaftNode } from "@dkv/raft"
@@ -37,7 +38,7 @@ export const run = (
     let loggedAt = -Infinity
     let pauseMillis = Limits.growthCheckMillisMax
     while (true) {
-      yield* Effect.sleep(pauseMillis)
+      yield* Periodic.pause(pauseMillis)
       const { compactedRevision, millis, revisions } = yield* history
       const present = yield* space
       const { bytesMax, compacted, revision, written } = present

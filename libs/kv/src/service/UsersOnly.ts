@@ -2,6 +2,7 @@
  * The configuration says whether authorization is on, so that members without a state know it, too. It is changed before
  * authorization is turned on. The leader corrects it if that was not completed, and after a backup was restored.
  */
+import { Periodic } from "@dkv/base"
 import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
 import type { Access } from "../users/Access.ts"
@@ -15,7 +16,7 @@ export const run = (raft: RaftNode.RaftNode["Service"], access: () => Access | u
     let looks = 0
     let isAtRest = false
     return Effect.forever(Effect.gen(function*() {
-      yield* Effect.sleep(isAtRest ? aloneMillis : Limits.usersOnlyMillis)
+      yield* Periodic.pause(isAtRest ? aloneMillis : Limits.usersOnlyMillis)
       const usersOnly = access()?.isEnabled
       const { configuration: { members, settings }, role } = yield* raft.status
       isAtRest = members.length === 1 && usersOnly === (settings.usersOnly ?? false)

@@ -1,4 +1,5 @@
 /** Opens streams of watches, and confirms regularly that this member still follows the cluster. */
+import { Periodic } from "@dkv/base"
 import { RaftError, RaftNode } from "@dkv/raft"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
@@ -53,7 +54,7 @@ export const make = Effect.fnUntraced(function*(
   ).pipe(Effect.map(() => void (misses = 0)))
   yield* Effect.forkScoped(Effect.forever(
     // Without a leader there is no progress, and the clients look for another member.
-    Effect.andThen(Effect.sleep(Limits.watchProgressMillis), Effect.catch(confirm, () => missed))
+    Effect.andThen(Periodic.pause(Limits.watchProgressMillis), Effect.catch(confirm, () => missed))
   ))
   const barrier = ({ stale = false, timeoutMillis }: CallOptions) =>
     stale ? Effect.void : Effect.asVoid(raft.readBarrier({ timeoutMillis, maxStalenessMillis: 0 }))

@@ -9,6 +9,7 @@
  *
  * Source: dissertation §4.1: a message is not refused because its sender is not in the configuration.
  */
+import { Periodic } from "@dkv/base"
 import { Configuration, Transport } from "@dkv/raft"
 import type { MemberId, RaftNode } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
@@ -73,7 +74,7 @@ export const layer = (
         yield* apply
         if (leader === undefined) yield* announce(found)
       })
-      yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(Limits.contactsMillis), look)))
+      yield* Effect.forkScoped(Effect.forever(Effect.andThen(Periodic.pause(Limits.contactsMillis), look)))
       yield* Effect.forkScoped(Effect.forever(Effect.andThen(addresses.changed.wait, apply)))
 
       return Transport.Transport.of({

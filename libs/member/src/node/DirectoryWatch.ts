@@ -3,7 +3,7 @@
  * script. The member would go on with its open files, and the next start would not find its data. Log and state guard their own
  * files.
  */
-import { Litter } from "@dkv/base"
+import { Litter, Periodic } from "@dkv/base"
 import { AtomicFile, Disk } from "@dkv/storage"
 import { Effect } from "effect"
 import { stat } from "node:fs/promises"
@@ -42,7 +42,7 @@ export const run = Effect.fnUntraced(function*<E>(
     (error): error is Disk.DiskError => error instanceof Disk.DiskError && error.reason !== "NotFound",
     ({ message }) => Effect.logWarning(`the data directory could not be checked: ${message}`)
   )
-  return yield* Effect.forever(Effect.delay(tolerant, checkMillis))
+  return yield* Effect.forever(Effect.andThen(Periodic.pause(checkMillis), tolerant))
 })
 
 const inodeOf = (path: string): Effect.Effect<bigint | undefined> =>

@@ -2,6 +2,7 @@
  * Detects that this member was removed from its cluster, or that its data belongs to another cluster. In both cases
  * raft receives no messages.
  */
+import { Periodic } from "@dkv/base"
 import { Monotonic } from "@dkv/protocol"
 import { Configuration, MemberStopped } from "@dkv/raft"
 import type { RaftNode } from "@dkv/raft"
@@ -34,7 +35,7 @@ export const run = Effect.fnUntraced(function*(
 ): Effect.fn.Return<never, MemberStopped, Control.Control> {
   let first: { readonly what: string; readonly at: number } | undefined
   while (true) {
-    yield* Effect.sleep(Limits.removalCheckMillis)
+    yield* Periodic.pause(Limits.removalCheckMillis)
     const status = yield* node.status
     if (status.removed || isNoted(self)) return yield* leave(self, removed(self))
     const isOutside = Configuration.find(status.configuration, node.id) === undefined

@@ -7,6 +7,7 @@
  * checksum. A member gets a new state only if a majority of the members with data agree against it, and a majority of
  * the voters among them. Otherwise nothing is replaced, and the log and the status name the members that differ.
  */
+import { Periodic } from "@dkv/base"
 import { Features, hashOfPage } from "@dkv/kv"
 import type { Kv, KvReader } from "@dkv/kv"
 import { KeyBounds, Monotonic } from "@dkv/protocol"
@@ -97,7 +98,7 @@ export const run = Effect.fnUntraced(function*(
     return stretch
   })
   while (true) {
-    yield* Effect.sleep(
+    yield* Periodic.pause(
       Math.min(Limits.comparisonMillisMax, Math.max(Limits.comparisonMillis, took * Limits.comparisonRestFactor))
     )
     took = 0

@@ -1,4 +1,5 @@
 /** Log lines about the leader. */
+import { Periodic } from "@dkv/base"
 import { Monotonic } from "@dkv/protocol"
 import type { RaftNode } from "@dkv/raft"
 import { Effect, Option } from "effect"
@@ -41,7 +42,7 @@ export const run = Effect.fnUntraced(
     })
     let isAlone = false
     while (true) {
-      yield* Effect.sleep(isAlone ? aloneCheckMillis : Limits.leaderCheckMillis)
+      yield* Periodic.pause(isAlone ? aloneCheckMillis : Limits.leaderCheckMillis)
       const status: RaftNode.Status = yield* node.status
       isAlone = status.role === "Leader" && status.configuration.members.length === 1
       yield* logLeader(status)

@@ -6,6 +6,7 @@
  * The tail is limited in entries and in bytes. The core does not know the sizes of old entries. So while the log is too
  * large, the tail is halved.
  */
+import { Periodic } from "@dkv/base"
 import { Clock, Effect } from "effect"
 import type { Applier } from "../apply/Applier.ts"
 import type { LogIndex } from "../core/Entry.ts"
@@ -67,7 +68,7 @@ export const run = Effect.fnUntraced(function*(options: {
   return yield* Effect.forever(Effect.gen(function*() {
     const isIdle = seenBytes === appendedBytes()
     seenBytes = appendedBytes()
-    yield* Effect.sleep(isIdle ? idleCheckMillis : Limits.compactCheckMillis)
+    yield* Periodic.pause(isIdle ? idleCheckMillis : Limits.compactCheckMillis)
     if (applier.base() !== base) {
       // A new state that replaced a damaged one may be older.
       base = applier.base()

@@ -1,4 +1,5 @@
 /** The thread or process of a member: it runs the member, and serves the program until that sends `Stop`. */
+import { Periodic } from "@dkv/base"
 import { Loopback } from "@dkv/protocol"
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Cause, Deferred, Effect, Exit, FiberSet, Logger, Option, Queue, References } from "effect"
@@ -71,7 +72,7 @@ export const run = Effect.fnUntraced(function*(
     })
     yield* Effect.all([
       Effect.forever(answer),
-      Effect.forever(Effect.delay(reportId, idCheckMillis)),
+      Effect.forever(Effect.andThen(Periodic.pause(idCheckMillis), reportId)),
       Effect.catch(
         dkv.stopped,
         (error) => Effect.succeed(post({ _tag: "Stopped", error: codecs.stopped.encode(error) }))
