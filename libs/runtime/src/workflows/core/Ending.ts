@@ -62,6 +62,8 @@ const fail = (state: State, end: Failure): void => {
   const beside = [...state.dropped].filter(({ request: { kind, wait } }) =>
     wait === undefined && !(kind === "activity" && isTimeout)
   )
+  // A body that fails before its first result registers no compensation. An attempt after a crash could not be undone.
+  if (cause === undefined) { for (const step of beside) step.isInDoubt = false }
   if (cause === undefined || beside.length === 0) return stop(state, end)
   const endsWithBody = ({ entry, request }: Step): boolean => entry.exit === undefined && request.outlastsBody !== true
   const mayCutOff = end.style === "plain"

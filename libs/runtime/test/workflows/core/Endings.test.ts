@@ -175,3 +175,15 @@ transcript(
       finalize: Success
   `
 )
+
+transcript(
+  "a body that fails at once makes no call after a crash, because nothing could undo it",
+  `
+  > crash
+      [Running]
+  > call book, drop book, body fails
+      [Stopping]
+      [Marking]
+      markundoing
+  `
+)
