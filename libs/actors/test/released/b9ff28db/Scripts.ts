@@ -26,9 +26,12 @@ export const show = (app: App, id: string): Promise<Workflows.Details | undefine
     return undefined
   })
 
-/** A value for each scenario, by its name. */
-export const forAll = async <A>(read: (id: string) => A | Promise<A>): Promise<Record<string, A>> =>
-  Object.fromEntries(await Promise.all(Object.keys(scenarios).map(async (id) => [id, await read(id)])))
+/** A value for each scenario, by its name. One at a time, because all at once would time out on a busy machine. */
+export const forAll = async <A>(read: (id: string) => A | Promise<A>): Promise<Record<string, A>> => {
+  const values: Record<string, A> = {}
+  for (const id of Object.keys(scenarios)) values[id] = await read(id)
+  return values
+}
 
 /** Reads until the value is the wanted one. Fails with their difference if that does not happen. */
 export const until = async <A>(read: () => A | Promise<A>, wanted: A): Promise<void> => {
