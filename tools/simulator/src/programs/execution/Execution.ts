@@ -26,8 +26,8 @@ const longSearchMillis = 130_000
 const stayMillis = 20_000
 
 /** A scenario that needs more never comes to rest. */
-const unskippedMillisMax = 3_600_000
-const tasksMax = 5_000_000
+const unskippedMillisMax = 3 * 3_600_000
+const tasksMax = 15_000_000
 
 export const run = Effect.fnUntraced(function*(
   scenario: Scenario,
