@@ -134,3 +134,13 @@ test("a renamed sleep that has ended beside a step blocks its run", function*({ 
   yield* Effect.all([deploy(codeOf("trial")), suspend(), Effect.sleep(5000), deploy(codeOf("free month")), signal()])
   assert.include(String((yield* reaches("blocked")).error), `the recorded sleep "trial"`)
 })
+
+test("a branch whose sleep is over does not overtake an added step, and take its name", function*(flows) {
+  const { deploy, outcome, seen, suspend } = flows
+  const mail = (user: string) => Workflows.step("mail", note(user))
+  const later = inOrder(Workflows.sleep("nap", 5000), mail("bob"))
+  const isMuted = Workflows.step("check", Effect.delay(Effect.succeed(false), 100), { success: Schema.Boolean })
+  yield* Effect.andThen(deploy(program(ok(atOnce(later, mail("ann"))))), suspend())
+  yield* deploy(program(ok(atOnce(later, Effect.flatMap(isMuted, (is) => is ? Effect.void : mail("ann"))))))
+  assert.deepStrictEqual([yield* outcome(), seen], ["ok", ["ann", "bob"]])
+})

@@ -10,6 +10,7 @@ import type { Idle } from "./Action.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
+import type { Step } from "./Step.ts"
 
 /** Returns true if the body has all results that it can have, and no step works. */
 export const follow = (state: State): boolean => {
@@ -50,8 +51,10 @@ const catchUp = (state: State): void => {
   // The compensation of a step that was added during the undoing comes before recorded ones.
   const mayUndoMore = isUndoing && journal.entries.values().some(({ isAddedLate }) => isAddedLate)
   const added = steps.in.new.values().filter(({ key }) => mayUndoMore || trial?.finding?.added.has(key)).toArray()
-  for (const step of added) step.isAdded = true
-  Starting.startAll(state, added)
+  // A recorded wait that ends now would let its branch overtake that of an added step, and take the numbers of its calls.
+  const waits = added.filter(({ key, request }) => request.wait !== undefined && journal.entries.has(key))
+  startAdded(state, added.filter((step) => !waits.includes(step)))
+  if (!steps.isWorking) startAdded(state, waits)
   if (steps.isWorking) return
   if (steps.in.waiting.size + steps.in.paused.size > 0 || state.isClosing) return rest(state)
   if (!steps.isAwaited) return idle(state, { _tag: "Busy", isStopping: false })
@@ -67,6 +70,11 @@ const catchUp = (state: State): void => {
   }
   state.trial = { size: journal.entries.size }
   state.act({ _tag: "Try" })
+}
+
+const startAdded = (state: State, steps: ReadonlyArray<Step>): void => {
+  for (const step of steps) step.isAdded = true
+  Starting.startAll(state, steps)
 }
 
 /** No step works, and the body has nothing to get. The run waits, or it pauses. */
