@@ -225,7 +225,7 @@ export class Bridge implements AsyncDriver {
     storage.run(undefined, this.onEnd, exit)
   }
 
-  /** The function goes on although it was cut off. If that was for a wait, its run does not only wait. */
+  /** The function goes on after its run has left the memory. So it was busy, and the run must wake. */
   private onStray(): void {
     const { body } = this
     if (body?.outcome?._tag !== "Suspended") return

@@ -130,7 +130,7 @@ export const make = Effect.fnUntraced(function*(
     inFlight++
     yield* Effect.forkChild(Effect.map(commit(shared), onEnd), { startImmediately: true })
   })
-  // The runs whose commit has just ended need two turns for their next step. Without them, each transaction would have half of the runs.
+  // The runs whose commit has just ended need two turns for their next step. Without this wait, they miss every other transaction.
   const gather = (turns: number): Effect.Effect<void> =>
     Effect.flatMap(Effect.yieldNow, () => turns > 1 && isWorking() ? gather(turns - 1) : round)
   const next = Effect.suspend(() => mayBegin() ? gather(Limits.gatherTurnsMax) : changed.wait)

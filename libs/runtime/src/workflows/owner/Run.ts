@@ -364,7 +364,7 @@ export class Run {
         })
       )
       this.busyAfter = pass.leaving.busyAfter ?? -1
-      // Each replay repeats the foreign work. So one that has brought no result is the last.
+      // Each replay repeats the foreign work. So the run wakes again only if this replay has recorded a result.
       const mayWake = !this.hasStrayed || pass.state.hasRecorded
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
