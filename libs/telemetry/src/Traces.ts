@@ -13,14 +13,21 @@ export interface Parent {
 /** Version, trace id, parent id and flags. Later versions may add fields (W3C Trace Context, §3.2.2 and §3.2.4). */
 const traceparent = /^(?!ff)([\da-f]{2})-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(-.*)?$/
 
-/** Reads the header `traceparent`. Undefined if it is not valid, or not sampled. */
-export const parentOf = (header: string | undefined): Parent | undefined => {
+/** Reads the header `traceparent`. Undefined if it is not valid. */
+export const parse = (header: string | undefined): Parent & { readonly sampled: boolean } | undefined => {
   const match = header === undefined ? null : traceparent.exec(header)
   if (match === null || (match[1] === "00" && match[5] !== undefined)) return undefined
-  return (Number.parseInt(match[4]!, 16) & 1) === 1 ? { traceId: match[2]!, spanId: match[3]! } : undefined
+  return { traceId: match[2]!, spanId: match[3]!, sampled: (Number.parseInt(match[4]!, 16) & 1) === 1 }
 }
 
-export const headerOf = ({ spanId, traceId }: Parent): string => `00-${traceId}-${spanId}-01`
+/** Undefined also if it is not sampled. */
+export const parentOf = (header: string | undefined): Parent | undefined => {
+  const found = parse(header)
+  return found?.sampled === true ? { traceId: found.traceId, spanId: found.spanId } : undefined
+}
+
+export const headerOf = ({ spanId, traceId }: Parent, sampled = true): string =>
+  `00-${traceId}-${spanId}-0${Number(sampled)}`
 
 /** Makes spans without a fiber. */
 export class Spans {

@@ -6,6 +6,7 @@
 import { Disk } from "@dkv/storage"
 import { DateTime, Effect, Stream } from "effect"
 import * as Limits from "../Limits.ts"
+import { copiesIn, type Copy, prefixOf } from "./BackupNames.ts"
 
 export interface BackupDirectory {
   readonly path: string
@@ -15,37 +16,19 @@ export interface BackupDirectory {
   readonly freeBytes: Effect.Effect<number, Disk.DiskError>
 }
 
-export interface Copy {
-  readonly path: string
-  readonly number: number
-  /** By the wall clock. */
-  readonly savedAtMillis: number
-  /** Hex digits that are equal for copies of the same state. */
-  readonly fingerprint: string
-}
-
-/** Members may share a directory, so different names must stay different. */
-const prefixOf = ({ member }: BackupDirectory): string => `${encodeURIComponent(member)}-`
+export type { Copy }
 
 /** Returns the backups of this member and cluster, the oldest first. Creates the directory if it is missing. */
 export const list = Effect.fnUntraced(function*(
   directory: BackupDirectory
 ): Effect.fn.Return<ReadonlyArray<Copy>, Disk.DiskError, Disk.Disk> {
   const disk = yield* Disk.Disk
-  const prefix = prefixOf(directory)
   const names: ReadonlyArray<string> = yield* Effect.catchIf(
     disk.list(directory.path),
     ({ reason }) => reason === "NotFound",
     () => Effect.as(disk.makeDirectory(directory.path), [])
   )
-  return names.filter((name) => name.startsWith(prefix)).flatMap((name) => {
-    const [, number, day, hour, minute, second, clusterId, fingerprint = ""] =
-      /^(\d{6,15})-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-(\w+)-(\w+)\.dkv$/.exec(name.slice(prefix.length)) ?? []
-    const savedAtMillis = number === undefined ? NaN : Date.parse(`${day}T${hour}:${minute}:${second}Z`)
-    return Number.isNaN(savedAtMillis) || clusterId !== directory.clusterId
-      ? []
-      : [{ path: `${directory.path}/${name}`, number: Number(number), savedAtMillis, fingerprint }]
-  }).sort((left, right) => left.number - right.number)
+  return copiesIn(directory, names)
 })
 
 /** Writes a new backup, removes all but the last `Limits.backupsKept`, and returns the path of the new one. */

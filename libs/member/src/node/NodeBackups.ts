@@ -9,6 +9,7 @@ import { Dkv } from "../Dkv.ts"
 import * as Limits from "../Limits.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
 import { MemberRecordError } from "../identity/MemberRecord.ts"
+import { defaultDirectory } from "../backup/BackupNames.ts"
 import * as PeriodicBackup from "../backup/PeriodicBackup.ts"
 import { version } from "../Version.ts"
 
@@ -24,7 +25,7 @@ export const around = <A, E, R>(
   member: Layer.Layer<A | Kv.Kv | Dkv, E, R>,
   options: Options & Pick<MemberOptions, "name" | "version"> & { readonly dataDirectory: string }
 ): Layer.Layer<A | Kv.Kv | Dkv, E | MemberRecordError, R> => {
-  const { backupDirectory: path = `${options.dataDirectory}/backups`, backupInterval = 0 } = options
+  const { backupDirectory: path = defaultDirectory(options.dataDirectory), backupInterval = 0 } = options
   const intervalMillis = typeof backupInterval === "number"
     ? backupInterval
     : Option.match(Duration.fromInput(backupInterval), { onNone: () => NaN, onSome: Duration.toMillis })

@@ -44,6 +44,7 @@ export const checkStarted = (
 
 const refusal = (dataDirectory: string, name: string, address: string): MemberConfigError =>
   new MemberConfigError({
-    message: `the data in ${dataDirectory} belongs to ${name}, which other members reach under ${address}: ` +
-      "start it with its former --name and --initial-cluster"
+    message: `the data in ${dataDirectory} belongs to ${name}, which has the address ${address} in its cluster: ` +
+      "start it with its former --name and --initial-cluster. " +
+      `If all other members have left, list only this one: --initial-cluster=${name}=${address}`
   })

@@ -80,7 +80,8 @@ const nameOf = (certificate: X509Certificate): string => {
 const choose = (offered: ReadonlyArray<string>, servesHttp2: boolean): string | undefined =>
   servesHttp2 && offered.includes("h2") ? "h2" : offered.includes("http/1.1") ? "http/1.1" : offered[0]
 
-const onlyTls = "this member accepts only TLS connections: connect with its CA file (dkvctl: --cacert)"
+const onlyTls =
+  "this member accepts only TLS connections: connect with its CA file (DKVCTL_CERTS_DIR, or for dkvctl --certs-dir or --cacert)"
 
 const noCertificate =
-  "this member accepts only clients with a certificate: give one that its authority has certified (dkvctl: --cert and --key)"
+  "this member accepts only clients with a certificate: give one that its authority has certified (DKVCTL_CERTS_DIR, or for dkvctl --cert and --key)"

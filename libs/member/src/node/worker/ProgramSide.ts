@@ -4,6 +4,7 @@ import { MemberStopped } from "@dkv/raft"
 import { RestSection } from "@dkv/server/internal"
 import { Cause, Context, Deferred, Duration, Effect, Exit, Layer, Option, References } from "effect"
 import type { Scope } from "effect"
+import { existsSync } from "node:fs"
 import type { Duplex } from "node:stream"
 import { Dkv } from "../../DkvService.ts"
 import * as OwnClient from "../../run/OwnClient.ts"
@@ -36,6 +37,7 @@ const start = Effect.fnUntraced(function*(
   entry: URL,
   options: object
 ): Effect.fn.Return<Started, Messages.StartError, Scope.Scope> {
+  if (!existsSync(entry)) return yield* isBundled(entry)
   const codecs = Messages.makeCodecs()
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const logLevel = yield* References.MinimumLogLevel
@@ -143,6 +145,12 @@ const start = Effect.fnUntraced(function*(
   }
   return { dkv, connect }
 })
+
+const isBundled = (entry: URL): MemberStopped =>
+  new MemberStopped({
+    message: `the member cannot start, because ${entry.href} is missing. A bundler must leave dkv out: ` +
+      `give esbuild --packages=external, or Next.js serverExternalPackages: ["dkv"]`
+  })
 
 const hasEnded = ({ name }: Launcher, cause: unknown): MemberStopped =>
   new MemberStopped({

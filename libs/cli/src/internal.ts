@@ -1,0 +1,5 @@
+/** For the other projects of the workspace. It loads nothing for command lines. */
+export * as DotEnv from "./DotEnv.ts"
+export * as Environment from "./Environment.ts"
+export { nearest } from "./Nearest.ts"
+export * as TextFile from "./TextFile.ts"
