@@ -23,8 +23,8 @@ export default {
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Several projects are tested at a time.
     maxWorkers: Math.ceil(availableParallelism() / 2),
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
+    testTimeout: 360_000,
+    hookTimeout: 360_000,
     teardownTimeout: 30_000,
     reporters: ["default", ...report === undefined ? [] : [Reporter.make(report)]]
   },

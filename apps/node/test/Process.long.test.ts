@@ -211,7 +211,7 @@ describe("without a cluster", () => {
       assert.strictEqual(yield* second.ended, 2)
       assert.match(
         second.log(),
-        /^dkv: the data in data belongs to dkv-0, which other members reach under .*: start it with/
+        /^dkv: the data in data belongs to dkv-0, which has the address (\S+) .*: start it with .* --initial-cluster=dkv-0=\1/
       )
     }), 60_000)
 })

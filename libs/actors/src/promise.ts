@@ -1,6 +1,6 @@
 /** Actors and workflows as `async` functions. */
-import { Serve } from "@dkv/runtime/internal"
-import type { App } from "@dkv/runtime/promise"
+import { Serve, type WithTexts } from "@dkv/runtime/internal"
+import type { Application } from "@dkv/runtime/promise"
 import { ownMember } from "./member/Lazy.ts"
 
 export * from "@dkv/runtime/internal/light"
@@ -9,6 +9,8 @@ export * from "@dkv/runtime/internal/light"
  * Runs actors and workflows, until `close`. With `dataDirectory`, the process holds its own store and console. With variables alone, it
  * is one of several replicas, or uses a remote cluster: see `docs/guides/actors/hosting.md`.
  *
+ * A further call for the same directory gives its definitions to the running application, and returns that. So a hot reload works.
+ *
  * Rejects with `ActorsError` if it cannot start. If its member has to stop later, it ends the process.
  */
-export const serve: (options: Serve.ServeOptions) => Promise<App> = Serve.serveWith(ownMember)
+export const serve: (options: WithTexts<Serve.ServeOptions>) => Promise<Application> = Serve.serveWith(ownMember)

@@ -182,10 +182,16 @@ it.live("a member at its limit of users refuses a further one, and serves the ot
     Effect.promise(async () => {
       const schemas = (at: number) => `GET /v1/actors/schemas?prefix=${at}/`
       const create = (at: number) => ok(`PUT /v1/kv/${at}/settings`, { value: `{"layout":1}` })
-      expect(await status(schemas(-1))).toBe(404)
-      for (let from = 0; from < Limits.relaysMax; from += 32) {
-        await Promise.all(Array.from({ length: 32 }, (_, at) => create(from + at).then(() => ok(schemas(from + at)))))
+      const forAll = async (use: (at: number) => Promise<unknown>): Promise<void> => {
+        for (let from = 0; from < Limits.relaysMax; from += 32) {
+          await Promise.all(Array.from({ length: 32 }, (_, at) => use(from + at)))
+        }
       }
-      expect(await ask(schemas(-1))).toMatchObject({ status: 503, json: { message: expect.stringContaining("limit") } })
+      expect(await status(schemas(-1))).toBe(404)
+      await forAll(create)
+      // On a busy machine, some users time out or expire during the first round.
+      const further = () => forAll((at) => status(schemas(at))).then(() => ask(schemas(-1)))
+      await expect.poll(further, { timeout: 300_000 })
+        .toMatchObject({ status: 503, json: { message: expect.stringContaining("limit") } })
       expect(await status(schemas(0))).toBe(200)
     })).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])])))

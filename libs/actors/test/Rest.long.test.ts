@@ -6,8 +6,10 @@ import * as FreePorts from "@dkv/testing/FreePorts"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, expect, it } from "@effect/vitest"
 import { Context, Effect, FileSystem, Layer, Logger, Schema } from "effect"
+import { Rpc } from "effect/rpc"
 import { DurableDeferred, Workflow } from "effect/workflow"
-import { Actors, Workflows } from "../src/index.ts"
+import { text } from "node:stream/consumers"
+import { Actor, Actors, DurableStream, Workflows } from "../src/index.ts"
 
 const start = Effect.fnUntraced(function*(layer: typeof DkvNode.layer | typeof DkvNode.layerWorker) {
   const dataDirectory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
@@ -158,3 +160,113 @@ it.live("runs are found and repaired, and a user who may only read changes none"
       await ok("PATCH /v1/access", { enabled: false }, as("root"))
     })
   }).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])])))
+
+const Tokens = DurableStream.make("Tokens", { value: Schema.String })
+const Audit = DurableStream.make("Audit", { value: Schema.String, keep: 3 })
+const Message = Workflows.event("Message", { success: Schema.String, repeats: true })
+const Chat = Workflows.configure(
+  Workflow.make("Chat", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id }),
+  { labels: ({ id }) => ({ user: id, plan: "free" }), limit: { key: "chats", concurrent: 1 } }
+)
+const Log = Actor.make("Log", { state: Schema.Int, initial: 0, calls: [Rpc.make("Add", { payload: Schema.String })] })
+
+/** A chat echoes two messages. `Audit` is not exposed. */
+const chats = Layer.mergeAll(
+  Chat.toLayer(Effect.fnUntraced(function*() {
+    yield* DurableStream.append(Audit, "opened")
+    for (let turn = 0; turn < 2; turn++) yield* DurableStream.append(Tokens, yield* DurableDeferred.await(Message))
+  })),
+  Log.toLayer(() => ({ Add: (line) => DurableStream.append(Audit, line) })),
+  Actors.expose([Log, { workflow: Chat, events: [Message], streams: [Tokens] }])
+)
+
+type Web = Effect.Success<ReturnType<typeof start>>
+
+const withChats = (use: (web: Web, shows: (path: string, json: object) => Promise<void>) => Promise<void>) =>
+  Effect.gen(function*() {
+    const web = yield* start(DkvNode.layer)
+    yield* chats.pipe(
+      Layer.provide(Actors.layer({ address: `127.0.0.1:${yield* FreePorts.one}`, leaseTtl: "1 minute" })),
+      Layer.provide(Layer.succeed(Client.Client, web.client)),
+      Layer.build
+    )
+    const shows = (path: string, json: object) =>
+      expect.poll(() => web.ok(`GET /v1/actors/${path}`), { timeout: 30_000 }).toMatchObject(json)
+    yield* Effect.promise(async () => {
+      await shows("schemas", { workflows: [{ name: "Chat" }] })
+      await web.ok("POST /v1/actors/start/Chat", { id: "ann" })
+      await shows("workflow?name=Chat&id=ann", { status: "suspended", streams: [{ name: "Audit", entries: 1 }] })
+      await use(web, shows)
+    })
+  }).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])]))
+
+it.live("an operator selects runs by label and limit, and reads streams that are not exposed", () =>
+  withChats(async ({ ok, status }, shows) => {
+    await ok("POST /v1/actors/start/Chat", { id: "bob" })
+    await shows("workflows?waitsFor=chats", { items: [{ key: "bob", waitsFor: "chats", labels: { user: "bob" } }] })
+    await shows("workflow-counts?label=plan=free", { counts: [{ count: 2 }] })
+    await shows("workflows?label=plan=free&label=user=ann", { items: [{ key: "ann" }] })
+    for (const idempotencyKey of ["a", "a", "b"]) {
+      await ok("POST /v1/actors/workflow/signal", {
+        name: "Chat",
+        id: "bob",
+        event: "Message",
+        value: idempotencyKey,
+        idempotencyKey
+      })
+    }
+    await ok("POST /v1/actors/workflow/signal-all", { waitsFor: "chats", event: "Stop", repeats: true })
+    await shows("workflow?name=Chat&id=bob", {
+      unread: { count: 3, first: [{ value: "a" }, { value: "b" }, { name: "Stop" }] }
+    })
+    expect(await ok("POST /v1/actors/workflow/kill-all", { label: ["user=ann"] })).toEqual({ runs: 1, refused: 0 })
+    await shows("workflow?name=Chat&id=bob", {
+      status: "completed",
+      steps: expect.arrayContaining([expect.objectContaining({ value: "b" })])
+    })
+    await shows("workflow-entries?name=Chat&id=bob&stream=Audit", { items: [{ value: "opened" }], hasMore: false })
+
+    const entries = "entries?type=Log&id=x&stream=Audit"
+    const empty = await ok(`GET /v1/actors/${entries}`)
+    for (const line of "abcd") await ok("POST /v1/actors/call/Log/x/Add", `"${line}"`)
+    await shows("streams?type=Log&id=x", { streams: [{ name: "Audit", entries: 3 }] })
+    const first = await ok(`GET /v1/actors/${entries}&limit=2&after=${empty.position}`)
+    expect(first).toMatchObject({ items: [{ value: "b", missed: 1 }, { value: "c" }], hasMore: true })
+    for (const rest of [`limit=1&after=${first.position}`, "last=1"]) {
+      await shows(`${entries}&${rest}`, { items: [{ value: "d" }], hasMore: false })
+    }
+    for (const path of ["workflows?label=user", `${entries}&after=1`, `${entries}&last=-1`, `${entries}&limit=0`]) {
+      expect(await status(`GET /v1/actors/${path}`), path).toBe(400)
+    }
+    for (const path of ["stream/Log/x/Audit", "workflow-entries?name=Chat&id=eve&stream=Audit"]) {
+      expect(await status(`GET /v1/actors/${path}`), path).toBe(404)
+    }
+  }))
+
+it.live("a caller repeats an event, and follows a run and its stream through a member", () =>
+  withChats(async ({ ok, open, status }) => {
+    const stream = "GET /v1/actors/stream/Chat/ann/Tokens"
+    const changes = "GET /v1/actors/changes/Chat/ann"
+    const opened = await Promise.all([open(stream), open(changes)])
+    for (const key of ["a", "a", "b"]) {
+      expect(await status("POST /v1/actors/emit/Chat/ann/Message", `"${key}"`, { "idempotency-key": key })).toBe(202)
+    }
+    const [tokens = "", progress = ""] = await Promise.all(opened.map(({ body }) => text(body)))
+    const dataOf = (events: string) => events.match(/(?<=^data: ){".*/gm)!.map((json) => JSON.parse(json))
+    const after = (events: string) => ({ "last-event-id": events.match(/(?<=^id: ).*/gm)!.at(-1)! })
+    expect(dataOf(tokens)).toMatchObject([{ value: "a" }, { value: "b" }])
+    expect(dataOf(progress).at(-1)).toEqual({ key: "ann", status: "completed", labels: { user: "ann", plan: "free" } })
+    const resumed = await open(stream, "", { "last-event-id": dataOf(tokens)[0].position })
+    expect(dataOf(await text(resumed.body))).toMatchObject([{ value: "b" }])
+    expect(await status(stream, undefined, after(tokens))).toBe(204)
+    expect(await status(changes, undefined, after(progress))).toBe(204)
+
+    const document = await ok("GET /v1/actors/openapi.json")
+    for (const path of ["/stream/Chat/{key}/Tokens", "/changes/Chat/{key}"]) {
+      expect(document.paths[path].get.responses[200].content).toHaveProperty(["text/event-stream"])
+    }
+    expect(JSON.stringify(document.paths["/emit/Chat/{key}/Message"])).toMatch(/idempotency-?key/i)
+    for (const [, reference] of JSON.stringify(document).matchAll(/"\$ref":"#\/(.*?)"/g)) {
+      expect(document).toHaveProperty(reference!.split("/"))
+    }
+  }))

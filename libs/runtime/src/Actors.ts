@@ -16,6 +16,7 @@
 import type { Client } from "@dkv/client"
 import { type Config, Effect, Layer } from "effect"
 import type { ActorsError } from "./base/ActorsError.ts"
+import * as ClusterTls from "./start/ClusterTls.ts"
 import * as Durable from "./start/Durable.ts"
 import { overTcp } from "./start/OverTcp.ts"
 import type { DurableOptions } from "./start/Settings.ts"
@@ -24,6 +25,8 @@ import * as Runtime from "./start/Runtime.ts"
 
 export type { CallerOptions, DurableOptions, Options }
 export { checkStored, type Problem } from "./actors/Check.ts"
+export { as, caller } from "./actors/Identity.ts"
+export type { Authorize } from "./http/Authorizing.ts"
 export { expose, type Exposed } from "./http/Exposing.ts"
 export { type Handler, handler, type HandlerOptions } from "./http/Handler.ts"
 export { nodeListener } from "./http/NodeListener.ts"
@@ -47,7 +50,11 @@ export const layerCaller = (options: CallerOptions = {}): Layer.Layer<Runtime.Se
 export const layerConfig = (
   defaults: Partial<Options> = {}
 ): Layer.Layer<Runtime.Services, ActorsError | Config.ConfigError, Client.Client> =>
-  Layer.unwrap(Effect.map(withVariables(defaults), (options) => overTcp(options, options.address !== undefined)))
+  Layer.unwrap(Effect.gen(function*() {
+    const options = yield* withVariables(defaults)
+    const isRunner = options.address !== undefined
+    return overTcp(options, isRunner, yield* ClusterTls.withoutMember(isRunner))
+  }))
 
 /** A runner on a remote cluster. In the whole package `dkv`, this layer can also hold a member. */
 export const layerDurable = (

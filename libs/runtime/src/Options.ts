@@ -2,12 +2,13 @@
 import { MemoryShare } from "@dkv/base"
 import type { Client } from "@dkv/client"
 import { Address, SizeText } from "@dkv/protocol"
-import { Config, type Duration, Option, Result } from "effect"
+import { Config, Duration, Option, Result } from "effect"
 import { RunnerAddress, ShardingConfig } from "effect/cluster"
 import { ActorsError } from "./base/ActorsError.ts"
-import { millisOf } from "./base/Durations.ts"
+import { millisOf, retentionMillisOf } from "./base/Durations.ts"
 import * as Limits from "./base/Limits.ts"
 import * as Retention from "./retention/Retention.ts"
+import * as Given from "./base/Given.ts"
 
 type Sharding = ShardingConfig.ShardingConfig["Service"]
 
@@ -17,7 +18,8 @@ export interface CallerOptions {
   /**
    * Mutual TLS between the processes. Runners and callers each need `caFile`, `certFile` and `keyFile`: `peer-ca.pem`, `peer.pem`
    * and `peer.key` of `dkvctl cert create --dir actor-certs NAME=HOST`. For a runner, HOST is the host of its `address`. Do not
-   * use the directory of the cluster: with its `peer.pem`, a process can act as a member.
+   * use the directory of the cluster: with its `peer.pem`, a process can act as a member. Replicas need no second set: see
+   * `DKV_ACTORS_TLS` in `docs/guides/actors/security.md`.
    */
   readonly tls?: Client.TlsFiles | undefined
   /** The shards of a runner move when it was silent for this time. At least 2 seconds. Default 3 seconds. */
@@ -82,19 +84,26 @@ export interface Checked {
 export const check = (options: CallerOptions | Options, isRunner: boolean): Result.Result<Checked, ActorsError> =>
   Result.gen(function*() {
     const { prefix = defaultPrefix, sharding = {} } = options
-    if (prefix === "" || !prefix.isWellFormed() || prefix.length > Limits.namePartLengthMax) {
-      return yield* wrong(`the prefix must be a text of 1 to ${Limits.namePartLengthMax} characters, such as "shop/"`)
+    if (
+      typeof prefix !== "string" || prefix === "" || !prefix.isWellFormed() || prefix.length > Limits.namePartLengthMax
+    ) {
+      return yield* wrong(
+        `the prefix must be a text of 1 to ${Limits.namePartLengthMax} characters, such as "shop/", and is ${
+          Given.shown(prefix)
+        }`
+      )
     }
     const leaseMillis = yield* millisOf("leaseTtl", options.leaseTtl ?? Limits.leaseMillis)
     if (leaseMillis < 2000 || leaseMillis === Infinity) {
-      return yield* wrong("leaseTtl must be at least 2 seconds, and finite")
+      return yield* wrong(
+        `leaseTtl must be at least 2 seconds, and finite, but is ${leaseMillis} ms: write for example "10s"`
+      )
     }
     const memoryShare = MemoryShare.of((yield* memoryBytesOf(options)) ?? Infinity)
     const runner = isRunner ? yield* runnerOf(options as Options, memoryShare) : undefined
-    const given = Object.entries(sharding).filter(([, value]) => value !== undefined)
     const config: Sharding = {
       ...ShardingConfig.defaults,
-      ...Object.fromEntries(given),
+      ...yield* shardingOf(sharding),
       runnerAddress: Option.fromUndefinedOr(runner && RunnerAddress.make(runner.address.host, runner.address.port)),
       shardLockRefreshInterval: Limits.lockCheckMillis,
       shardLockExpiration: ShardingConfig.defaults.shardLockExpiration,
@@ -120,6 +129,25 @@ export const memoryBytesOf = ({ memory }: CallerOptions): Result.Result<number |
     : wrong(`memory (or DKV_MEMORY) "${memory}" is no size from 256 MiB up: write for example "512MiB" or "2GB"`)
 }
 
+/** Reads each setting as what its default is: a time, a flag or a number. */
+const shardingOf = (given: object): Result.Result<Partial<Sharding>, ActorsError> =>
+  Result.gen(function*() {
+    Given.warnOfSurplus("sharding", given, Object.keys(ShardingConfig.defaults))
+    const settings: Record<string, unknown> = { ...defined(given) }
+    for (const [name, byDefault] of Object.entries(ShardingConfig.defaults)) {
+      const value = settings[name]
+      if (value === undefined || value === "unbounded") continue
+      if (Duration.isDuration(byDefault)) settings[name] = yield* millisOf(`sharding.${name}`, value as Duration.Input)
+      if (typeof byDefault === "boolean") settings[name] = Given.isOn(`sharding.${name}`, value)
+      if (typeof byDefault !== "number") continue
+      if (value === "" || !(Number(value) >= 0)) {
+        return yield* wrong(`sharding.${name} is ${Given.shown(value)}: write a number, such as ${byDefault}`)
+      }
+      settings[name] = Number(value)
+    }
+    return settings
+  })
+
 const runnerOf = (options: Options, memoryShare: number): Result.Result<Checked["runner"], ActorsError> =>
   Result.gen(function*() {
     const address = yield* addressOf("address", options.address)
@@ -129,13 +157,22 @@ const runnerOf = (options: Options, memoryShare: number): Result.Result<Checked[
       )
     }
     const listen = yield* addressOf("listenAddress", options.listenAddress ?? options.address)
+    const mistake = Given.mistyped("retention", options.retention, Retention.kinds)
+    if (mistake !== undefined) return yield* wrong(mistake)
     const retention: Record<string, number> = {}
     for (const kind of Retention.kinds) {
-      retention[kind] = yield* millisOf(`retention.${kind}`, options.retention?.[kind] ?? Limits.retentionMillis[kind])
+      retention[kind] = yield* retentionMillisOf(
+        `retention.${kind}`,
+        options.retention?.[kind] ?? Limits.retentionMillis[kind]
+      )
     }
     const { workflowCacheBytes = Limits.workflowCacheBytes * memoryShare } = options
     if (typeof workflowCacheBytes !== "number" || !(workflowCacheBytes >= 0)) {
-      return yield* wrong("workflowCacheBytes must be a number of bytes, such as 64 * 1024 * 1024, or 0")
+      return yield* wrong(
+        `workflowCacheBytes must be a number of bytes, such as 64 * 1024 * 1024, or 0, and is ${
+          Given.shown(workflowCacheBytes)
+        }`
+      )
     }
     const isChosen = options.sharding?.maxResidentEntities !== undefined
     const workingRunsMax = isChosen ? Infinity : Math.ceil(Limits.workingRunsMax * memoryShare)

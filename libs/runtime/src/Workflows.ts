@@ -16,9 +16,22 @@
  * const body = Effect.forEach(["tea", "cup"], charge)
  * ```
  */
-import { type Context, type Duration, Effect, Exit, Option, Predicate, Schema, type Scope } from "effect"
+import {
+  Clock,
+  Context,
+  type DateTime,
+  type Duration,
+  Effect,
+  Exit,
+  type Option,
+  Predicate,
+  Random,
+  Schema,
+  type Scope
+} from "effect"
 import type { DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
-import { delayOf, millis } from "./actors/Calling.ts"
+import { dateOf, delayOf } from "./actors/Calling.ts"
+import { isDate } from "./base/Dates.ts"
 import * as Limits from "./base/Limits.ts"
 import { type Body, nothing } from "./workflows/body/Body.ts"
 import * as Task from "./workflows/body/Task.ts"
@@ -26,9 +39,15 @@ import * as Exits from "./workflows/journal/Exits.ts"
 import { inRun } from "./workflows/steps/InBody.ts"
 import * as Steps from "./workflows/steps/Steps.ts"
 import * as Waits from "./workflows/steps/Waits.ts"
+import { randomUUID } from "node:crypto"
+import type { Limit } from "./WorkflowSettings.ts"
+import { unlessRecorded } from "./workflows/body/WrongTime.ts"
 
+export { changes } from "./admin/Following.ts"
 export * from "./admin/InProgram.ts"
-export { withRetention } from "./retention/OwnTimes.ts"
+export { emit, event } from "./workflows/Events.ts"
+export { label, log } from "./workflows/steps/Reports.ts"
+export { configure, type Limit } from "./WorkflowSettings.ts"
 
 type InWorkflow = WorkflowEngine.WorkflowInstance
 
@@ -52,15 +71,6 @@ export interface Retry {
   readonly then?: "pause" | "fail" | undefined
 }
 
-/** All steps with the same key share a limit, on all runners. */
-export interface Limit {
-  readonly key: string
-  /** The attempts that run at the same time, up to 10 000. */
-  readonly concurrent?: number | undefined
-  /** The attempts that start in a minute, evenly spaced. */
-  readonly perMinute?: number | undefined
-}
-
 export interface StepOptions<Success extends Schema.Top, Error extends Schema.Top, R> {
   /** The schema of the result. Without it, the step returns nothing. */
   readonly success?: Success | undefined
@@ -70,6 +80,8 @@ export interface StepOptions<Success extends Schema.Top, Error extends Schema.To
   readonly timeout?: Duration.Input | undefined
   readonly retry?: Retry | undefined
   readonly limit?: Limit | undefined
+  /** When the run is interrupted or ends, this step is aborted. By default the run waits for its result. */
+  readonly interruptible?: boolean | undefined
   /** Other names that this step has had, the oldest first. A run that has recorded one of them keeps it. */
   readonly formerly?: string | ReadonlyArray<string> | undefined
   /** Runs as a step of its own if this one has succeeded, and the workflow fails, is interrupted, or has stopped waiting for it. */
@@ -86,7 +98,9 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
   work:
     | Effect.Effect<NoInfer<Success["Type"]>, unknown, R>
     | ((attempt: Attempt) => Effect.Effect<NoInfer<Success["Type"]>, unknown, R>),
-  options: StepOptions<Success, Error, R2> = {}
+  options: Omit<StepOptions<Success, Error, R2>, "limit"> & {
+    readonly limit?: Limit | ReadonlyArray<Limit> | undefined
+  } = {}
 ): Effect.Effect<
   Success["Type"],
   Error["Type"],
@@ -106,34 +120,45 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
     return Effect.map(Effect.flatten(body.perform(task)), (result) => (hasReturned = true, result))
   })
 
-/** Sleeps without taking memory. A repeated name is a new sleep. */
-export const sleep = (name: string, duration: Duration.Input): Effect.Effect<void, never, InWorkflow> =>
+/** Sleeps for a time or until a date, without taking memory. A repeated name is a new sleep. */
+export const sleep = (
+  name: string,
+  duration: Duration.Input | Date | DateTime.DateTime
+): Effect.Effect<void, never, InWorkflow> =>
   inBody(
     "sleep",
     name,
-    (body) => Effect.flatMap(delayOf(duration), (time) => Waits.sleep(body, body.numbered("sleep", name), time))
+    (body) => {
+      const step = { kind: "sleep", name: body.numbered("sleep", name) } as const
+      return sleepMillisOf(duration).pipe(
+        Effect.catchDefect((defect) =>
+          Effect.sync(() => (unlessRecorded(body.state.journal.entries, step, defect), 0))
+        ),
+        Effect.flatMap((time) => Waits.sleep(body, step.name, time))
+      )
+    }
   )
 
 /** Waits for an event. Returns none if it was not sent within the timeout. The workflow can then wait for it again. */
 export const wait = <Success extends Schema.Top, Error extends Schema.Top>(
   event: DurableDeferred.DurableDeferred<Success, Error>,
-  options: { readonly timeout?: Duration.Input | undefined } = {}
+  options: Waits.Options<Success["Type"]> = {}
 ): Effect.Effect<Option.Option<Success["Type"]>, Error["Type"], InWorkflow | (Success | Error)["DecodingServices"]> =>
   inBody(
     "wait",
     event.name,
-    Effect.fnUntraced(function*(body) {
-      const timeoutMillis = options.timeout === undefined
-        ? Infinity
-        : yield* millis("timeout", options.timeout, -Infinity)
-      // Each wait that has timed out is a step of its own.
-      const exit = yield* Waits.event(body, event, {
-        name: body.numbered("event", event.name),
-        timeoutMillis: Math.max(0, timeoutMillis)
-      })
-      return Option.isNone(exit) ? exit : Option.some(yield* exit.value)
-    })
+    (body) => Effect.flatMap(Waits.next(body, event, options), Effect.transposeOption)
   )
+
+/** A number from 0 to below 1, as a step. So a replay gets the same one. */
+export const random: Effect.Effect<number, never, InWorkflow> = Effect.suspend(() =>
+  step("random", Random.next, { success: Schema.Finite })
+)
+
+/** A UUID of version 4, as a step. It cannot be guessed. */
+export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.suspend(() =>
+  step("uuid", newUuid, { success: Schema.String })
+)
 
 /** False in a run that has passed this point with code that lacked the marker, and otherwise true. The answer of a run never changes. */
 export const since = (marker: string): Effect.Effect<boolean, never, InWorkflow> =>
@@ -175,6 +200,26 @@ export const continueWith = <Payload extends Workflow.AnyStructSchema>(
   )
 
 const mistake = (message: string): Effect.Effect<never> => Effect.die(new Error(message))
+
+/** A simulation has its own generator, and needs the same ids in each run of a seed. */
+const newUuid: Effect.Effect<string> = Effect.map(
+  Effect.service(Random.Random),
+  (random) =>
+    random === Context.get(Context.empty(), Random.Random)
+      ? randomUUID()
+      : "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replaceAll(
+        "x",
+        () => Math.floor(16 * random.nextDoubleUnsafe()).toString(16)
+      )
+)
+
+const sleepMillisOf = (time: Parameters<typeof sleep>[1]): Effect.Effect<number> => {
+  if (!isDate(time)) return delayOf(time as Duration.Input)
+  return Effect.flatMap(
+    dateOf("its end", time),
+    (at) => Effect.flatMap(Clock.currentTimeMillis, (now) => delayOf({ milliseconds: at - now }))
+  )
+}
 
 const inBody = <A, E, R>(
   what: string,

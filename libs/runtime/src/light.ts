@@ -1,7 +1,8 @@
 /** `dkv/actors/promise` of the light package, which has no member. */
 import { noMember } from "./start/Durable.ts"
-import type { App } from "./promise/App.ts"
+import type { Application } from "./promise/App.ts"
 import { type ServeOptions, serveWith } from "./start/Serve.ts"
+import type { WithTexts } from "./base/Durations.ts"
 
 export type { Problem } from "./actors/Check.ts"
 export { ActorsError } from "./base/ActorsError.ts"
@@ -9,4 +10,4 @@ export * from "./promise.ts"
 export { checkStored, connect, type ConnectOptions, type ServeOptions } from "./start/Serve.ts"
 
 /** Runs actors and workflows on a remote cluster, until `close`. Rejects with `ActorsError` if it cannot start. */
-export const serve: (options: ServeOptions) => Promise<App> = serveWith(noMember)
+export const serve: (options: WithTexts<ServeOptions>) => Promise<Application> = serveWith(noMember)

@@ -68,3 +68,15 @@ test(
     assert.deepStrictEqual([yield* look("a", 300), yield* look("b", 60), yield* look("c", 90)], [8, 8, 20])
   }, Effect.provideService(Runners.Setup, { members: ["a", "b", "c"] }))
 )
+
+test(
+  "the history gets its limit although the first process ends just after its note",
+  Effect.fnUntraced(function*() {
+    const { client, look } = yield* open
+    const status = Effect.map(client.status, (found) => ({ ...found, diskFreeBytes: 300 * gibibyte }))
+    const transact = ((request) => Effect.andThen(client.transact(request), Effect.interrupt)) as typeof client.transact
+    yield* Effect.exit(DiskLimit.adjust({ client: { ...client, status, transact }, layout: new Layout("actors/") }))
+    yield* look("a", 300)
+    assert.strictEqual((yield* client.clusterSettings()).historyRevisions, 100_000)
+  })
+)

@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Exit, Layer, Logger, Schema, Scope } from "effect"
 import { Singleton } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import * as Shards from "../src/admin/Shards.ts"
 import { Actor, Limits } from "../src/index.ts"
 import type { Transport } from "../src/internal.ts"
 import * as Runners from "./Runners.ts"
@@ -196,5 +197,27 @@ test(
     yield* Effect.andThen(Runners.until(keys("runner/"), (all) => all.length === 5), Effect.sleep(2000))
     yield* Effect.all([runners[4]!.kill, runners[0]!.kill, Effect.sleep(Limits.leaseMillis / 4)])
     assert.deepStrictEqual(yield* keys("runner/"), runners.slice(1, 4).map(({ address }) => address))
+  })
+)
+
+test(
+  "runners that cannot reach each other are neither ready nor listed as healthy, until they can",
+  Effect.fnUntraced(function*() {
+    const { first, second } = yield* pair()
+    const are = (isWell: boolean) =>
+      Runners.until(
+        Shards.runners(first.actors.store),
+        (listed) =>
+          listed.length === 2 && listed.every(({ isHealthy }) => isHealthy === isWell) &&
+          [first, second].every(({ actors }) => actors.isReady() === isWell)
+      )
+    yield* are(true)
+    yield* Effect.all([first.closePort, second.closePort])
+    yield* are(false)
+    yield* Effect.all([first.openPort, second.openPort])
+    yield* are(true)
+    yield* first.setCut(true)
+    yield* Effect.sleep(2 * Limits.leaseMillis)
+    assert.deepStrictEqual([first.actors.isReady(), second.actors.isReady()], [false, true])
   })
 )

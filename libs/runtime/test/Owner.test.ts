@@ -80,7 +80,7 @@ it.effect("a parent that is removed at the same moment does not keep its child f
     const payload = { "~effect/cluster/ClusterWorkflowEngine/payloadParentKey": parent }
     const address = { entityType: "Workflow/Parcel", entityId: "2" }
     const child = Records.decode<Records.Request>({ value: Records.encode({ envelope: { address, payload } }) })
-    assert.isTrue(yield* Removal.hasRunningParent({ client, layout }, child))
+    assert.isTrue(yield* Removal.hasParentInNeed({ client, layout }, child))
     const getMany: typeof client.getMany = (keys) => Effect.andThen(client.delete(key), client.getMany(keys))
-    assert.isFalse(yield* Removal.hasRunningParent({ client: { ...client, getMany }, layout }, child))
+    assert.isFalse(yield* Removal.hasParentInNeed({ client: { ...client, getMany }, layout }, child))
   })))

@@ -2,6 +2,7 @@
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import * as Limits from "../src/base/Limits.ts"
 import * as Runners from "./Runners.ts"
 import { failureOf, test } from "./Virtual.ts"
 
@@ -21,14 +22,30 @@ test(
   })
 )
 
+const held = new ClientError({ reason: "Invalid", detail: "Unsupported", message: "the upgrade is not complete" })
+
+test(
+  "a runner waits for a new cluster whose last member is late",
+  Effect.fnUntraced(function*() {
+    const { owners, process } = yield* Runners.make
+    let commits = 0
+    const { address } = yield* process(
+      Layer.empty,
+      {},
+      { around: (commit) => Effect.suspend(() => ++commits <= 20 ? Effect.fail(held) : commit) }
+    )
+    assert.deepStrictEqual([...yield* owners], [address])
+  })
+)
+
 test(
   "a runner on a new cluster that keeps its level fails with the variable to remove",
   Effect.fnUntraced(function*() {
     const { process } = yield* Runners.make
-    const held = new ClientError({ reason: "Invalid", detail: "Unsupported", message: "the upgrade is not complete" })
     assert.match(
       yield* failureOf(process(Layer.empty, {}, { around: () => Effect.fail(held) })),
       /level is too low.*DKV_KEEP_LEVEL/
     )
-  })
+  }),
+  2 * Limits.startMillis
 )

@@ -9,13 +9,16 @@ import { ConfigProvider, Context, Effect, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Socket } from "effect/socket"
 import { TestClock } from "effect/testing"
+import { execFileSync } from "node:child_process"
 import * as Fs from "node:fs"
 import * as Net from "node:net"
 import * as Os from "node:os"
 import * as Path from "node:path"
 import { Actor, Actors, Limits } from "../src/index.ts"
+import type * as Security from "../src/network/Security.ts"
 import * as Tcp from "../src/network/Tcp.ts"
 import * as Options from "../src/Options.ts"
+import * as DefaultAddress from "../src/start/DefaultAddress.ts"
 import { until } from "./Runners.ts"
 
 const Echo = Actor.make("Echo", {
@@ -116,12 +119,12 @@ it.live("a runner whose port is taken fails, and is never listed", () =>
   }).pipe(Effect.scoped, Effect.provide(member)))
 
 /** A port that counts the connections that it admits. */
-const listening = Effect.fnUntraced(function*(tls?: Client.TlsFiles) {
+const listening = Effect.fnUntraced(function*(tls?: Client.TlsFiles, ofCluster?: Security.OfCluster) {
   const address = { host: "127.0.0.1", port: yield* FreePorts.one }
   const port = { address, admittedCount: 0, warnings: [] as Array<string> }
   const admit = Effect.andThen(Effect.sync(() => port.admittedCount++), Effect.never)
   yield* Effect.provide(
-    (yield* Tcp.make(tls, true)).listen(address, "secret", () => admit),
+    (yield* Tcp.make(tls, true, ofCluster)).listen(address, "secret", () => admit),
     warningsInto(port.warnings)
   )
   return port
@@ -281,3 +284,72 @@ describe("layerConfig", () => {
       for (const [env, part] of cases) assert.include((yield* Effect.flip(start(configured(env)))).message, part)
     }).pipe(Effect.scoped, Effect.provide(member)))
 })
+
+describe("with the certificates of the cluster", () => {
+  const cluster = Effect.gen(function*() {
+    const ofMembers = yield* authority
+    const ofClients = yield* authority
+    const files = (tls: Client.TlsFiles) => ({ ...tls, trustedCaFile: tls.caFile })
+    const forClients = { ...files(yield* ofClients("server")), clientCert: "required" as const }
+    return { replica: { own: files(yield* ofMembers("peer")), forClients }, user: files(yield* ofClients("web")) }
+  })
+
+  const isAdmitted = ({ address }: { readonly address: Address.Address }, ...given: Parameters<typeof Tcp.make>) =>
+    Effect.flatMap(Tcp.make(...given), ({ connect }) => connect(address, "secret")).pipe(
+      Effect.flatMap(({ reader }) => Effect.isSuccess(reader)),
+      Effect.provide(warningsInto([]))
+    )
+
+  it.live("replicas of neighbouring rounds of a move reach each other, from plain text and from separate certificates", () =>
+    Effect.gen(function*() {
+      const { replica } = yield* cluster
+      const rounds = [undefined, ...(["accept", "dial", "require"] as const).map((mode) => ({ ...replica, mode }))]
+      for (const before of [undefined, yield* (yield* authority)("runner")]) {
+        const admitted = yield* Effect.forEach(
+          rounds,
+          (round) =>
+            Effect.flatMap(
+              listening(before, round),
+              (port) => Effect.forEach(rounds, (from) => isAdmitted(port, before, true, from))
+            )
+        )
+        assert.deepStrictEqual(admitted.map((row) => row.map(Number).join("")), ["1100", "1111", "1111", "0011"])
+      }
+    }))
+
+  it.live("a user is admitted as by the member, and not as a replica", () =>
+    Effect.gen(function*() {
+      const { replica, user } = yield* cluster
+      const mode = "require"
+      const port = yield* listening(undefined, { ...replica, mode })
+      const { trustedCaFile } = user
+      assert.isTrue(yield* isAdmitted(port, undefined, false, { mode, own: user }))
+      for (const own of [{ trustedCaFile }, { ...(yield* cluster).user, trustedCaFile }]) {
+        assert.isFalse(yield* isAdmitted(port, undefined, false, { mode, own }))
+      }
+      const asReplica = { ...user, trustedCaFile: replica.own.trustedCaFile }
+      assert.isFalse(yield* isAdmitted(port, undefined, true, { mode, own: asReplica }))
+      const forClients = { ...replica.forClients, clientCert: "optional" as const }
+      const lenient = yield* listening(undefined, { ...replica, forClients, mode })
+      assert.isTrue(yield* isAdmitted(lenient, undefined, false, { mode, own: { trustedCaFile } }))
+    }))
+})
+
+it.live.each(["localhost", "127.0.0.1"])(
+  "the default address on loopback fits a certificate for %s",
+  (host) =>
+    Effect.gen(function*() {
+      const tls = yield* (yield* authority)("runner", host)
+      yield* runner({
+        ...yield* DefaultAddress.beside({ peerAddress: "localhost:1", listenPeerAddress: ":1" }, tls),
+        tls
+      })
+      assert.strictEqual(yield* (yield* caller({ tls })).say("hello"), "hello")
+    }).pipe(Effect.scoped, Effect.provide(member))
+)
+
+it.live("the second worker of node:cluster fails to listen on the port of the first", () =>
+  Effect.map(FreePorts.one, (port) => {
+    const output = execFileSync(process.execPath, [Path.join(import.meta.dirname, "workers.ts"), String(port)])
+    assert.match(String(output), /^listens\nthe runner cannot listen .* give each its own port$/)
+  }))

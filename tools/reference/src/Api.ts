@@ -12,6 +12,7 @@ const entryPoints = [
   { name: "client", purpose: "The client of the store, with Effect", guide: "store/client" },
   { name: "actors/promise", purpose: "Actors and workflows as async functions", guide: "actors/actors" },
   { name: "actors", purpose: "Actors and workflows with Effect", guide: "actors/effect-actors" },
+  { name: "actors/browser", purpose: "A typed client for browsers", guide: "actors/browser" },
   { name: "actors/testing", purpose: "Tests that skip time", guide: "actors/testing" },
   { name: "actors/simulation", purpose: "Tests under crashes and network faults", guide: "actors/simulation" },
   {

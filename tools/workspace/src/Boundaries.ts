@@ -46,7 +46,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     "telemetry"
   ],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
-  "libs/runtime": ["base", "client", "protocol", "tls", "telemetry"],
+  "libs/runtime": ["base", "cli", "client", "protocol", "tls", "telemetry"],
   "libs/actors": ["runtime", "client", "protocol", "http2", "server", "member", "world"],
   "libs/testing": [],
   "libs/contracts": ["raft", "storage"],

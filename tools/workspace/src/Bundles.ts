@@ -41,7 +41,13 @@ export const libraries = (workspace: string, entries: Entries, destination: stri
       treeshake: { moduleSideEffects: false },
       plugins: [withoutIndexes(), urlsOfMember(workspace)]
     },
-    { format: "esm", entryFileNames: "[name].js", chunkFileNames: `${folders.shared}/[name].js`, keepNames: true }
+    {
+      format: "esm",
+      entryFileNames: "[name].js",
+      chunkFileNames: `${folders.shared}/[name].js`,
+      keepNames: true,
+      postFooter: ({ moduleIds }) => moduleIds.includes(join(workspace, named.WorkerMain!)) ? tracedModules : ""
+    }
   )
 
 export const member = (workspace: string, destination: string): Promise<void> =>
@@ -65,9 +71,33 @@ export const member = (workspace: string, destination: string): Promise<void> =>
         { name: "member", test: /WorkerMember\.ts$/ }
       ]
     },
+    postFooter: ({ name }) => name === "WorkerMain" ? tracedFiles : "",
     // Names are kept for stack traces.
     minify: { compress: true, mangle: false, codegen: { removeWhitespace: true } }
   })
+
+/**
+ * A tracer, such as that of Next.js for `output: "standalone"`, copies only the files whose paths it can compute from the code. The
+ * member finds these in other ways. With npm and pnpm, the dependencies of a package lie beside it.
+ */
+const tracedFiles = `
+const tracedPath = require("path");
+exports.tracedFiles = () => [
+  tracedPath.join(__dirname, "../console"),
+${
+  ["fs-native-extensions", "rocksdb-native"].map((name) =>
+    `  tracedPath.join(__dirname, "../../../${name}/prebuilds", process.platform + "-" + process.arch, "${name}.node")`
+  ).join(",\n")
+}
+];`
+
+/** A tracer copies the file of a URL, but not what that file imports. Unlike `import`, this form leads no bundler into the member. */
+const tracedModules = `
+import { createRequire as createTracedRequire } from "node:module";
+export const tracedModules = () => {
+  const require = createTracedRequire(import.meta.url);
+  return [${Object.keys(named).map((name) => `require.resolve("../${folders.member}/${name}.cjs")`).join(", ")}];
+};`
 
 const write = async (destination: string, folder: string, input: InputOptions, output: OutputOptions) => {
   const build = await rolldown({ ...input, platform: "node", transform: { ...input.transform, target: "node22" } })

@@ -12,7 +12,12 @@ import type { Project } from "./Project.ts"
 const dkvctl: ReadonlyArray<string> = ["dist/bin/{dkvctl,start}.cjs", "dist/bin/programs/dkvctl*.cjs"]
 
 /** The runtime is `dkv/actors` without what needs a member. */
-const ofActors = { "./actors": "index", "./actors/persistence": "persistence", "./actors/promise": "light" }
+const ofActors = {
+  "./actors": "index",
+  "./actors/browser": "browser",
+  "./actors/persistence": "persistence",
+  "./actors/promise": "light"
+}
 
 const ofRuntime = (module: string): object => ({
   types: `./dist/runtime/${module}.d.ts`,

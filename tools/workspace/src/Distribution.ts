@@ -14,7 +14,7 @@ import type { Manifest, Project } from "./Project.ts"
 import { importsOf } from "./Syntax.ts"
 
 /** Libraries that the package holds only for the others. They are no entry points, and neither is `./internal` of any library. */
-const internal: ReadonlyArray<string> = ["base", "runtime", "telemetry", "world"]
+const internal: ReadonlyArray<string> = ["base", "cli", "runtime", "telemetry", "world"]
 
 /** Returns the libraries of a package: `top` and all its dependencies. */
 export const libraries = (projects: ReadonlyArray<Project>, top: string = "@dkv/actors"): ReadonlyArray<Project> => {

@@ -26,8 +26,12 @@ const typeCheck = (file: string, types: string, cwd: string) =>
     cwd
   )
 
-/** Calls an actor in the program and through its member. Prints the answers, and the modules that the program has loaded. */
+/**
+ * Calls an actor in the program and through its member. Saves the answers, and the modules that the program has loaded. Its output
+ * may have warnings, as of a slow disk.
+ */
 const counter = `
+  import { writeFileSync } from "node:fs"
   import { registerHooks } from "node:module"
   import { createServer } from "node:net"
   const server = await new Promise((done) => createServer().listen(0, "127.0.0.1", function() { done(this) }))
@@ -41,7 +45,7 @@ const counter = `
   const answers = [await app.call(Counter, "a").add()]
   answers.push(await (await fetch("http://localhost:" + port + "/v1/actors/call/Counter/a/add", { method: "POST" })).json())
   await app.close()
-  console.log(JSON.stringify({ answers, loaded }))
+  writeFileSync("found.json", JSON.stringify({ answers, loaded }))
 `
 
 describe("Package", () => {
@@ -114,7 +118,8 @@ console.log(\`\${RaftNode.RaftNode.key} \${none.voters.length}\`)
       run(process.execPath, ["main.ts"], outside)
 
       writeFileSync(join(outside, "counter.js"), counter)
-      const { answers, loaded } = JSON.parse(run(process.execPath, ["counter.js"], outside))
+      run(process.execPath, ["counter.js"], outside)
+      const { answers, loaded } = JSON.parse(readFileSync(join(outside, "found.json"), "utf8"))
       assert.deepStrictEqual(answers, [1, 2])
       const unwanted = /effect\/dist\/([a-z-]+\/)?index\.js|http-api|rocksdb|@bufbuild|dkv\/dist\/raft\/core/
       assert.deepStrictEqual(loaded.filter((url: string) => unwanted.test(url)), [])

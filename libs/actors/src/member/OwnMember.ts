@@ -1,11 +1,23 @@
 /** The member within an application. It runs in a child process, so it goes on whatever the handlers do. */
 import { Client } from "@dkv/client"
 import type { MemberConfig, MemberStopped } from "@dkv/member"
-import { Beside, Dkv, OpenPorts, Standalone } from "@dkv/member/internal/start"
+import { BackupHook, BackupNames, Beside, Dkv, OpenPorts, Standalone } from "@dkv/member/internal/start"
 import { ActorsError } from "@dkv/runtime"
-import { Limits } from "@dkv/runtime/internal"
+import { ClusterTls, Limits, Options } from "@dkv/runtime/internal"
 import type { Directory, Durable } from "@dkv/runtime/internal"
-import { Console, Context, Effect, Exit, Fiber, Layer, type LogLevel, References, Scope, String } from "effect"
+import {
+  type Config,
+  Console,
+  Context,
+  Effect,
+  Exit,
+  Fiber,
+  Layer,
+  type LogLevel,
+  References,
+  Scope,
+  String
+} from "effect"
 import * as Path from "node:path"
 import * as Rest from "../rest.ts"
 import * as Settings from "./Settings.ts"
@@ -17,6 +29,7 @@ export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: D
       message: "a witness has no data for actors: unset DKV_WITNESS, or run it with the program dkv"
     })
   }
+  const ofCluster = yield* ClusterTls.ofReplica(config)
   if (!isListed) yield* Standalone.check(config)
   const warning = OpenPorts.of(config)
   if (warning !== undefined) yield* Effect.logWarning(Settings.withoutFlags(warning))
@@ -36,9 +49,26 @@ export const open: Durable.OpenMember = Effect.fnUntraced(function*(directory: D
   if (!isListed) yield* Standalone.checkStarted(config, configuration)
   const isAlone = others.length === 0 && configuration.voters.length <= 1
   yield* say(config, greeting(config, isAlone))
+  if (directory.onBackup !== undefined) yield* offerBackups(config, member.clusterId, directory.onBackup)
+  const hasTls = config.peerTls !== undefined
   const { listenPeerAddress, peerAddress } = config
-  return { client: Context.get(context, Client.Client), isAlone, listenPeerAddress, peerAddress }
+  return { client: Context.get(context, Client.Client), hasTls, isAlone, ofCluster, listenPeerAddress, peerAddress }
 }, Effect.mapError((error) => new ActorsError({ message: Settings.withoutFlags(error.message) + adviceFor(error) })))
+
+const offerBackups = Effect.fnUntraced(function*(
+  { backupDirectory, backupInterval, dataDirectory, name }: MemberConfig.MemberConfig,
+  clusterId: string,
+  hook: BackupHook.Hook
+): Effect.fn.Return<void, Config.ConfigError, Scope.Scope> {
+  if (backupInterval !== undefined) {
+    const path = Path.resolve(backupDirectory ?? BackupNames.defaultDirectory(dataDirectory))
+    yield* Effect.forkScoped(BackupHook.run({ path, member: name, clusterId }, hook))
+  } else if ((yield* Options.variable("DKV_BACKUP_INTERVAL")) === undefined) {
+    yield* Effect.logWarning(
+      "onBackup is never called without DKV_BACKUP_INTERVAL: set it to 1h, or to 0 for no backups"
+    )
+  }
+})
 
 /** The standard output belongs to the program. */
 const say = ({ logLevel }: MemberConfig.MemberConfig, line: string): Effect.Effect<void> =>

@@ -3,7 +3,8 @@
  * warnings, and has one port for members and clients, because the application's own server often takes port 3000.
  */
 import { Address, MemberConfig, MemberSettings } from "@dkv/member"
-import { type Directory, Options } from "@dkv/runtime/internal"
+import type { ActorsError } from "@dkv/runtime"
+import { type Directory, Options, Variables } from "@dkv/runtime/internal"
 import { type Config, Effect } from "effect"
 
 export interface Settings extends MemberConfig.MemberConfig {
@@ -13,7 +14,7 @@ export interface Settings extends MemberConfig.MemberConfig {
 
 export const read = Effect.fnUntraced(function*(
   { dataDirectory, memoryBytes, port = MemberConfig.defaultPeerPort }: Directory
-): Effect.fn.Return<Settings, Config.ConfigError | MemberConfig.MemberConfigError> {
+): Effect.fn.Return<Settings, ActorsError | Config.ConfigError | MemberConfig.MemberConfigError> {
   const typed: Partial<Record<MemberSettings.SettingKey, MemberConfig.Typed>> = {
     dataDir: { text: dataDirectory, from: "dataDirectory" },
     logLevel: { text: "warn", from: "the default" },
@@ -24,6 +25,9 @@ export const read = Effect.fnUntraced(function*(
     const text = yield* Options.variable(from)
     if (text !== undefined) typed[key] = { text, from }
   }
+  const isListed = (typed.initialCluster ?? typed.join) !== undefined
+  if (!isListed) yield* Variables.checkFounding(dataDirectory)
+  yield* Variables.checkMember(MemberSettings.keys.map((key) => MemberSettings.settings[key].variable))
   const listeningOn = (text: string) => {
     const own = { text, from: "the member's address" }
     return Effect.fromResult(MemberConfig.fromTyped({ listenPeerAddress: own, listenClientAddress: own, ...typed }))
@@ -34,12 +38,12 @@ export const read = Effect.fnUntraced(function*(
     : Address.isLoopback(peerAddress)
     ? peerAddress
     : `:${Address.parse(peerAddress)!.port}`
-  return { ...yield* listeningOn(listen), isListed: (typed.initialCluster ?? typed.join) !== undefined }
+  return { ...yield* listeningOn(listen), isListed }
 })
 
 /** The messages of a member name the flags of `dkv`. An application has only their variables. A command keeps its flags. */
 export const withoutFlags = (message: string): string =>
   message.replace(/--name \S+ \(or (\S+)\)/, "$1").replaceAll(
-    /(?<=^|[ (])(?<!\bdkv(?:ctl)? .*)--([a-z-]+)/g,
+    /(?<=^|[ (])(?<!(?<![\w/.-])dkv(?:ctl)? .*)--([a-z-]+)/g,
     (text, name) => Object.values(MemberSettings.settings).find(({ flag }) => flag === name)?.variable ?? text
   )

@@ -16,6 +16,7 @@ const paging = {
 }
 const type = optional(Text, "The name of the actor or entity")
 const filtered = { ...paging, type, id: optional(Text, "Only with a type") }
+const actor = { prefix, type: Text, id: Text }
 const execution = {
   prefix,
   name: Text,
@@ -63,11 +64,15 @@ const progress = {
   error: optionalKey(Unknown)
 }
 
-const Workflow = Struct({ name: String, id: String, key: optionalKey(String), payload: Unknown, ...progress }).annotate(
-  {
-    identifier: "Workflow"
-  }
-)
+const Workflow = Struct({
+  name: String,
+  id: String,
+  key: optionalKey(String),
+  payload: Unknown,
+  labels: optionalKey(Schema.Record(String, String)),
+  waitsFor: optional(String, "The key of the limit that the run, or one of its steps, waits for"),
+  ...progress
+}).annotate({ identifier: "Workflow" })
 
 const Step = Struct({
   kind: String,
@@ -77,10 +82,35 @@ const Step = Struct({
   lastFailure: optionalKey(String),
   event: optionalKey(String),
   limit: optionalKey(String),
+  isWorking: optional(Boolean, "An attempt is running now"),
+  value: optional(Unknown, "That of the repeated event which this wait has taken"),
   ...progress
 }).annotate({ identifier: "WorkflowStep" })
 
 const Relatives = List(Struct({ name: String, id: String, key: optionalKey(String), status: optionalKey(Status) }))
+
+const Streams = List(Struct({ name: String, entries: Int }))
+
+const reading = {
+  stream: Text,
+  after: optional(String, "A position. By default it reads from the beginning"),
+  last: optional(Int, "Without after: begin with so many of the newest entries"),
+  limit: paging.limit
+}
+
+const Entries = Struct({
+  items: List(Struct({
+    position: String,
+    value: Unknown,
+    step: optional(String, "The name and an id of the step that has appended it"),
+    attempt: optional(String, "When it changes for a step, the earlier attempt has failed"),
+    missed: optional(Int, "So many entries before this one were removed")
+  })),
+  position: String.annotate({ description: "The after of the next request" }),
+  hasMore: Boolean
+}).annotate({ identifier: "StreamEntries" })
+
+const anyStream = "The stream need not be exposed. The request does not wait for entries."
 
 const ofActors = { states: Int, slow: Int, blocked: Int, failed: Int }
 
@@ -88,6 +118,8 @@ const runs = {
   prefix,
   name: optionalKey(Text),
   status: optionalKey(Status),
+  label: optional(List(Text), "Runs that have all these labels. Each is NAME=VALUE"),
+  waitsFor: optional(Text, "Runs that wait for the limit with this key"),
   since: optional(String, "Runs started since then: an age such as 1h, or a date such as 2026-03-01T14:30Z"),
   until: optional(String, "Runs started before then")
 }
@@ -113,7 +145,10 @@ const action = <const Name extends string, const Fields extends Schema.Struct.Fi
       success: Repaired,
       error
     }).annotateMerge(
-      about(`Apply ${name} to all runs of a filter`, "It needs a name or a status. A restart needs the status.")
+      about(
+        `Apply ${name} to all runs of a filter`,
+        "It needs a name, a status, a label or waitsFor. A restart needs the status."
+      )
     )
   ] as const
 }
@@ -166,8 +201,12 @@ export const group = HttpApiGroup.make("actors").add(
   }).annotateMerge(about("List the runners, and the shards with their owners")),
   HttpApiEndpoint.get("states", "/actors/states", { query: { ...paging, type }, success: pageOf(State), error })
     .annotateMerge(about("List the actors that have a state")),
-  HttpApiEndpoint.get("state", "/actors/state", { query: { prefix, type: Text, id: Text }, success: State, error })
+  HttpApiEndpoint.get("state", "/actors/state", { query: actor, success: State, error })
     .annotateMerge(about("Show the state of an actor")),
+  HttpApiEndpoint.get("streams", "/actors/streams", { query: actor, success: Struct({ streams: Streams }), error })
+    .annotateMerge(about("List the streams of an actor")),
+  HttpApiEndpoint.get("entries", "/actors/entries", { query: { ...actor, ...reading }, success: Entries, error })
+    .annotateMerge(about("Read a stream of an actor", anyStream)),
   HttpApiEndpoint.get("inbox", "/actors/inbox", { query: filtered, success: pageOf(Message), error })
     .annotateMerge(about("List the messages that wait or run")),
   HttpApiEndpoint.get("timers", "/actors/timers", { query: filtered, success: pageOf(Message), error })
@@ -215,11 +254,38 @@ export const group = HttpApiGroup.make("actors").add(
       hasUndone: Boolean,
       waits: List(Step),
       parents: Relatives,
-      children: Relatives
+      children: Relatives,
+      unread: optional(
+        Struct({ count: Int, first: List(Struct({ name: String, sentMillis: Finite, value: optionalKey(Unknown) })) }),
+        `The repeated events that no wait has taken. first has up to ${Limits.listDefault}`
+      ),
+      streams: optionalKey(Streams),
+      round: optional(
+        Struct({ number: Int, startedMillis: optionalKey(Finite) }),
+        "After continueWith or a restart. startedMillis is the start of the first step that the run still has"
+      )
     }),
     error
   }).annotateMerge(about("Show a run, its steps, and what it waits for")),
-  ...action("signal", ["Send an event to a run"], { event: Text, value: optionalKey(Unknown) }, { event: "Approved" }),
+  HttpApiEndpoint.get("workflowEntries", "/actors/workflow-entries", {
+    query: { ...execution, ...reading },
+    success: Entries,
+    error
+  }).annotateMerge(about("Read a stream of a run", anyStream)),
+  ...action(
+    "signal",
+    ["Send an event to a run"],
+    {
+      event: Text,
+      value: optionalKey(Unknown),
+      repeats: optional(
+        Boolean,
+        "The event repeats. Needed only if it is not exposed, and the run has not waited for it yet"
+      ),
+      idempotencyKey: optional(Text, "Of the repeated events with this name and key, a run gets only the first")
+    },
+    { event: "Approved" }
+  ),
   ...action("resume", ["Let a suspended, paused or blocked run try again", "Finished steps keep their results."], {}),
   ...action("restart", ["Do the steps of a run again", "They are not undone first, so they take effect again."], {
     from: optional(Text, "The first step that runs again. By default all do")

@@ -16,6 +16,7 @@ import {
   Signals,
   States,
   type Store,
+  Streams,
   type Paging
 } from "@dkv/runtime/internal/admin"
 import { Apis, type Backend, type Gateways } from "@dkv/server"
@@ -108,6 +109,19 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         request.query,
         (store, { id, type }) => States.get(store, { entityType: type, entityId: id })
       ),
+    streams: (request) =>
+      inApplication(
+        request,
+        request.query,
+        (store, { id, type }) =>
+          Effect.map(Streams.list(store, { kind: "actor", type, id }), (streams) => ({ streams }))
+      ),
+    entries: (request) =>
+      inApplication(
+        request,
+        request.query,
+        (store, query) => Streams.page(store, { ...query, kind: "actor", name: query.stream }, query.limit)
+      ),
     inbox: messages(Messages.inbox),
     timers: messages(Messages.timers),
     failed: messages(Messages.failed),
@@ -132,6 +146,13 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     workflowCounts: (request) =>
       Effect.map(withFilter(request, request.query, Executions.count), (counts) => ({ counts })),
     workflow: (request) => inApplication(request, request.query, Executions.show),
+    workflowEntries: (request) =>
+      inApplication(
+        request,
+        request.query,
+        (store, query) =>
+          Streams.page(store, { ...query, kind: "workflow", type: query.name, name: query.stream }, query.limit)
+      ),
     signal: (request) => one(request, { ...request.payload, action: "signal" }),
     signalAll: (request) => many(request, { ...request.payload, action: "signal" }),
     resume: (request) => one(request, { action: "resume" }),

@@ -25,13 +25,23 @@ export const make = (
     const path = call.target.path.startsWith(`${basePath}/`) ? textOf(call.target.path.slice(basePath.length)) : ""
     const route = Requests.routeOf(path)
     if (route === undefined) return undefined
-    const isLasting = route === "changes" || route === "execute" || route === "result"
+    const isLasting = route === "changes" || route === "stream" || route === "execute" || route === "result"
     if (isLasting) call.markLasting()
     const [user, query] = [userOf(caller), new URLSearchParams(textOf(call.target.query))]
     const prefix = query.get("prefix") ?? undefined
     if (prefix !== undefined) query.delete("prefix", prefix)
     const { body, exchange: { headers }, method } = call
-    const incoming = { method, basePath, path, query, body, idempotencyKey: headers.get("idempotency-key") }
+    const incoming = {
+      method,
+      basePath,
+      path,
+      query,
+      body,
+      idempotencyKey: headers.get("idempotency-key"),
+      caller: user,
+      traceparent: headers.get("traceparent"),
+      lastEventId: headers.get("last-event-id")
+    }
     return open({ user, prefix }).pipe(
       Effect.flatMap((target) => Routes.serve(target, incoming)),
       (served) => isLasting ? whileLoggedIn(served, () => userOf(caller) === user) : served,

@@ -22,7 +22,7 @@ export interface World {
 type Calls = ReturnType<typeof App.appOf>
 
 /** The parts mean the same as those of `Simulation.Scenario`. An invariant is broken if it returns false or throws. */
-export interface AsyncScenario extends App.Program {
+export interface AsyncScenario<Calls extends App.Calls = App.Calls> extends App.Program {
   readonly next?: App.Program | undefined
   readonly rolledBack?: App.Program | undefined
   readonly setup?: ((app: Calls) => unknown) | undefined
@@ -36,7 +36,10 @@ export interface AsyncScenario extends App.Program {
  * Runs one seed after the other, and returns a report for each. It calls `scenario` for each run, so make the mocks in it. It rejects with
  * `SimulationError` at the first seed that breaks something.
  */
-export const simulate = (scenario: (world: World) => AsyncScenario, options?: Options): Promise<Array<Report>> => {
+export const simulate = (
+  scenario: (world: World) => AsyncScenario<Calls>,
+  options?: Options
+): Promise<Array<Report>> => {
   let current: Stage | undefined
   const seeds = Seeds.run((stage) => scenarioOf(scenario(worldOf(current = stage))), options)
   const restore = Dates.install()
@@ -54,7 +57,9 @@ const worldOf = ({ world }: Stage): World => {
   }
 }
 
-const scenarioOf = ({ always, eventually, load, next, rolledBack, setup, ...program }: AsyncScenario): Scenario => ({
+const scenarioOf = (
+  { always, eventually, load, next, rolledBack, setup, ...program }: AsyncScenario<Calls>
+): Scenario => ({
   actors: App.layerOf(program),
   next: next && App.layerOf(next),
   rolledBack: rolledBack && App.layerOf(rolledBack),

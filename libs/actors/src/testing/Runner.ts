@@ -3,19 +3,16 @@ import type { Client } from "@dkv/client"
 import { Dkv } from "@dkv/member"
 import { Loopback } from "@dkv/protocol"
 import { ActorsError } from "@dkv/runtime"
-import { Actors, check, millisOf, type Options as RunnerOptions, Runtime, Transport } from "@dkv/runtime/internal"
 import {
-  Clock,
-  Context,
-  DateTime,
-  type Duration,
-  Effect,
-  Layer,
-  Option,
-  References,
-  Scheduler,
-  type Scope
-} from "effect"
+  Actors,
+  check,
+  Dates,
+  millisOf,
+  type Options as RunnerOptions,
+  Runtime,
+  Transport
+} from "@dkv/runtime/internal"
+import { Clock, Context, type Duration, Effect, Layer, References, Scheduler, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { Timeline } from "./Timeline.ts"
 
@@ -67,7 +64,7 @@ const clockAt = Effect.fnUntraced(function*(now: Options["now"]) {
   const outer = yield* Clock.Clock
   const millis = now === undefined
     ? outer.currentTimeMillisUnsafe()
-    : Option.match(DateTime.make(now), { onNone: () => NaN, onSome: DateTime.toEpochMillis })
+    : yield* Effect.fromResult(Dates.millisOf("now", now, outer.currentTimeMillisUnsafe()))
   if (!(millis >= 0)) {
     return yield* new ActorsError({
       message: `now "${String(now)}" is no date from 1970 on: write for example "2030-01-01T08:00Z"`

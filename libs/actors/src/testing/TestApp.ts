@@ -1,7 +1,7 @@
 /** Tests without Effect whose clock stands still until they skip time. `docs/guides/actors/testing.md` has an example. */
 // @effect-diagnostics asyncFunction:off
 import { ActorsError } from "@dkv/runtime"
-import { App } from "@dkv/runtime/internal"
+import { App, Given, OpenTelemetry, Serve, Stacks, type WithTexts } from "@dkv/runtime/internal"
 import { Context, type Duration, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import * as ActorsTest from "./ActorsTest.ts"
 import { Awaiting } from "./Awaiting.ts"
@@ -21,8 +21,23 @@ export interface TestApp extends App.App {
   readonly deploy: (program: App.Program) => Promise<void>
 }
 
+/** It is no interface, because the declarations of a program could not name that. */
+type TextSkips = {
+  readonly skip: (time: Duration.Input | string) => Promise<void>
+}
+
 /** Runs a program on a member in memory, until `close`. It opens no port. */
-export const serveTest = async (options: TestOptions): Promise<TestApp> => {
+export const serveTest = (options: WithTexts<TestOptions>): Promise<App.Application & TestApp & TextSkips> =>
+  Stacks.fromCaller(() => open(options as TestOptions))
+
+const open = async (options: TestOptions): Promise<App.Application & TestApp & TextSkips> => {
+  // A test may pass all options of its program.
+  const message = Given.mistyped("the argument of serveTest", options, [
+    "now",
+    "patience",
+    ...Object.keys(Serve.fields)
+  ])
+  if (message !== undefined) throw new ActorsError({ message })
   const scope = Scope.makeUnsafe()
   let now: (() => number) | undefined
   const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
@@ -47,12 +62,13 @@ export const serveTest = async (options: TestOptions): Promise<TestApp> => {
         : run(Effect.flatMap(Effect.forkIn(Effect.provideContext(effect, context), scope), Fiber.join))
     return {
       ...skipping(app, awaiting),
+      as: (user) => skipping(app.as(user), awaiting),
       now,
-      skip: (time) => whileOpen(ActorsTest.skip(time)),
+      skip: (time: Duration.Input | string) => whileOpen(ActorsTest.skip(time as Duration.Input)),
       deploy: (program) => whileOpen(Effect.andThen(ActorsTest.skip(0), deploy(program))),
       close,
       [Symbol.asyncDispose]: close
-    } satisfies TestApp
+    } satisfies App.Application & TestApp
   })
   const close = (): Promise<void> => run(Scope.close(scope, Exit.void))
   return await run(Effect.onError(Scope.provide(start, scope), () => Scope.close(scope, Exit.void)))
@@ -62,13 +78,13 @@ export const serveTest = async (options: TestOptions): Promise<TestApp> => {
 const deployer = (scope: Scope.Scope) => {
   let release = Scope.forkUnsafe(scope)
   return Effect.fnUntraced(function*(program: App.Program) {
-    const layer = Layer.fresh(App.layerOf(program))
+    const layer = Layer.provide(Layer.fresh(App.layerOf(program)), Layer.succeedContext(OpenTelemetry.services()))
     yield* Scope.close(release, Exit.void)
     yield* Layer.buildWithScope(layer, release = Scope.forkUnsafe(scope))
   })
 }
 
-const skipping = (app: App.App, awaiting: Awaiting): App.App => {
+const skipping = <A extends Pick<App.App, "call" | "execute">>(app: A, awaiting: Awaiting): A => {
   const awaited = <F extends object>(method: F): F =>
     new Proxy(method, { apply: (_, self, given) => awaiting.of(Reflect.apply(method as () => never, self, given)) })
   const get = (calls: object, name: string | symbol): unknown => {

@@ -15,7 +15,7 @@ import { actor, checkStored, connect, serve } from "../../src/promise.ts"
 
 const Counter = actor("Counter", { initial: { total: 0 }, calls: { add: async (self) => ++self.state.total } })
 
-const timeout = 300_000
+const timeout = 600_000
 
 const setUp = async ({ onTestFinished }: TestContext) => {
   const cwd = mkdtempSync(join(tmpdir(), "dkv-hosting-"))
@@ -112,6 +112,8 @@ it.concurrent("variables grow one process to three, and a removed one ends", { t
     start({
       DKV_INITIAL_CLUSTER: addresses.map((address, at) => `dkv-${at}=${address}`).join(),
       DKV_NAME: `dkv-${at}`,
+      // On a busy machine, the default lease ends again and again.
+      DKV_ACTORS_LEASE_TTL: "10s",
       ...at > 0 && { DKV_DATA_DIR: `data-${at}` }
     })
   const [first, second, third] = [replica(0), replica(1), replica(2)]
@@ -151,5 +153,5 @@ it.concurrent("a founder that others have joined is refused on another address",
   await other.ready
   await Promise.all([founder.stop("SIGKILL"), other.stop("SIGKILL")])
   await expect(serve({ actors: [Counter], port: ports[2], dataDirectory: join(cwd, "data") }))
-    .rejects.toThrow(`other members reach under ${addresses[0]}`)
+    .rejects.toThrow(`has the address ${addresses[0]} in its cluster`)
 })

@@ -18,6 +18,10 @@ it.effect.each<[unknown, Variables, RegExp]>([
   [{ dataDirectory, retention: { workflow: "1 day" } }, {}, /^retention has the unknown field "workflow"/],
   [{ dataDirectory: "" }, {}, /^dataDirectory must be a path/],
   [{ dataDirectory, port: 0 }, {}, /^port "0" is no port/],
+  [{ dataDirectory, onBackup: "s3://bucket" }, {}, /^onBackup must be a function/],
+  [{ dataDirectory }, { DKV_ACTORS_TLS: "true" }, /^DKV_ACTORS_TLS "true" is not known: write require/],
+  [{ dataDirectory }, { DKV_ACTORS_TLS: "require" }, /^DKV_ACTORS_TLS needs .* set DKV_CERTS_DIR/],
+  [{ endpoints: "localhost:1" }, { DKV_ACTORS_TLS: "require" }, /this runner has none: set DKV_ACTORS_CA_FILE/],
   [{ endpoints: 3000 }, {}, /^endpoints must be a list/],
   [{ dataDirectory, endpoints: "localhost:1" }, {}, /both dataDirectory and endpoints/],
   [{ dataDirectory }, { DKV_INITIAL_CLUSTER: "a=localhost:1" }, /^DKV_NAME is missing: .* for example DKV_NAME=dkv-0$/],
@@ -44,6 +48,7 @@ it.effect.each<[string, Variables]>([
 )
 
 it("a message names variables, except in a command", () => {
+  assert.strictEqual(Settings.withoutFlags("/var/lib/dkv needs --name"), "/var/lib/dkv needs DKV_NAME")
   assert.strictEqual(
     Settings.withoutFlags("set --name, or run dkv recover --name a"),
     "set DKV_NAME, or run dkv recover --name a"

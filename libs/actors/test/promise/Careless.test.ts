@@ -162,6 +162,29 @@ it("a branch that fails before it is awaited does not end the process, and a rej
   expect([status, stderr]).toEqual([1, expect.stringContaining("Error: elsewhere")])
 })
 
+it("a wait loses its race although that race has defined the first repeated event of the process", () => {
+  const program = `
+    import { event, workflow } from "../../src/promise.ts"
+    import { serveTest } from "../../src/testing.ts"
+    const note = () => event("Note", { repeats: true })
+    const Flow = workflow("Flow", { key: () => "a", async run(run) {
+      await Promise.race([run.wait(note()), run.sleep("nap", "1 hour")])
+      return await run.wait(note(), { timeout: "1 day" })
+    } })
+    const app = await serveTest({ workflows: [Flow] })
+    await app.start(Flow, {})
+    await app.skip("2 hours")
+    await app.emit(Flow, "a", note(), "hello")
+    console.log("result:", await app.execute(Flow, {}))
+    await app.close()`
+  const { stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
+    cwd: import.meta.dirname,
+    encoding: "utf8",
+    timeout: 60_000
+  })
+  expect(stdout).toContain("result: hello")
+})
+
 it("a step that returns -0 has the result that a replay would have", async () => {
   const Flow = flowOf(async (run) => 1 / await run.step("round", () => Math.round(-0.1)))
   expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBe(Infinity)

@@ -1,10 +1,11 @@
 /** An actor and a workflow for the tests of async functions. */
-import { Schema } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import * as v from "valibot"
 import { onTestFinished } from "vitest"
 import { z } from "zod"
-import { actor, event, Failure, type Run, type Self, workflow } from "../../src/promise.ts"
+import { actor, event, Failure, type WorkflowRun, type Self, workflow } from "../../src/promise.ts"
 import { serveTest } from "../../src/testing.ts"
+import { Actors } from "../../src/index.ts"
 
 export const open: typeof serveTest = async (options) => {
   const app = await serveTest(options)
@@ -40,5 +41,18 @@ export const Box = actor("Box", {
 })
 
 export const Go = event("Go")
-export const flowOf = <A>(run: (run: Run) => Promise<A>) =>
+export const flowOf = <A>(run: (run: WorkflowRun) => Promise<A>) =>
   workflow("Flow", { key: ({ id }: { id: string }) => id, run })
+
+/** A program with this layer can list its keys. */
+export const keysOf = () => {
+  let store: Actors.Actors["Service"]["store"]
+  const below = (folder: string) => store.client.stream({ prefix: store.layout.prefix + folder })
+  return {
+    layer: Layer.effectDiscard(Actors.Actors.useSync((parts) => store = parts.store)),
+    keys: async (...folders: Array<string>) =>
+      (await Effect.runPromise(Stream.runCollect(Stream.flatMap(Stream.fromArray(folders), below)))).map(({ key }) =>
+        Buffer.from(key).toString()
+      )
+  }
+}

@@ -26,8 +26,8 @@
  */
 import * as InBody from "../workflows/steps/InBody.ts"
 import { Client, type ClientError } from "@dkv/client"
-import { DateTime, Duration, Effect, Layer, Option, Schedule, Stream } from "effect"
-import type { Schema, Scope } from "effect"
+import { Effect, Layer, Option, Schedule, Stream } from "effect"
+import type { DateTime, Duration, Schema, Scope } from "effect"
 import type { Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
 import type { ActorError } from "../base/ActorError.ts"
@@ -42,6 +42,8 @@ import { isHashed, textOf } from "../storage/Layout.ts"
 import * as Records from "../storage/Records.ts"
 import * as Calling from "./Calling.ts"
 import * as Definitions from "./Definitions.ts"
+import * as Given from "../base/Given.ts"
+import * as Schedules from "../base/Schedules.ts"
 
 export type { CallOptions, SendOptions } from "./Calling.ts"
 
@@ -79,7 +81,7 @@ export interface Self<A, Calls extends Rpc.Any> {
   /** Read it in a handler. It has the changes of that handler. */
   readonly state: A
   readonly set: (state: A) => Effect.Effect<void>
-  /** Deletes the stored state. The actor has its initial one again. */
+  /** Deletes the stored state, and the earlier entries of its streams. The actor has its initial state again. */
   readonly clear: Effect.Effect<void>
   /** Durable timers: messages to this actor that arrive after a time. */
   readonly after: (delay: Duration.Input) => Sender<Calls>
@@ -176,6 +178,9 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
   name: string,
   definition: Definition<S, Calls>
 ): Actor<S, Calls, Timers<Calls>> & Listing<S> => {
+  if (definition.version !== undefined && !Number.isFinite(definition.version)) {
+    throw new Error(`version of ${name} is ${Given.shown(definition.version)}: write a number, such as 2`)
+  }
   const rpcs = definition.calls as unknown as ReadonlyArray<Rpc.AnyWithProps>
   const stream = rpcs.find(({ successSchema }) => RpcSchema.isStreamSchema(successSchema))
   if (stream !== undefined) throw new Error(`${stream._tag} of ${name} returns a stream: use changes, or an Entity`)
@@ -205,7 +210,12 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
       after: (delay) =>
         by((now) => Effect.map(Calling.delayOf(delay), (millis) => ({ timer: { name }, deliverAt: now + millis }))),
       at: (time) =>
-        by(() => Effect.succeed({ timer: { name }, deliverAt: DateTime.toEpochMillis(DateTime.makeUnsafe(time)) })),
+        by(() =>
+          Effect.map(Calling.dateOf(`the date of the timer "${name}"`, time), (deliverAt) => ({
+            timer: { name },
+            deliverAt
+          }))
+        ),
       every: (interval) =>
         by((now) =>
           Effect.map(
@@ -214,7 +224,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
           )
         ),
       cron: (expression, timeZone = "UTC") =>
-        by((now) => Effect.succeed(repeating({ name, cron: [expression, timeZone] }, now))),
+        by((now) => Effect.succeed(repeating({ name, cron: Schedules.read(expression, timeZone, now) }, now))),
       cancel: Calling.cancelTimer(address, name)
     }
   }
@@ -244,6 +254,11 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
           new Error(`retry of ${name} is no Schedule: give one, such as Schedule.spaced("1 second"), or use attempts`)
         )
       }
+      if (!(Number(attempts ?? 1) >= 0)) {
+        return yield* Effect.die(
+          new Error(`attempts of ${name} is ${Given.shown(attempts)}: write a number from 1, or Infinity`)
+        )
+      }
       yield* (yield* Actors).register({
         name,
         state,
@@ -251,14 +266,19 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         build: (instance) => build(selfOf(instance)) as unknown as AnyHandlers,
         context: yield* Effect.context(),
         retry: afterDefects(retry, attempts),
-        timeoutMillis: yield* Calling.millis("timeout", timeout ?? Infinity, 1),
-        idleMillis: maxIdleTime === undefined ? undefined : Duration.toMillis(Duration.fromInputUnsafe(maxIdleTime)),
-        runsAhead: runAhead === true
+        timeoutMillis: yield* Calling.millis(`timeout of ${name}`, timeout ?? Infinity, 1),
+        idleMillis: maxIdleTime === undefined
+          ? undefined
+          : yield* Calling.millis(`maxIdleTime of ${name}`, maxIdleTime, -Infinity),
+        runsAhead: Given.isOn(`runAhead of ${name}`, runAhead)
       }, group)
     }))
 
-  const list: Listing<S>["list"] = ({ prefix = "" } = {}) =>
+  const list: Listing<S>["list"] = (options = {}) =>
     Stream.unwrap(Actors.useSync((actors) => {
+      const mistake = Given.mistyped("the last argument of list", options, ["prefix"])
+      if (mistake !== undefined) throw new Error(mistake)
+      const { prefix = "" } = options
       const all = keyOf(actors, "")
       // A long id has a hash in its key, and stands in its value.
       const ranges = prefix === "" ? [all] : [...isHashed(prefix) ? [] : [keyOf(actors, prefix)], `${all}%%`]

@@ -15,9 +15,10 @@ import * as NamedTimers from "../delivery/outbox/NamedTimers.ts"
 import { Actors, type Parts } from "./Service.ts"
 import * as Changes from "../storage/Changes.ts"
 import type { Address } from "../storage/Layout.ts"
-import type { StepOfRun } from "../storage/Records.ts"
-import { type Job, Within } from "../workflows/body/Task.ts"
+import { repeaterOf, Within } from "../workflows/body/Task.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
+import { OnBehalf } from "../base/OnBehalf.ts"
+import * as Dates from "../base/Dates.ts"
 
 export interface CallOptions {
   /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
@@ -48,7 +49,7 @@ export const call = (
     (body) =>
       InBody.call(
         body,
-        stepNameOf(target),
+        { name: stepNameOf(target), payload },
         target.codecs.rpc,
         options.timeout !== undefined,
         (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
@@ -140,7 +141,7 @@ export const send = (
 ): Effect.Effect<void, ActorError, Actors> =>
   InBody.match(
     () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
-    (body) => InBody.send(body, stepNameOf(target), send(target, payload, options))
+    (body) => InBody.send(body, { name: stepNameOf(target), payload }, send(target, payload, options))
   )
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
@@ -208,7 +209,13 @@ export const delayOf = (input: Duration.Input): Effect.Effect<number> =>
   Effect.flatMap(millis("delay", input, -Infinity), (delay) =>
     delay > Limits.delayMillisMax
       ? Effect.die(new Error(`the delay is ${delay} ms, and the limit is ${Limits.delayMillisMax}`))
-      : Effect.succeed(Math.max(0, delay)))
+      : Effect.flatMap(Clock.currentTimeMillis, (now) =>
+        typeof input === "number" && Dates.isTimestamp(input, now)
+          ? Effect.die(new Error(`the delay ${input} is a date, and would last for decades: subtract the present time`))
+          : Effect.succeed(Math.max(0, delay))))
+
+export const dateOf = (name: string, input: unknown): Effect.Effect<number> =>
+  Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.orDie(Effect.fromResult(Dates.millisOf(name, input, now))))
 
 export const millis = (name: string, input: Duration.Input, least?: number): Effect.Effect<number> =>
   Effect.orDie(Effect.fromResult(millisOf(name, input, least)))
@@ -255,21 +262,17 @@ const messageOf = (
       ),
       Effect.flatMap(codecs.payload.encode),
       Effect.flatMap((input) =>
-        key === undefined
-          ? Effect.succeed({ name: codecs.rpc._tag, input })
-          : Effect.map(Effect.service(Within), (job) => ({
-            name: codecs.rpc._tag,
-            input,
-            key,
-            ...job && { step: stepOf(job) }
-          }))
+        Effect.withFiber((fiber) => {
+          const caller = fiber.getRef(OnBehalf)
+          const message = caller === undefined
+            ? { name: codecs.rpc._tag, input }
+            : { name: codecs.rpc._tag, input, caller }
+          if (key === undefined) return Effect.succeed<Message>(message)
+          const step = repeaterOf(fiber)
+          return Effect.succeed({ ...message, key, ...step && { step } })
+        })
       )
     )
-
-const stepOf = ({ state: { journal: { head, start } }, step }: Job): StepOfRun => {
-  const { entityId, entityType } = start!.envelope.address
-  return [entityType, entityId, step.key, head?.generation ?? 0]
-}
 
 const failure = (target: Target, cause: Error): ActorError =>
   new ActorError({

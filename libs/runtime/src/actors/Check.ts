@@ -19,9 +19,10 @@ import * as Loading from "../workflows/journal/Loading.ts"
 import * as Listing from "../workflows/journal/Listing.ts"
 import * as Digests from "../workflows/body/Digests.ts"
 import type { Definition } from "../workflows/body/Body.ts"
+import * as Payloads from "../workflows/core/Payloads.ts"
 import * as Trial from "../workflows/pass/Trial.ts"
 
-/** Something in the store that would block an actor or a run. */
+/** Something in the store that would block an actor or a run, or make a run repeat a call. */
 export interface Problem {
   readonly type: string
   readonly id: string
@@ -126,6 +127,7 @@ export const checkStored = <A, E, R>(
     return problems
   }, Time.unskipped))
 
+/** Counts the run in `added`, for each added step that it would do. */
 const checkRun = Effect.fnUntraced(
   function*(
     store: Store,
@@ -143,9 +145,10 @@ const checkRun = Effect.fnUntraced(
       (yield* Trial.check({ definition, context: definition.context, pacing }, journal, Limits.tickMillis))
     const reason = finding === undefined
       ? `the program has no actor, entity or workflow ${run.entityType}`
-      : finding.mismatch
-    const keys = [...finding?.added ?? []].filter((key) => !journal.entries.has(key))
-    for (const key of new Set(keys.map((key) => key.replace(/#\d+$/, "")))) {
+      : finding.mismatch ??
+        (finding.shifted && `the ${finding.shifted.kind} "${finding.shifted.name}" ${Payloads.warning}`)
+    const unrecorded = [...finding?.added ?? []].filter((key) => !journal.entries.has(key))
+    for (const key of new Set(unrecorded.map((key) => key.replace(/#\d+$/, "")))) {
       const step = `${key.replace("/", " \"")}" of the workflow ${Format.nameOf(run)}`
       if (added.size < Limits.problemsMax || added.has(step)) added.set(step, (added.get(step) ?? 0) + 1)
     }

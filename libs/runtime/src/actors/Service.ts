@@ -27,6 +27,7 @@ export interface Parts {
   readonly isRunner: boolean
   readonly exposed: Local
   readonly ready: Effect.Effect<void>
+  readonly isReady: () => boolean
 }
 
 /** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */

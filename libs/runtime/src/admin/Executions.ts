@@ -4,8 +4,7 @@ import { Effect, Stream } from "effect"
 import { Workflow as Definition } from "effect/workflow"
 import * as Limits from "../base/Limits.ts"
 import * as Stored from "../storage/Stored.ts"
-import { type Entity, part, textOf, timePart, workflowTypes } from "../storage/Layout.ts"
-import { folders } from "../storage/Folders.ts"
+import type { Entity } from "../storage/Layout.ts"
 import type { Store } from "../storage/Store.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import type { Journal } from "../workflows/journal/Journal.ts"
@@ -17,8 +16,11 @@ import type { Failure } from "./Application.ts"
 import * as Keys from "./Keys.ts"
 import { requestAt } from "./Messages.ts"
 import * as Pages from "./Pages.ts"
-import { check, type Filter } from "./RunFilters.ts"
+import { check, type Filter, labelsOf } from "./RunFilters.ts"
 import { errorOf, type Exit, type Progress, type Status, type Step, type Workflow } from "./Views.ts"
+import { type Kept, keptIn } from "../streams/Format.ts"
+import * as Labels from "../workflows/journal/Labels.ts"
+import * as RunLists from "./RunLists.ts"
 
 export { statuses } from "../workflows/journal/Format.ts"
 export { type Filter, filterOf, type TextFilter } from "./RunFilters.ts"
@@ -42,7 +44,7 @@ export interface Count {
 }
 
 export interface Details extends Workflow {
-  /** In the order of their starts. A step that works in its first attempt is not stored yet. */
+  /** In the order of their starts. A step that works may be missing for its first second. */
   readonly steps: ReadonlyArray<Step>
   /** It has more than 10 000 steps, and the first ones are left out. */
   readonly hasMoreSteps: boolean
@@ -52,6 +54,18 @@ export interface Details extends Workflow {
   readonly waits: ReadonlyArray<Step>
   readonly parents: ReadonlyArray<Relative>
   readonly children: ReadonlyArray<Relative>
+  /** The repeated events that no wait has taken, if there are any. `first` has up to 100. */
+  readonly unread?: {
+    readonly count: number
+    readonly first: ReadonlyArray<{ readonly name: string; readonly sentMillis: number; readonly value: unknown }>
+  }
+  /** Its streams, if it has any, with the number of entries that each keeps. */
+  readonly streams?: ReadonlyArray<Kept>
+  /**
+   * From its second round on. `continueWith` begins a round. So do a restart, and a failed step that `SuspendOnFailure` will try again.
+   * `startedMillis` is the start of the first step that the run still has.
+   */
+  readonly round?: { readonly number: number; readonly startedMillis?: number }
 }
 
 /** The newest first. While a runner has layout 1, all runs are read, in the order of their names and ids. */
@@ -70,11 +84,10 @@ export const list = Effect.fnUntraced(
         })
       )
     }
-    const [since, until] = boundsOf(filter).map((time) => Buffer.from(time))
-    const source = Pages.merged(store, (yield* groupsOf(store, filter)).map(({ prefix }) => prefix), true, since)
+    const source = RunLists.sourceOf(store, filter, yield* RunLists.groupsOf(store, filter))
     // A run that changes its status between two reads is in both.
     const seen = new Set<string>()
-    return yield* Pages.list((after, limit) => source(after ?? until, limit), paging, (key) => {
+    return yield* Pages.list(source, paging, (key) => {
       const entity = Listing.entityAt(store, key)
       return seen.size === seen.add(JSON.stringify(entity)).size ? Effect.undefined : select(store, filter, entity)
     })
@@ -91,14 +104,9 @@ export const count = Effect.fnUntraced(
       if (more > 0) counts.set(key, { name, status, count: (counts.get(key)?.count ?? 0) + more })
     }
     if (yield* Listing.isComplete(store)) {
-      const [since, until] = boundsOf(filter)
       yield* Effect.forEach(
-        since < until ? yield* groupsOf(store, filter) : [],
-        (group) =>
-          Effect.map(
-            store.client.count({ from: group.prefix + since, to: group.prefix + until, timeout: Limits.scanMillis }),
-            (found) => add(group, found)
-          ),
+        yield* RunLists.groupsOf(store, filter),
+        (group) => Effect.map(RunLists.count(store, filter, group), (found) => add(group, found)),
         { concurrency: Limits.readsMax }
       )
     } else {
@@ -128,7 +136,7 @@ export const show = Effect.fnUntraced(function*(store: Store, which: Execution):
     ...progressOf(exit)
   }))
   const steps = [
-    ...entries.map((entry) => stepOf(entry, isOpen(entry))),
+    ...entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, isOpen(entry))),
     ...events,
     ...yield* layout1Sleeps(store, journal)
   ].sort((one, other) => one.startedMillis - other.startedMillis)
@@ -137,6 +145,18 @@ export const show = Effect.fnUntraced(function*(store: Store, which: Execution):
     steps: steps.slice(-Limits.listMax),
     hasMoreSteps: steps.length > Limits.listMax,
     hasUndone: journal.hasUndone,
+    ...journal.unread.size > 0 && {
+      unread: {
+        count: journal.unread.size,
+        first: journal.unread.all.slice(0, Limits.listDefault).map((one) => ({
+          name: one.name,
+          sentMillis: one.sentAt,
+          value: valueOf(one)
+        }))
+      }
+    },
+    ...journal.output && { streams: keptIn(journal.output) },
+    ...journal.head?.generation !== undefined && { round: roundOf(journal.head.generation, entries) },
     waits: steps.filter(({ status }) => status === "running").slice(0, Limits.listMax),
     parents: yield* relatives(store, [Format.firstParentOf(journal.start!), ...journal.parents]),
     children: yield* relatives(store, [...entries.filter(isOpen), ...entries].map(({ child }) => child))
@@ -168,43 +188,18 @@ export const load = Effect.fnUntraced(
 const notFound = ({ id, name }: Execution): AdminError =>
   AdminError.of("NotFound", `there is no workflow ${name} "${id}": give its key, or an execution id from the list`)
 
-const boundsOf = ({ sinceMillis = 0, untilMillis = Infinity }: Filter): readonly [string, string] => [
-  timePart(sinceMillis),
-  timePart(untilMillis)
-]
-
-/** The ranges below `run/` that a filter covers. Finding a name takes one read. */
-const groupsOf = (store: Store, filter: Filter) =>
-  Effect.map(
-    Effect.forEach(
-      filter.status === undefined ? Format.statuses : [filter.status],
-      Effect.fnUntraced(function*(status) {
-        const start = `${store.layout.runs}${status}/`
-        const groupOf = (type: string) => ({
-          status,
-          name: textOf(type).slice(workflowTypes.length),
-          prefix: `${start}${type}/`
-        })
-        const types = filter.name === undefined
-          ? yield* folders(store, start)
-          : [part(workflowTypes + filter.name)]
-        return types.map(groupOf)
-      }),
-      { concurrency: "unbounded" }
-    ),
-    (all) => all.flat()
-  )
-
 const select = (
   store: Store,
-  { name, sinceMillis = -Infinity, status, untilMillis = Infinity }: Filter,
+  filter: Filter,
   entity: Entity
 ): Effect.Effect<Workflow | undefined, ClientError> =>
   Effect.map(Requests.find(store, entity), (found) => {
+    const { name, sinceMillis = -Infinity, status, untilMillis = Infinity } = filter
     const view = found && viewOf(found)
     const isWanted = view !== undefined && view.name === (name ?? view.name) &&
       view.status === (status ?? view.status) &&
-      view.startedMillis >= sinceMillis && view.startedMillis < untilMillis
+      view.startedMillis >= sinceMillis && view.startedMillis < untilMillis &&
+      labelsOf(filter).every(([name, value]) => found!.head?.labels?.values[name] === value)
     return isWanted ? view : undefined
   })
 
@@ -212,11 +207,14 @@ const viewOf = (
   { head, replyId, result, start }: Pick<Requests.Found, "head" | "replyId" | "result" | "start">
 ): Workflow => {
   const [{ address, requestId }, status] = [start.envelope, Format.statusOf(result, head)]
+  const { [Labels.limit]: waitsFor, ...labels } = head?.labels?.values ?? {}
   return {
     name: Format.nameOf(address),
     id: address.entityId,
     ...start.ownKey !== undefined && { key: start.ownKey },
     payload: Format.payloadOf(start),
+    ...Object.keys(labels).length > 0 && { labels },
+    ...waitsFor !== undefined && { waitsFor },
     startedMillis: Format.timeOf(requestId),
     ...result?._tag === "Complete" ? progressOf(result.exit) : result?.cause && { error: errorOf(result.cause) },
     ...replyId !== undefined && { stoppedMillis: Format.timeOf(replyId) },
@@ -226,7 +224,7 @@ const viewOf = (
 }
 
 const stepOf = (
-  { attempts, dueAt, endedAt, event, exit, kind, name, startedAt, ticket }: Format.Entry,
+  { attempts, dueAt, endedAt, event, exit, kind, name, isStopped, startedAt, taken, ticket, waitsFor }: Format.Entry,
   isOpen: boolean
 ): Step => ({
   kind,
@@ -236,15 +234,27 @@ const stepOf = (
   ...endedAt !== undefined && { stoppedMillis: endedAt },
   ...attempts?.error !== undefined && { failedAttempts: attempts.count, lastFailure: attempts.error },
   ...event !== undefined && { event },
-  ...ticket && { limit: ticket.key },
+  ...ticket && { limit: waitsFor ?? ticket.key },
+  ...isOpen && attempts?.isRunning === true && { isWorking: true },
   ...exit !== undefined
     ? progressOf(exit)
     : isOpen
     ? { status: "running", ...attempts?.error !== undefined && { error: attempts.error } }
     : { status: "failed", error: attempts?.error ?? "interrupted" },
   // The stored `true` or `false` would look like the value of the event.
-  ...kind === "event" && exit?._tag === "Success" && { result: exit.value === false ? "timed out" : "received" }
+  ...kind === "event" && exit?._tag === "Success" && { result: exit.value === false ? "timed out" : "received" },
+  ...taken && { value: valueOf(taken) },
+  ...isStopped && { result: "stopped" }
 })
+
+/** The place of a run in its limit outlasts a round, and so do events. */
+const roundOf = (generation: number, entries: ReadonlyArray<Format.Entry>): NonNullable<Details["round"]> => {
+  const steps = entries.filter((entry) => entry.kind !== "limit" && !Format.isMemo(entry))
+  const startedMillis = steps.reduce((first, { startedAt }) => Math.min(first, startedAt), Infinity)
+  return { number: generation + 1, ...steps.length > 0 && { startedMillis } }
+}
+
+const valueOf = ({ exit }: Format.Queued): unknown => exit._tag === "Success" ? exit.value : errorOf(exit.cause)
 
 /** The sleeps that only layout 1 has. */
 const layout1Sleeps = (

@@ -2,11 +2,12 @@
 import type { ClientError } from "@dkv/client"
 import { Effect } from "effect"
 import { Actors } from "../actors/Service.ts"
-import type { AdminError } from "./AdminError.ts"
+import { AdminError } from "./AdminError.ts"
 import * as Executions from "./Executions.ts"
 import type { Page, Paging } from "./Pages.ts"
 import * as RunRepairs from "./RunRepairs.ts"
 import type { Workflow } from "./Views.ts"
+import { mistyped } from "../base/Given.ts"
 
 export type { Count, Details, Filter } from "./Executions.ts"
 export type { Action, Repaired } from "./RunRepairs.ts"
@@ -20,11 +21,11 @@ type Named = string | { readonly _tag: string }
 
 /** Lists runs, the newest first. */
 export const list = (options: Executions.Filter & Paging = {}): Operation<Page<Workflow>> =>
-  Actors.use(({ store }) => Executions.list(store, options, options))
+  Effect.andThen(checkFields(options), Actors.use(({ store }) => Executions.list(store, options, options)))
 
 /** Counts runs by name and status. */
 export const count = (filter: Executions.Filter = {}): Operation<Array<Executions.Count>> =>
-  Actors.use(({ store }) => Executions.count(store, filter))
+  Effect.andThen(checkFields(filter), Actors.use(({ store }) => Executions.count(store, filter)))
 
 /** A run with its steps, its waits, its parents and its children. `id` is its `idempotencyKey`, or its execution id. */
 export const show = (workflow: Named, id: string): Operation<Executions.Details> =>
@@ -34,9 +35,33 @@ export const show = (workflow: Named, id: string): Operation<Executions.Details>
 export const repair = (workflow: Named, id: string, action: RunRepairs.Action): Operation<void> =>
   Effect.flatMap(operator, (given) => RunRepairs.one(given, { name: nameOf(workflow), id }, action))
 
-/** The same for all runs of a filter, which needs a name or a status. A restart needs the status. */
+/** The same for all runs of a filter, which needs a name, a status or a label. A restart needs the status. */
 export const repairAll = (filter: Executions.Filter, action: RunRepairs.Action): Operation<RunRepairs.Repaired> =>
-  Effect.flatMap(operator, (given) => RunRepairs.many(given, filter, action))
+  Effect.flatMap(Effect.andThen(checkFields(filter), operator), (given) => RunRepairs.many(given, filter, action))
+
+const fields: Readonly<Record<keyof (Executions.Filter & Paging), true>> = {
+  name: true,
+  status: true,
+  labels: true,
+  waitsFor: true,
+  sinceMillis: true,
+  untilMillis: true,
+  limit: true,
+  after: true
+}
+
+const synonyms = {
+  name: /^(?:workflow|type)$/,
+  status: /^state$/,
+  sinceMillis: /^(?:since|from)$/,
+  untilMillis: /^(?:until|before|to)$/
+}
+
+/** A filter with a mistyped field would select more runs. */
+const checkFields = (filter: object): Effect.Effect<void, AdminError> => {
+  const mistake = mistyped("the filter", filter, Object.keys(fields), synonyms)
+  return mistake === undefined ? Effect.void : Effect.fail(AdminError.of("Invalid", mistake))
+}
 
 const operator = Actors.useSync(({ sender, store }): RunRepairs.Operator => ({ ...store, nextId: sender.nextId }))
 

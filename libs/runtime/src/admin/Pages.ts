@@ -80,9 +80,7 @@ export const list = Effect.fnUntraced(function*<A>(
   { after, limit = Limits.listDefault }: Paging,
   select: (key: string) => Effect.Effect<A | undefined, ClientError>
 ): Effect.fn.Return<Page<A>, AdminError | ClientError> {
-  if (!Number.isInteger(limit) || limit < 1 || limit > Limits.listMax) {
-    return yield* AdminError.of("Invalid", `the limit of a list must be 1 to ${Limits.listMax}, not ${limit}`)
-  }
+  yield* checkLimit(limit)
   if (after !== undefined && !/^(?:[\da-f]{2})+$/.test(after)) {
     return yield* AdminError.of("Invalid", `${after} is no position in a list: give the one from the page before`)
   }
@@ -106,6 +104,11 @@ export const list = Effect.fnUntraced(function*<A>(
   }
   return cut()
 })
+
+export const checkLimit = (limit: number): Effect.Effect<void, AdminError> =>
+  Number.isInteger(limit) && limit >= 1 && limit <= Limits.listMax
+    ? Effect.void
+    : Effect.fail(AdminError.of("Invalid", `the limit of a list must be 1 to ${Limits.listMax}, not ${limit}`))
 
 /** Undefined if the key was deleted after it was listed. */
 export const read = ({ client }: Store, key: string): Effect.Effect<Client.KeyValue | undefined, ClientError> =>

@@ -13,6 +13,8 @@ import * as Keys from "./Keys.ts"
 import { isListingOf } from "./Messages.ts"
 import * as Pages from "./Pages.ts"
 import * as Repairs from "./Repairs.ts"
+import * as Stored from "../storage/Stored.ts"
+import * as Streams from "../streams/Format.ts"
 
 /** Removes the failed messages of these actors, and returns their number. */
 export const failed = (store: Store, filter: Keys.Filter): Effect.Effect<number, ClientError> =>
@@ -40,7 +42,7 @@ export interface Purged {
 }
 
 /**
- * Cancels and removes the messages of an actor, and then removes its state and its results. An actor in memory notices that at its
+ * Cancels and removes the messages of an actor, and then removes its streams, its state and its results. An actor in memory notices that at its
  * next commit, which has the condition that the state is unchanged, and goes on from its initial state.
  */
 export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): Effect.fn.Return<Purged, Failure> {
@@ -69,9 +71,19 @@ export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): 
       Stream.mapEffect((stored) => removeRequest(store, stored), { concurrency: Limits.readsMax }),
       Stream.runCount
     )
+    const index = yield* Pages.read(store, layout.output(entity))
+    if (index !== undefined) {
+      yield* Stored.removeRange(store, Streams.rangeOf(layout, entity, Streams.indexIn(index)!.id))
+    }
     const outcome = yield* client.transact({
-      if: [requests, mailbox ?? requests].map((range) => Transaction.every(range, Transaction.isMissing(range.prefix))),
+      if: [
+        ...[requests, mailbox ?? requests].map((range) =>
+          Transaction.every(range, Transaction.isMissing(range.prefix))
+        ),
+        Transaction.modRevision(layout.output(entity), "=", index?.modRevision ?? 0)
+      ],
       then: {
+        index: Transaction.remove(layout.output(entity)),
         state: Transaction.remove(layout.state(entity)),
         timers: Transaction.removeRange({ prefix: layout.timerName(entity, "") })
       }
@@ -79,7 +91,7 @@ export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): 
     if (!outcome.succeeded) continue
     const hadState = outcome.results.state.deleted > 0
     const results = yield* removeResults(store, entity, outcome.revision)
-    if (hadState || messages + results > 0) return { hadState, messages, results }
+    if (hadState || index !== undefined || messages + results > 0) return { hadState, messages, results }
     return yield* AdminError.of("NotFound", `${title} has nothing stored`)
   }
   return yield* AdminError.of(

@@ -1,12 +1,18 @@
 /** Which runs a list, a count or an action covers. */
 import { TimeText } from "@dkv/protocol"
-import { Clock, DateTime, Effect } from "effect"
+import { Clock, DateTime, Effect, Result } from "effect"
 import { type Status, statuses } from "../workflows/journal/Format.ts"
 import { AdminError } from "./AdminError.ts"
+import * as Labels from "../workflows/journal/Labels.ts"
+import { record } from "../base/Given.ts"
 
 export interface Filter {
   readonly name?: string | undefined
   readonly status?: Status | undefined
+  /** Runs that have all these labels. */
+  readonly labels?: Readonly<Record<string, string | number | boolean>> | undefined
+  /** Runs that wait for the limit with this key. */
+  readonly waitsFor?: string | undefined
   /** Runs that have started at or after this time, in milliseconds since 1970. */
   readonly sinceMillis?: number | undefined
   /** Runs that have started before this time. */
@@ -14,19 +20,41 @@ export interface Filter {
 }
 
 /** A filter whose times are text: an age such as `1h`, or a date of ISO 8601. A date without a zone is in UTC, as in the lists. */
-export interface TextFilter extends Pick<Filter, "name" | "status"> {
+export interface TextFilter extends Pick<Filter, "name" | "status" | "waitsFor"> {
+  /** Each is `NAME=VALUE`. */
+  readonly label?: ReadonlyArray<string> | undefined
   readonly since?: string | undefined
   readonly until?: string | undefined
 }
 
 export const filterOf = Effect.fnUntraced(
-  function*({ name, since, status, until }: TextFilter): Effect.fn.Return<Filter, AdminError> {
-    return { name, status, sinceMillis: yield* millisOf("since", since), untilMillis: yield* millisOf("until", until) }
+  function*({ label = [], name, since, status, until, waitsFor }: TextFilter): Effect.fn.Return<Filter, AdminError> {
+    const labels = Object.fromEntries(label.map((text) => [text.split("=", 1)[0]!, text.slice(text.indexOf("=") + 1)]))
+    if (label.some((text) => !text.includes("=")) || Object.keys(labels).length < label.length) {
+      return yield* invalid(`write each label once, as NAME=VALUE, and not "${label.join(", ")}"`)
+    }
+    return {
+      name,
+      status,
+      labels,
+      waitsFor,
+      sinceMillis: yield* millisOf("since", since),
+      untilMillis: yield* millisOf("until", until)
+    }
   }
 )
 
 /** A program without types can give anything, and must not get an empty list for it. */
-export const check = ({ sinceMillis = 0, status, untilMillis = 0 }: Filter): Effect.Effect<void, AdminError> => {
+export const check = (
+  { labels = {}, sinceMillis = 0, status, untilMillis = 0 }: Filter
+): Effect.Effect<void, AdminError> => {
+  const given = Result.try(() => Labels.own({}, Labels.editsOf(record("labels", labels))))
+  if (Result.isFailure(given)) return invalid((given.failure as Error).message)
+  // Without this, a variable that is not set would select the runs of all customers.
+  const empty = Object.keys(labels).find((name) => !Object.hasOwn(given.success, name))
+  if (empty !== undefined) {
+    return invalid(`the label ${empty} of the filter has no value: give one, or leave the label out`)
+  }
   if (status !== undefined && !statuses.includes(status)) {
     return invalid(`${status} is no status: give one of ${statuses.join(", ")}`)
   }
@@ -34,6 +62,11 @@ export const check = ({ sinceMillis = 0, status, untilMillis = 0 }: Filter): Eff
     ? invalid("sinceMillis and untilMillis must be milliseconds since 1970")
     : Effect.void
 }
+
+export const labelsOf = ({ labels = {}, waitsFor }: Filter): Array<readonly [name: string, value: string]> =>
+  Object.entries({ ...labels, ...waitsFor !== undefined && { [Labels.limit]: waitsFor } }).map((
+    [name, value]
+  ) => [name, String(value)])
 
 const datePattern = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?)?$/
 

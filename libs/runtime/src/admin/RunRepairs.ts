@@ -15,14 +15,22 @@ import { AdminError } from "./AdminError.ts"
 import { change, type Failure } from "./Application.ts"
 import { type Execution, type Filter, find, list, load } from "./Executions.ts"
 import * as Keys from "./Keys.ts"
+import * as Queueing from "../workflows/journal/Queueing.ts"
+import { labelsOf } from "./RunFilters.ts"
 
 export type Action =
   | { readonly action: "resume" | "interrupt" | "kill" | "purge" }
   /** Without `from`, all steps run again. */
   | { readonly action: "restart"; readonly from?: string | undefined }
   | { readonly action: "skip"; readonly step: string }
-  /** The value is JSON, as the schema of the event encodes it. */
-  | { readonly action: "signal"; readonly event: string; readonly value?: unknown }
+  /** The value is JSON, as the schema of the event encodes it. By default, the event `repeats` if it has an idempotency key, or if the journal of the run shows that. */
+  | {
+    readonly action: "signal"
+    readonly event: string
+    readonly value?: unknown
+    readonly repeats?: boolean | undefined
+    readonly idempotencyKey?: string | undefined
+  }
 
 export interface Repaired {
   readonly runs: number
@@ -70,8 +78,10 @@ export const many = (operator: Operator, filter: Filter, action: Action): Effect
         reason === undefined ? { ...sum, runs: sum.runs + 1 } : { reason, ...sum, refused: sum.refused + 1 }
     )
   })
-  if (filter.name === undefined && filter.status === undefined) {
-    return Effect.fail(AdminError.of("Invalid", "an action on many runs needs the name of a workflow, or a status"))
+  if (filter.name === undefined && filter.status === undefined && labelsOf(filter).length === 0) {
+    return Effect.fail(
+      AdminError.of("Invalid", "an action on many runs needs the name of a workflow, or a status, a label or a limit")
+    )
   }
   if (action.action === "restart" && filter.status === undefined) {
     return Effect.fail(
@@ -109,6 +119,21 @@ const apply = Effect.fnUntraced(
         store,
         (commits) => Requests.signal({ store, commits, nextId }, address, { name, exit: Exits.success(value) })
       )
+    if (action.action === "signal" && Format.isControl(action.event)) {
+      return yield* AdminError.of("Invalid", `${action.event} is no event of a program`)
+    }
+    if (
+      action.action === "signal" &&
+      (action.repeats ?? (action.idempotencyKey !== undefined || repeatsIn(yield* load(store, which), action.event)))
+    ) {
+      const sent = { name: action.event, exit: Exits.success(action.value), idempotencyKey: action.idempotencyKey }
+      const refusal = yield* change(
+        store,
+        (commits) =>
+          Effect.catchTag(Queueing.send({ store, commits, nextId }, address, sent), "Refused", Effect.succeed)
+      )
+      return refusal ? yield* AdminError.of("Refused", refusal.message) : undefined
+    }
     if (result?._tag === "Complete" && action.action !== "restart") return yield* refused(which, "has finished already")
     switch (action.action) {
       case "interrupt":
@@ -121,9 +146,6 @@ const apply = Effect.fnUntraced(
         return void (yield* change(store, (commits) => Requests.resume({ store, commits, nextId }, address)))
       case "signal": {
         const bytesMax = Limits.recordBytesMax - 2 * Limits.messageOverheadBytes
-        if (Format.isControl(action.event)) {
-          return yield* AdminError.of("Invalid", `${action.event} is no event of a program`)
-        }
         if (Buffer.byteLength(JSON.stringify(action) + action.event) > bytesMax) {
           return yield* AdminError.of(
             "Invalid",
@@ -189,6 +211,10 @@ const apply = Effect.fnUntraced(
   }
 )
 
+const repeatsIn = ({ entries, unread }: Journal, given: string): boolean =>
+  unread.first(given) !== undefined ||
+  entries.values().some(({ event, name, repeats }) => repeats && (event ?? name) === given)
+
 /** A runner before layout 3 does not see the steps of a folded run. It would do them all again. */
 const hasOlderRunner = Effect.fnUntraced(function*({ client, layout }: Store) {
   const [machines, runners] = yield* Effect.forEach(
@@ -202,7 +228,7 @@ const hasOlderRunner = Effect.fnUntraced(function*({ client, layout }: Store) {
 
 /** The key of the first step with this name. The attempt of an activity and the id of a child may be left out. */
 const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.Effect<string, AdminError> => {
-  const steps = inOrder.filter(({ kind }) => kind !== "marker")
+  const steps = inOrder.filter(({ kind }) => kind !== "marker" && kind !== "limit")
   const found = steps.find(({ name }) => name === given) ??
     steps.find(({ event, name }) => name.startsWith(`${given}/`) || event === given)
   return found === undefined
@@ -214,7 +240,7 @@ const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.E
 const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
   const { replied, replyId, result, start } = yield* find(store, which)
   if (result?._tag !== "Complete") return yield* refused(which, "has not finished: interrupt it first")
-  if (yield* Removal.hasRunningParent(store, start)) {
+  if (yield* Removal.hasParentInNeed(store, start)) {
     return yield* refused(which, "has a parent that may still need it: wait until that has finished")
   }
   yield* change(store, (commits) => Removal.remove(store, commits, start, replied))

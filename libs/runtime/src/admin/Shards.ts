@@ -1,6 +1,7 @@
 /** The runners, the shards, and who owns which. `Limits.machinesMax` and `Limits.shardsMax` bound these lists. */
 import { Client } from "@dkv/client"
 import { Array as Arr, Effect, Stream } from "effect"
+import * as Reports from "../placement/failover/Reports.ts"
 import type { Entry } from "../placement/Registry.ts"
 import { part, shardOf, textOf } from "../storage/Layout.ts"
 import * as Records from "../storage/Records.ts"
@@ -8,18 +9,43 @@ import type { Store } from "../storage/Store.ts"
 import { type Failure, settings } from "./Application.ts"
 import type { Runner, Shard } from "./Views.ts"
 
+export interface Unreachable {
+  readonly address: string
+  readonly from: ReadonlyArray<string>
+  /** Empty if it is not known. */
+  readonly cause: string
+}
+
 export const runners = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Runner>, Failure> {
   const locks = yield* below(store, store.layout.locks)
+  const reported = new Set((yield* unreachable(store)).map(({ address }) => address))
   return (yield* below(store, store.layout.runners)).map(([address, stored]) => {
     const { isHealthy, runner } = Records.decode<Entry>(stored)
     const { groups, weight } = JSON.parse(runner) as Pick<Runner, "groups" | "weight">
     return {
       address,
-      isHealthy,
+      isHealthy: isHealthy && !reported.has(address),
       groups,
       weight,
       shards: locks.filter(([, { lease }]) => lease === stored.lease).length
     }
+  })
+})
+
+/** The runners that another one cannot reach. A runner with a wrong certificate reaches no other, so its report alone does not count. */
+export const unreachable = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Unreachable>, Failure> {
+  const { layout } = store
+  const keysBelow = (prefix: string) =>
+    Effect.map(below(store, prefix), (all) => new Map(all.map(([name, stored]) => [prefix + name, stored])))
+  const reports = yield* keysBelow(layout.unreachable)
+  if (reports.size === 0) return []
+  const known = { layout, reports, runners: yield* keysBelow(layout.runners) }
+  const addressOf = (key: string): string => key.slice(layout.runners.length)
+  return [...known.runners.keys()].flatMap((key) => {
+    const counted = Reports.about(known, key)
+      .filter(({ watcherKey }) => Reports.isCutOff(known, key) || !Reports.isCutOff(known, watcherKey))
+    const from = counted.map(({ watcherKey }) => addressOf(watcherKey)).sort()
+    return counted.length === 0 ? [] : [{ address: addressOf(key), from, cause: counted[0]!.cause }]
   })
 })
 

@@ -7,7 +7,7 @@ import { millisOf } from "./Keys.ts"
 
 export interface Runner {
   readonly address: string
-  /** An unhealthy runner gets no shards. */
+  /** False if another runner cannot reach it. It keeps its shards if some can, or if no other runner could take them. */
   readonly isHealthy: boolean
   readonly groups: ReadonlyArray<string>
   readonly weight: number
@@ -68,11 +68,14 @@ export interface Workflow extends Progress {
   /** Its `idempotencyKey`. */
   readonly key?: string
   readonly payload: unknown
+  readonly labels?: Readonly<Record<string, string>>
+  /** The key of the limit that it, or one of its steps, waits for. */
+  readonly waitsFor?: string
   readonly startedMillis: number
 }
 
 export interface Step extends Progress {
-  /** `step`, `activity`, `call`, `send`, `read`, `sleep`, `child`, `marker`, `event` for a wait, or `deferred` for an event that has come. */
+  /** `step`, `activity`, `call`, `send`, `read`, `sleep`, `child`, `marker`, `limit`, `event` for a wait, or `deferred` for an event that has come. */
   readonly kind: string
   /** That of an activity ends with the number of its attempt. */
   readonly name: string
@@ -86,6 +89,10 @@ export interface Step extends Progress {
   readonly event?: string
   /** The key of the limit in which it has a place, or waits for one. */
   readonly limit?: string
+  /** An attempt is running now. */
+  readonly isWorking?: boolean
+  /** That of the repeated event which this wait has taken. */
+  readonly value?: unknown
 }
 
 export type Stuck = Records.Notice

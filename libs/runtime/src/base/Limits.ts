@@ -25,6 +25,15 @@ export const soleLeaseMillis = 60_000
 /** How long a process that has to end waits for its member to close, or for the program's own listeners of a signal. */
 export const exitMillis = 10_000
 
+/** How long `serve` waits for another process to leave its directory. The steps of that process have 15 s to end. */
+export const successorMillis = 20_000
+
+/** After a signal, the requests of Next.js have this time before the application closes. An open stream takes all of it. */
+export const requestsMillis = 3000
+
+/** After a signal, the last spans have this time to reach their collector. Then the process ends without them. */
+export const flushMillis = 2000
+
 /** A terminal and npm both pass Ctrl-C on. So a further signal counts only after this time. */
 export const sameSignalMillis = 1000
 
@@ -227,6 +236,10 @@ export const overlapUnitsMin = 24
 /** A transaction waits so many turns of the event loop for the handlers and runs that can go on. */
 export const gatherTurnsMax = 4
 
+/** It waits for the callers of the last one for this share of the time that that took, and at most so long. See `storage/Linger.ts`. */
+export const lingerCommitShare = 0.5
+export const lingerCommitMillisMax = 5
+
 /** The timers that a runner moves into inboxes at once. A shard begins with the second number, and takes more while more are due. */
 export const movedTimersMax = 512
 export const movedTimersMin = 4
@@ -347,11 +360,20 @@ export const lateAttemptsMax = 6
 /** The same for a call whose answer the body needs for its compensation. An actor answers after most outages. */
 export const lateCallsMax = 30
 
+/** A timer is stored with so many of the random numbers that the body has read before it. A replay gets new ones for the others. */
+export const timerRandomsMax = 8
+
+/** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
+export const ancestorsMax = 1000
+
 /** Of so many steps beside a failure, a trial finds out whether they have lost a race. */
 export const rivalsMax = 16
 
-/** The result of a `DurableDeferred.raceAll` is stored with the counts of so many names of its steps. Further names must not repeat. */
+/** The result of a `DurableDeferred.raceAll` is stored with the numbers of so many names of its steps. Further names must not repeat. */
 export const raceNamesMax = 1000
+
+/** Such a race and a branch beside it can take turns with one name so often. Beyond that, a replay is blocked. */
+export const raceRangesMax = 10_000
 
 /** A run that stops may still read so many states. */
 export const lateReadsMax = 16
@@ -460,3 +482,40 @@ export const linkSilentTicksMax = 1
 /** A member keeps the watches for so many pairs of a user and an application, each for this time after its last request. So it keeps a link. */
 export const relaysMax = 1024
 export const relayIdleMillis = 60_000
+
+/** The repeated events that one run has not taken, by their size. The position in this list is part of their keys. */
+export const unreadEvents: ReadonlyArray<{ readonly bytesMax: number; readonly countMax: number }> = [
+  { bytesMax: 2048, countMax: 10_000 },
+  { bytesMax: 32 * 1024, countMax: 1000 },
+  { bytesMax: recordBytesMax - 2 * messageOverheadBytes, countMax: 32 }
+]
+
+/** The streams of one actor or run. */
+export const streamsMax = 16
+
+/** The JSON of the entries in one key, unless it has only one. And the keys of one read. */
+export const chunkLengthMax: number = 64 * 1024
+export const readChunksMax = 16
+
+/** An append waits while its step has so much that is not stored. A step that does not wait is refused at the second length. */
+export const appendAheadLength: number = 256 * 1024
+export const unstoredLengthMax: number = 32 * 1024 * 1024
+
+/** The keys that one delete of a range may have. A hundred count as one write, because a transaction may delete 100 000. */
+export const rangeKeysMax = 10_000
+export const rangeKeysPerWrite = 100
+
+/** The work of an aborted step has this time to return. */
+export const abortMillis = 2000
+
+/** The labels of a run, and the characters of a name and of a value. */
+export const labelsMax = 16
+export const labelNameLengthMax = 64
+export const labelLengthMax = 512
+
+/** The limits of one step or run, and the highest priority. That is part of stored keys. */
+export const limitsMax = 8
+export const priorityMax = 1_000_000
+
+/** A runner repeats its commit for a limit so often without a pause. */
+export const limitConflictsMax = 8

@@ -1,4 +1,4 @@
-import { Data, SchemaIssue } from "effect"
+import { Data, Formatter, SchemaIssue } from "effect"
 import * as Limits from "./Limits.ts"
 
 /** A payload does not fit its schema, so nothing was sent. With Effect, it is a defect. */
@@ -9,10 +9,18 @@ export class PayloadError extends Data.TaggedError("PayloadError")<{
 
 export const payloadError = (title: string, issue: SchemaIssue.Issue, details?: string): PayloadError => {
   const issues = SchemaIssue.makeFormatterStandardSchemaV1()(issue).issues.slice(0, Limits.batchMax)
-    .map(({ message, path = [] }) => ({ path: path as ReadonlyArray<string | number>, message }))
+    .map(({ message, path = [] }) => ({ path: path.map(partOf), message }))
   const lines = issues.map(({ message, path }) => path.length === 0 ? message : `${path.join(".")}: ${message}`)
   return new PayloadError({
     message: `the payload of ${title} does not fit its schema: ${details ?? lines.join("; ")}`,
     issues
   })
 }
+
+/** A library may give any key of a map, or null for an element of a set. */
+const partOf = (key: unknown): string | number =>
+  Number.isSafeInteger(key)
+    ? key as number
+    : typeof key === "object" && key !== null
+    ? Formatter.format(key)
+    : String(key)

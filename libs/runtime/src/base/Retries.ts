@@ -68,8 +68,8 @@ export const untilRoom = <E extends Error>(commit: Effect.Effect<void, E>): Effe
   )
 
 /**
- * Repeats a step while the cluster does not answer, or if its lease has ended, as after a pause of the process. Each attempt that fails
- * releases what it has taken.
+ * Repeats a step while the cluster does not answer, or if its lease has ended, as after a pause of the process. It also waits for the
+ * level of a new cluster, which rises only when its last member is up. Each attempt that fails releases what it has taken.
  */
 export const starting = <A>(
   step: Effect.Effect<A, ActorsError | ClientError, Scope.Scope>
@@ -78,8 +78,17 @@ export const starting = <A>(
     Effect.flatMap(Effect.scope, Scope.fork),
     (scope) => Effect.onError(Scope.provide(step, scope), () => Scope.close(scope, Exit.void))
   ).pipe(
+    Effect.tapErrorTag(
+      "ClientError",
+      (error) =>
+        error.detail === "Unsupported"
+          ? Warnings.warn(error, `actors wait for their cluster: ${whyOf(error)}`)
+          : Effect.void
+    ),
     Effect.retry({
-      while: (error) => error._tag === "ClientError" && (isTemporary(error) || error.detail === "LeaseNotFound"),
+      while: (error) =>
+        error._tag === "ClientError" &&
+        (isTemporary(error) || error.detail === "LeaseNotFound" || error.detail === "Unsupported"),
       schedule: Schedule.upTo(Schedule.spaced(Limits.retryMillis), { duration: Limits.startMillis })
     }),
     Effect.catchTag(
@@ -91,5 +100,5 @@ export const starting = <A>(
 const whyOf = ({ detail, message }: ClientError): string =>
   detail !== "Unsupported"
     ? message
-    : `its level is too low for them (${message}). A new cluster begins at the lowest level, and DKV_KEEP_LEVEL holds it there: ` +
-      "start all members without that variable, and set it only for an upgrade"
+    : `its level is too low for them (${message}). A new cluster has the lowest level until all its members run. ` +
+      "DKV_KEEP_LEVEL holds it there, so set that variable only for an upgrade"

@@ -25,6 +25,9 @@ export const sleepUntil = (at: number, millisMax: number = Limits.sleepMillisMax
     return clock.sleep(Duration.millis(program === undefined ? Math.min(millis, millisMax) : millis))
   })
 
+/** Such a clock may stand still for ever. */
+export const isTestClock = (clock: Clock.Clock): boolean => "adjust" in clock
+
 /** For short waits of the runtime in a fiber of the program. They end also while the clock of a test stands still. */
 export const unskipped: Clocks["unskipped"] = (effect) =>
   Effect.withFiber((fiber) => fiber.getRef(Skipping)?.unskipped(effect) ?? effect)

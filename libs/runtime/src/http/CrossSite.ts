@@ -39,3 +39,18 @@ export const headersOf = ({ headers, method }: Request, allowed: ReadonlyArray<s
 
 const isAllowed = (origin: string | null, allowed: ReadonlyArray<string>): origin is string =>
   origin !== null && allowed.some((one) => one === origin || one === "*")
+
+/** By DNS rebinding, a foreign page becomes the same site as a server without TLS. Only its `Host` then shows what it is. */
+export const hostRefusalOf = (
+  { headers }: Request,
+  url: URL,
+  allowed: ReadonlyArray<string> | undefined
+): Problem.Problem | undefined => {
+  if (allowed === undefined) return undefined
+  const nameOf = (host: string): string | undefined =>
+    URL.parse(host.includes("://") ? host : `http://${host}`)?.hostname
+  const name = nameOf(headers.get("host") ?? url.host)
+  return name !== undefined && [allowed].flat().some((host) => nameOf(host) === name)
+    ? undefined
+    : Problem.make("permission_denied", `this server does not answer for the host ${name}: add it to allowHosts`)
+}

@@ -12,6 +12,8 @@ import type { Operation } from "../delivery/relay/Operation.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
 import type { Actors } from "../actors/Service.ts"
 import * as Values from "./Values.ts"
+import type { DurableStream } from "../DurableStream.ts"
+import { isOn } from "../base/Given.ts"
 
 export interface ExposedActor {
   readonly entry: Catalog.Actor
@@ -25,6 +27,8 @@ export interface Selection {
   readonly calls?: ReadonlyArray<string> | undefined
   /** Whether the state can be read and followed. Default true. */
   readonly state?: boolean | undefined
+  /** Default: none. */
+  readonly streams?: ReadonlyArray<DurableStream> | undefined
 }
 
 export const make = Effect.fnUntraced(
@@ -48,6 +52,7 @@ export const make = Effect.fnUntraced(
         const stored = payload === undefined ? undefined : { value: Buffer.from(JSON.stringify(payload)) }
         return Effect.flatMap(state.decode(stored), encode)
       }
+      if (operation.isPreview === true) return Effect.map(validators.get(name)!(payload), (value) => ({ value }))
       if (timeout <= 0) {
         return Effect.fail(Problem.make("invalid_argument", "a call needs time for its result: use send"))
       }
@@ -67,7 +72,8 @@ export const make = Effect.fnUntraced(
     const entry: Catalog.Actor = {
       name: type,
       calls: rpcs.map((rpc) => Values.describeCall(rpc)),
-      ...selection.state !== false && {
+      ...Values.describeStreams(selection.streams),
+      ...isOn(`state of the exposed ${type}`, selection.state ?? true) && {
         state: {
           schema: Values.describe(definition.state, "output"),
           version: definition.version ?? 1,

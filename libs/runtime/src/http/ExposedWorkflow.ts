@@ -9,7 +9,7 @@ import { repair } from "../admin/InProgram.ts"
 import * as Exits from "../workflows/journal/Exits.ts"
 import type * as Format from "../workflows/journal/Format.ts"
 import type * as Catalog from "../delivery/relay/Catalog.ts"
-import type { Operation } from "../delivery/relay/Operation.ts"
+import type { Operation, Prepared } from "../delivery/relay/Operation.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
 import { isFull } from "../base/Retries.ts"
 import * as Headroom from "../delivery/outbox/Headroom.ts"
@@ -18,6 +18,12 @@ import * as Records from "../storage/Records.ts"
 import * as Failures from "./Failures.ts"
 import type { Started } from "./Runs.ts"
 import * as Values from "./Values.ts"
+import type { DurableStream } from "../DurableStream.ts"
+import { ClientError } from "@dkv/client"
+import * as Queueing from "../workflows/journal/Queueing.ts"
+import { repeats } from "../workflows/steps/Waits.ts"
+import { firstPayload } from "./GeneratedKeys.ts"
+import * as Warnings from "../base/Warnings.ts"
 
 export interface ExposedWorkflow {
   readonly entry: Catalog.Workflow
@@ -34,23 +40,62 @@ export interface Event {
 
 type Plain = Workflow.Workflow<string, Schema.Struct<{}>, Schema.Unknown, Schema.Never>
 
-export const make = (workflow: Workflow.Any, events: ReadonlyArray<Event>): ExposedWorkflow => {
+export const make = (
+  workflow: Workflow.Any,
+  events: ReadonlyArray<Event>,
+  streams?: ReadonlyArray<DurableStream>
+): ExposedWorkflow => {
   const validate = Values.validatorOf(workflow._tag, workflow.payloadSchema)
-  const checks = new Map(events.map(({ name, successSchema }): [string, Values.Validator] => {
-    const decode = Values.validatorOf(name, successSchema)
-    return [name, (json) => Effect.flatMap(decode(json), Exits.codecOf(successSchema).encode)]
-  }))
+  const checks = new Map(
+    events.map((
+      { name, successSchema }
+    ) => [name, { ...Exits.codecOf(successSchema), decode: Values.validatorOf(name, successSchema) }])
+  )
+  const { encode } = Exits.codecOf(workflow.payloadSchema)
+  const keyOf = (input: unknown): string => String(workflow.idempotencyKey(input))
+  const unstableKey =
+    `the key of ${workflow._tag} is another one at each reading, so a start cannot be checked or repeated: ` +
+    "generate it as a default in the schema of the payload, and not in a transform or in key"
+  const inputOf = Effect.fnUntraced(function*(operation: Operation) {
+    const input = yield* validate(operation.prepared ?? operation.payload)
+    if (operation.idempotencyKey === undefined || keyOf(input) === keyOf(yield* validate(operation.payload))) {
+      return input
+    }
+    const key = keyOf(input)
+    if (keyOf(input) !== key) yield* Warnings.warn(unstableKey, unstableKey)
+    return yield* validate(yield* firstPayload(operation, yield* encode(input)))
+  })
+  const preview = Effect.fnUntraced(
+    function*({ kind, name, payload }: Operation): Effect.fn.Return<Prepared, Problem.Problem> {
+      if (kind !== "start") return { value: yield* checks.get(name!)!.decode(payload) }
+      const value = yield* validate(payload)
+      const key = keyOf(value)
+      return key === keyOf(value)
+        ? { value, key, json: yield* encode(value) }
+        : yield* Effect.die(new Error(unstableKey))
+    }
+  )
   return {
     entry: {
       ...Values.describeCall(workflow),
-      events: events.map(({ name, successSchema }) => ({ name, payload: Values.describe(successSchema, "input") }))
+      events: events.map((event) => ({
+        name: event.name,
+        payload: Values.describe(event.successSchema, "input"),
+        ...repeats(event) && { repeats: true }
+      })),
+      ...Values.describeStreams(streams)
     },
-    perform: ({ id, kind, name = "", payload, type }) => {
+    perform: (operation) => {
+      const { id, idempotencyKey, kind, name = "", payload, type } = operation
+      if (operation.isPreview === true) return preview(operation)
       if (kind === "start") {
-        return Effect.flatMap(validate(payload), (input) => start(workflow as Plain, input as object))
+        return Effect.flatMap(inputOf(operation), (input) => start(workflow as Plain, input as object))
       }
-      const checked = checks.get(name)!(payload)
-      return kind === "check" ? checked : Effect.flatMap(checked, (value) => emit({ name: type, id }, name, value))
+      const checked = Effect.flatMap(checks.get(name)!.decode(payload), checks.get(name)!.encode)
+      const send = events.some((event) => event.name === name && repeats(event)) ? queue : emit
+      return kind === "check"
+        ? checked
+        : Effect.flatMap(checked, (value) => send({ name: type, id }, name, value, idempotencyKey))
     }
   }
 }
@@ -72,9 +117,33 @@ const start = (
     })
   )
 
+const queue = Effect.fnUntraced(
+  function*(
+    run: Executions.Execution,
+    name: string,
+    value: unknown,
+    idempotencyKey?: string
+  ): Effect.fn.Return<void, Problem.Problem, Actors> {
+    const { commits, sender: { headroom, nextId }, store } = yield* Actors
+    const { address } = (yield* Effect.mapError(Executions.find(store, run), Failures.ofAdmin)).start.envelope
+    const sent = { name, exit: Exits.success(value), idempotencyKey }
+    if (!(yield* headroom.forNewWork(2 * JSON.stringify(sent).length))) {
+      return yield* Effect.fail(Problem.make("unavailable", yield* headroom.explain))
+    }
+    yield* Effect.mapError(Queueing.send({ commits, nextId, store }, address, sent), (error) =>
+      error._tag === "Refused"
+        ? Problem.make(codes[error.reason], error.message)
+        : error.cause instanceof ClientError
+        ? Problem.ofClient(error.cause)
+        : Problem.unknown(error.message))
+  }
+)
+
+const codes = { Ended: "aborted", Full: "unavailable", TooLarge: "too_large" } as const
+
 /** The same event with the same value succeeds again, so a sender can repeat it. */
 const emit = (run: Executions.Execution, event: string, value: unknown): Effect.Effect<void, Problem.Problem, Actors> =>
-  repair(run.name, run.id, { action: "signal", event, value }).pipe(
+  repair(run.name, run.id, { action: "signal", event, value, repeats: false }).pipe(
     Effect.catchIf(
       ({ _tag, reason }) => _tag === "AdminError" && reason === "Refused",
       Effect.fnUntraced(function*(refusal: Failure) {

@@ -1,18 +1,22 @@
 /** Chooses the actors and workflows that can be reached from outside. `docs/guides/actors/http.md` is the manual. */
-import { Effect, Layer, Predicate } from "effect"
+import { Context, Effect, Layer, Predicate } from "effect"
 import type { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Calling from "../actors/Calling.ts"
 import * as Definitions from "../actors/Definitions.ts"
 import * as Limits from "../base/Limits.ts"
 import * as Answering from "../delivery/relay/Answering.ts"
 import * as Catalog from "../delivery/relay/Catalog.ts"
-import type { Provider } from "../delivery/relay/Operation.ts"
+import type { Operation, Provider } from "../delivery/relay/Operation.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
 import { Actors } from "../actors/Service.ts"
 import * as Records from "../storage/Records.ts"
 import * as ExposedActor from "./ExposedActor.ts"
 import * as ExposedWorkflow from "./ExposedWorkflow.ts"
 import * as Failures from "./Failures.ts"
+import type { DurableStream } from "../DurableStream.ts"
+import { OnBehalf } from "../base/OnBehalf.ts"
+import * as Spans from "../base/Spans.ts"
+import * as Values from "./Values.ts"
 
 interface AnyActor {
   readonly name: string
@@ -21,7 +25,11 @@ interface AnyActor {
 
 type Entry =
   | ExposedActor.Selection & { readonly actor: AnyActor }
-  | { readonly workflow: Workflow.Any; readonly events?: ReadonlyArray<ExposedWorkflow.Event> | undefined }
+  | {
+    readonly workflow: Workflow.Any
+    readonly events?: ReadonlyArray<ExposedWorkflow.Event> | undefined
+    readonly streams?: ReadonlyArray<DurableStream> | undefined
+  }
 
 /** A whole actor or a part of it, or a workflow with the events that may be sent to it. */
 export type Exposed = AnyActor | Workflow.Any | Entry
@@ -37,6 +45,8 @@ export const expose = (all: ReadonlyArray<Exposed>): Layer.Layer<never, never, N
     if (bytes > Limits.recordBytesMax) {
       return yield* mistake(`its schemas have ${bytes} bytes, and the limit is ${Limits.recordBytesMax}`)
     }
+    const untyped = Values.untypedIn(provider.catalog)
+    if (untyped !== undefined) yield* Effect.logWarning(untyped)
     yield* Effect.acquireRelease(
       Effect.sync(() => layers.add(provider)),
       () => Effect.sync(() => layers.delete(provider))
@@ -58,11 +68,11 @@ const providerOf = Effect.fnUntraced(
     const workflows = new Map<string, ExposedWorkflow.ExposedWorkflow>()
     for (const [at, entry] of entries.entries()) {
       // A mistyped `calls` must not expose all calls.
-      const options = "workflow" in entry ? ["workflow", "events"] : ["actor", "calls", "state"]
+      const options = "workflow" in entry ? ["workflow", "events", "streams"] : ["actor", "calls", "state", "streams"]
       const other = Object.keys(entry).find((name) => !options.includes(name))
       if (other !== undefined) return yield* mistake(`${other} is no option: give ${options.join(", ")}`)
       if ("workflow" in entry) {
-        workflows.set(entry.workflow._tag, ExposedWorkflow.make(entry.workflow, entry.events ?? []))
+        workflows.set(entry.workflow._tag, ExposedWorkflow.make(entry.workflow, entry.events ?? [], entry.streams))
       } else {
         const known = Definitions.of(entry.actor)
         if (known === undefined) return yield* mistake(`entry ${at + 1} is neither an actor nor a workflow`)
@@ -75,6 +85,11 @@ const providerOf = Effect.fnUntraced(
       actors: Array.from(actors.values(), ({ entry }) => entry),
       workflows: Array.from(workflows.values(), ({ entry }) => entry)
     }
+    const contextOf = ({ caller, traceparent }: Operation): typeof context =>
+      Spans.withParent(
+        caller === undefined ? context : Context.add(context, OnBehalf, caller),
+        Spans.ofHeader(traceparent)
+      )
     const perform: Provider["perform"] = (operation) =>
       Effect.suspend(() => {
         // A request in the store may have been written by hand.
@@ -82,7 +97,10 @@ const providerOf = Effect.fnUntraced(
         return lack === undefined
           ? (Catalog.isOfWorkflow(operation) ? workflows : actors).get(operation.type)!.perform(operation)
           : Effect.fail(Problem.make("not_found", lack))
-      }).pipe(Effect.catchDefect((defect) => Failures.logged(operation.type, defect)), Effect.setContext(context))
+      }).pipe(
+        Effect.catchDefect((defect) => Failures.logged(operation.type, defect)),
+        Effect.setContext(contextOf(operation))
+      )
     const parts = yield* Actors
     const hasEmptyInbox: Answering.Runner["hasEmptyInbox"] = ({ id: entityId, type: entityType }, revision) => {
       const group = actors.get(entityType)?.group

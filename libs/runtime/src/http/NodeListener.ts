@@ -1,26 +1,40 @@
-/** Connects a function from `Request` to `Response` to `node:http` and Express. */
+/** Connects a function from `Request` to `Response` to `node:http`, `node:http2`, Express and Fastify. */
 import { Effect, Result } from "effect"
-import type { IncomingMessage, ServerResponse } from "node:http"
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http"
+import type { Http2ServerRequest, Http2ServerResponse } from "node:http2"
 import { Readable } from "node:stream"
 import type { HandlerOptions } from "./Handler.ts"
+
+/** Fastify wraps the objects of Node. */
+type Incoming = (IncomingMessage | Http2ServerRequest | { readonly raw: IncomingMessage | Http2ServerRequest }) & {
+  readonly body?: unknown
+}
+type Outgoing = ServerResponse | Http2ServerResponse | {
+  readonly raw: ServerResponse | Http2ServerResponse
+  hijack(): unknown
+  getHeaders(): OutgoingHttpHeaders | Record<string, OutgoingHttpHeaders[string]>
+}
 
 /** `fetch` is the handler of actors, or a function of the program that calls it. */
 export const nodeListener =
   (
     fetch: (request: Request, options?: HandlerOptions) => Response | Promise<Response>,
     options?: HandlerOptions
-  ): (incoming: IncomingMessage, outgoing: ServerResponse) => void =>
-  (incoming, outgoing) => {
+  ): (incoming: Incoming, outgoing: Outgoing) => void =>
+  (given, reply) => {
+    // HTTP/2 has the same methods (Node's "Compatibility API").
+    const incoming = (given instanceof Readable || !("raw" in given) ? given : given.raw) as IncomingMessage
+    const outgoing = unwrapped(reply)
     const controller = new AbortController()
-    const request = Result.try(() => requestOf(incoming, controller.signal))
+    const request = Result.try(() => requestOf(incoming, given.body, controller.signal))
     if (Result.isFailure(request)) {
       return void outgoing.writeHead(400).end("the method, the host or the path is not valid\n")
     }
-    outgoing.once("close", () => outgoing.writableFinished || controller.abort())
+    outgoing.once("close", () => outgoing.writableEnded || controller.abort())
     // The next request on this connection comes after the rest of a body that was refused.
     outgoing.once("finish", () => incoming.removeAllListeners("data").resume())
     Effect.promise(() => Promise.resolve(fetch(request.success, options))).pipe(
-      Effect.flatMap((response) => send(response, outgoing)),
+      Effect.flatMap((response) => send(response, outgoing, controller.signal)),
       Effect.catchCause((cause) =>
         Effect.map(
           Effect.logError("could not answer a request of HTTP", cause),
@@ -31,43 +45,70 @@ export const nodeListener =
     )
   }
 
-const requestOf = (incoming: IncomingMessage, signal: AbortSignal): Request => {
+const unwrapped = (reply: Outgoing): ServerResponse => {
+  if (!("hijack" in reply)) return reply as ServerResponse
+  reply.hijack()
+  for (const [name, value] of Object.entries(reply.getHeaders())) {
+    if (value !== undefined) reply.raw.setHeader(name, value)
+  }
+  return reply.raw as ServerResponse
+}
+
+const requestOf = (incoming: IncomingMessage, body: unknown, signal: AbortSignal): Request => {
   const { headers, method = "GET", socket, url = "/" } = incoming
-  const { origin } = new URL(`${"encrypted" in socket ? "https" : "http"}://${headers.host ?? "localhost"}`)
+  const { origin } = new URL(
+    `${"encrypted" in socket ? "https" : "http"}://${headers[":authority"] ?? headers.host ?? "localhost"}`
+  )
   // `Request` resolves dot segments and backslashes, but a middleware may have checked the path as it was sent.
   if (/^[^/]|\\|\/(?:\.|%2e){1,2}(?:[/#]|$)/i.test(url.split("?", 1)[0]!)) throw new Error("the path is not plain")
   return new Request(origin + url, {
     method,
-    headers: headers as Record<string, string>,
+    headers: Object.entries(headers as Record<string, string>).filter(([name]) => !name.startsWith(":")),
     signal,
-    body: method === "GET" || method === "HEAD" ? null : bodyOf(incoming),
+    body: method === "GET" || method === "HEAD" ? null : bodyOf(incoming, body),
     duplex: "half"
   })
 }
 
 /** A middleware such as `express.json()` may have read the body. */
-const bodyOf = (incoming: IncomingMessage & { readonly body?: unknown }): Exclude<RequestInit["body"], undefined> => {
-  const { body, headers } = incoming
-  if (!("transfer-encoding" in headers) && Number(headers["content-length"] ?? 0) === 0) return null
+const bodyOf = (incoming: IncomingMessage, body: unknown): Exclude<RequestInit["body"], undefined> => {
+  const { headers } = incoming
+  const isChunked = "transfer-encoding" in headers || incoming.httpVersionMajor === 2
+  const length = Number(headers["content-length"] ?? (isChunked ? NaN : 0))
+  const isJson = headers["content-type"]?.includes("json") === true
+  if (length === 0) return null
   if (!incoming.readableEnded) return Readable.toWeb(incoming)
-  if (typeof body === "string" || body instanceof Uint8Array) return body
-  if (body !== undefined && headers["content-type"]?.includes("json") === true) return JSON.stringify(body)
+  if (body instanceof Uint8Array) return body
+  // A parser has taken the quotes off a text. Without them, "5" would arrive as a number.
+  if (
+    typeof body === "string" &&
+    (!isJson || Buffer.byteLength(body) === length || (!(length > 0) && /^\s*["[{]/.test(body)))
+  ) return body
+  if (body !== undefined && isJson) return JSON.stringify(body)
   // A parser of forms makes the JSON of `curl -d` the name of a field.
   const why = "a middleware has taken it: send it as application/json, or mount the handler before that middleware"
   return new ReadableStream({ start: (controller) => controller.error(why) })
 }
 
-const send = Effect.fnUntraced(function*({ body, headers, status }: Response, outgoing: ServerResponse) {
-  outgoing.setHeaders(headers).statusCode = status
-  if (body === null) return void outgoing.end()
-  const reader: ReadableStreamDefaultReader<Uint8Array> = body.getReader()
-  while (!outgoing.destroyed) {
-    const { done, value } = yield* Effect.promise(() => reader.read())
-    if (done) return void outgoing.end()
-    if (!outgoing.write(value) && !outgoing.destroyed) yield* drained(outgoing)
+const send = Effect.fnUntraced(
+  function*({ body, headers, status }: Response, outgoing: ServerResponse, closed: AbortSignal) {
+    for (const [name, value] of headers) {
+      outgoing.setHeader(name, name === "set-cookie" ? headers.getSetCookie() : value)
+    }
+    outgoing.statusCode = status
+    const isOpen = (): boolean =>
+      !outgoing.destroyed && !closed.aborted &&
+      (outgoing as Partial<Pick<Http2ServerResponse, "stream">>).stream?.destroyed !== true
+    if (body === null) return void outgoing.end()
+    const reader: ReadableStreamDefaultReader<Uint8Array> = body.getReader()
+    while (isOpen()) {
+      const { done, value } = yield* Effect.promise(() => reader.read())
+      if (done) return void outgoing.end()
+      if (!outgoing.write(value) && isOpen()) yield* drained(outgoing)
+    }
+    yield* Effect.promise(() => reader.cancel())
   }
-  yield* Effect.promise(() => reader.cancel())
-})
+)
 
 const drained = (outgoing: ServerResponse): Effect.Effect<void> =>
   Effect.callback((resume) => {

@@ -15,6 +15,9 @@ interface Endpoint {
   readonly summary: string
   readonly body?: object | undefined
   readonly responses: object
+  /** On a route that actors have too. */
+  readonly isOfRun?: boolean
+  readonly parameters?: ReadonlyArray<object>
 }
 
 /** The named schemas of a document. Mutable. */
@@ -46,7 +49,7 @@ class Components {
   body(title: string, payload: Described): object | undefined {
     return payload.type === "null" ? undefined : {
       ...content("The payload", this.add(`${title}.payload`, payload)),
-      required: "type" in payload || "$ref" in payload
+      required: isRequired(payload)
     }
   }
 
@@ -68,7 +71,9 @@ export const of = ({ actors, workflows }: Catalog, basePath: string, prefix: str
   const components = new Components()
   const endpoints = [
     ...actors.flatMap((one) => ofActor(one, components)),
-    ...workflows.flatMap((one) => ofWorkflow(one, components))
+    ...workflows.flatMap((one) => ofWorkflow(one, components)),
+    ...workflows.filter(({ name }) => !actors.some((one) => one.name === name && one.state)).map(ofProgress),
+    ...[...workflows, ...actors].flatMap((one) => ofStreams(one, components))
   ]
   const securitySchemes = { password: { type: "http", scheme: "basic" }, token: { type: "http", scheme: "bearer" } }
   return {
@@ -81,6 +86,12 @@ export const of = ({ actors, workflows }: Catalog, basePath: string, prefix: str
     ...prefix !== undefined && { security: [{}, { password: [] }, { token: [] }] }
   }
 }
+
+const isRequired = (schema: Described): boolean =>
+  "type" in schema || "$ref" in schema ||
+  ((schema.oneOf ?? schema.anyOf ?? schema.allOf) as Array<Described> | undefined)?.every((one) =>
+    one.type !== "null" && isRequired(one)
+  ) === true
 
 const text = { type: "string" }
 
@@ -137,29 +148,89 @@ const ofWorkflow = (
     },
     { route: "execute", type, body, summary: "Start a run, and wait for its result", responses },
     { route: "result", type, summary: "Wait for the result of a run", responses },
-    ...events.map(({ name, payload }): Endpoint => ({
+    ...events.map(({ name, payload, repeats }): Endpoint => ({
       route: "emit",
       type,
       name,
       body: components.body(`${type}.${name}`, payload),
       summary: `Send the event ${name} to a run`,
+      parameters: repeats === true ? [idempotencyKey] : [],
       responses: stored
     }))
   ]
 }
 
+const idempotencyKey = { in: "header", name: "Idempotency-Key", schema: text }
+
+/** OpenAPI 3.1 cannot describe the single events of a response. This extension has the name of that field in 3.2. */
+const eventsOf = (description: string, data: object): object => ({
+  200: {
+    description,
+    content: {
+      "text/event-stream": {
+        schema: text,
+        "x-itemSchema": struct({ data: { ...text, contentMediaType: "application/json", contentSchema: data } })
+      }
+    }
+  },
+  204: { description: "The reader has had all events" }
+})
+
+const ofProgress = ({ name: type }: Workflow): Endpoint => ({
+  route: "changes",
+  isOfRun: true,
+  type,
+  summary: "Follow the status and the labels of a run",
+  responses: eventsOf(
+    "The data of each event has the key, the status and the labels",
+    struct({ key: text, status: { enum: statuses }, labels: { type: "object", additionalProperties: text } })
+  )
+})
+
+const ofStreams = ({ name: type, streams = [], ...owner }: Actor | Workflow, components: Components): Array<Endpoint> =>
+  streams.map(({ name, value }) => ({
+    route: "stream",
+    isOfRun: "events" in owner,
+    type,
+    name,
+    summary: `Follow the stream ${name}`,
+    parameters: [
+      { in: "query", name: "after", description: "The position of the last entry that the reader has", schema: text },
+      {
+        in: "query",
+        name: "last",
+        description: "Begin with so many of the newest entries",
+        schema: { type: "integer", minimum: 0 }
+      },
+      { in: "query", name: "follow", description: "Wait for more entries", schema: { type: "boolean", default: true } },
+      { in: "header", name: "Last-Event-ID", description: "It takes the place of after", schema: text }
+    ],
+    responses: eventsOf("The data of each event is an entry", {
+      type: "object",
+      properties: {
+        position: text,
+        value: components.add(`${type}.${name}.value`, value),
+        step: text,
+        attempt: text,
+        missed: { type: "integer" }
+      },
+      required: ["position", "value"]
+    })
+  }))
+
 const pathOf = (
-  { body, name, responses, route, summary, type }: Endpoint,
+  { body, isOfRun, name, parameters: own = [], responses, route, summary, type }: Endpoint,
   { problem }: Components,
   prefix = defaultPrefix
 ): [string, object] => {
   const { method, segments, time } = routes[route]
-  const id = segments[1]?.toLowerCase()
+  const id = isOfRun === true ? "key" : segments[1]?.toLowerCase()
   const parameters = [
     id && { in: "path", name: id, required: true, schema: text },
     time && { in: "query", name: time, description: "A time such as 30s", schema: text },
     prefix !== defaultPrefix && { in: "query", name: "prefix", required: true, schema: { ...text, enum: [prefix] } },
-    (route === "call" || route === "send") && { in: "header", name: "Idempotency-Key", schema: text }
+    (route === "call" || route === "send") && idempotencyKey,
+    ...own
   ]
   const operation = {
     operationId: [route, type, name].filter(Boolean).join("."),

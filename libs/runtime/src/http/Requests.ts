@@ -5,6 +5,7 @@ import * as Limits from "../base/Limits.ts"
 import { millisOf } from "../base/Durations.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
 import * as Values from "./Values.ts"
+import type { ReadOptions } from "../streams/Reader.ts"
 
 export interface Route {
   readonly method: "GET" | "POST"
@@ -19,6 +20,7 @@ const table = {
   send: { method: "POST", segments: ["ACTOR", "ID", "CALL"], time: "delay" },
   state: { method: "GET", segments: ["ACTOR", "ID"] },
   changes: { method: "GET", segments: ["ACTOR", "ID"] },
+  stream: { method: "GET", segments: ["TYPE", "ID", "STREAM"] },
   start: { method: "POST", segments: ["WORKFLOW"] },
   execute: { method: "POST", segments: ["WORKFLOW"], time: "timeout" },
   result: { method: "GET", segments: ["WORKFLOW", "KEY"], time: "timeout" },
@@ -40,10 +42,13 @@ export interface Incoming {
   readonly path: string
   readonly query: URLSearchParams
   readonly idempotencyKey: string | undefined
+  readonly lastEventId?: string | undefined
+  readonly traceparent?: string | undefined
+  readonly caller?: string | undefined
   readonly body: Uint8Array
 }
 
-export interface Request {
+export interface Request extends Pick<Incoming, "caller" | "traceparent"> {
   readonly route: Name
   readonly type: string
   readonly id: string
@@ -52,6 +57,9 @@ export interface Request {
   readonly idempotencyKey: string | undefined
   readonly timeoutMillis: number
   readonly delayMillis: number | undefined
+  readonly lastEventId: string | undefined
+  readonly reading: ReadOptions
+  readonly prepared?: unknown
 }
 
 export const routeOf = (path: string): Name | undefined => {
@@ -84,9 +92,10 @@ export const read = Effect.fnUntraced(function*(incoming: Incoming): Effect.fn.R
   if (incoming.method !== method) {
     return yield* Effect.fail(Problem.make("unimplemented", `this path takes only ${method}`))
   }
-  const other = [...query.keys()].find((name, at) => name !== time || at > 0)
+  const known = route === "stream" ? ["after", "last", "follow"] : [time]
+  const other = [...query.keys()].find((name, at, all) => !known.some((one) => one === name) || all.indexOf(name) < at)
   if (other !== undefined) {
-    return yield* invalid(`the parameter ${other} is unknown or repeated: ${route} takes ${time ?? "none"}`)
+    return yield* invalid(`the parameter ${other} is unknown or repeated: ${route} takes ${known.join(", ") || "none"}`)
   }
   if (!isUtf8(body)) return yield* invalid("the payload is not UTF-8: send JSON without compression")
   const [type = "", id = "", name = ""] = given
@@ -101,9 +110,20 @@ export const read = Effect.fnUntraced(function*(incoming: Incoming): Effect.fn.R
     payload: yield* Values.parse(decoder.decode(body)),
     idempotencyKey: yield* keyOf(incoming.idempotencyKey && keyIn(incoming.idempotencyKey)),
     timeoutMillis: (yield* timeOf("timeout", query.get("timeout") ?? undefined)) ?? Limits.callMillis,
-    delayMillis: yield* timeOf("delay", query.get("delay") ?? undefined)
+    delayMillis: yield* timeOf("delay", query.get("delay") ?? undefined),
+    caller: incoming.caller,
+    traceparent: incoming.traceparent,
+    lastEventId: incoming.lastEventId || undefined,
+    reading: route === "stream" ? yield* readingOf(query) : {}
   }
 })
+
+export const readingOf = (query: URLSearchParams): Effect.Effect<ReadOptions, Problem.Problem> => {
+  const { after, follow = "true", last } = Object.fromEntries(query)
+  return follow === "true" || follow === "false"
+    ? Effect.succeed({ after: after || undefined, last: last ? Number(last) : undefined, follow: follow === "true" })
+    : invalid(`follow must be true or false, not "${follow}"`)
+}
 
 /**
  * The header is a quoted string (draft-ietf-httpapi-idempotency-key-header §2.1), and most clients leave the quotes out. It has one

@@ -1,6 +1,5 @@
 /** Serves the routes for calls from outside, for a member and for the handler of a program. */
-import { Effect, Option, type Scope, Stream } from "effect"
-import * as Limits from "../base/Limits.ts"
+import { Effect, type Scope, Stream } from "effect"
 import * as Problem from "../delivery/relay/Problem.ts"
 import * as Target from "../delivery/relay/Target.ts"
 import * as ActorStates from "./ActorStates.ts"
@@ -8,6 +7,7 @@ import * as OpenApi from "./OpenApi.ts"
 import * as Requests from "./Requests.ts"
 import * as Runs from "./Runs.ts"
 import * as Values from "./Values.ts"
+import * as Events from "./Events.ts"
 
 export interface Response {
   readonly status: number
@@ -27,22 +27,20 @@ export const serve = (target: Target.Target, incoming: Requests.Incoming): Serve
 
 /** `EventSource` stops for good at an error status (HTML Standard §9.2.2). So during an outage, it gets a stream that ends at once. */
 export const failure = (problem: Problem.Problem, path: string, accept?: string | null): Response =>
-  problem.code === "unavailable" && accept === eventStream && Requests.routeOf(path) === "changes"
-    ? { status: 200, type: eventStream, body: lastEvent(problem) }
+  problem.code === "unavailable" && accept === Events.type && ["changes", "stream"].includes(Requests.routeOf(path)!)
+    ? { status: 200, type: Events.type, body: lastEvent(problem) }
     : {
       ...json(Problem.statuses[problem.code], problem),
       // RFC 9110 §15.5.6
       ...problem.code === "unimplemented" && { headers: { allow: Requests.routes[Requests.routeOf(path)!].method } }
     }
 
-export const lastEvent = (problem: Problem.Problem): string => `event: ended\n${dataOf(problem)}`
+export const lastEvent = (problem: Problem.Problem): string => `event: ended\n${Events.dataOf(problem)}`
 
-const dataOf = (value: unknown): string => `data: ${JSON.stringify(value)}\n\n`
-
-const eventStream = "text/event-stream"
-
-const answer = (target: Target.Target, { route, ...request }: Requests.Request, basePath: string): Served => {
-  const { id, payload, timeoutMillis, type } = request
+export const answer = (target: Target.Target, whole: Requests.Request, basePath: string): Served => {
+  const { caller, delayMillis, id, idempotencyKey, name, payload, prepared, route, timeoutMillis, traceparent, type } =
+    whole
+  const request = { type, id, name, payload, idempotencyKey, timeoutMillis, delayMillis, caller, traceparent, prepared }
   switch (route) {
     case "call":
       return Effect.map(
@@ -55,11 +53,13 @@ const answer = (target: Target.Target, { route, ...request }: Requests.Request, 
     case "state":
       return Effect.map(ActorStates.get(target, type, id), (state) => json(200, state))
     case "changes":
-      return changes(target, type, id)
+      return ofEvents(target, Events.changes(target, whole))
+    case "stream":
+      return ofEvents(target, Events.stream(target, whole))
     case "start":
-      return Effect.map(Runs.start(target, type, payload), ({ key }) => json(202, { key }))
+      return Effect.map(Runs.start(target, type, payload, request), ({ key }) => json(202, { key }))
     case "execute":
-      return Effect.map(Runs.execute(target, type, payload, timeoutMillis), ofProgress)
+      return Effect.map(Runs.execute(target, type, payload, timeoutMillis, request), ofProgress)
     case "result":
       return Effect.map(Runs.result(target, type, id, timeoutMillis), ofProgress)
     case "schemas":
@@ -79,23 +79,21 @@ const json = (status: number, value: unknown): Response => ({
 
 const ofProgress = (progress: Runs.Progress): Response => json(progress.status === "completed" ? 200 : 202, progress)
 
-/** Server-sent events (HTML Standard §9.2.6). Each has the whole state, so they need no ids. A comment keeps proxies waiting (§9.2.7). */
-const changes = Effect.fnUntraced(function*(target: Target.Target, type: string, id: string) {
-  const { next, view } = yield* ActorStates.follow(target, type, id)
-  const later = Effect.flatMap(
-    Effect.timeoutOption(next, Limits.keepAliveMillis),
-    (stored) => Option.isNone(stored) ? Effect.succeed(":\n\n") : Effect.map(view(stored.value), dataOf)
-  )
-  const body = Stream.succeed(dataOf(yield* Effect.flatMap(next, view))).pipe(
-    Stream.concat(Stream.fromEffectRepeat(later)),
-    Stream.catch((problem) => Stream.succeed(lastEvent(disclosed(target, problem)))),
-    Stream.encodeText
-  )
-  return { status: 200, type: eventStream, body }
-})
+/** After the status 204, an `EventSource` does not connect again (HTML Standard §9.2.1). */
+const ofEvents = (target: Target.Target, events: Events.Events): Served =>
+  Effect.map(events, (found) =>
+    found === undefined ? { status: 204, type: Events.type, body: "" } : {
+      status: 200,
+      type: Events.type,
+      body: found.pipe(
+        Stream.catch((problem) => Stream.succeed(lastEvent(disclosed(target, problem)))),
+        Events.keptAlive,
+        Stream.encodeText
+      )
+    })
 
 /** The message of a defect may have secrets. A member's user may read the whole prefix, but a program's server may be public. */
-const disclosed = ({ isLocal }: Target.Target, problem: Problem.Problem): Problem.Problem =>
+export const disclosed = ({ isLocal }: Target.Target, problem: Problem.Problem): Problem.Problem =>
   isLocal && problem.code === "internal"
     ? Problem.make("internal", "the request has ended with an unexpected error: see the log of the application")
     : problem

@@ -10,6 +10,8 @@ import * as Target from "../delivery/relay/Target.ts"
 import * as Records from "../storage/Records.ts"
 import * as Failures from "./Failures.ts"
 import * as Values from "./Values.ts"
+import { randomUUID } from "node:crypto"
+import type { Operation } from "../delivery/relay/Operation.ts"
 
 export interface Started {
   readonly key: string
@@ -25,12 +27,29 @@ export interface Progress {
 
 type Asked<A> = Effect.Effect<A, Problem.Problem>
 
-export const start = (target: Target.Target, type: string, payload: unknown): Asked<Started> =>
-  Target.perform(target, { kind: "start", type, id: "", payload, timeoutMillis: Limits.callMillis }) as Asked<Started>
+type Details = Pick<Operation, "caller" | "idempotencyKey" | "prepared" | "traceparent">
 
-export const execute = (target: Target.Target, type: string, payload: unknown, waitMillis: number): Asked<Progress> =>
+/** A member repeats a start at another runner if the first one crashes. So it always has an idempotency key there. */
+export const start = (target: Target.Target, type: string, payload: unknown, details: Details = {}): Asked<Started> =>
+  Target.perform(target, {
+    ...details,
+    idempotencyKey: details.idempotencyKey ?? (target.isLocal ? undefined : randomUUID()),
+    kind: "start",
+    type,
+    id: "",
+    payload,
+    timeoutMillis: Limits.callMillis
+  }) as Asked<Started>
+
+export const execute = (
+  target: Target.Target,
+  type: string,
+  payload: unknown,
+  waitMillis: number,
+  details?: Details
+): Asked<Progress> =>
   Effect.flatMap(
-    start(target, type, payload),
+    start(target, type, payload, details),
     (run) =>
       Effect.mapError(wait(target, type, run, waitMillis), (problem) =>
         problem.code === "unavailable"

@@ -26,8 +26,8 @@ export const checked = Effect.fnUntraced(
   ): Effect.fn.Return<Action, Failure, Scope.Scope> {
     if (action.action !== "signal" || type === undefined) return action
     const target = yield* Effect.mapError(Target.remote(store), failureOf)
-    const { workflows } = yield* Effect.mapError(Target.catalog(target), failureOf)
-    const names = Catalog.named(workflows, type)?.events.map(({ name }) => name) ?? []
+    const catalog = yield* Effect.mapError(Target.catalog(target), failureOf)
+    const names = Catalog.named(catalog.workflows, type)?.events.map(({ name }) => name) ?? []
     const { event: name, value: payload } = action
     if (names.includes(name)) {
       const check = Target.perform(target, {
@@ -38,7 +38,11 @@ export const checked = Effect.fnUntraced(
         payload,
         timeoutMillis: Limits.callMillis
       })
-      return { ...action, value: yield* Effect.mapError(check, failureOf) }
+      return {
+        ...action,
+        repeats: Catalog.repeats(catalog, { name, type }),
+        value: yield* Effect.mapError(check, failureOf)
+      }
     }
     if (names.length === 0 || (yield* isAwaited(store, type, id, name))) return action
     return yield* AdminError.of(

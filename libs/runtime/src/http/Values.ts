@@ -2,8 +2,9 @@
 import { Effect, Predicate, Result, Schema, type SchemaIssue } from "effect"
 import * as Limits from "../base/Limits.ts"
 import { payloadError } from "../base/PayloadError.ts"
-import type { Call, Described } from "../delivery/relay/Catalog.ts"
+import type { Actor, Call, Catalog, Described } from "../delivery/relay/Catalog.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
+import type { DurableStream } from "../DurableStream.ts"
 
 /** JSON (RFC 8259). An empty text is no payload. */
 export const parse = (text: string): Effect.Effect<unknown, Problem.Problem> => {
@@ -61,6 +62,27 @@ export const describeCall = (
   success: describe(call.successSchema, "output"),
   error: describe(call.errorSchema, "output")
 })
+
+export const describeStreams = (all: ReadonlyArray<DurableStream> = []): Pick<Actor, "streams"> =>
+  all.length === 0 ? {} : { streams: all.map(({ name, value }) => ({ name, value: describe(value, "output") })) }
+
+/** Why the OpenAPI document lacks types that the program has given, if it does. Such a schema has only a comment. */
+export const untypedIn = ({ actors, workflows }: Catalog): string | undefined => {
+  const parts = [
+    ...workflows.map(({ name, payload }) => ({ name, payload })),
+    ...[...actors, ...workflows].flatMap((owner) =>
+      [..."calls" in owner ? owner.calls : owner.events, ...owner.streams ?? []]
+        .map((one) => ({ name: `${owner.name}.${one.name}`, payload: "value" in one ? one.value : one.payload }))
+    )
+  ].filter(({ payload }) => Object.keys(payload).join() === "$comment")
+  const lines = Array.from(
+    Map.groupBy(parts, ({ payload }) => payload.$comment),
+    ([why, all]) => `${all.map(({ name }) => name).join(", ")}: ${String(why)}`
+  )
+  return lines.length === 0
+    ? undefined
+    : `/openapi.json has no types for ${lines.join(". Nor for ")}. The values are still checked`
+}
 
 export type Validator = (json: unknown) => Effect.Effect<unknown, Problem.Problem>
 

@@ -6,19 +6,18 @@
  */
 import type { Client } from "@dkv/client"
 import { Address } from "@dkv/protocol"
-import { Credentials, Peek, SecureSockets } from "@dkv/tls"
-import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
+import { ClientHello, Peek } from "@dkv/tls"
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Effect, FiberSet, Semaphore } from "effect"
 import type { Scope } from "effect"
 import { Socket } from "effect/socket"
+import cluster from "node:cluster"
 import { timingSafeEqual } from "node:crypto"
 import * as Net from "node:net"
 import { ActorsError } from "../base/ActorsError.ts"
 import * as Limits from "../base/Limits.ts"
+import * as Security from "./Security.ts"
 import type { Transport } from "./Transport.ts"
-
-type Tls = SecureSockets.SecureSockets | undefined
 
 const welcome = "ok"
 
@@ -26,16 +25,15 @@ const welcome = "ok"
 const refusals = {
   secret: "the caller does not have the secret of the runner's prefix: " +
     "check that both use the same cluster and prefix, and that no other runner has this address",
-  plainCaller: "the runner uses TLS, and the caller does not: give the option tls to all processes, or to none",
-  plainRunner: "the caller uses TLS, and the runner does not: give the option tls to all processes, or to none",
   certificate: (fault: string): string => `the runner does not accept the caller, because ${fault}`
 }
 
 export const make = Effect.fnUntraced(function*(
   files: Client.TlsFiles | undefined,
-  isRunner: boolean
+  isRunner: boolean,
+  ofCluster?: Security.OfCluster
 ): Effect.fn.Return<Transport, ActorsError, Scope.Scope> {
-  const tls = files === undefined ? undefined : yield* secureSockets(files, isRunner)
+  const security = yield* Security.make(files, isRunner, ofCluster)
   const [warnOfRunner, warnOfCaller] = [yield* makeWarner, yield* makeWarner]
 
   const listen: Transport["listen"] = Effect.fnUntraced(function*(address, secret, handler) {
@@ -44,7 +42,7 @@ export const make = Effect.fnUntraced(function*(
     const unknown = new Set<Net.Socket>()
 
     const serve = Effect.fnUntraced(function*(raw: Net.Socket, from: string | undefined) {
-      const { refusal, socket } = yield* inTime(admit(tls, raw, secret))
+      const { refusal, socket } = yield* inTime(admit(security, raw, secret))
       if (refusal !== undefined) {
         yield* warnOfCaller(refusal, `refused a connection from ${from}: ${refusal}`)
         return yield* inTime(endWith(socket, refusal))
@@ -84,7 +82,7 @@ export const make = Effect.fnUntraced(function*(
 
   const connect: Transport["connect"] = (address, secret) =>
     batching(
-      inTime(introduce(tls, address, secret)).pipe(
+      inTime(introduce(security.dialing, address, secret)).pipe(
         Effect.tapError(({ message }) => {
           const warning = `cannot connect to the runner ${Address.format(address)}, so calls for it wait: ${message}`
           return warnOfRunner(warning, warning)
@@ -136,19 +134,6 @@ const batching = (
   )
 }
 
-const secureSockets = Effect.fnUntraced(function*(files: Client.TlsFiles, isRunner: boolean) {
-  const missing = (["caFile", "certFile", "keyFile"] as const).filter((name) => files[name] === undefined)
-  if (missing.length > 0) {
-    return yield* new ActorsError({
-      message: `tls has no ${missing.join(" and no ")}: the processes check each other, so each needs ` +
-        "caFile, certFile and keyFile (DKV_ACTORS_CA_FILE, DKV_ACTORS_CERT_FILE and DKV_ACTORS_KEY_FILE)"
-    })
-  }
-  const credentials = yield* Credentials.make({ ...files, trustedCaFile: files.caFile }, isRunner ? "both" : "client")
-    .pipe(Effect.provide(NodeFileSystem.layer), Effect.mapError(errorOf))
-  return yield* SecureSockets.make(credentials, { asksForCertificate: true })
-})
-
 /** Logs one warning for each cause in an interval. */
 const makeWarner = Effect.gen(function*() {
   const causes = new Set<string>()
@@ -164,13 +149,17 @@ const makeWarner = Effect.gen(function*() {
 const bind = (server: Net.Server, address: Address.Address): Effect.Effect<void, ActorsError> =>
   Effect.callback((resume) => {
     server.once("error", (cause: NodeJS.ErrnoException) => {
-      const advice = cause.code === "EADDRINUSE"
-        ? "stop the program that has this port, or choose another one"
-        : "choose an address of this machine, or give one as listenAddress"
+      const advice = cause.code !== "EADDRINUSE"
+        ? "choose an address of this machine, or give one as listenAddress"
+        : cluster.isWorker
+        ? "each worker of node:cluster or PM2 is a runner, so give each its own port"
+        : "stop the program that has this port, or choose another one"
       const message = `the runner cannot listen on ${Address.format(address)} (${cause.message}): ${advice}`
       resume(Effect.fail(new ActorsError({ message, cause })))
     })
-    server.listen({ ...address.host !== "" && { host: address.host }, port: address.port }, () => resume(Effect.void))
+    // The workers of `node:cluster` would share the port, and get each other's calls.
+    const options = { ...address.host !== "" && { host: address.host }, port: address.port, exclusive: true }
+    server.listen(options, () => resume(Effect.void))
   })
 
 interface Admission {
@@ -180,21 +169,22 @@ interface Admission {
 
 /** The handshake of the side that accepts. */
 const admit = Effect.fnUntraced(function*(
-  tls: Tls,
+  security: Security.Security,
   raw: Net.Socket,
   secret: string
 ): Effect.fn.Return<Admission, ActorsError> {
-  const first = yield* Peek.peek(raw, (bytes) => bytes[0])
-  if (first === "closed") return yield* closed()
-  const isTls = first === Peek.tlsRecord
-  if (isTls !== (tls !== undefined)) {
-    return { socket: raw, refusal: isTls ? refusals.plainRunner : refusals.plainCaller }
-  }
+  const offered = yield* Peek.peek(
+    raw,
+    (bytes) => bytes[0] === Peek.tlsRecord ? ClientHello.protocolsOf(bytes) : undefined
+  )
+  if (offered === "closed") return yield* closed()
+  const { refusal, tls } = security.accepting(offered)
+  if (refusal !== undefined) return { socket: raw, refusal }
   let socket = raw
   if (tls !== undefined) {
-    const accepted = yield* Effect.mapError(tls.accept(raw), errorOf)
+    const accepted = yield* Effect.mapError(tls.sockets.accept(raw), errorOf)
     socket = accepted.socket
-    const fault = accepted.certificate === undefined ? "it has no certificate" : accepted.fault
+    const fault = tls.needsCertificate && accepted.certificate === undefined ? "it has no certificate" : accepted.fault
     if (fault !== undefined) return { socket, refusal: refusals.certificate(fault) }
   }
   const [shown, wanted] = [yield* readLine(socket), Buffer.from(secret)]
@@ -204,14 +194,17 @@ const admit = Effect.fnUntraced(function*(
 
 /** The handshake of the side that connects. */
 const introduce = Effect.fnUntraced(function*(
-  tls: Tls,
+  tls: Security.Tls | undefined,
   { host, port }: Address.Address,
   secret: string
 ): Effect.fn.Return<Net.Socket, ActorsError, Scope.Scope> {
   const options = { host, port, noDelay: true, keepAlive: true }
   const socket = yield* tls === undefined
     ? dial(options)
-    : Effect.mapError(tls.connect(options), ({ reason }) => errorOf(reason.cause as Error))
+    : Effect.mapError(
+      tls.sockets.connect({ ...options, ...tls.protocol !== undefined && { ALPNProtocols: [tls.protocol] } }),
+      ({ reason }) => errorOf(reason.cause as Error)
+    )
   socket.write(`${secret}\n`)
   const answer = String(yield* readLine(socket))
   if (answer === welcome) return socket

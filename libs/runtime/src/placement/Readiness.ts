@@ -6,6 +6,16 @@ import type { Owners } from "./Owners.ts"
 import type { Session } from "./Session.ts"
 import type { ShardLocks } from "./ShardLocks.ts"
 
+/**
+ * The answer to a readiness probe. `isReached` is undefined for a process that only calls. Shards that move do not count: they move at
+ * each step of a deploy, and all replicas would then leave the load balancer at once.
+ */
+export const isReady = (owners: Owners, session: Session, isReached: (() => boolean) | undefined): boolean => {
+  const lease = session.certainLease()
+  if (lease === undefined) return false
+  return isReached === undefined ? owners.views.runners.now().size > 0 : owners.isListed(lease) && isReached()
+}
+
 /** Waits until each shard of the groups of a process has an owner, and until a runner has its share. */
 export const wait = Effect.fnUntraced(function*(
   owners: Owners,

@@ -27,6 +27,8 @@ export interface Session {
   readonly ttlMillis: number
   /** Waits while there is no lease. */
   readonly tenure: Effect.Effect<Tenure>
+  /** Undefined without a lease, and while it is in doubt. */
+  readonly certainLease: () => number | undefined
   /** Why the lease could not be renewed, until a renewal succeeds. */
   readonly trouble: () => string | undefined
   /** Ends this lease for this reason, if it is the one of the session. */
@@ -112,6 +114,7 @@ export const make = Effect.fnUntraced(function*(
   return {
     ttlMillis,
     tenure: Effect.suspend(() => Deferred.await(next)),
+    certainLease: () => certain.isOpen() ? current?.lease : undefined,
     trouble: () => kept?.lastFailure,
     end: (lease, why) =>
       Effect.suspend(() =>

@@ -1,18 +1,22 @@
 /** Actors whose handlers are async functions. `docs/guides/actors/actors.md` is the manual. */
-import { Record, type Schema } from "effect"
+import { Layer, Record, type Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import * as Actor from "../actors/Actor.ts"
 import type * as Caller from "./Caller.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
 import * as Fields from "./Fields.ts"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 import * as Schemas from "./Schemas.ts"
-import { handle, type Self } from "./Self.ts"
+import { type ActorSelf, handle } from "./Self.ts"
+import type { StreamType } from "./Stream.ts"
+import * as Spans from "../base/Spans.ts"
+import type { WithTexts } from "../base/Durations.ts"
+import * as Lists from "./Lists.ts"
 
-type Handler<State, Payload> = (self: Self<State>, payload: Payload) => unknown
+type Handler<State, Payload> = (self: ActorSelf<State>, payload: Payload) => unknown
 type OutputOf<S> = S extends Schemas.Standard<unknown, infer A> ? A : never
 
-interface Definition<State, Payloads, Calls> extends Omit<Actor.LayerOptions, "retry"> {
+interface Definition<State, Payloads, Calls> extends WithTexts<Omit<Actor.LayerOptions, "retry">> {
   readonly initial: State
   /** Checks each state, and may add defaults to it. */
   readonly state?: Schemas.Standard<unknown, State> | undefined
@@ -21,6 +25,8 @@ interface Definition<State, Payloads, Calls> extends Omit<Actor.LayerOptions, "r
   readonly migrate?: ((stored: unknown, version: number) => NoInfer<State>) | undefined
   /** The schemas of payloads, by the names of their calls. */
   readonly payloads?: Payloads
+  /** The streams that may be read over HTTP, if the actor is exposed. */
+  readonly streams?: ReadonlyArray<StreamType> | undefined
   readonly calls:
     & Calls
     & NoInfer<
@@ -38,7 +44,7 @@ type Typed<A> = Schema.Codec<A, unknown> & { readonly "~type.make.in": A }
 type RpcsOf<Payloads, Calls> = {
   [Name in keyof Calls & string]: Rpc.Rpc<
     Name,
-    Typed<InputOf<Name extends keyof Payloads ? Payloads[Name] : undefined, Calls[Name]>>,
+    Typed<InputOf<Name extends keyof Payloads ? Payloads[Name] : unknown, Calls[Name]>>,
     Schema.Codec<Calls[Name] extends (...given: never) => infer A ? Awaited<A> : never, unknown>,
     Schema.Codec<Failure, unknown>
   >
@@ -50,6 +56,7 @@ const checkFields = Fields.known(
   "version",
   "migrate",
   "payloads",
+  "streams",
   "calls",
   "attempts",
   "timeout",
@@ -62,7 +69,10 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
   name: string,
   definition: Definition<State, Payloads, Calls>
 ): Caller.ActorType<Actor.Actor<Schema.Codec<State, unknown>, RpcsOf<Payloads, Calls>>> => {
+  Fields.needs("the name of an actor", name, "string", `actor("Counter", { … })`)
   checkFields(`the actor ${name}`, definition)
+  Fields.needs(`calls of ${name}`, definition?.calls, "object", "calls: { add(self) { … } }")
+  Lists.check(`streams of ${name}`, definition.streams, "effect")
   const { initial, migrate, version } = definition
   const calls = definition.calls as Record<string, Handler<unknown, unknown>>
   const payloads = new Map<string, Schemas.Standard>(Object.entries(definition.payloads ?? {}))
@@ -84,7 +94,11 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
         (_, call) => (payload: unknown) =>
           handle(type, own, (self) => calls[call]!(self, Schemas.parse(payloads.get(call), payload)))
       ),
-    definition
+    definition as Actor.LayerOptions
   )
-  return { effect: effect as never, layer }
+  return {
+    effect: effect as never,
+    layer: Layer.provide(layer, Layer.succeed(Spans.IsAsync, true)),
+    streams: definition.streams
+  }
 }

@@ -1,6 +1,6 @@
 /** A running application, as a program without Effect sees it. */
 // @effect-diagnostics newPromise:off
-import { Cause, type Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
+import { Cause, ConfigProvider, Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
 import type { Fiber, Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actors/Actor.ts"
@@ -9,17 +9,36 @@ import * as InProgram from "../admin/InProgram.ts"
 import type { Page, Paging } from "../admin/Pages.ts"
 import * as Exposing from "../http/Exposing.ts"
 import * as Handler from "../http/Handler.ts"
-import type { Services } from "../actors/Service.ts"
+import { Actors, type Services } from "../actors/Service.ts"
 import { Declared } from "../retention/OwnTimes.ts"
 import * as Digests from "../workflows/body/Digests.ts"
-import type { Perform } from "./Bridge.ts"
+import { Around, Within } from "../workflows/body/Task.ts"
+import { current, type Perform } from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
+import * as Following from "../admin/Following.ts"
+import * as DurableStream from "../DurableStream.ts"
+import * as Fields from "./Fields.ts"
+import type { StreamType } from "./Stream.ts"
+import * as OpenTelemetry from "../base/OpenTelemetry.ts"
+import * as Identity from "../actors/Identity.ts"
+import * as Logging from "./Logging.ts"
+import * as Releases from "./Releases.ts"
+import * as Lists from "./Lists.ts"
 
 type Exposed =
   | Caller.ActorType
   | Caller.WorkflowType
-  | { readonly actor: Caller.ActorType; readonly calls?: ReadonlyArray<string>; readonly state?: boolean }
-  | { readonly workflow: Caller.WorkflowType; readonly events?: ReadonlyArray<Caller.EventType> }
+  | {
+    readonly actor: Caller.ActorType
+    readonly calls?: ReadonlyArray<string>
+    readonly state?: boolean
+    readonly streams?: ReadonlyArray<StreamType>
+  }
+  | {
+    readonly workflow: Caller.WorkflowType
+    readonly events?: ReadonlyArray<Caller.EventType>
+    readonly streams?: ReadonlyArray<StreamType>
+  }
 
 export interface Program {
   readonly actors?: ReadonlyArray<Caller.ActorType> | undefined
@@ -52,27 +71,68 @@ export interface Calls extends Caller.Caller {
   readonly fetch: Handler.Handler
 }
 
+export interface Additions {
+  /**
+   * For a readiness probe: whether this process reaches a majority of its cluster, and is not closing. Other runners must also reach a
+   * runner, and a process that only calls needs a runner that is up.
+   */
+  readonly isReady: () => boolean
+  /** Calls, sends and starts in the name of a user. The handler or the run gets that as its `caller`. */
+  readonly as: (user: string) => Caller.Caller
+  /** The status and the labels of a run: now, and after each change. It ends with the run. */
+  readonly changes: (workflow: Caller.Either<Workflow.Any>, key: string) => AsyncIterable<Following.Progress>
+  /** Follows a stream of an actor or a run. That of a run ends when the run has finished, and fails if there is no such run. */
+  readonly read: <A>(
+    owner: Caller.Either<Caller.AnyActor | Workflow.Any>,
+    id: string,
+    stream: Caller.Either<DurableStream.DurableStream<Schema.Codec<A, unknown>>>,
+    options?: DurableStream.ReadOptions
+  ) => AsyncIterable<DurableStream.Entry<A>>
+}
+
+/** What `serve` and `connect` return. Later versions add members, so give a mock a `Pick` of it. */
+export type Application = Additions & App
+
+/** The basic part of an `Application`. Programs implement it in mocks, so it gets no further members. */
 export interface App extends Calls, AsyncDisposable {
   /** Hands the work over, and stops. Calls that still wait then fail. */
   readonly close: () => Promise<void>
 }
 
-export const layerOf = (
-  { actors = [], expose = [], layer = Layer.empty, workflows = [] }: Program
-): Layer.Layer<never, never, Services> =>
-  Layer.provide(
+export const check = ({ actors = [], expose = [], workflows = [] }: Program): void => {
+  Lists.check("actors", actors, "layer")
+  Lists.check("workflows", workflows, "layer")
+  Lists.check("expose", expose, "effect", "actor", "workflow")
+}
+
+export const layerOf = (program: Program): Layer.Layer<never, never, Services> => {
+  check(program)
+  const { actors = [], expose = [], layer = Layer.empty, workflows = [] } = program
+  return Layer.provide(
     Exposing.expose(expose.map(exposedOf)),
     Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer))
   )
+}
 
 const exposedOf = (given: Exposed): Exposing.Exposed => {
-  if ("actor" in given) return { ...given, actor: given.actor.effect }
-  if (!("workflow" in given)) {
-    return Predicate.hasProperty(given, "events") ? exposedOf({ workflow: given as Caller.WorkflowType }) : given.effect
+  if ("actor" in given) {
+    const { actor, streams = actor.streams } = given
+    return { ...given, actor: actor.effect, streams: streams?.map(({ effect }) => effect) }
   }
-  const { workflow, events = workflow.events } = given
-  return { ...given, workflow: workflow.effect, events: events.map(({ effect }) => effect) }
+  if (!("workflow" in given)) {
+    if (Predicate.hasProperty(given, "events")) return exposedOf({ workflow: given as Caller.WorkflowType })
+    return given.streams === undefined ? given.effect : exposedOf({ actor: given })
+  }
+  const { workflow, events = workflow.events, streams = workflow.streams } = given
+  return {
+    ...given,
+    workflow: workflow.effect,
+    events: events.map(({ effect }) => effect),
+    streams: streams?.map(({ effect }) => effect)
+  }
 }
+
+const checkReading = Fields.known("after", "last", "follow")
 
 type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
 
@@ -81,20 +141,19 @@ const closedError = (): ActorError =>
 
 const interrupted = "the run was interrupted, so it has no result"
 
-/** @param closed ends when the application has closed. */
-export const appOf = (
+const performerOf = (
   context: Context.Context<Services>,
-  closed: Effect.Effect<void> = Effect.never,
-  isClosing: () => boolean = () => false
-): Calls => {
-  const refusal = Effect.andThen(closed, Effect.failSync(closedError))
-  const [fork, open] = [Effect.runForkWith(Digests.inOrder(context)), new Set<Fiber.Fiber<unknown>>()]
-  const closing = fork(closed)
+  closed: Effect.Effect<void>,
+  isClosing: () => boolean
+): Perform => {
+  const services = Digests.inOrder(context)
+  const open = new Set<Fiber.Fiber<unknown>>()
+  const closing = Effect.runForkWith(services)(closed)
   closing.addObserver(() => open.forEach((fiber) => fiber.interruptUnsafe()))
-  const perform: Perform = (effect) =>
+  return (effect) =>
     new Promise((resolve, reject) => {
       if (closing.pollUnsafe() !== undefined) return reject(closedError())
-      const fiber = fork(effect as Effect.Effect<never>)
+      const fiber = Effect.runForkWith(OpenTelemetry.withActive(withAttempt(services)))(effect as Effect.Effect<never>)
       open.add(fiber)
       fiber.addObserver((exit) => {
         open.delete(fiber)
@@ -103,6 +162,22 @@ export const appOf = (
         else reject(Cause.hasInterruptsOnly(exit.cause) ? new Error(interrupted) : Cause.squash(exit.cause))
       })
     })
+}
+
+const withAttempt = <R>(services: Context.Context<R>): Context.Context<R> => {
+  const bridge = current()
+  const job = bridge?.isOver === false ? Context.get(bridge.context(), Within) : undefined
+  return job === undefined ? services : Context.add(services, Around, job)
+}
+
+/** @param closed ends when the application has closed. */
+export const appOf = (
+  context: Context.Context<Services>,
+  closed: Effect.Effect<void> = Effect.never,
+  isClosing: () => boolean = () => false
+): Additions & Calls => {
+  const perform = performerOf(context, closed, isClosing)
+  const refusal = Effect.andThen(closed, Effect.failSync(closedError))
   const iterate = <A, E>(
     stream: Stream.Stream<A, E, Services>,
     end: Effect.Effect<void, ActorError>
@@ -110,35 +185,77 @@ export const appOf = (
   let handler: Promise<Handler.Handler> | undefined
   return {
     ...Caller.make(perform),
-    changes: (actor, id) => iterate((Caller.inner<unknown>(actor) as Readable).changes(id), closed),
+    isReady: () => !isClosing() && Context.get(context, Actors).isReady(),
+    as: (user) => Caller.make((effect) => perform(Identity.as(user)(effect))),
+    changes: (given: unknown, id: string) => {
+      const owner = Caller.inner(given) as Readable | Workflow.Any
+      return iterate("changes" in owner ? owner.changes(id) : Following.changes(owner, id), closed) as AsyncIterable<
+        never
+      >
+    },
+    read: (owner, id, stream, options) => {
+      checkReading("read", options)
+      return iterate(DurableStream.read(Caller.inner(owner), id, Caller.inner(stream), options), refusal)
+    },
     list: (actor, options) => iterate((Caller.inner<unknown>(actor) as Readable).list(options), refusal),
     workflows: Record.map(
       { ...InProgram },
       (operation) => (first: unknown, ...others: ReadonlyArray<unknown>) =>
         perform<never>(Reflect.apply(operation, undefined, [Caller.inner(first), ...others]))
     ),
-    fetch: (request, options) => (handler ??= perform(Handler.handler)).then((serve) => serve(request, options))
+    fetch: (request, options) =>
+      (handler ??= perform(Effect.setContext(Handler.handler, context))).then((serve) => serve(request, options))
   }
 }
 
-export const open = <E>(program: Program, base: Layer.Layer<Services, E>): Promise<{ readonly app: App }> => {
+export interface Opened {
+  readonly app: Application
+  /** Replaces the code. If it rejects, the old code goes on. One at a time. */
+  readonly deploy: (program: Program) => Promise<void>
+  readonly perform: Perform
+  readonly isClosing: () => boolean
+  /** Never rejects. */
+  readonly closed: Promise<void>
+}
+
+export const open = <E>(
+  program: Program,
+  runtime: Layer.Layer<Services, E>,
+  logger?: Logging.ProgramLogger
+): Promise<Opened> => {
+  // The runtime itself gets no tracer, because its background work belongs to no request.
+  const base = Layer.merge(
+    Layer.provideMerge(runtime, Layer.succeedContext(Logging.services(logger))),
+    Layer.succeedContext(OpenTelemetry.services())
+  )
   const [scope, closed] = [Scope.makeUnsafe(), Deferred.makeUnsafe<void>()]
   const stop = Effect.ensuring(Scope.close(scope, Exit.void), Deferred.succeed(closed, undefined))
   let closing: Promise<void> | undefined
-  const close = (): Promise<void> => closing ??= Effect.runPromise(stop)
-  return Layer.buildWithScope(
-    Object.keys(program).length === 0 ? base : Layer.provideMerge(layerOf(program), base),
-    scope
-  ).pipe(
+  let onClosed: () => void
+  const close = (): Promise<void> => closing ??= Effect.runPromise(stop).finally(onClosed)
+  const isClosing = (): boolean => scope.state._tag === "Closed"
+  const first = layerOf(program)
+  return Effect.gen(function*() {
+    const context = yield* Layer.buildWithScope(base, scope)
+    const deploy = yield* Scope.provide(Releases.make, scope)
+    yield* Effect.provideContext(deploy(first), context)
+    const whenClosed = Deferred.await(closed)
+    const perform = performerOf(context, whenClosed, isClosing)
+    return {
+      app: { ...appOf(context, whenClosed, isClosing), close, [Symbol.asyncDispose]: close },
+      deploy: (next: Program) => perform(Effect.setContext(withVariables(deploy(layerOf(next))), context)),
+      perform,
+      isClosing,
+      closed: new Promise<void>((resolve) => onClosed = resolve)
+    }
+  }).pipe(
+    withVariables,
     Effect.provideService(Declared, (program.workflows ?? []).map(({ effect }) => effect)),
-    Effect.map((context) => ({
-      app: {
-        ...appOf(context, Deferred.await(closed), () => scope.state._tag === "Closed"),
-        close,
-        [Symbol.asyncDispose]: close
-      }
-    })),
     Effect.onError(() => stop),
     Effect.runPromise
   )
 }
+
+/** The default keeps the variables as they were at its first use in the process. */
+const withVariables = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.provideService(effect, ConfigProvider.ConfigProvider, ConfigProvider.fromEnv())

@@ -2,6 +2,7 @@
 // @effect-diagnostics asyncFunction:off newPromise:off
 import { Cause, type Context, Effect, Exit, Scheduler } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
+import { shown } from "../base/Given.ts"
 import * as Warnings from "../base/Warnings.ts"
 import { type AsyncDriver, type Body, Current } from "../workflows/body/Body.ts"
 import { Fibers } from "../workflows/body/Fibers.ts"
@@ -9,6 +10,8 @@ import * as Format from "../workflows/journal/Format.ts"
 import { Failure } from "./Failure.ts"
 import { type Kind, Operation } from "./Operation.ts"
 import * as Rejections from "./Rejections.ts"
+import { Takers } from "./Takers.ts"
+import * as OpenTelemetry from "../base/OpenTelemetry.ts"
 
 /** `hasKey`: it has an idempotency key of the program. */
 export type Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind?: Kind, hasKey?: boolean) => Promise<A>
@@ -26,8 +29,15 @@ export const current = (): Bridge | undefined => storage.getStore()
 
 /** A crash would come back with each replay, at each replica. */
 const catchRejections = Rejections.catcher((error) => {
-  current()?.warn(`has not awaited a promise before it was rejected: ${String(error)}`)
-  return current() !== undefined
+  const bridge = current()
+  // A shared queue keeps the context of the handler that has first used it. Only the stack shows whose job has failed.
+  bridge?.warn(
+    `${bridge.isOver ? lateRejection : "has not awaited a promise before it was rejected"}: ${
+      error instanceof Error ? error.stack : shown(error)
+    }`,
+    bridge.isOver
+  )
+  return bridge !== undefined
 })
 
 type Code = (bridge: Bridge) => unknown
@@ -52,8 +62,12 @@ export const run = <A>(owner: Owner, code: (bridge: Bridge) => A | PromiseLike<A
   Effect.withFiber((fiber) => {
     const { context } = fiber
     const body = fiber.getRef(Scheduler.Scheduler) instanceof Fibers ? fiber.getRef(Current) : undefined
+    const telemetry = fiber.getRef(OpenTelemetry.Current)
+    const traced: Code = telemetry === undefined
+      ? code
+      : (bridge) => telemetry.within(fiber.cache.span, () => code(bridge))
     return Effect.callback<A, Failure>((resume) =>
-      Effect.sync(start(owner, () => context, code, resume as End<Failure>, body))
+      Effect.sync(start(owner, () => context, traced, resume as End<Failure>, body))
     )
   })
 
@@ -62,6 +76,8 @@ export class Bridge implements AsyncDriver {
   readonly owner: Owner
   readonly context: () => Context.Context<never>
   isOver = false
+  /** Made when the function first races, or waits for an event that repeats. */
+  private ownTakers: Takers | undefined
   private readonly onEnd: End<Failure>
   /** Of a function that is replayed. */
   private readonly body: Body | undefined
@@ -89,6 +105,25 @@ export class Bridge implements AsyncDriver {
     return this.controller.signal
   }
 
+  get takers(): Takers {
+    return this.ownTakers ??= new Takers((text) => this.warn(text))
+  }
+
+  /** Aborts the signal, and lets the function go on. */
+  abort(): void {
+    ;(this.controller ??= new AbortController()).abort()
+  }
+
+  /** Lets the steps of a body end, and executes it again. */
+  replay(): void {
+    storage.run(undefined, () => this.body?.host.input({ _tag: "Drain", outcome: { _tag: "Again" } }))
+  }
+
+  /** Ends the function from outside, as if it had thrown. */
+  fail(error: unknown): void {
+    this.end(Exit.die(error))
+  }
+
   async start(code: Code): Promise<void> {
     this.body?.fibers.expectPromise()
     try {
@@ -101,11 +136,18 @@ export class Bridge implements AsyncDriver {
     }
   }
 
-  readonly perform: Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind: Kind = "work") =>
-    this.operate<A>(kind, (end) => this.fork(effect, end))
+  readonly perform: Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind: Kind = "work") => {
+    // Code that has lost its asynchronous context may be within the span of another request.
+    const context = current() === this ? OpenTelemetry.withActive(this.context()) : this.context()
+    return this.operate<A>(kind, (end) => this.fork(effect, end, context))
+  }
 
-  fork(effect: Effect.Effect<unknown, unknown, unknown>, end: End): () => void {
-    const fiber = Effect.runForkWith(this.context())(effect as Effect.Effect<unknown>)
+  fork(
+    effect: Effect.Effect<unknown, unknown, unknown>,
+    end: End,
+    context: Context.Context<never> = this.context()
+  ): () => void {
+    const fiber = Effect.runForkWith(context)(effect as Effect.Effect<unknown>)
     fiber.addObserver(end)
     return () => fiber.interruptUnsafe()
   }
@@ -118,7 +160,7 @@ export class Bridge implements AsyncDriver {
     const cutOff = (): void =>
       body === undefined ? operation.fail(new Error(ended)) : void (operation.onAwait = () => this.refuseAwait())
     const end: End = (exit) => {
-      if (this.isOver) return
+      if (this.isOver || !this.open.has(operation)) return
       if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return this.end(exit as Exit.Exit<never>)
       this.onSettled(operation, Exit.isSuccess(exit))
       if (Exit.isSuccess(exit)) operation.succeed(exit.value as A)
@@ -144,6 +186,11 @@ export class Bridge implements AsyncDriver {
     return operation
   }
 
+  /** Ends an operation whose result the function no longer wants. */
+  withdraw(operation: Operation<unknown>): void {
+    if (!this.isOver && this.open.delete(operation) && !operation.isSettled) storage.run(undefined, operation.cancel!)
+  }
+
   /**
    * Waits for the operations that must not be cut off, and for those that follow them at once. Work that another branch awaits is
    * left behind. That is right for the loser of a race, but nothing tells it from this, so there is a warning:
@@ -156,6 +203,7 @@ export class Bridge implements AsyncDriver {
       if (operation.kind === "work" && operation.isAwaited) return undefined
       return operation.isHandled ? Promise.allSettled([operation]) : operation
     })
+    this.ownTakers?.end()
     const left = this.open.values().find(({ isInRace, isSettled, kind }) => kind === "work" && !isInRace && !isSettled)
     if (left === undefined || this.body === undefined) return
     const isLoss = this.body.state.steps.in.new.values().some(({ request }) => request.wait === undefined)
@@ -164,6 +212,7 @@ export class Bridge implements AsyncDriver {
 
   /** Waits until each branch has the results of its work. */
   settle(): Promise<void> {
+    for (const operation of this.open) operation.leave()
     return this.follow((operation) => Promise.allSettled([operation]))
   }
 
@@ -240,6 +289,8 @@ export class Bridge implements AsyncDriver {
   }
 }
 
+const lateRejection =
+  "has ended, and has not awaited a rejected promise, or has started the queue or timer in which other code left it"
 const ended = "this handler or step has ended, so it can change nothing: await its work before it returns"
 const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
 const strayBranch =

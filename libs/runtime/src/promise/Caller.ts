@@ -1,6 +1,6 @@
 /** What an application, a handler and a workflow can all do. Each method takes the definitions of both styles. */
 import { Effect, type Layer, Predicate, Record, Schema } from "effect"
-import { DurableDeferred, Workflow } from "effect/workflow"
+import type { DurableDeferred, Workflow } from "effect/workflow"
 import * as Definitions from "../actors/Definitions.ts"
 import * as Exits from "../workflows/journal/Exits.ts"
 import { payloadError } from "../base/PayloadError.ts"
@@ -8,7 +8,13 @@ import type { Services } from "../actors/Service.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Fields from "./Fields.ts"
-import type { Kind } from "./Operation.ts"
+import { type Kind, Operation } from "./Operation.ts"
+import { HasLost } from "../workflows/steps/Children.ts"
+import * as Events from "../workflows/Events.ts"
+import { repeats } from "../workflows/steps/Waits.ts"
+import type { StreamType } from "./Stream.ts"
+import type { WithTexts } from "../base/Durations.ts"
+import { shown, warn, warnOfSurplus } from "../base/Given.ts"
 
 type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
 
@@ -23,6 +29,7 @@ export interface Defined<A> {
   /** The same definition, for programs with Effect. */
   readonly effect: A
   readonly layer: Layer.Layer<never, never, Services>
+  readonly streams?: ReadonlyArray<StreamType> | undefined
 }
 
 export type ActorType<A = AnyActor> = Defined<A>
@@ -44,14 +51,14 @@ export const inner = <A>(given: Either<A>): A => Predicate.hasProperty(given, "e
 /** The methods of `call` or `send`, with promises. */
 export type Methods<D, Way extends string> = Inner<D> extends { readonly [_ in Way]: (id: string) => infer M } ? {
     readonly [Name in keyof M]: M[Name] extends (payload: infer P, options?: infer O) => Any<infer A>
-      ? (payload: P, options?: O) => Promise<A> :
+      ? (payload: P, options?: WithTexts<O>) => Promise<A> :
       never
   } :
   never
 
 export type StateOf<D> = Inner<D> extends { readonly state: (id: string) => Any<infer S> } ? S : never
-type PayloadOf<D> = Inner<D> extends { readonly payloadSchema: { readonly Type: infer A } } ? A : never
-type ResultOf<D> = Inner<D> extends { readonly successSchema: { readonly Type: infer A } } ? A : never
+export type PayloadOf<D> = Inner<D> extends { readonly payloadSchema: { readonly Type: infer A } } ? A : never
+export type ResultOf<D> = Inner<D> extends { readonly successSchema: { readonly Type: infer A } } ? A : never
 
 export interface Caller {
   /** Calls an actor, and waits for its answer. */
@@ -69,7 +76,8 @@ export interface Caller {
     workflow: Either<Workflow.Any>,
     key: string,
     event: D,
-    ...value: undefined extends ResultOf<D> ? [value?: ResultOf<D>] : [value: ResultOf<D>]
+    ...value: undefined extends ResultOf<D> ? [value?: ResultOf<D>, options?: Events.EmitOptions]
+      : [value: ResultOf<D>, options?: Events.EmitOptions]
   ) => Promise<void>
 }
 
@@ -105,7 +113,13 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
     }
   ) as never
 
-const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boolean): Any<never> => {
+const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boolean, surplus: unknown): Any<never> => {
+  if (Predicate.isObject(surplus)) {
+    warn(
+      "start",
+      `start and execute take no options, so ${shown(surplus)} has no effect: use the key of the workflow, or run.sleep`
+    )
+  }
   const workflow = inner(given) as Workflow.Workflow<string, Workflow.AnyStructSchema, Schema.Top, Schema.Top>
   return Effect.flatMap(
     accepted(workflow._tag, workflow.payloadSchema, payload),
@@ -123,22 +137,30 @@ const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boole
 const randomKey = (name: string): string =>
   `the key of the child ${name} would be another one in each replay: make it from run.key, or in a step`
 
-const Keyed = Schema.Struct({ key: Schema.String })
+const checkEmit = Fields.known("idempotencyKey")
 
 export const make = (perform: Perform): Caller => ({
-  call: (actor: Either<AnyActor>, id) => methodsOf(perform, inner(actor), inner(actor).call(id), "work"),
-  send: (actor: Either<AnyActor>, id) => methodsOf(perform, inner(actor), inner(actor).send(id), "message"),
+  call: (actor: Either<AnyActor>, id: string) => methodsOf(perform, inner(actor), inner(actor).call(id), "work"),
+  send: (actor: Either<AnyActor>, id: string) => methodsOf(perform, inner(actor), inner(actor).send(id), "message"),
   state: (actor: Either<AnyActor>, id) => perform(inner(actor).state(id) as Any<never>),
-  start: (workflow, payload) => perform(execution(workflow, payload, true), "message"),
-  execute: (workflow, payload) => perform(execution(workflow, payload, false)),
-  emit: (target, key, given, ...[value]) => {
+  start: (workflow, payload, surplus?: unknown) => perform(execution(workflow, payload, true, surplus), "message"),
+  execute: (workflow, payload, surplus?: unknown) => {
+    const hasLost = (): boolean => result instanceof Operation && result.hasLost
+    const result: Promise<never> = perform(
+      Effect.provideService(execution(workflow, payload, false, surplus), HasLost, hasLost)
+    )
+    return result
+  },
+  emit: (target, key, given, ...[value, options]) => {
     const event = inner<DurableDeferred.Any>(given) as DurableDeferred.DurableDeferred<Schema.Top>
-    // The id of a run depends only on the name of its workflow and on its key.
-    const workflow = Workflow.make(inner(target)._tag, { payload: Keyed, idempotencyKey: () => key })
-    const parts = {
-      value: accepted(event.name, event.successSchema, value),
-      token: DurableDeferred.tokenFromPayload(event, { workflow, payload: { key } })
-    }
-    return perform(Effect.flatMap(Effect.all(parts), (sent) => DurableDeferred.succeed(event, sent)), "message")
+    const sent = Effect.flatMap(accepted(event.name, event.successSchema, value), (copy) => {
+      if (!repeats(event)) {
+        warnOfSurplus("the options of emit", options, ["idempotencyKey"])
+        return Events.emit(inner(target), key, event, copy)
+      }
+      checkEmit("emit", options)
+      return Events.emit(inner(target), key, event, copy, options)
+    })
+    return perform(sent, "message", options?.idempotencyKey !== undefined)
   }
 })

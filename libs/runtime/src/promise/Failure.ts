@@ -1,6 +1,6 @@
 import { Predicate, Result, Schema, SchemaTransformation } from "effect"
 import { decodeDefect, encodeDefect } from "../storage/encoding/Codecs.ts"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 import * as Schemas from "./Schemas.ts"
 
 /** An expected error, such as a declined card. It is a result: it reaches the caller, and its work is not tried again. */
@@ -32,7 +32,7 @@ export const failureSchema: Schema.Codec<Failure, unknown> = Stored.pipe(Schema.
       _tag,
       message,
       // The schema says which part of the data cannot be stored.
-      data: Result.getOrElse(Result.try(() => Json.withoutErrors(data)), () => data),
+      data: Result.getOrElse(Result.try(() => Json.withoutErrors(data, encodeDefect)), () => data),
       ...cause instanceof Error && { cause: encodeDefect(cause) }
     })
   })

@@ -1,4 +1,5 @@
 import { only } from "@dkv/client/internal"
+import { shown } from "../base/Given.ts"
 
 /** A program may have no compiler, and a mistyped `undo` must not be dropped in silence. */
 export const known = (...names: ReadonlyArray<string>): (title: string, options: unknown) => void => {
@@ -6,5 +7,12 @@ export const known = (...names: ReadonlyArray<string>): (title: string, options:
   return (title, options) => {
     const fault = check(options)
     if (fault !== undefined) throw new Error(`the last argument of ${title}${fault}`)
+  }
+}
+
+/** Throws unless a part that a definition needs has this type. */
+export const needs = (title: string, value: unknown, type: "string" | "function" | "object", example: string): void => {
+  if (typeof value !== type || value === null) {
+    throw new Error(`${title} is ${shown(value)}: write for example ${example}`)
   }
 }

@@ -30,6 +30,7 @@ export class Operation<A> extends Promise<A> {
   hasEffect = false
   private settledAt = Infinity
   private hasFailed = false
+  private isLeft = false
   /** Its handlers, and those of them that take a value. */
   private handlers = 0
   private uses = 0
@@ -54,6 +55,16 @@ export class Operation<A> extends Promise<A> {
       errors.some(({ hasFailed }) => hasFailed) || values.some(({ hasFailed, isSettled }) => isSettled && !hasFailed)
     )
     return !this.isSettled && this.handlers > (over?.length ?? 0)
+  }
+
+  /** Whether all code that has waited for it has gone on without it. */
+  get hasLost(): boolean {
+    return this.isLeft || (this.isHandled && !this.isWanted)
+  }
+
+  /** The function has ended. That its bridge now waits for it does not make it a winner. */
+  leave(): void {
+    this.isLeft = this.hasLost
   }
 
   get isInRace(): boolean {

@@ -6,7 +6,7 @@ import { type Body, nothing } from "../workflows/body/Body.ts"
 import * as Task from "../workflows/body/Task.ts"
 import * as Exits from "../workflows/journal/Exits.ts"
 import * as Format from "../workflows/journal/Format.ts"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 import * as Schemas from "./Schemas.ts"
 
 const step = { ...Format.payloadStep, isOptional: true, isAlwaysWanted: true } as const

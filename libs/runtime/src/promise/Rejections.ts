@@ -11,7 +11,8 @@ export const catcher = (take: (error: unknown) => boolean): () => void => {
     void Promise.reject(error)
   }
   return () => {
-    if (!isListening) process.on("unhandledRejection", listener)
+    // A listener of the program may end the process, so this one comes first.
+    if (!isListening) process.prependListener("unhandledRejection", listener)
     isListening = true
   }
 }

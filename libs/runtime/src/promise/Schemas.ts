@@ -2,7 +2,7 @@
 import { Effect, Predicate, Result, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
 import { isDeepStrictEqual } from "node:util"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 
 export type Standard<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>
 
@@ -80,7 +80,7 @@ const at = (value: unknown, path: Path): unknown =>
   path.reduce((part, name) => Predicate.hasProperty(part, name) ? part[name] : undefined, value)
 
 const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>
-  Array.from(path, (part) => typeof part === "object" ? part.key : part)
+  Array.from(path, (part) => typeof part === "object" && part !== null ? part.key : part)
 
 const issueOf = (error: unknown): SchemaIssue.Issue =>
   new SchemaIssue.Pointer(
@@ -140,9 +140,22 @@ const firstLoss = (input: unknown, output: unknown): Array<string> | undefined =
 
 export const any: Schema.Codec<unknown> = of()
 
-/** A library may have no JSON Schema, or none for this type. Any value is described then. */
+/** A library may have no JSON Schema, or none for this type. Any value is described then, and a comment says why. */
 const describe = (schema: Standard | undefined): object => {
-  const converter = (schema?.["~standard"] as Partial<StandardJSONSchemaV1.Props> | undefined)?.jsonSchema
-  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } }
-  return Result.getOrElse(Result.try(() => converter?.input(options) ?? {}), (error) => ({ $comment: String(error) }))
+  if (schema === undefined) return {}
+  const standard = Schema.isSchema(schema) ? Schema.toStandardJSONSchemaV1(schema)["~standard"] : schema["~standard"]
+  const { jsonSchema: converter, vendor = "" } = standard as Partial<StandardJSONSchemaV1.Props>
+  if (converter === undefined) return { $comment: remedies[vendor] ?? `${vendor} offers no Standard JSON Schema` }
+  // With these options, Zod and Valibot leave out only the field that they cannot describe, such as a date.
+  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any", errorMode: "ignore" } }
+  return Result.getOrElse(Result.try(() => converter.input(options)), (error) => ({ $comment: String(error) }))
 }
+
+const remedies: Readonly<Record<string, string>> = {
+  valibot: "a schema of Valibot has no JSON Schema. Wrap it in toStandardJsonSchema of @valibot/to-json-schema",
+  zod: `a schema of Zod Mini, or of Zod before 4.2, has no JSON Schema. Import a newer Zod from "zod"`
+}
+
+/** Whether a definition has left its schema out, and has its options in that place. */
+export const areOptions = <Options>(given: unknown): given is Options =>
+  Predicate.isObject(given) && !("~standard" in given) && !Object.values(given).some(Predicate.isObjectKeyword)

@@ -1,26 +1,39 @@
 /** What an async handler gets, and how its state is stored. */
 // @effect-diagnostics globalDate:off
-import { Clock, type Duration, Effect } from "effect"
+import { Clock, Context, type Duration, Effect } from "effect"
 import type * as Actor from "../actors/Actor.ts"
 import { ownCall } from "../actors/Calling.ts"
 import * as Exits from "../workflows/journal/Exits.ts"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import type { Failure } from "./Failure.ts"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 import * as Schemas from "./Schemas.ts"
+import { type Append, appendWith } from "./Stream.ts"
+import * as Changes from "../storage/Changes.ts"
+import type { Instant } from "../base/Dates.ts"
 
+/** The basic part of an `ActorSelf`. Programs implement it in mocks, so it gets no further members. */
 export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
   readonly id: string
   /** Change it or replace it. It is stored when the handler returns. */
   state: State
-  /** Deletes the stored state. The actor has its initial one again. */
+  /** Deletes the stored state, and the earlier entries of its streams. The actor has its initial state again. */
   readonly clear: () => void
   /** Aborted when the handler is interrupted, or has ended. */
   readonly signal: AbortSignal
   readonly now: () => Date
   /** A timer of this actor. The first argument is its own definition, which gives the calls their types. */
   readonly timer: <D extends Caller.ActorType>(actor: D, name: string) => Timer<Caller.Methods<D, "send">>
+}
+
+/** The first argument of a handler. Later versions add members, so give a mock a `Pick` of it. */
+export interface ActorSelf<State> extends Self<State> {
+  /** The user who has called. The name comes from `authorize`, from `app.as`, or from the login at a member. */
+  readonly caller: string | undefined
+  /** Appends to a stream of this actor, in the commit of the handler. */
+  readonly append: Append
+  readonly timer: <D extends Caller.ActorType>(actor: D, name: string) => TextTimer<Caller.Methods<D, "send">>
 }
 
 /** Choose a time, and then a call. It replaces the earlier timer of this name, unless that repeats and is unchanged. */
@@ -32,6 +45,12 @@ interface Timer<Calls> {
   readonly cancel: () => Promise<void>
 }
 
+interface TextTimer<Calls> extends Timer<Calls> {
+  readonly after: (delay: Duration.Input | string) => Calls
+  readonly at: (time: Date | Instant | number | string) => Calls
+  readonly every: (interval: Duration.Input | string) => Calls
+}
+
 type Own = Omit<Actor.Self<unknown, never>, "after"> & Actor.Timers<never>
 
 interface Type {
@@ -41,7 +60,7 @@ interface Type {
 
 /** The handler works on a copy of the state, and the actor keeps another. So a handler that goes on after its end changes nothing. */
 export const handle = Effect.fnUntraced(
-  function*(type: Type, own: Own, handler: (self: Self<unknown>) => unknown): Effect.fn.Return<unknown, Failure> {
+  function*(type: Type, own: Own, handler: (self: ActorSelf<unknown>) => unknown): Effect.fn.Return<unknown, Failure> {
     const clock = yield* Clock.Clock
     let self!: Turn
     const result = yield* Bridge.run(
@@ -54,14 +73,15 @@ export const handle = Effect.fnUntraced(
 )
 
 /** Mutable. Its functions work without `this`, so a handler may destructure it. */
-class Turn implements Self<unknown> {
+class Turn implements ActorSelf<unknown> {
   readonly id: string
   state: unknown
-  readonly call: Caller.Caller["call"]
-  readonly send: Caller.Caller["send"]
+  readonly call: ActorSelf<unknown>["call"]
+  readonly send: ActorSelf<unknown>["send"]
   readonly start: Caller.Caller["start"]
   readonly emit: Caller.Caller["emit"]
   readonly now: () => Date
+  readonly append: Append
   readonly #type: Type
   readonly #own: Own
   readonly #bridge: Bridge.Bridge
@@ -78,11 +98,16 @@ class Turn implements Self<unknown> {
     this.send = caller.send
     this.start = caller.start
     this.emit = caller.emit
+    this.append = appendWith(bridge.perform)
     this.now = () => new Date(clock.currentTimeMillisUnsafe())
-    this.call = (actor, id) => {
+    this.call = (actor: Caller.Either<Caller.AnyActor>, id: string) => {
       if (id === own.id && Caller.inner<Caller.AnyActor>(actor).name === type.effect.name) throw new Error(ownCall)
-      return caller.call(actor, id)
+      return caller.call(actor, id) as never
     }
+  }
+
+  get caller(): string | undefined {
+    return Context.get(this.#bridge.context(), Changes.Current)?.handler?.caller
   }
 
   get signal(): AbortSignal {
@@ -94,7 +119,7 @@ class Turn implements Self<unknown> {
     this.state = Json.decode(this.#before = this.#type.initial)
   }
 
-  readonly timer: Self<unknown>["timer"] = (actor, name) => {
+  readonly timer: ActorSelf<unknown>["timer"] = (actor, name) => {
     const [{ effect }, { perform }] = [this.#type, this.#bridge]
     if (actor.effect?.name !== effect.name) {
       throw new Error(`a timer belongs to its own actor: write timer(${effect.name}, name)`)
@@ -102,9 +127,9 @@ class Turn implements Self<unknown> {
     const timer = this.#own.timer(name)
     const calls = (methods: object): never => Caller.methodsOf(perform, effect, methods, "message")
     return {
-      after: (delay) => calls(timer.after(delay)),
+      after: (delay) => calls(timer.after(delay as Duration.Input)),
       at: (time) => calls(timer.at(time)),
-      every: (interval) => calls(timer.every(interval)),
+      every: (interval) => calls(timer.every(interval as Duration.Input)),
       cron: (expression, timeZone) => calls(timer.cron(expression, timeZone)),
       cancel: () => perform(timer.cancel, "message")
     }

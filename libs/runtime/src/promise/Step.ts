@@ -8,16 +8,35 @@ import * as Exits from "../workflows/journal/Exits.ts"
 import * as Steps from "../workflows/steps/Steps.ts"
 import * as Bridge from "./Bridge.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
-import * as Json from "./Json.ts"
+import * as Json from "../base/Json.ts"
 import * as Schemas from "./Schemas.ts"
+import type { Limits } from "../WorkflowSettings.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import * as Appends from "../workflows/steps/Appends.ts"
+import { type Append, entryOf } from "./Stream.ts"
+import type { WithTexts } from "../base/Durations.ts"
 
 export interface Attempt extends Workflows.Attempt {
-  /** Aborted at the timeout of the attempt, and at its end. */
+  /** Aborted at the timeout of the attempt, when the step is stopped, and at its end. */
   readonly signal: AbortSignal
 }
 
 export interface Options<A> extends Omit<Workflows.StepOptions<never, never, never>, "success" | "error" | "undo"> {
   readonly undo?: ((result: A, attempt: Attempt) => unknown) | undefined
+}
+
+export interface StepAttempt extends Attempt {
+  /** Appends to a stream of the run. Entries are stored in batches, and all before the result. It waits only if the store is behind. */
+  readonly append: Append
+}
+
+export interface StepOptions<A> extends WithTexts<Omit<Options<never>, "limit" | "undo">>, Pick<Options<A>, "undo"> {
+  readonly limit?: Limits
+}
+
+export interface Until {
+  /** When this promise settles, the `signal` of the step is aborted. Its work may still return a result. If not, that is undefined. */
+  readonly until?: PromiseLike<unknown> | undefined
 }
 
 /** The run that a step belongs to. */
@@ -27,7 +46,7 @@ export interface Owner extends Bridge.Owner {
   readonly attempts: Set<Bridge.Bridge>
 }
 
-type Code = (attempt: Attempt) => unknown
+type Code = (attempt: StepAttempt) => unknown
 
 const schemas: Exits.Schemas = { successSchema: Schemas.any, errorSchema: failureSchema }
 
@@ -36,15 +55,17 @@ export const ask = <A>(
   bridge: Bridge.Bridge,
   name: string,
   code: Code,
-  options: Options<A>
+  options: StepOptions<A> & Until
 ): Promise<A> => {
   const operation = bridge.operate<A>("work", (end) => {
     const { body } = owner
-    const { undo } = options
+    const { undo, until } = options
     const context = bridge.context()
     let hasReturned = false
     Steps.check("step", name, context)
-    const task = Steps.plan(body, name, options, {
+    // The wait of `until` ends with the body, so nothing could stop the step after that.
+    const given = until === undefined || undo !== undefined ? options : { interruptible: true, ...options }
+    const task = Steps.plan(body, name, given as Steps.Options, {
       ...schemas,
       context,
       work: workOf(owner, code),
@@ -54,10 +75,15 @@ export const ask = <A>(
       },
       hasReturned: () => hasReturned
     })
+    const stop = until === undefined
+      ? undefined
+      : stopAt(until, () => body.host.input({ _tag: "Stop", key: Format.keyOf(task) }))
     return body.ask(task, {
       take: (exit) => {
-        hasReturned = exit?._tag === "Success"
-        if (exit?._tag === "Success") end(Exit.succeed(Json.decode(exit.value ?? null)))
+        const rejection = stop?.()
+        hasReturned = exit?._tag === "Success" && rejection === undefined
+        if (rejection !== undefined) end(rejection)
+        else if (exit?._tag === "Success") end(Exit.succeed(Json.decode(exit.value ?? null)))
         else bridge.fork(Effect.flatten(body.decode(task, exit)), end)
       }
     })
@@ -66,10 +92,22 @@ export const ask = <A>(
   return operation
 }
 
+/** Returns what ends the wait for `until`, and gives its error. It is a race, so a wait for a repeated event takes none after that. */
+const stopAt = (until: PromiseLike<unknown>, stop: () => void): () => Exit.Exit<never> | undefined => {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  let rejection: Exit.Exit<never> | undefined
+  Promise.race([until, promise]).then(stop, (error) => {
+    rejection = Exit.die(error)
+    stop()
+  })
+  return () => (resolve(), rejection)
+}
+
 const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) => {
   let own: Bridge.Bridge
   const begin = (bridge: Bridge.Bridge): unknown => {
     owner.attempts.add(own = bridge)
+    job.onAbort = () => bridge.abort()
     return code(new OwnAttempt(job, bridge))
   }
   const end = (exit: Exit.Exit<unknown, Failure>): void => {
@@ -81,7 +119,10 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
   if (
     Context.get(context, Tracer.Tracer) !== Tracer.nativeTracer || Context.get(context, Time.Skipping) !== undefined
   ) {
-    const traced = Effect.withSpan(Bridge.run(owner, begin), job.step.request.name, { captureStackTrace: false })
+    const traced = Effect.withSpan(Bridge.run(owner, begin), job.step.request.name, {
+      captureStackTrace: false,
+      attributes: { "dkv.step.attempt": job.attempt }
+    })
     const fiber = Effect.runForkWith(job.context())(traced)
     fiber.addObserver(end)
     return () => fiber.interruptUnsafe()
@@ -100,17 +141,35 @@ const endOf = (exit: Exit.Exit<unknown, Failure>): Task.Ended => {
 }
 
 /** Most work takes no signal, so it is made on demand. */
-class OwnAttempt implements Attempt {
+class OwnAttempt implements StepAttempt {
   readonly key: string
   readonly attempt: number
   declare readonly signal: AbortSignal
   readonly #bridge: Bridge.Bridge
+  readonly #job: Task.Job
 
-  constructor({ attempt, key }: Workflows.Attempt, bridge: Bridge.Bridge) {
-    this.key = key
-    this.attempt = attempt
+  constructor(job: Task.Job, bridge: Bridge.Bridge) {
+    this.key = job.key
+    this.attempt = job.attempt
+    this.#job = job
     this.#bridge = bridge
     Object.defineProperty(this, "signal", OwnAttempt.signal)
+  }
+
+  /** It is no own field, because a program may return or send `{ ...attempt }` without its signal. */
+  get append(): Append {
+    return (stream, value) => {
+      const bridge = this.#bridge
+      const { promise, resolve } = Promise.withResolvers<void>()
+      // The caller may be a listener of a socket, where an error would end the process. So a mistake fails the attempt itself.
+      try {
+        if (!bridge.isOver) Appends.inStep(this.#job, entryOf(stream, value), resolve)
+      } catch (error) {
+        bridge.fail(error)
+      }
+      // Within the work, a rejection ends a loop that ignores its signal.
+      return !bridge.isOver ? promise : Bridge.current() === bridge ? bridge.perform(Effect.void) : Promise.resolve()
+    }
   }
 
   /** `{ ...attempt }` would lose a getter of the class, and one in an object literal is slow to make. */

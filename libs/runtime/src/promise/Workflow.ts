@@ -1,7 +1,8 @@
 /** Workflows whose bodies are async functions. `docs/guides/workflows/workflows.md` is the manual. */
 // @effect-diagnostics asyncFunction:off
-import { DateTime, type Duration, Effect, Option, Predicate, Schema } from "effect"
-import { DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
+import { DateTime, type Duration, Effect, Layer, Predicate, Schema } from "effect"
+import { Workflow, WorkflowEngine } from "effect/workflow"
+import * as Limits from "../base/Limits.ts"
 import * as Workflows from "../Workflows.ts"
 import type { Body } from "../workflows/body/Body.ts"
 import { Mistake } from "../workflows/body/Task.ts"
@@ -13,62 +14,32 @@ import * as Fields from "./Fields.ts"
 import * as Payloads from "./Payloads.ts"
 import * as Schemas from "./Schemas.ts"
 import * as Step from "./Step.ts"
+import * as Event from "./Event.ts"
+import type { Settings } from "../WorkflowSettings.ts"
+import * as Reports from "../workflows/steps/Reports.ts"
+import type { WorkflowRun } from "./Run.ts"
+import { appendWith, type StreamType } from "./Stream.ts"
+import * as Spans from "../base/Spans.ts"
+import { shown } from "../base/Given.ts"
+import * as Lists from "./Lists.ts"
 
-type Received<A> = A extends void ? true : A
-
-export interface Run<Payload = never> extends Caller.Caller {
-  readonly key: string
-  /** Does some work, and stores its result. Any error but a `Failure` leads to another attempt. */
-  readonly step: <A>(
-    name: string,
-    work: (attempt: Step.Attempt) => A | PromiseLike<A>,
-    options?: Step.Options<NoInfer<A>>
-  ) => Promise<A>
-  /** Waits without taking memory, also across restarts. */
-  readonly sleep: (name: string, time: Duration.Input) => Promise<void>
-  /** Returns the value of an event, true if it has none, and undefined after the timeout. */
-  readonly wait: {
-    <A>(event: Caller.EventType<unknown, A>): Promise<Received<A>>
-    <A>(
-      event: Caller.EventType<unknown, A>,
-      options: { readonly timeout?: Duration.Input | undefined }
-    ): Promise<Received<A> | undefined>
-  }
-  /** Adds code that runs if the run fails or is interrupted. It is replayed like the body. */
-  readonly undo: (compensation: () => unknown) => void
-  /** False in a run that has passed this point with code that lacked the marker. */
-  readonly since: (marker: string) => Promise<boolean>
-  /** The time, as a step. */
-  readonly now: () => Promise<Date>
-  /** Starts the body again with an empty journal. */
-  readonly continueWith: (payload: Payload) => Promise<never>
-}
-
-/** Defines an event that runs can wait for. The schema checks its value. */
-export const event = <Input = void, Output = Input>(
-  name: string,
-  schema?: Schemas.Standard<Input, Output>
-): Caller.EventType<Input, Output> => ({
-  effect: DurableDeferred.make(name, { success: Schemas.of<Input>(schema) }),
-  parse: (input) => Schemas.parse(schema, input)
-})
-
-interface Definition<Payload, Result, Input> {
+interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention"> {
+  /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
+  readonly retention?: Duration.Input | string | undefined
   readonly payload?: Schemas.Standard<Input, Payload> | undefined
   /** Each key has one run. */
   readonly key: (payload: Payload) => string
   /** The events that may come over HTTP, if the workflow is exposed. */
   readonly events?: ReadonlyArray<Caller.EventType> | undefined
-  /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
-  readonly retention?: Duration.Input | undefined
-  readonly run: (run: Run<NoInfer<Input>>, payload: Payload) => Promise<Result>
+  /** The streams that may be read over HTTP, if the workflow is exposed. */
+  readonly streams?: ReadonlyArray<StreamType> | undefined
+  readonly run: (run: WorkflowRun<NoInfer<Input>>, payload: Payload) => Promise<Result>
 }
 
 type Struct<A> = Schema.Codec<A, unknown> & { readonly "~type.make.in": A; readonly fields: Schema.Struct.Fields }
 
-const checkFields = Fields.known("payload", "key", "events", "retention", "run")
-const checkStep = Fields.known("timeout", "retry", "limit", "formerly", "undo")
-const checkWait = Fields.known("timeout")
+const checkFields = Fields.known("payload", "key", "events", "streams", "retention", "limit", "labels", "run")
+const checkStep = Fields.known("timeout", "retry", "limit", "formerly", "undo", "interruptible", "until")
 
 /** Defines a workflow. Its `run` is replayed, so it awaits only what comes from its first argument. */
 export const workflow = <Payload extends object, Result, Input = Payload>(
@@ -77,7 +48,10 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
 ): Caller.WorkflowType<
   Workflow.Workflow<string, Struct<Input>, Schema.Codec<Result, unknown>, Schema.Codec<Failure, unknown>>
 > => {
+  Fields.needs("the name of a workflow", name, "string", `workflow("Order", { … })`)
   checkFields(`the workflow ${name}`, definition)
+  Fields.needs(`key of ${name}`, definition?.key, "function", "key: ({ id }) => id")
+  Lists.check(`streams of ${name}`, definition.streams, "effect")
   const keyOf = (input: unknown): string => definition.key(Schemas.parse(definition.payload, input))
   const base = Schemas.of<unknown>(definition.payload)
   const hasKey = Schema.makeFilter((input: unknown) => {
@@ -91,7 +65,14 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     error: failureSchema,
     idempotencyKey: keyOf
   })
-  const effect = Workflows.withRetention(plain, definition.retention)
+  const { events = [], labels, limit, retention, streams } = definition
+  const parsing = <A>(use: (payload: Payload) => A) => (input: unknown): A =>
+    use(Schemas.parse(definition.payload, input))
+  const effect = Workflows.configure(plain, {
+    retention: retention as Duration.Input | undefined,
+    limit: typeof limit === "function" ? parsing(limit) : limit,
+    labels: typeof labels === "function" ? parsing(labels) : labels
+  })
   const layer = effect.toLayer((input) =>
     inRun((body) => {
       const key = Payloads.storedKey(body.state.journal) ?? keyOf(input)
@@ -102,14 +83,14 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
       )
     })
   )
-  return { effect: effect as never, layer, events: definition.events ?? [] }
+  return { effect: effect as never, layer: Layer.provide(layer, Layer.succeed(Spans.IsAsync, true)), events, streams }
 }
 
 const drive = (
   body: Body,
   type: Parameters<typeof Workflows.continueWith>[0],
   key: string,
-  code: (run: Run<unknown>) => unknown
+  code: (run: WorkflowRun<unknown>) => unknown
 ): Effect.Effect<unknown, Failure> => {
   const owner: Step.Owner = { name: type._tag, id: key, body, attempts: new Set() }
   let first!: Bridge.Bridge
@@ -136,32 +117,37 @@ const drive = (
       kind
     )
   }
-  const run: Run<unknown> = {
+  const run: WorkflowRun<unknown> = {
     ...Caller.make(performAnywhere),
-    key,
-    step: (name, work, options = {}) => {
+    get key() {
+      const { ownKey } = body.state.journal.start!
+      if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) first.warn(otherKey)
+      return key
+    },
+    caller: body.state.journal.start!.caller,
+    step: (name: string, work: Parameters<typeof Step.ask>[3], options: Step.StepOptions<never> & Step.Until = {}) => {
       if (typeof work !== "function") {
         throw new Error(`a step needs a name and a function: write step("name", () => work())`)
       }
       checkStep(`the step "${name}"`, options)
+      if (options.until !== undefined && !Predicate.hasProperty(options.until, "then")) {
+        throw new Error(
+          `until of the step "${name}" must be a promise, and is ${shown(options.until)}: write until: run.wait(Stop)`
+        )
+      }
       return Step.ask(owner, caller(), name, work, options)
     },
-    sleep: (name, time) => perform(Workflows.sleep(name, time), "wait"),
-    wait: ({ effect, parse }: Caller.EventType, options?: Parameters<typeof Workflows.wait>[1]) => {
-      checkWait("wait", options)
-      const received = (value: unknown = true): unknown => value
-      return perform(
-        Effect.map(
-          Workflows.wait(effect, options),
-          (sent) => Option.isNone(sent) ? undefined : received(parse(sent.value))
-        ),
-        "wait"
-      ) as Promise<never>
-    },
+    sleep: (name, time) => perform(Workflows.sleep(name, time as Duration.Input), "wait"),
+    wait: (event: Caller.EventType, options?: object) => Event.wait(body, caller(), event, options) as Promise<never>,
     undo: (compensation) => {
       if (caller() !== first) throw new Mistake("run.undo belongs in the body: give a step the option undo")
       void perform(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
     },
+    append: appendWith(performAnywhere),
+    label: (labels) => void (caller().isOver || Reports.setLabels(body, caller().context(), labels)),
+    log: Reports.logOf((line) => void caller().fork(line, () => {})),
+    random: () => perform(Workflows.random),
+    uuid: () => perform(Workflows.uuid),
     since: (marker) => perform(Workflows.since(marker)),
     now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
     continueWith: (payload) => caller().complete().then(() =>
@@ -183,6 +169,10 @@ const drive = (
     }
   })
 }
+
+const otherKey =
+  "reads run.key, which is the key of the payload of continueWith, but the run keeps its first key. So an event for " +
+  "run.key does not reach it: let continueWith pass on the fields of the key"
 
 const lostContext = "uses its run from code that has lost its asynchronous context, such as a job of a shared queue. " +
   "A replay may be blocked if that code belongs to a step: wrap the job in AsyncLocalStorage.bind"

@@ -59,6 +59,8 @@ export const adjust = Effect.fnUntraced(function*({ client, layout }: Store): Ef
   const isComplete = names.every((name) => name in bytes)
   const limit = isComplete ? limitOf(Math.min(...Object.values(bytes)), spaceBytes, present) : present
   if (limit === present && known === before.bytes) return
+  // This is done only while there is no note. A process may end at any point, so it comes first.
+  if (stored === undefined) yield* limitHistory(client)
   const note = (limits: ReadonlyArray<number>) =>
     client.transact({
       if: [Transaction.modRevision(layout.disks, "=", stored?.modRevision ?? 0)],
@@ -69,14 +71,22 @@ export const adjust = Effect.fnUntraced(function*({ client, layout }: Store): Ef
   // A full store takes the note only after its limit has grown.
   const noted = yield* Effect.catchIf(note([present, limit]), isFull, () => Effect.undefined)
   if (noted?.succeeded === false) return
-  const { historyMillis, historyRevisions, spaceBytesMax } = yield* client.clusterSettings()
-  if (stored === undefined && historyRevisions === 0 && historyMillis === Limits.defaultHistoryMillis) {
-    yield* client.clusterSettings({ historyRevisions: Limits.historyRevisions })
-  }
-  if (limit === present || spaceBytesMax !== present) return
-  yield* client.clusterSettings({ spaceBytesMax: limit })
+  if (limit === present || (yield* client.clusterSettings()).spaceBytesMax !== present) return
+  yield* change(client, { spaceBytesMax: limit })
   yield* client.put(layout.disks, Records.encode({ bytes, limits: [limit] } satisfies Disks))
 })
+
+const limitHistory = Effect.fnUntraced(function*(client: Store["client"]): Effect.fn.Return<void, ClientError> {
+  const { historyMillis, historyRevisions } = yield* client.clusterSettings()
+  if (historyRevisions !== 0 || historyMillis !== Limits.defaultHistoryMillis) return
+  yield* change(client, { historyRevisions: Limits.historyRevisions })
+})
+
+/** A stop waits for it. The audit log would otherwise warn of a change with an unknown outcome. */
+const change = (
+  client: Store["client"],
+  settings: { readonly historyRevisions: number } | { readonly spaceBytesMax: number }
+): Effect.Effect<unknown, ClientError> => Effect.uninterruptible(client.clusterSettings(settings))
 
 const mebibyte = 1024 * 1024
 

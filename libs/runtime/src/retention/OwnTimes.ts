@@ -6,24 +6,13 @@ import { Client, type ClientError } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
 import { Context, type Duration, Effect, Option, Result, type Schema, type Scope, Stream } from "effect"
 import type { Workflow } from "effect/workflow"
-import { millisOf } from "../base/Durations.ts"
+import { retentionMillisOf } from "../base/Durations.ts"
 import * as Limits from "../base/Limits.ts"
 import { persistently } from "../base/Retries.ts"
 import { part } from "../storage/Layout.ts"
 import type { Store } from "../storage/Store.ts"
 
-/**
- * Sets how long the finished runs of one workflow are kept. Without it, `retention.workflows` of the runner counts.
- *
- * **Example** (Keep these runs for an hour)
- *
- * ```ts
- * import { Workflows } from "dkv/actors"
- * import { Workflow } from "effect/workflow"
- *
- * const Ping = Workflows.withRetention(Workflow.make("Ping", { payload: {}, idempotencyKey: () => "one" }), "1 hour")
- * ```
- */
+/** Sets how long the finished runs of one workflow are kept. */
 export const withRetention = <
   Name extends string,
   Payload extends Workflow.AnyStructSchema,
@@ -68,6 +57,8 @@ export interface Kept {
 
 export interface OwnTimes {
   readonly read: Effect.Effect<Kept, ClientError>
+  /** The retention of one workflow. Infinity while that is not known. */
+  readonly millisOf: (name: string, defaultMillis: number) => Effect.Effect<number, ClientError>
   /** Stores the retention that the code gives a type. */
   readonly announce: (workflow: Workflow.Any, defaultMillis: number) => Effect.Effect<void, never, Scope.Scope>
 }
@@ -101,12 +92,15 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
       return Effect.asVoid(Effect.forkScoped(persistently(`store the retention of ${_tag}`)(stored)))
     })
 
-  return { read, announce }
+  const millisOf: OwnTimes["millisOf"] = (name, defaultMillis) =>
+    Effect.map(read, ({ isAwaited, own }) => isAwaited(part(name)) ? Infinity : own.get(part(name)) ?? defaultMillis)
+
+  return { read, millisOf, announce }
 })
 
 const millisIn = ({ _tag, annotations }: Workflow.Any): Result.Result<number | undefined, Error> => {
   const given = Context.get(annotations, Retention)
-  return given === undefined ? Result.succeed(undefined) : millisOf(`the retention of ${_tag}`, given)
+  return given === undefined ? Result.succeed(undefined) : retentionMillisOf(`the retention of ${_tag}`, given)
 }
 
 /**

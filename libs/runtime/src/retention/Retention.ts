@@ -14,6 +14,7 @@ import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
+import * as Discarded from "./Discarded.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
 
@@ -23,6 +24,7 @@ export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout
 export const run = (store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.Effect<void> =>
   Effect.forEach(
     [
+      Discarded.sweep(store),
       sweepRuns(store, commits, own, times.workflows),
       ...kinds.filter((kind) => times[kind] < Infinity).map((kind) => sweep(store, commits, own, kind, times[kind]))
     ],
@@ -167,7 +169,7 @@ const removeWorkflow = Effect.fnUntraced(function*(
     : Math.max(own.get(type) ?? 0, leastMillis(type))
   const isKept = run !== undefined && keptMillis > 0 && (yield* Clock.currentTimeMillis) <
       Format.timeOf(Records.exitOf(Records.decode(Option.getOrThrow(replies!)))!.id) + keptMillis
-  const isNeeded = run !== undefined && (isKept || (yield* Removal.hasRunningParent(store, run)))
+  const isNeeded = run !== undefined && (isKept || (yield* Removal.hasParentInNeed(store, run)))
   if (isNeeded && relistAt === undefined) return 0
   if (run !== undefined && !isNeeded) yield* Removal.remove(store, commits, run, revision)
   yield* commits.attempt(({ writes }) => {

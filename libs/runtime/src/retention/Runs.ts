@@ -14,6 +14,8 @@ import type { Store } from "../storage/Store.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept } from "./OwnTimes.ts"
+import { rangeOf } from "../streams/Format.ts"
+import * as Labels from "../workflows/journal/Labels.ts"
 
 export interface Round {
   /** No run that is listed now is due before this time. */
@@ -103,21 +105,12 @@ const remove = Effect.fnUntraced(
     const needed = new Set(yield* Effect.filter(children, (one) => isNeeded(store, one), { concurrency: "unbounded" }))
     const others = all.filter((one) => !needed.has(one))
     yield* Removal.mark(store, others.filter(({ record }) => record.mayGetEvents === true), markMillis)
-    for (const { entity, record, requestId } of others.filter(({ record }) => record.isLarge === true)) {
-      yield* Removal.removeSteps(store, commits, entity, requestId, record.revision)
-    }
-    const removals = others.map(({ entity, record, requestId }) =>
-      Transaction.nested({
-        if: [Transaction.modRevision(layout.replies(requestId), "=", record.revision)],
-        then: {
-          rows: Transaction.removeRange({ prefix: layout.requests(entity) }),
-          reply: Transaction.remove(layout.replies(requestId)),
-          listing: Transaction.remove(
-            layout.run(record.hasFailed === true ? "failed" : "completed", entity, Format.timeOf(requestId))
-          )
-        }
-      })
+    yield* Effect.forEach(
+      others.filter(({ record }) => record.isLarge === true),
+      ({ entity, record, requestId }) => Removal.removeSteps(store, commits, entity, requestId, record.revision),
+      { concurrency: Limits.readsMax, discard: true }
     )
+    const removals = others.map((one) => removalOf(layout, one))
     const relisting = relistAt === undefined ? [] : [...needed].flatMap(({ key, record }) => [
       Transaction.remove(key),
       Transaction.put(Layout.withTime(key, relistAt + 1), Records.encode(record))
@@ -130,13 +123,32 @@ const remove = Effect.fnUntraced(
   }
 )
 
+const removalOf = (layout: Layout.Layout, { entity, record, requestId }: Listed): Transaction.Step<object> => {
+  const { hasFailed, labels, output, revision } = record
+  const status = hasFailed === true ? "failed" : "completed"
+  const keys = [
+    layout.replies(requestId),
+    layout.run(status, entity, Format.timeOf(requestId)),
+    ...Labels.keysOf(layout, entity, requestId, labels && { status, values: labels })
+  ]
+  const ranges = [{ prefix: layout.requests(entity) }, ...output === undefined ? [] : [rangeOf(layout, entity, output)]]
+  return Transaction.nested({
+    if: [Transaction.modRevision(layout.replies(requestId), "=", revision)],
+    then: stepsOf([
+      ...ranges.map((range) => Transaction.removeRange(range)),
+      ...keys.map((key) => Transaction.remove(key))
+    ])
+  })
+}
+
 /** A child that was restarted is listed twice. Only the record of its present result counts. */
 const isNeeded = Effect.fnUntraced(
   function*(store: Store, { entity, record, requestId }: Listed): Effect.fn.Return<boolean, ClientError> {
     const { client, layout } = store
     const { kvs } = yield* client.getMany([layout.keyed(entity, "run", ""), layout.replies(requestId)])
     const [start, reply] = kvs.map(Option.getOrUndefined)
-    return start !== undefined && reply?.modRevision === record.revision &&
-      (yield* Removal.hasRunningParent(store, Records.decode<Format.Row>(start)))
+    if (start === undefined || reply?.modRevision !== record.revision) return false
+    const endedAt = Format.timeOf(Records.exitOf(Records.decode<Records.Replies>(reply))!.id)
+    return yield* Removal.hasParentInNeed(store, Records.decode<Format.Row>(start), endedAt)
   }
 )

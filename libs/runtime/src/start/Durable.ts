@@ -4,16 +4,19 @@ import { Address } from "@dkv/protocol"
 import { Effect, Layer, Schedule, type Scope } from "effect"
 import { ActorsError } from "../base/ActorsError.ts"
 import * as Limits from "../base/Limits.ts"
+import type * as Security from "../network/Security.ts"
 import * as Options from "../Options.ts"
 import { isFull, isOutage, untilAnswered } from "../base/Retries.ts"
 import * as DiskLimit from "../retention/DiskLimit.ts"
 import type * as Runtime from "./Runtime.ts"
 import { Layout } from "../storage/Layout.ts"
+import * as ClusterTls from "./ClusterTls.ts"
 import * as DefaultAddress from "./DefaultAddress.ts"
 import * as Heap from "./Heap.ts"
 import { overTcp } from "./OverTcp.ts"
 import * as Predecessors from "./Predecessors.ts"
 import * as Settings from "./Settings.ts"
+import * as Variables from "./Variables.ts"
 
 type Durable = Layer.Layer<Runtime.Services | Client.Client, ActorsError>
 
@@ -21,6 +24,9 @@ export interface Member extends DefaultAddress.Peer {
   readonly client: Client.Client["Service"]
   /** Whether it is the only member of its cluster. */
   readonly isAlone: boolean
+  /** Whether it has certificates, and those that the runner uses too. */
+  readonly hasTls: boolean
+  readonly ofCluster: Security.OfCluster | undefined
 }
 
 /** Starts a member in this process. This library has no code for that. */
@@ -37,18 +43,27 @@ export const noMember: OpenMember = ({ dataDirectory }) =>
 export const runner = (given: Settings.DurableOptions, openMember: OpenMember): Durable =>
   unwrap(Effect.gen(function*() {
     yield* Settings.check(given, Settings.durableFields)
+    yield* Variables.checkRunner
     const [store, options] = [yield* Settings.storeOf(given), yield* Options.withVariables(given)]
     const { prefix } = yield* Effect.fromResult(Options.check(options, false))
     const memoryBytes = yield* Effect.fromResult(Options.memoryBytesOf(options))
     yield* Heap.fit(memoryBytes)
     if ("endpoints" in store) {
+      yield* ClusterTls.withoutMember(true)
+      if (given.onBackup !== undefined) {
+        yield* Effect.logWarning("onBackup is never called, because this process holds no data: back up its cluster")
+      }
       const client = yield* remote(store)
       return Layer.provideMerge(
-        overTcp(yield* located(options, DefaultAddress.forCluster(store.endpoints)), true),
+        overTcp(yield* located(options, DefaultAddress.forCluster(store.endpoints, options.tls)), true),
         client
       )
     }
-    const { client, isAlone, ...peer } = yield* openMember({ ...store, memoryBytes })
+    const { client, hasTls, isAlone, ofCluster, ...peer } = yield* openMember({
+      ...store,
+      memoryBytes,
+      onBackup: given.onBackup
+    })
     const takeOver = Predecessors.end({ client, layout: new Layout(prefix) })
     yield* Effect.catchIf(
       takeOver,
@@ -60,15 +75,21 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
         )
     )
     yield* Effect.forkScoped(DiskLimit.run({ client, layout: new Layout(prefix) }))
-    const full = yield* located(options, DefaultAddress.beside(peer))
+    const full = yield* located(options, DefaultAddress.beside(peer, ofCluster?.own ?? options.tls))
+    if (hasTls && full.tls === undefined && ofCluster?.mode !== "require" && !Address.isLoopback(full.address)) {
+      yield* Effect.logWarning(
+        `the runner ${full.address} accepts calls in plain text, although its member has certificates: ` +
+          "move all processes to DKV_ACTORS_TLS=require, as docs/guides/actors/security.md describes"
+      )
+    }
     // Only a lease on loopback is ended by the next start.
     const leaseTtl = full.leaseTtl ?? (isAlone && Address.isLoopback(full.address) ? Limits.soleLeaseMillis : undefined)
-    return Layer.provideMerge(whenRoom({ ...full, leaseTtl }), Layer.succeed(Client.Client, client))
+    return Layer.provideMerge(whenRoom({ ...full, leaseTtl }, ofCluster), Layer.succeed(Client.Client, client))
   }))
 
 /** A runner cannot start on a full store. Its process must stay up, because only a running member can make room. */
-const whenRoom = (options: Options.Options): ReturnType<typeof overTcp> => {
-  const start = Effect.suspend(() => Layer.build(overTcp(options, true)))
+const whenRoom = (options: Options.Options, ofCluster: Member["ofCluster"]): ReturnType<typeof overTcp> => {
+  const start = Effect.suspend(() => Layer.build(overTcp(options, true, ofCluster)))
   const lacksRoom = ({ cause }: ActorsError): boolean => isFull(cause)
   return Layer.effectContext(Effect.catchIf(start, lacksRoom, ({ cause }) =>
     Effect.andThen(
@@ -80,11 +101,13 @@ const whenRoom = (options: Options.Options): ReturnType<typeof overTcp> => {
 /** It never holds a member, so it can run with the variables of a runner. */
 export const caller = (given: Settings.RemoteOptions): Durable =>
   unwrap(Effect.gen(function*() {
+    yield* Variables.checkRunner
     const store = yield* Settings.remoteOf(
       given,
       `this process needs the address of the running application: give endpoints (or DKV_ACTORS_ENDPOINTS), such as "localhost:2380"`
     )
-    return Layer.provideMerge(overTcp(yield* Options.withVariables(given), false), yield* remote(store))
+    const calling = overTcp(yield* Options.withVariables(given), false, yield* ClusterTls.withoutMember(false))
+    return Layer.provideMerge(calling, yield* remote(store))
   }))
 
 const remote = (options: Settings.Remote) => Effect.map(Layer.build(Client.layer(options)), Layer.succeedContext)

@@ -18,6 +18,7 @@ import { WorkflowEngine } from "effect/workflow"
 import type { ActorsError } from "../base/ActorsError.ts"
 import { Budget, scaled } from "../base/Budget.ts"
 import * as EntityCalls from "../actors/layout1/EntityCalls.ts"
+import * as Registrar from "../actors/Registrar.ts"
 import * as Router from "../actors/calls/Router.ts"
 import * as Serving from "../actors/calls/Serving.ts"
 import * as Evictions from "../placement/failover/Evictions.ts"
@@ -152,11 +153,12 @@ export const make = Effect.fnUntraced(function*(
     activeEntityCount: Effect.map(own.activeEntityCount, (count) => count + host.residents() + host.runs.size),
     registerSingleton: Singletons.register(own, store, session, fences)
   })
+  let isReached: (() => boolean) | undefined
   if (options.runner !== undefined) {
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
     yield* Effect.forkScoped(Streams.endAbandoned(inbox, session, messages, sharding))
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
-    yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
+    isReached = yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
       Retention.run(store, commits, options.runner.retention, ownTimes),
@@ -177,20 +179,39 @@ export const make = Effect.fnUntraced(function*(
     )
   const register: Parts["register"] = Effect.fnUntraced(function*(behaviour, group) {
     if (options.runner === undefined) return
-    yield* host.register({ ...behaviour, context: contextFor(behaviour.context) }, own.isShutdown)
-    yield* EntityCalls.serve(sharding, host, sender.owners, behaviour.name, group)
+    const { name } = behaviour
+    const code = { ...behaviour, context: contextFor(behaviour.context) }
+    yield* Registrar.register({
+      title: `the actor ${name}`,
+      start: Effect.andThen(
+        host.register(code, own.isShutdown),
+        EntityCalls.serve(sharding, host, sender.owners, name, group)
+      ),
+      replace: () => host.replace(name, code),
+      remove: () => host.replace(name, undefined)
+    })
   })
   const registerWorkflow: Engine.Parts["register"] = Effect.fnUntraced(function*(definition) {
     if (options.runner === undefined) return
     yield* ownTimes.announce(definition.workflow, options.runner.retention.workflows)
-    yield* host.registerWorkflow({ ...definition, context: contextFor(definition.context) }, own.isShutdown)
-    // `Sharding` begins to hand its shards over when the scope of an entity closes.
-    yield* own.registerEntity(Entity.make(`dkv/Workflow/${definition.workflow._tag}`, []), Effect.succeed({}))
+    const name = definition.workflow._tag
+    const code = { ...definition, context: contextFor(definition.context) }
+    yield* Registrar.register({
+      title: `the workflow ${name}`,
+      start: Effect.andThen(
+        host.registerWorkflow(code, own.isShutdown),
+        // `Sharding` begins to hand its shards over when the scope of an entity closes.
+        own.registerEntity(Entity.make(`dkv/Workflow/${name}`, []), Effect.succeed({}))
+      ),
+      replace: () => host.runs.replace(name, code),
+      remove: () => host.runs.replace(name, undefined)
+    })
   })
   const engine = Engine.make({
     ...access,
     addressOf,
     allKnowLayout: sender.owners.allKnowLayout,
+    keptMillisOf: (name) => ownTimes.millisOf(name, options.runner?.retention.workflows ?? Infinity),
     subscribe,
     withWarnings,
     start: yield* Starts.make(store),
@@ -210,6 +231,7 @@ export const make = Effect.fnUntraced(function*(
       router,
       register,
       ready,
+      isReady: () => Readiness.isReady(sender.owners, session, isReached),
       isRunner: options.runner !== undefined,
       exposed: yield* Target.local(store),
       sentTo: new Map()

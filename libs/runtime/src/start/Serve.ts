@@ -1,57 +1,128 @@
 /** Starts a program without Effect on its store. */
 // @effect-diagnostics asyncFunction:off
-import { Effect } from "effect"
+import { ConfigProvider, Console, Effect, Layer } from "effect"
+import { existsSync } from "node:fs"
+import { resolve } from "node:path"
 import * as Check from "../actors/Check.ts"
 import { ActorsError } from "../base/ActorsError.ts"
 import * as Durable from "./Durable.ts"
 import * as Settings from "./Settings.ts"
 import * as App from "../promise/App.ts"
 import * as Signals from "./Signals.ts"
+import type { ProgramLogger } from "../promise/Logging.ts"
+import type { WithTexts } from "../base/Durations.ts"
+import { isOn } from "../base/Given.ts"
+import * as LazyApp from "../promise/LazyApp.ts"
+import * as Frameworks from "./Frameworks.ts"
+import * as Running from "./Running.ts"
+import * as Successor from "./Successor.ts"
+import * as Stacks from "./Stacks.ts"
 
 export interface ServeOptions extends App.Program, Settings.DurableOptions {
   /** At SIGINT and SIGTERM, the application closes, and then ends the process. With false, the program does that. Default true. */
   readonly handleSignals?: boolean | undefined
+  /** Gets the log of dkv and of `run.log`, such as `pino()`. Default: the console. */
+  readonly logger?: ProgramLogger | undefined
 }
 
-export interface ConnectOptions extends Settings.RemoteOptions, Pick<App.Program, "expose"> {}
+export interface ConnectOptions extends Settings.RemoteOptions, Pick<ServeOptions, "expose" | "logger"> {}
 
-const fields: Readonly<Record<keyof ServeOptions, true>> = {
+export const fields: Readonly<Record<keyof ServeOptions, true>> = {
   actors: true,
   workflows: true,
   expose: true,
   layer: true,
   ...Settings.durableFields,
-  handleSignals: true
+  handleSignals: true,
+  logger: true
 }
 
-export const serveWith = (openMember: Durable.OpenMember) => async (options: ServeOptions = {}): Promise<App.App> => {
+export const serveWith =
+  (openMember: Durable.OpenMember) => (options: WithTexts<ServeOptions> = {}): Promise<App.Application> =>
+    Stacks.fromCaller(() => start(options as ServeOptions, openMember))
+
+const start = async (options: ServeOptions, openMember: Durable.OpenMember): Promise<App.Application> => {
+  const mayReload = Frameworks.reloadsCaller()
   await Effect.runPromise(Settings.check(options, fields))
-  const { actors = [], expose, handleSignals = true, layer, workflows = [], ...durable } = options
+  const { actors = [], expose, handleSignals = true, layer, logger, workflows = [], ...durable } = options
   // Such a runner would take shards, and block their messages.
   if (actors.length === 0 && workflows.length === 0 && layer === undefined) {
     throw new ActorsError({
       message: "serve has nothing to run: give actors or workflows, or use connect to only call"
     })
   }
-  const { app } = await App.open({ actors, expose, layer, workflows }, Durable.runner(durable, openMember))
-  if (!handleSignals) return app
-  const close = (): Promise<void> => app.close().finally(forget)
-  const forget = Signals.add(close)
-  return { ...app, close, [Symbol.asyncDispose]: close }
+  const handlesSignals = isOn("handleSignals", handleSignals)
+  const program = { actors, expose, layer, workflows }
+  App.check(program)
+  if (Frameworks.isNextBuild()) return LazyApp.make(() => openInBuild(options))
+  const store = await storeOf(durable)
+  const open = async (): Promise<App.Opened> => {
+    if (store !== undefined && "dataDirectory" in store) checkBuildOutput(resolve(store.dataDirectory))
+    const opened = await App.open(program, Durable.runner(durable, Successor.waiting(openMember)), logger)
+    if (handlesSignals) void opened.closed.then(Signals.add(opened.app.close))
+    return opened
+  }
+  const place = store && placeOf(store, durable, mayReload)
+  return place === undefined ? (await open()).app : await Running.openOrReload(place, program, durable, open)
+}
+
+type Store = Settings.Directory | Settings.Remote
+
+/** Undefined if the settings are wrong. The start then reports that, after it has looked for mistyped variables. */
+const storeOf = (options: Settings.DurableOptions): Promise<Store | undefined> =>
+  Settings.storeOf(options).pipe(
+    Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromEnv()),
+    Effect.orElseSucceed(() => undefined),
+    Effect.runPromise
+  )
+
+/** On a remote cluster, each call of a plain program starts a further runner. */
+const placeOf = (
+  store: Store,
+  { address, prefix }: Settings.DurableOptions,
+  mayReload: boolean
+): string | undefined => {
+  if ("dataDirectory" in store) return resolve(store.dataDirectory)
+  return mayReload ? JSON.stringify([store.endpoints, prefix, address]) : undefined
+}
+
+/** A build must run no step. It can call the runners of a remote cluster. */
+const openInBuild = async (options: ServeOptions): Promise<App.Opened> => {
+  const store = await storeOf(options)
+  if (store !== undefined && "endpoints" in store) {
+    return await App.open({ expose: options.expose }, Durable.caller(options), options.logger)
+  }
+  throw new ActorsError({
+    message: "Next.js runs this code ahead of any request, where serve opens no store. " +
+      `In a page, first await connection() of "next/server". Move calls at the top of a module to instrumentation.ts`
+  })
+}
+
+/** Data that is there already still opens. */
+const checkBuildOutput = (path: string): void => {
+  if (!Frameworks.isInBuildOutput(path)) return
+  const message = `the next build would delete the data in ${path}: set DKV_DATA_DIR to a path outside .next`
+  if (!existsSync(path)) throw new ActorsError({ message })
+  Effect.runSync(Console.error(`dkv: ${message}`))
 }
 
 /** Calls the actors and workflows of a running application, and runs none. Rejects with `ActorsError` if it cannot start. */
-export const connect = async (options: ConnectOptions = {}): Promise<App.App> => {
-  await Effect.runPromise(Settings.check(options, { ...Settings.remoteFields, expose: true }))
-  return (await App.open({ expose: options.expose }, Durable.caller(options))).app
-}
+export const connect = (given: WithTexts<ConnectOptions> = {}): Promise<App.Application> =>
+  Stacks.fromCaller(async () => {
+    const options = given as ConnectOptions
+    await Effect.runPromise(Settings.check(options, { ...Settings.remoteFields, expose: true, logger: true }))
+    return (await App.open({ expose: options.expose }, Durable.caller(options), options.logger)).app
+  })
 
 /**
  * Returns the first 1000 states, messages and runs of a running application that this program could not read. Run it before a deploy,
  * with the options of `serve` and the `endpoints` of that application. It runs no handler and no step, and opens no data directory.
  */
-export const checkStored = (options: ServeOptions): Promise<Array<Check.Problem>> =>
-  Effect.runPromise(Effect.flatMap(Settings.check(options, fields), () => {
+export const checkStored = (given: WithTexts<ServeOptions>): Promise<Array<Check.Problem>> =>
+  Stacks.fromCaller(async () => {
+    const options = given as ServeOptions
+    await Effect.runPromise(Settings.check(options, fields))
     const { actors, layer, workflows } = options
-    return Effect.provide(Check.checkStored(App.layerOf({ actors, layer, workflows })), Durable.caller(options))
-  }))
+    const caller = Layer.provide(Durable.caller(options), ConfigProvider.layer(ConfigProvider.fromEnv()))
+    return await Effect.runPromise(Effect.provide(Check.checkStored(App.layerOf({ actors, layer, workflows })), caller))
+  })

@@ -5,6 +5,7 @@ import { type Config, Effect, Predicate } from "effect"
 import { ActorsError } from "../base/ActorsError.ts"
 import * as Retention from "../retention/Retention.ts"
 import { type CallerOptions, type Options, variable } from "../Options.ts"
+import * as Given from "../base/Given.ts"
 
 export interface RemoteOptions extends CallerOptions {
   /**
@@ -19,9 +20,16 @@ export interface DurableOptions extends RemoteOptions, Partial<Options> {
   readonly dataDirectory?: string | undefined
   /** The port of that member on loopback, for the console, the REST API and `dkvctl`. Default 2380. */
   readonly port?: number | undefined
+  /**
+   * Gets each backup that this member saves by `DKV_BACKUP_INTERVAL`, one at a time. The file stays at `path` until the returned promise
+   * settles. After a failure, the hook is called again. `signal` aborts when the application closes, or after an hour.
+   */
+  readonly onBackup?:
+    | ((backup: { readonly path: string; readonly name: string; readonly signal: AbortSignal }) => unknown)
+    | undefined
 }
 
-export interface Directory {
+export interface Directory extends Pick<DurableOptions, "onBackup"> {
   readonly dataDirectory: string
   readonly port: number | undefined
   readonly memoryBytes?: number | undefined
@@ -41,11 +49,19 @@ export const remoteFields: Readonly<Record<keyof RemoteOptions, true>> = {
 export const durableFields: Readonly<Record<keyof DurableOptions, true>> = {
   dataDirectory: true,
   port: true,
+  onBackup: true,
   ...remoteFields,
   address: true,
   listenAddress: true,
   retention: true,
   workflowCacheBytes: true
+}
+
+const tlsFields: Readonly<Record<keyof NonNullable<CallerOptions["tls"]>, true>> = {
+  caFile: true,
+  certFile: true,
+  keyFile: true,
+  crlFile: true
 }
 
 const retentionFields = Object.fromEntries(Retention.kinds.map((kind) => [kind, true as const]))
@@ -60,11 +76,18 @@ export const check = Effect.fnUntraced(function*(
   const { dataDirectory, endpoints, port, retention } = options
   const inRetention = only(retentionFields)(retention)
   if (inRetention !== undefined) return yield* wrong(`retention${inRetention}`)
+  const inTls = options.tls
+    ? Given.mistyped("tls", options.tls, Object.keys(tlsFields), { crlFile: /^crl/i })
+    : undefined
+  if (inTls !== undefined) return yield* wrong(inTls)
   if (dataDirectory !== undefined && (typeof dataDirectory !== "string" || dataDirectory.trim() === "")) {
     return yield* wrong(`dataDirectory must be a path as a string, such as "data"`)
   }
   if (endpoints !== undefined && ![endpoints].flat().every(Predicate.isString)) {
     return yield* wrong(`endpoints must be a list of addresses, such as ["db1:3000", "db2:3000"]`)
+  }
+  if (options.onBackup !== undefined && typeof options.onBackup !== "function") {
+    return yield* wrong("onBackup must be a function, such as ({ path, name }) => upload(path, name)")
   }
   if (port !== undefined && !(/^[1-9]\d*$/.test(String(port)) && port <= 65535)) {
     return yield* wrong(`port "${port}" is no port: write a number from 1 to 65535`)
@@ -80,6 +103,11 @@ export const storeOf = Effect.fnUntraced(function*(
   }
   const dataDirectory = (yield* variable("DKV_DATA_DIR")) ?? options.dataDirectory
   if (dataDirectory !== undefined && (yield* endpointsVariable) === undefined) {
+    if (/^(?:~|\$\{?\w+\}?|undefined)(?:\/|$)/.test(dataDirectory)) {
+      yield* Effect.logWarning(
+        `the data directory "${dataDirectory}" is taken literally, below the working directory: write its full path`
+      )
+    }
     return { dataDirectory, port: options.port }
   }
   return yield* remoteOf(

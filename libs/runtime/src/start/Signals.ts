@@ -1,7 +1,9 @@
 /** Closes the applications of this process at SIGINT or SIGTERM, and then ends the process. */
-// @effect-diagnostics globalTimers:off asyncFunction:off
+// @effect-diagnostics globalTimers:off asyncFunction:off newPromise:off
 import { Console, Effect } from "effect"
 import * as Limits from "../base/Limits.ts"
+import * as OpenTelemetry from "../base/OpenTelemetry.ts"
+import * as Frameworks from "./Frameworks.ts"
 
 const signals = ["SIGINT", "SIGTERM"] as const
 
@@ -33,12 +35,38 @@ const end = async (hasOtherListeners: boolean): Promise<void> => {
     () => Effect.runSync(Console.error("dkv: finishing the work in progress. Press Ctrl-C again to stop at once")),
     2 * Limits.sameSignalMillis
   )
+  const release = hasOtherListeners && Frameworks.nextHandlesSignals() ? await holdExitOfNext() : undefined
   for (const outcome of await Promise.allSettled(Array.from(closers, (close) => close()))) {
     if (outcome.status === "fulfilled") continue
     Effect.runSync(Console.error("dkv: the application could not stop cleanly:", outcome.reason))
     process.exitCode = 1
   }
+  await OpenTelemetry.flush.pipe(
+    Effect.catch(({ cause, message }) => Console.error("dkv: the last spans were not exported:", cause ?? message)),
+    Effect.runPromise
+  )
   clearTimeout(notice)
+  release?.()
   if (hasOtherListeners) setTimeout(() => process.exit(), Limits.exitMillis).unref()
   else process.exit()
 }
+
+/**
+ * Next.js finishes its requests, and then exits with the code of the signal. That would cut the running steps, and it has no hook.
+ * Resolves when the requests have ended or have had their time, with a function that lets the exit happen.
+ */
+const holdExitOfNext = (): Promise<() => void> =>
+  new Promise((resolve) => {
+    const exit = process.exit.bind(process)
+    let held: number | undefined
+    const release = (): void => {
+      process.exit = exit
+      if (held !== undefined) exit(process.exitCode ?? held)
+    }
+    process.exit = (code = process.exitCode) => {
+      if (code !== 130 && code !== 143) return exit(code)
+      held = code
+      return resolve(release) as never
+    }
+    setTimeout(resolve, Limits.requestsMillis, release)
+  })

@@ -5,6 +5,7 @@ import type { Reply } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
 import type { Entity } from "./Layout.ts"
+import type { Range } from "./Records.ts"
 
 /** A request that is written unless its primary key exists at the commit. */
 export interface Keyed {
@@ -16,6 +17,7 @@ export interface Keyed {
 /** The handler of an actor. Mutable. */
 export interface Handler {
   readonly address: Entity
+  readonly caller?: string | undefined
   /** Waits until the earlier handlers of the actor have committed. */
   readonly settled: Effect.Effect<void>
   /** It has read or written a key that other actors may use too. */
@@ -25,6 +27,13 @@ export interface Handler {
   hasSent: boolean
   /** Runs before it calls an actor. */
   readonly onCall: () => void
+}
+
+/** An entry for the stream with this name, which keeps so many. */
+export interface Appended {
+  readonly name: string
+  readonly keep: number
+  readonly json: string
 }
 
 export interface Size {
@@ -60,7 +69,10 @@ export class Changes {
   readonly handler: Handler | undefined
   /** The leases of written keys. */
   leases: Map<string, number> | undefined
+  /** They become writes when the handler has ended. */
+  appended: Array<Appended> | undefined
   isOpen = true
+  private ranges: Array<Range & { readonly keysMax: number }> | undefined
 
   constructor(parent?: Changes, handler?: Handler) {
     this.handler = handler ?? parent?.handler
@@ -79,6 +91,7 @@ export class Changes {
 
   get size(): Size {
     let [bytes, writes] = [0, this.writes.size + this.removals.length]
+    for (const { keysMax } of this.ranges ?? []) writes += Math.ceil(keysMax / Limits.rangeKeysPerWrite)
     for (const key of this.removals) bytes += key.length
     for (const [key, value] of this.writes) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
     for (const key of this.expected.keys()) bytes += Buffer.byteLength(key)
@@ -109,6 +122,12 @@ export class Changes {
     })
   }
 
+  /** No later write of the commit may lie in this range. */
+  removeRange({ from, to }: Range, keysMax: number): void {
+    for (const key of this.writes.keys()) if (key >= from && key < to) this.writes.delete(key)
+    ;(this.ranges ??= []).push({ from, to, keysMax })
+  }
+
   toTransaction(fence: ReadonlyArray<Transaction.Condition>): Transaction.Transaction<Transaction.Steps, {}> {
     const steps: Array<Transaction.Step<unknown>> = []
     for (const [key, value] of this.writes) {
@@ -120,6 +139,7 @@ export class Changes {
       )
     }
     for (const key of this.removals) steps.push(Transaction.remove(key))
+    for (const { from, to } of this.ranges ?? []) steps.push(Transaction.removeRange({ from, to }))
     for (const [missing, { keys, value }] of this.keyed) {
       const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
       steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then }))
@@ -137,6 +157,8 @@ export class Changes {
   moveTo(parent: Changes): void {
     for (const [key, value] of this.writes) parent.writes.set(key, value)
     for (const [key, keyed] of this.keyed) parent.keyed.set(key, keyed)
+    if (this.appended !== undefined) parent.appended = [...parent.appended ?? [], ...this.appended]
+    if (this.ranges !== undefined) (parent.ranges ??= []).push(...this.ranges)
     parent.removals.push(...this.removals)
     parent.replies.push(...this.replies)
     parent.onCommit.push(...this.onCommit)

@@ -9,15 +9,17 @@
  * transaction for itself.
  */
 import { type ClientError, Transaction } from "@dkv/client"
-import { Signal } from "@dkv/protocol"
-import { Array as Arr, Effect } from "effect"
+import { Monotonic, Signal } from "@dkv/protocol"
+import { Array as Arr, Clock, Effect } from "effect"
 import type { Scope } from "effect"
 import { Budget } from "../base/Budget.ts"
 import * as Limits from "../base/Limits.ts"
 import { isFull, isOutage, persistently } from "../base/Retries.ts"
 import { Changes, type Size, stepsOf } from "./Changes.ts"
 import { type Commits, type Failure, type Fences, isHeld, type Lock } from "./Commits.ts"
+import { Linger } from "./Linger.ts"
 import type { Store } from "./Store.ts"
+import * as Time from "../base/Time.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { Receipts } from "./Receipts.ts"
 
@@ -55,7 +57,11 @@ export const make = Effect.fnUntraced(function*(
   { isWorking, onTake }: Runner
 ): Effect.fn.Return<Gate, never, Scope.Scope> {
   const { overlapUnitsMin } = yield* Budget
+  const now = yield* Monotonic.reader
+  const mayLinger = !Time.isTestClock(yield* Clock.Clock) && (yield* Time.Skipping) === undefined
+  const linger = new Linger()
   const changed = new Signal()
+  const returned = new Signal()
   const waiting: Array<() => Unit | undefined> = []
   let inFlight = 0
   let trouble: string | undefined
@@ -77,7 +83,9 @@ export const make = Effect.fnUntraced(function*(
   /** Returns the units that are not settled, because only others have made the transaction fail. */
   const attempt = Effect.fnUntraced(function*(units: ReadonlyArray<Unit>) {
     const { changes, connections, free } = combine(units)
+    const begunAt = now()
     const outcome = yield* send(changes, units)
+    if (outcome === undefined && mayLinger && !units[0]!.isAlone) linger.onCommit(units.length, begunAt, now())
     let rest: ReadonlyArray<Unit>
     if (outcome === undefined) rest = settle(units, "committed")
     else if (outcome === "unknown") {
@@ -133,12 +141,18 @@ export const make = Effect.fnUntraced(function*(
   // The runs whose commit has just ended need two turns for their next step. Without this wait, they miss every other transaction.
   const gather = (turns: number): Effect.Effect<void> =>
     Effect.flatMap(Effect.yieldNow, () => turns > 1 && isWorking() ? gather(turns - 1) : round)
-  const next = Effect.suspend(() => mayBegin() ? gather(Limits.gatherTurnsMax) : changed.wait)
+  const next = Effect.suspend(() => {
+    if (!mayBegin()) return changed.wait
+    // A group that will be divided is large enough.
+    const millis = inFlight === 0 && waiting.length < 2 * overlapUnitsMin ? linger.millis(now()) : 0
+    return millis === 0 ? gather(Limits.gatherTurnsMax) : Effect.asVoid(Effect.timeoutOption(returned.wait, millis))
+  })
   yield* Effect.forkScoped(Effect.forever(next, { disableYield: true }))
 
   return {
     add: (take) => {
       waiting.push(take)
+      if (linger.onUnit()) returned.raise()
       if (mayBegin()) changed.raise()
     },
     size: () => waiting.length,

@@ -46,6 +46,8 @@ export class Layout {
   readonly allResults: string
   readonly allEnded: string
   readonly allRemoved: string
+  readonly allStreams: string
+  readonly discarded: string
   readonly disks: string
   readonly retentions: string
 
@@ -65,6 +67,8 @@ export class Layout {
     this.requestsOfWorkflows = `${prefix}request/${part(workflowTypes)}`
     this.allRequests = `${prefix}request/`
     this.allResults = `${prefix}result/`
+    this.allStreams = `${prefix}stream/`
+    this.discarded = `${prefix}discarded/`
     this.disks = `${prefix}disks`
     this.allEnded = `${prefix}ended/`
     this.allRemoved = `${prefix}removed/`
@@ -150,8 +154,18 @@ export class Layout {
     return `${this.prefix}timer/${entityPart(entity)}${part(name)}`
   }
 
-  run(status: string, { entityId, entityType }: Entity, startedMillis: number): string {
-    return `${this.runs}${status}/${part(entityType)}/${timePart(startedMillis)}/${part(entityId)}`
+  run(status: string, { entityId, entityType }: Entity, startedMillis: number, list: string = this.runs): string {
+    return `${list}${status}/${part(entityType)}/${timePart(startedMillis)}/${part(entityId)}`
+  }
+
+  /** The list of the runs with this label. */
+  labelled(name: string, value: string): string {
+    return `${this.prefix}label/${part(name)}/${part(value)}/`
+  }
+
+  /** The index of the streams of an actor. */
+  output({ entityId, entityType }: Entity): string {
+    return `${this.prefix}output/${part(entityType)}/${part(entityId)}`
   }
 
   runLock(run: Entity): string {

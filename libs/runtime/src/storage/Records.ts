@@ -34,6 +34,9 @@ export interface Finished {
   readonly step?: StepOfRun | undefined
 }
 
+/** The keys from one up to another, which is not included. */
+export type Range = Readonly<Record<"from" | "to", string>>
+
 /** `step` is the key of its entry, and `generation` that of the run's head. */
 export type StepOfRun = readonly [entityType: string, entityId: string, step: string, generation: number]
 

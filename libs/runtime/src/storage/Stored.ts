@@ -1,5 +1,5 @@
 /** Reads, resets and removes the requests in the store. Any process can do so. */
-import { Client, type ClientError } from "@dkv/client"
+import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
 import type { ClusterError } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
@@ -103,3 +103,24 @@ export const clear = (
       ) return
     }
   }))
+
+/** Deletes a range of any size in batches, so that other calls go on. It stops when `unchanged` has changed. */
+export const removeRange = Effect.fnUntraced(
+  function*(
+    { client }: Store,
+    range: Records.Range,
+    unchanged?: Clearing["unchanged"]
+  ): Effect.fn.Return<void, ClientError> {
+    const conditions = unchanged && [Transaction.modRevision(unchanged[0], "=", unchanged[1])]
+    for (let from: Client.Bytes = range.from;;) {
+      const page: Client.Page = yield* client.page({ from, to: range.to, limit: Limits.removedMax, keysOnly: true })
+      const to = page.more ? page.kvs.at(-1)!.key : range.to
+      const { succeeded } = yield* client.transact({
+        if: conditions,
+        then: { all: Transaction.removeRange({ from, to }) }
+      })
+      if (!succeeded || !page.more) return
+      from = to
+    }
+  }
+)

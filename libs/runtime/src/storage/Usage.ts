@@ -21,7 +21,7 @@ export interface Use {
 /** The largest first. It takes a few reads for each type. */
 export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Array<Use>, ClientError> {
   const { layout } = store
-  const ranges = [layout.allRequests, layout.allRemoved, layout.states, layout.allResults]
+  const ranges = [layout.allRequests, layout.allRemoved, layout.states, layout.allResults, layout.allStreams]
   const types = new Set((yield* Effect.forEach(ranges, (range) => folders(store, range), together)).flat())
   const ofType = Effect.fnUntraced(function*(part: string): Effect.fn.Return<Use, ClientError> {
     const type = textOf(part)

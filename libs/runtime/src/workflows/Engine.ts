@@ -1,10 +1,10 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
 import type { Start } from "./journal/Starts.ts"
-import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Schedule, type Scope, Tracer } from "effect"
+import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Result, Schedule, type Scope } from "effect"
 import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import * as Spans from "../base/Spans.ts"
 import { traceOf } from "../storage/encoding/Message.ts"
-import * as Warnings from "../base/Warnings.ts"
 import * as Limits from "../base/Limits.ts"
 import type { Subscribe } from "../delivery/Waiting.ts"
 import { persistently } from "../base/Retries.ts"
@@ -19,20 +19,22 @@ import { Within } from "./body/Task.ts"
 import * as Exits from "./journal/Exits.ts"
 import * as Format from "./journal/Format.ts"
 import * as Requests from "./journal/Requests.ts"
+import type { Rule } from "./journal/Rules.ts"
+import { TermsOf } from "./owner/Admission.ts"
 import * as Activities from "./steps/Activities.ts"
 import * as Children from "./steps/Children.ts"
-import { inRun, match, once } from "./steps/InBody.ts"
+import * as Emitting from "./steps/Emitting.ts"
+import * as Steps from "./steps/Steps.ts"
+import { inRun } from "./steps/InBody.ts"
 import * as Waits from "./steps/Waits.ts"
+import { OnBehalf } from "../base/OnBehalf.ts"
 
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
-export interface Parts extends Requests.Access {
+export interface Parts extends Emitting.Parts, Children.Parts {
   readonly start: Start
-  /** Limits the warnings of a caller's fiber. */
-  readonly withWarnings: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
   readonly allKnowLayout: (layout: number) => boolean
   readonly subscribe: Subscribe
-  readonly headroom: Headroom.Headroom
   readonly addressOf: (run: Format.Reference) => Address
   readonly register: (definition: Definition) => Effect.Effect<void, never, Scope.Scope>
 }
@@ -78,13 +80,21 @@ export const make = (parts: Parts): Engine => {
       ...parent && { [Format.parentField]: discard ? { ...parent, detached: true } : parent }
     }
     const { envelope } = Format.row(parts.nextId(), addressOf(workflow._tag, executionId), "run", "", fields)
-    const span = Context.getOrUndefined(fiber.context, Tracer.ParentSpan)
+    const span = Spans.toPassOn(fiber.context)
     const ownKey = String(workflow.idempotencyKey(payload)).slice(0, Limits.namePartLengthMax)
-    const start: Format.Row = { envelope: { ...envelope, ...span && traceOf(span) }, key: "", ownKey }
+    const start: Format.Row = {
+      envelope: { ...envelope, ...span && traceOf(span) },
+      key: "",
+      ownKey,
+      caller: fiber.getRef(OnBehalf)
+    }
     if (body !== undefined && (transaction === undefined || body.isTrial)) {
+      const name = Format.childNameOf(Format.referenceOf(envelope.address))
+      if (!discard) Steps.checkNotHeld(body, { kind: "child", name }, rulesOf(workflow, payload))
+      const heldKeys = discard ? [] : [...new Set(Steps.heldKeys(body.state.journal))]
       const result = yield* Children.perform(parts, body, {
         schemas: workflow,
-        start,
+        start: heldKeys.length === 0 ? start : { ...start, heldKeys },
         isAwaited: !discard,
         isLinked: !detached,
         mayHaveOrigin: parts.allKnowLayout(3)
@@ -122,31 +132,7 @@ export const make = (parts: Parts): Engine => {
     function*(deferred: Waits.Event, options: Parameters<Engine["deferredDone"]>[1]) {
       const { deferredName: name, executionId, workflowName } = options
       const [address, exit] = [addressOf(workflowName, executionId), yield* Exits.encode(deferred, options.exit)]
-      const counts = (yield* Effect.service(Current))?.races?.countsOf(name)
-      const signal = persistently("send an event to a workflow")(
-        Requests.signal(parts, address, { name, exit, counts }, address)
-      )
-      const dropped = `the event "${name}" for the workflow ${workflowName} ${executionId} is dropped, ` +
-        "because that run has an event with this name already, or has been removed"
-      const sent = Effect.flatMap(
-        signal,
-        (isStored) => isStored ? Effect.void : Warnings.warn(`${workflowName} ${name}`, dropped)
-      )
-      yield* match(
-        () => parts.withWarnings(sent),
-        (body) =>
-          body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName
-            ? once(
-              body,
-              { name: emitNameOf(body, `${workflowName}/${executionId}/${name}`), isOptional: true },
-              sent,
-              "transactional"
-            )
-            : Effect.andThen(
-              once(body, { name, isOptional: true, isAlwaysWanted: true }, isRace(name) ? signal : sent, "plain"),
-              isRace(name) ? Effect.asVoid(Waits.event(body, { ...deferred, name }, { isOwn: true })) : Effect.void
-            )
-      )
+      yield* Emitting.send(parts, address, deferred, { name, exit })
     }
   )
 
@@ -183,15 +169,9 @@ export const make = (parts: Parts): Engine => {
   return engine
 }
 
-/** Each event to another run is a step of its own. Released journals have the first one with a name under that name alone. */
-const emitNameOf = (body: Body, plain: string): string => {
-  const { cursor, isUndoing, journal } = body.state
-  const numbered = body.numbered("send", plain)
-  const entry = journal.entries.get(`send/${plain}`)
-  return entry !== undefined && (entry.isUndo === true) === isUndoing && !cursor.taken.has(`send/${plain}`)
-    ? plain
-    : numbered
-}
+/** The limits of a run. One whose payload gives no valid ones is blocked by its own runner. */
+const rulesOf = (workflow: Workflow.Any, payload: unknown): ReadonlyArray<Rule> =>
+  Result.getOrElse(Result.try(() => Context.get(workflow.annotations, TermsOf)?.(payload).rules ?? []), () => [])
 
 /** The sleeps that a run has scheduled, by the names of their deferreds. `DurableClock.sleep` awaits that next. */
 const clocks = new WeakMap<Body, Map<string, number>>()
@@ -206,8 +186,6 @@ const scheduleClock: Engine["scheduleClock"] = (_, { clock }) =>
     )
   )
 
-const isRace = (name: string): boolean => name.startsWith(Format.racePrefix)
-
 const deferredResult = (
   deferred: Waits.Event
 ): Effect.Effect<Option.Option<Exits.Any>, never, WorkflowEngine.WorkflowInstance> =>
@@ -220,6 +198,10 @@ const deferredResult = (
     if (millis !== undefined) {
       return Option.some(Exit.succeed(yield* Activities.sleep(body, name.slice(Format.clockPrefix.length), millis)))
     }
+    if (Waits.repeats(deferred)) {
+      Steps.check("wait", name, yield* Effect.context())
+      return yield* Waits.next(body, deferred)
+    }
     if (awaitedDeferreds.has(name)) {
       return yield* Waits.event(
         body,
@@ -229,11 +211,14 @@ const deferredResult = (
     }
     // A race only looks whether it has been decided.
     if (stored === undefined) {
-      if (isRace(name)) body.fibers.scheduleTask((body.races ??= new Races()).open(name, instance))
+      if (Format.isRace(name)) body.fibers.scheduleTask((body.races ??= new Races()).open(name, instance))
       return Option.none()
     }
-    body.state.cursor.skip(stored.counts)
-    return yield* isRace(name)
+    for (const [key, ranges] of Object.entries(stored.numbers ?? {})) {
+      body.state.cursor.skip(key, ranges)
+      for (const range of ranges) body.races?.use(instance, key, range)
+    }
+    return yield* Format.isRace(name)
       ? Waits.event(body, deferred, { isOwn: true })
       : Effect.asSome(body.decode({ ...deferred, kind: "event" }, stored.exit))
   }))

@@ -4,7 +4,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actors/Check.ts"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, bodyOf, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
+import { act, atOnce, bodyOf, Child, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
 
 const rest = inOrder(act("pack"), go, step("ship"))
 const good = inOrder(step("pay"), rest)
@@ -143,4 +143,25 @@ test("a branch whose sleep is over does not overtake an added step, and take its
   yield* Effect.andThen(deploy(program(ok(atOnce(later, mail("ann"))))), suspend())
   yield* deploy(program(ok(atOnce(later, Effect.flatMap(isMuted, (is) => is ? Effect.void : mail("ann"))))))
   assert.deepStrictEqual([yield* outcome(), seen], ["ok", ["ann", "bob"]])
+})
+
+test("the check finds an event that new code puts before a recorded one", function*(flows) {
+  const { deploy, queues, run, suspend } = flows
+  const Amount = Workflows.event("Amount", { success: Schema.Int, repeats: true })
+  const emit = (amount: number) => Effect.orDie(Workflows.emit(Child, "other", Amount, amount))
+  yield* Effect.andThen(deploy(program(inOrder(emit(5), go))), suspend())
+  const check = (...amounts: Array<number>) =>
+    run(checkStored(Layer.provide(program(inOrder(...amounts.map(emit), go)), queues)))
+  assert.match(
+    (yield* check(7, 5)).map(({ reason }) => reason).join(),
+    /^the send .*Amount.* has the payload of another/
+  )
+  assert.isEmpty(yield* check(7))
+  assert.isEmpty(yield* check(5, 7))
+})
+
+test("the reason of a blocked run names the renamed step, and not a wait beside it", function*(flows) {
+  yield* Effect.andThen(flows.deploy(program(atOnce(go, step("model")))), flows.suspend())
+  yield* Effect.andThen(flows.deploy(program(atOnce(go, step("llm")))), flows.signal())
+  assert.include((yield* flows.reaches("blocked")).error, `"model", and asks for the step "llm"`)
 })

@@ -1,16 +1,83 @@
-/** Replays of `DurableDeferred.raceAll`. */
+/** Replays of races. */
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import { inOrder, program, test } from "./Flows.ts"
+import { atOnce, Child, child, Counter, ends, Flow, inOrder, no, note, program, send, step, test } from "./Flows.ts"
+
+const nap = Workflows.sleep("nap", 5000)
+
+const inRace = <E, R>(name: string, winner: Effect.Effect<unknown, E, R>) =>
+  DurableDeferred.raceAll({
+    name,
+    success: Schema.String,
+    error: Schema.Never,
+    effects: [Effect.map(Effect.orDie(winner), String), Effect.never]
+  })
+
+const counting = () => {
+  let polls = 0
+  return Workflows.step("poll", Effect.sync(() => String(++polls)), { success: Schema.String })
+}
 
 test("a replay that skips a race does not give its step to the next one with that name", function*(flows) {
-  let polls = 0
-  const poll = Workflows.step("poll", Effect.sync(() => String(++polls)), { success: Schema.String })
-  const race = (name: string) =>
-    DurableDeferred.raceAll({ name, success: Schema.String, error: Schema.Never, effects: [poll, Effect.never] })
-  const nap = Workflows.sleep("nap", 5000)
-  yield* flows.deploy(program(inOrder(race("first"), nap, race("second"), nap, poll)))
+  const poll = counting()
+  yield* flows.deploy(program(inOrder(inRace("first", poll), nap, inRace("second", poll), nap, poll)))
   assert.strictEqual(yield* flows.outcome(), "1,,2,,3")
+})
+
+test("seed 41002: a step beside a skipped race keeps its number", function*(flows) {
+  const poll = counting()
+  yield* flows.deploy(program(inOrder(atOnce(inRace("race", inOrder(poll, poll)), poll), nap, poll)))
+  assert.strictEqual(yield* flows.outcome(), "1,3,2,,4")
+})
+
+test("a race keeps the numbers of an inner race that its last pass has skipped", function*(flows) {
+  const poll = counting()
+  yield* flows.deploy(program(inOrder(inRace("outer", inOrder(inRace("inner", poll), nap)), nap, poll)))
+  assert.strictEqual(yield* flows.outcome(), "1,,,2")
+})
+
+test("a renamed step after a skipped race has an idempotency key of its own", function*(flows) {
+  const pay = Workflows.step("pay", ({ key }) => Effect.succeed(key), { success: Schema.String, formerly: "charge" })
+  yield* flows.deploy(program(inOrder(inRace("race", pay), nap, pay)))
+  assert.match(yield* flows.outcome(), /^(\w{32}),,(?!\1)\w{32}$/)
+})
+
+test("an event after a skipped race does not take the record of one within it", function*(flows) {
+  const Amount = Workflows.event("Amount", { success: Schema.Int, repeats: true })
+  const emit = (amount: number) => Effect.orDie(Workflows.emit(Flow, "one", Amount, amount))
+  const next = DurableDeferred.await(Amount)
+  yield* flows.deploy(
+    program(Effect.andThen(inOrder(inRace("race", emit(1)), nap, emit(2), emit(3)), inOrder(next, next)))
+  )
+  assert.strictEqual(yield* flows.outcome(), "1,2")
+})
+
+const book = (winner: string) =>
+  Workflow.withCompensation(Effect.void, () => Workflows.step("cancel", note(`cancel ${winner}`)))
+
+for (
+  const [name, further] of Object.entries({ "a read": Effect.orDie(Counter.state("one")), "its own event": send() })
+) {
+  test(`the loser of a race does not win by ${name} after the body has failed`, function*(flows) {
+    const race = Effect.race(step("taxi", 100), Effect.as(inOrder(step("bus", 500), further), "bus"))
+    yield* flows.deploy(program(inOrder(send(), Effect.flatMap(race, book), no)))
+    yield* ends(flows, "failed: no; taxi,bus,cancel taxi,undo bus,undo taxi")
+  })
+}
+
+test(
+  "a race keeps its winner if the body asks for an earlier result again, and then fails beside a step",
+  function*(flows) {
+    const race = Effect.flatMap(Effect.race(step("taxi", 100), Effect.as(Child.execute({ id: "bus" }), "bus")), book)
+    yield* flows.deploy(program(inOrder(child, atOnce(step("hotel", 1900), inOrder(race, child, no)))))
+    yield* ends(flows, "failed: no; child,taxi,child,hotel,cancel taxi,undo taxi,undo hotel")
+  }
+)
+
+test("seed 20026: a step that has lost its race before it began does not block a run that fails", function*(flows) {
+  const first = Effect.raceAllFirst([inOrder(step("taxi"), child), inOrder(child, step("bus"))])
+  yield* flows.deploy(program(inOrder(first, Effect.raceAllFirst([child, step("hotel")]), no)))
+  assert.strictEqual(yield* flows.outcome(), "failed: no")
 })

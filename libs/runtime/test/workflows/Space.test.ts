@@ -102,7 +102,7 @@ test(
   "a workflow has a retention of its own, which code without one does not shorten",
   function*({ deploy, keys, run }) {
     const flowOf = (name: string, retention?: number) =>
-      Workflows.withRetention(Workflow.make(name, options), retention)
+      Workflows.configure(Workflow.make(name, options), { retention })
     const code = (...flows: ReadonlyArray<ReturnType<typeof flowOf>>) =>
       deploy(Layer.mergeAll(Layer.empty, ...flows.map((flow) => flow.toLayer(() => act("work")))), {
         retention: { workflows: 10_000 }
@@ -126,7 +126,7 @@ test("a shorter default spares a workflow whose longer retention is registered l
   const kept = Effect.map(keys("ended/"), (all) => all.map((key) => key.split("/")[0]))
   yield* deploy(Layer.merge(layerOf(Invoice), layerOf(Gone)))
   yield* Effect.all([run(Invoice.execute({ id: "one" })), run(Gone.execute({ id: "one" })), Effect.sleep(2000)])
-  const late = Effect.as(Effect.sleep(5000), layerOf(Workflows.withRetention(Invoice, Infinity)))
+  const late = Effect.as(Effect.sleep(5000), layerOf(Workflows.configure(Invoice, { retention: Infinity })))
   yield* deploy(Layer.unwrap(late), { retention: { workflows: 1000 } })
   assert.deepStrictEqual(yield* kept, ["Gone", "Invoice"])
   yield* Effect.sleep(Limits.registerMillis)

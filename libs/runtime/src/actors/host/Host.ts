@@ -45,7 +45,9 @@ export interface Host {
     definition: Definition,
     isStopping: Effect.Effect<boolean>
   ) => Effect.Effect<void, never, Scope.Scope>
-  readonly runs: Pick<Runs, "blocked" | "counts" | "size">
+  /** Gives a registered type of actor other code, or none. Running handlers go on. */
+  readonly replace: (name: string, behaviour: Behaviour | undefined) => void
+  readonly runs: Pick<Runs, "blocked" | "counts" | "replace" | "size">
   /** Whether the messages of a type come here. */
   readonly takes: (type: string) => boolean
   /** Leaves the messages of a type to `Sharding`, unless it is an actor. */
@@ -216,11 +218,20 @@ export const make = Effect.fnUntraced(function*(
         : Effect.logWarning(`this runner has two workflows ${definition.workflow._tag}, and runs only the first`)
     )
 
-  const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
-    const { name } = behaviour
-    if (behaviours.has(name)) return
+  const replace: Host["replace"] = (name, behaviour) => {
+    if (behaviour === undefined) return void behaviours.delete(name)
     behaviours.set(name, { ...behaviour, context: Context.add(behaviour.context, Scheduler.Scheduler, scheduler) })
     for (const { jobs } of ofType(name)) jobs.release()
+  }
+
+  const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
+    const { name } = behaviour
+    if (behaviours.has(name)) {
+      return yield* Effect.logWarning(
+        `this runner has two actors ${name}, and runs only the first: give each its own name`
+      )
+    }
+    replace(name, behaviour)
     yield* Effect.addFinalizer(Effect.fnUntraced(function*() {
       yield* Effect.when(closeAll, isStopping)
       behaviours.delete(name)
@@ -272,6 +283,7 @@ export const make = Effect.fnUntraced(function*(
   return {
     register,
     registerWorkflow,
+    replace,
     runs,
     takes,
     leave,

@@ -32,6 +32,8 @@ export class Instance {
   draft: unknown
   /** A handler was interrupted. Its promises may go on and change the draft, so later handlers need another instance. */
   isAbandoned = false
+  /** The running handler has cleared the actor, and may have set a state after that. */
+  isCleared = false
   private change: "none" | "set" | "cleared" = "none"
   /** The JSON of the state after the last handler that has succeeded. Undefined for the initial state. */
   private text: string | undefined
@@ -71,6 +73,7 @@ export class Instance {
     return Effect.map(this.behaviour.state.initial, (state) => {
       this.draft = state
       this.change = "cleared"
+      this.isCleared = true
       this.unknown = undefined
     })
   }
@@ -83,6 +86,7 @@ export class Instance {
       this.draft = state
       this.unknown = unknown
       this.change = "none"
+      this.isCleared = false
       return this.handlers ??= this.behaviour.build(this)
     })
   }

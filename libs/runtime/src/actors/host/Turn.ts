@@ -16,6 +16,8 @@ import { replyTooLarge } from "../../storage/Commits.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Instance } from "./Instance.ts"
 import { type Call, type Job, resultNameOf, type Sent } from "./Job.ts"
+import * as Writing from "../../streams/Writing.ts"
+import * as Spans from "../../base/Spans.ts"
 
 export interface Turn extends Changes.Size {
   readonly job: Job
@@ -37,6 +39,7 @@ export interface Setting extends Pick<Changes.Handler, "settled" | "onCall"> {
 }
 
 export const run = (setting: Setting, job: Job): Effect.Effect<Turn, Blocked> => {
+  if (!Spans.isNeeded(setting.instance.context)) return collect(setting, job)
   const { entityId, entityType } = setting.instance.address
   return Effect.withSpan(collect(setting, job), `${entityType}/${job._tag === "Call" ? "call" : "send"}`, {
     kind: "server",
@@ -55,6 +58,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const { instance: { address }, result, sender, settled } = setting
   const changes = new Changes.Changes(undefined, {
     address,
+    caller: job.message.caller,
     settled,
     usesOtherKeys: false,
     hasFailed: false,
@@ -116,7 +120,7 @@ const hasRoom = (
 
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */
 const handle = Effect.fnUntraced(function*(
-  { instance, stateKey }: Setting,
+  { instance, sender, stateKey }: Setting,
   { _tag, message }: Job,
   changes: Changes.Changes
 ): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"] }, Blocked> {
@@ -164,6 +168,9 @@ const handle = Effect.fnUntraced(function*(
     return { outcome: { isError: true, output } }
   }
   own.moveTo(changes)
+  if (instance.isCleared || changes.appended !== undefined) {
+    yield* Writing.ofHandler(sender, changes, address, instance.isCleared)
+  }
   const { isChanged, keep, text } = yield* instance.end()
   if (isChanged) changes.writes.set(stateKey, text === undefined ? undefined : Buffer.from(text))
   return { outcome: { output: yield* codecs.success.encode(result.success) }, keep }

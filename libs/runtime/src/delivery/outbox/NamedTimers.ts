@@ -1,5 +1,5 @@
 /** Timers that can be replaced, cancelled and repeated. Each is a delayed message, and the key of its name points to that message. */
-import { Clock, Cron, Effect, Option } from "effect"
+import { Clock, Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import { Blocked } from "../../storage/encoding/Blocked.ts"
 import { type Message, tag, type Timer } from "../../storage/encoding/Message.ts"
@@ -7,6 +7,7 @@ import type { Changes } from "../../storage/Changes.ts"
 import type { Address } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Outgoing, Sender } from "./Sender.ts"
+import * as Schedules from "../../base/Schedules.ts"
 
 interface Pointer {
   readonly requestId: string
@@ -61,7 +62,7 @@ export const fire = Effect.fnUntraced(
 /** The first time after `last` and `now` at which a timer repeats. Times that were missed are skipped. */
 export const next = ({ cron, everyMillis }: Timer, last: number, now: number): number | undefined => {
   const after = Math.max(last, now)
-  if (cron !== undefined) return Cron.next(Cron.parseUnsafe(...cron), after).getTime()
+  if (cron !== undefined) return Schedules.next(cron, after)
   return everyMillis === undefined ? undefined : last + (Math.floor((after - last) / everyMillis) + 1) * everyMillis
 }
 

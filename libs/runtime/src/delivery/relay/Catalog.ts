@@ -1,19 +1,26 @@
 /** What a program exposes, with a JSON Schema (draft 2020-12) for each value. Runners publish it below `exposed/`. */
 import { Schema } from "effect"
 
-const { Array: List, Finite, optionalKey, String, Struct, Unknown } = Schema
+const { Array: List, Boolean, Finite, optionalKey, String, Struct, Unknown } = Schema
 
 const Described = Schema.Record(String, Unknown)
 
 const Call = Struct({ name: String, payload: Described, success: Described, error: Described })
 
+const streams = optionalKey(List(Struct({ name: String, value: Described })))
+
 const Actor = Struct({
   name: String,
   calls: List(Call),
+  streams,
   state: optionalKey(Struct({ schema: Described, version: Finite, initial: optionalKey(Unknown) }))
 })
 
-const Workflow = Struct({ ...Call.fields, events: List(Struct({ name: String, payload: Described })) })
+const Workflow = Struct({
+  ...Call.fields,
+  events: List(Struct({ name: String, payload: Described, repeats: optionalKey(Boolean) })),
+  streams
+})
 
 export const Catalog = Struct({ actors: List(Actor), workflows: List(Workflow) })
 
@@ -27,25 +34,32 @@ export type Catalog = typeof Catalog.Type
 export const merge = (all: ReadonlyArray<Catalog>): Catalog => ({
   actors: byName(all.flatMap(({ actors }) => actors)).map((same) => ({
     ...same.find(({ state }) => state !== undefined) ?? same[0]!,
-    calls: firsts(same.flatMap(({ calls }) => calls))
+    calls: firsts(same.flatMap(({ calls }) => calls)),
+    ...streamsOf(same)
   })),
   workflows: byName(all.flatMap(({ workflows }) => workflows)).map((same) => ({
     ...same[0]!,
-    events: firsts(same.flatMap(({ events }) => events))
+    events: firsts(same.flatMap(({ events }) => events)),
+    ...streamsOf(same)
   }))
 })
 
-/** A part of a catalog. `name` is that of a call or an event. */
+/** A part of a catalog. `name` is that of a call, an event or a stream. */
 export interface Wanted {
-  readonly kind: "call" | "send" | "state" | "start" | "emit" | "check"
+  readonly kind: "call" | "send" | "state" | "start" | "emit" | "check" | "stream"
   readonly type: string
   readonly name?: string | undefined
 }
 
-export const isOfWorkflow = ({ kind }: Wanted): boolean => kind === "start" || kind === "emit" || kind === "check"
+export const isOfWorkflow = ({ kind }: Wanted): boolean => ["start", "emit", "check"].includes(kind)
 
 /** Undefined if the catalog has it. Otherwise a message with the names that it has. */
 export const lackOf = ({ actors, workflows }: Catalog, { kind, name = "", type }: Wanted): string | undefined => {
+  if (kind === "stream") {
+    const all = [...actors, ...workflows]
+    return lacks("actor or workflow", all, type) ??
+      lacks("stream", streamsOf(all.filter((one) => one.name === type)).streams ?? [], name, `streams of ${type}`)
+  }
   if (isOfWorkflow({ kind, type })) {
     return lacks("workflow", workflows, type) ??
       (kind === "start" ? undefined : lacks("event", named(workflows, type)!.events, name))
@@ -56,6 +70,14 @@ export const lackOf = ({ actors, workflows }: Catalog, { kind, name = "", type }
   return actor.state === undefined ? `the state of ${type} is not exposed` : undefined
 }
 
+export const repeats = ({ workflows }: Catalog, { name = "", type }: Pick<Wanted, "name" | "type">): boolean =>
+  named(named(workflows, type)?.events ?? [], name)?.repeats === true
+
+const streamsOf = (all: ReadonlyArray<Pick<Actor, "streams">>): Pick<Actor, "streams"> => {
+  const streams = firsts(all.flatMap(({ streams = [] }) => streams))
+  return streams.length === 0 ? {} : { streams }
+}
+
 interface Named {
   readonly name: string
 }
@@ -63,11 +85,11 @@ interface Named {
 export const named = <A extends Named>(all: ReadonlyArray<A>, name: string): A | undefined =>
   all.find((one) => one.name === name)
 
-const lacks = (what: string, all: ReadonlyArray<Named>, name: string): string | undefined =>
+const lacks = (what: string, all: ReadonlyArray<Named>, name: string, option = "expose"): string | undefined =>
   named(all, name) !== undefined ?
     undefined :
     `no ${what} "${name}" is exposed: ${
-      all.length === 0 ? "add it to expose in the program" : `give one of ${all.map((one) => one.name).join(", ")}`
+      all.length === 0 ? `add it to ${option} in the program` : `give one of ${all.map((one) => one.name).join(", ")}`
     }`
 
 const byName = <A extends Named>(all: ReadonlyArray<A>): Array<Array<A>> => [

@@ -50,7 +50,9 @@ export const make = Effect.fnUntraced(function*({ client }: Store): Effect.fn.Re
   return Effect.fnUntraced(function*(key) {
     yield* Effect.acquireRelease(Effect.sync(() => readers++), () => Effect.sync(() => readers--))
     if (readers > Limits.followersMax) {
-      return yield* unavailable(`${Limits.followersMax} requests follow a state or wait for a run, which is the limit`)
+      return yield* unavailable(
+        `${Limits.followersMax} requests follow a state or a stream, or wait for a run, which is the limit`
+      )
     }
     return (yield* RcMap.get(watches, key)).reader()
   })

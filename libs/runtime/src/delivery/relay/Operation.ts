@@ -17,11 +17,24 @@ export const Operation = Struct({
   name: optional(String),
   payload: optional(Unknown),
   idempotencyKey: optional(String),
+  /** Within one process: it only reads the payload, and returns `Prepared`. */
+  isPreview: optional(Schema.Boolean),
+  /** The `json` of that. */
+  prepared: optional(Unknown),
+  caller: optional(String),
+  traceparent: optional(String),
   delayMillis: optional(Finite),
   timeoutMillis: Finite
 })
 
 export type Operation = typeof Operation.Type
+
+/** A payload as the program gets it. That of a start has its key, and its JSON with all defaults. */
+export interface Prepared {
+  readonly value: unknown
+  readonly key?: string
+  readonly json?: unknown
+}
 
 /** One layer of `Actors.expose`, in this process or in a runner. */
 export interface Provider {

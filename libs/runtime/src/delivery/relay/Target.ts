@@ -107,7 +107,7 @@ const repeat = (
   // During a deploy, the schemas of the other release may accept the payload.
   const others = first.code === "invalid_argument"
     ? able.filter(({ catalog }) => catalog !== failed.catalog)
-    : first.code === "unavailable" || (isUnknown && isRepeatable(operation))
+    : first.code === "unavailable" || (isUnknown && isRepeatable(failed, operation))
     ? able.filter((other) => other !== failed)
     : []
   return others.length === 0 ? Effect.fail(first) : Effect.mapError(
@@ -116,5 +116,8 @@ const repeat = (
   )
 }
 
-const isRepeatable = ({ idempotencyKey, kind }: Operation): boolean =>
-  idempotencyKey !== undefined || (kind !== "call" && kind !== "send")
+const isRepeatable = ({ catalog }: Provider, operation: Operation): boolean => {
+  const { idempotencyKey, kind } = operation
+  return idempotencyKey !== undefined ||
+    (kind === "emit" ? !Catalog.repeats(catalog, operation) : kind !== "call" && kind !== "send")
+}

@@ -21,6 +21,7 @@ import type { Entry } from "../Registry.ts"
 import type { Session } from "../Session.ts"
 import * as View from "../View.ts"
 import * as Reachability from "./Reachability.ts"
+import * as Reports from "./Reports.ts"
 
 export interface Network {
   readonly transport: Transport
@@ -28,12 +29,12 @@ export interface Network {
   readonly own: Address.Address
 }
 
-/** Watches the next runners, and the mark of this one, until the scope closes. */
+/** Watches the next runners, and the mark of this one, until the scope closes. The result tells whether others reach this one. */
 export const start = Effect.fnUntraced(function*(
   store: Store,
   session: Session,
   network: Network
-): Effect.fn.Return<void, never, Scope.Scope> {
+): Effect.fn.Return<() => boolean, never, Scope.Scope> {
   const { layout } = store
   /** The key is the lease of the watched runner. */
   const watchers = yield* FiberMap.make<number>()
@@ -41,7 +42,7 @@ export const start = Effect.fnUntraced(function*(
   const ownKey = `${layout.runners}${network.own.host}:${network.own.port}`
   const runners = yield* View.make(store, layout.runners, (entries) =>
     Effect.gen(function*() {
-      const next = Reachability.watchedBy(ownKey, entries)
+      const next = Reports.watchedBy(ownKey, entries)
       for (const [lease] of [...watchers]) {
         if (!next.some((entry) => entry.lease === lease)) yield* FiberMap.remove(watchers, lease)
       }
@@ -49,12 +50,13 @@ export const start = Effect.fnUntraced(function*(
         yield* FiberMap.run(watchers, entry.lease, watch(store, network, ownKey, entry), { onlyIfMissing: true })
       }
     }))
-  yield* Reachability.obey(store, session, runners, ownKey)
+  const isReached = yield* Reachability.obey(store, session, runners, ownKey)
   yield* View.make(store, layout.evicted, (marks) =>
     Effect.forEach(
       marks.values(),
       (mark) => session.end(mark.lease, `the runner ${Client.text(mark.value)} could not connect to it any more`)
     ))
+  return isReached
 })
 
 /** Evicts only a runner that it has reached before. Otherwise a runner with a wrong address would be evicted with each new lease. */

@@ -13,6 +13,7 @@ import { persistently } from "../../base/Retries.ts"
 import type { Entry } from "../Registry.ts"
 import type { Session } from "../Session.ts"
 import * as View from "../View.ts"
+import * as Reports from "./Reports.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Store } from "../../storage/Store.ts"
 
@@ -23,53 +24,51 @@ export const probe: (
   entry: Client.KeyValue,
   socket: Socket.Socket
 ) => Effect.Effect<void> = Effect.fnUntraced(function*({ client, layout }, ownKey, entry, socket) {
-  const key = reportKey(layout, entry, ownKey)
+  const key = Reports.keyOf(layout, entry, ownKey)
   const repeated = persistently("report a runner")
-  const report = client.transact({
+  const report = (cause: string) => client.transact({
     if: [Transaction.lease(entry.key, "=", entry.lease)],
-    then: { put: Transaction.put(key, "", { lease: entry.lease }) }
+    then: { put: Transaction.put(key, cause, { lease: entry.lease }) }
   })
   let isReported = Option.isSome(yield* repeated(client.get(key)))
   for (let failures = 0;;) {
     yield* Effect.sleep(Limits.probeMillis)
-    const isReached = yield* Effect.isSuccess(Effect.timeout(Effect.scoped(socket.reader), Limits.handshakeMillis))
+    const cause = yield* Effect.match(Effect.timeout(Effect.scoped(socket.reader), Limits.handshakeMillis), {
+      onSuccess: () => undefined,
+      onFailure: (error) => "reason" in error && error.reason.cause instanceof Error ? error.reason.cause.message : ""
+    })
+    const isReached = cause === undefined
     failures = isReached ? 0 : failures + 1
     if (isReported ? !isReached : failures < Limits.probesMax) continue
-    yield* isReached ? repeated(client.delete(key)) : repeated(report)
+    yield* isReached ? repeated(client.delete(key)) : repeated(report(cause))
     isReported = !isReached
   }
 })
 
-/** The entries of the runners that this one watches. */
-export const watchedBy = (ownKey: string, entries: View.Keys): Array<Client.KeyValue> =>
-  ringAfter(ownKey, entries).slice(0, Limits.watchedRunners).map((key) => entries.get(key)!)
-
-/** Keeps the health in the entry of this runner in line with the reports. */
+/** Keeps the health in the entry of this runner in line with the reports. The result tells whether it is listed, and others reach it. */
 export const obey = Effect.fnUntraced(
   function*(
     store: Store,
     session: Session,
     runners: View.View,
     ownKey: string
-  ): Effect.fn.Return<void, never, Scope.Scope> {
+  ): Effect.fn.Return<() => boolean, never, Scope.Scope> {
     const { client, layout } = store
     const changed = Latch.makeUnsafe(false)
     const reports = yield* View.make(store, layout.unreachable, () => changed.open)
     runners.listen(() => changed.openUnsafe())
 
-    const isReported = (key: string, entry: Client.KeyValue): boolean => {
-      const watchers = ringAfter(key, runners.now()).slice(-Limits.watchedRunners)
-      return watchers.length > 0 && watchers.every((watcher) => reports.now().has(reportKey(layout, entry, watcher)))
-    }
+    const isReported = (key: string): boolean =>
+      Reports.isCutOff({ layout, runners: runners.now(), reports: reports.now() }, key)
     const hasOther = (group: string): boolean =>
-      [...runners.now()].some(([key, entry]) => !isReported(key, entry) && groupsOf(entry).includes(group))
+      [...runners.now()].some(([key, entry]) => !isReported(key) && groupsOf(entry).includes(group))
 
     const adjust = Effect.gen(function*() {
       const { lease } = yield* session.tenure
       const own = runners.now().get(ownKey)
       if (own?.lease !== lease) return
       const entry = Records.decode<Entry>(own)
-      const isHealthy = !isReported(ownKey, own) || !groupsOf(own).every(hasOther)
+      const isHealthy = !isReported(ownKey) || !groupsOf(own).every(hasOther)
       if (entry.isHealthy === isHealthy) return
       const { succeeded } = yield* client.compareAndSwap(
         ownKey,
@@ -89,16 +88,9 @@ export const obey = Effect.fnUntraced(
       Effect.forever,
       Effect.forkScoped
     )
+    return () => runners.now().has(ownKey) && !isReported(ownKey)
   }
 )
-
-const ringAfter = (ownKey: string, entries: View.Keys): Array<string> => {
-  const keys = [...entries.keys()].sort()
-  return [...keys.filter((key) => key > ownKey), ...keys.filter((key) => key < ownKey)]
-}
-
-const reportKey = (layout: Store["layout"], { lease }: Client.KeyValue, watcherKey: string): string =>
-  `${layout.unreachable}${lease}/${watcherKey.slice(layout.runners.length)}`
 
 const groupsOf = (entry: Client.KeyValue): ReadonlyArray<string> =>
   Runner.Runner.decodeSync(Records.decode<Entry>(entry).runner).groups

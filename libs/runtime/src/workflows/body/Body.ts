@@ -2,7 +2,7 @@
  * Drives one execution of a body. It turns what the body does into inputs for its host, and gives it the results. It runs
  * Effect. An async function runs in its first fiber, and asks for its steps without further ones (`promise/Bridge.ts`).
  */
-import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
+import { Cause, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
 import type { Input } from "../core/Input.ts"
@@ -13,7 +13,8 @@ import * as Format from "../journal/Format.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
 import type { Races } from "./Races.ts"
-import { type Instance, type Task, Within } from "./Task.ts"
+import { Readings } from "./Readings.ts"
+import { type Instance, Mistake, type Task, Within } from "./Task.ts"
 
 export interface Definition {
   readonly workflow: Workflow.Any
@@ -88,6 +89,7 @@ export class Body {
   /** Called if it goes on after it has left the memory. Only an async function can. */
   onStray: (() => void) | undefined
   private readonly dependencies: Dependencies
+  private readonly readings: Readings
   private readonly context: Context.Context<never>
   private continued: BodyEnd | undefined
   private isEnding = false
@@ -95,9 +97,9 @@ export class Body {
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition, pacing } = this.dependencies = dependencies
     const { finalizers } = this
-    const clock = Context.get(context, Clock.Clock)
     this.host = host
     this.state = host.state
+    const readings = this.readings = new Readings(context, host.state, () => this.results === 0)
     this.instance = {
       ...WorkflowEngine.WorkflowInstance.initial(
         definition.workflow,
@@ -109,11 +111,10 @@ export class Body {
     }
     const onRest = (): void => void (this.isEnding || this.outcome !== undefined || host.input({ _tag: "Rest" }))
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
-    this.context = context.pipe(
+    this.context = readings.provide(context, withSleep(readings.clock, (millis) => this.sleep(millis))).pipe(
       Context.add(Current, this as Body),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
-      Context.add(Scheduler.Scheduler, this.fibers),
-      Context.add(Clock.Clock, withSleep(clock, (millis) => this.sleep(clock, millis)))
+      Context.add(Scheduler.Scheduler, this.fibers)
     )
     this.fibers.scheduleTask(() => this.outcome !== undefined || this.begin())
   }
@@ -123,8 +124,12 @@ export class Body {
   }
 
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
-  numbered(kind: Format.Kind, name: string): string {
-    return this.state.cursor.numbered(kind, this.state.isUndoing ? `undo: ${name}` : name)
+  numbered(kind: Format.Kind, given: string): string {
+    const name = this.state.isUndoing ? `undo: ${given}` : given
+    const key = Format.keyOf({ kind, name })
+    const number = this.state.cursor.nextNumber(key)
+    this.races?.use(this.instanceOf(Fiber.getCurrent()?.context ?? this.context), key, [number, number])
+    return number === 1 && !/#\d+$/.test(name) ? name : `${name}#${number}`
   }
 
   /** Returns how to stop waiting. */
@@ -146,8 +151,7 @@ export class Body {
       restore(Effect.withFiber((self) =>
         this.outcome !== undefined ? halt : Effect.callback<Exits.Any>((end) => {
           const { context } = self
-          const instance = Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
-          this.races?.onAsk(instance, task)
+          const instance = this.instanceOf(context)
           // A replay skips all that is within a finished `DurableDeferred.raceAll`.
           const isOptional = task.isOptional === true || instance.activityState !== this.instance.activityState
           const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
@@ -245,6 +249,10 @@ export class Body {
     return all
   }
 
+  private instanceOf(context: Context.Context<never>): Instance {
+    return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
+  }
+
   private interrupt(): void {
     const waiters = this.takeWaiters()
     this.fiber?.interruptUnsafe()
@@ -269,11 +277,12 @@ export class Body {
   }
 
   /** A long plain timer is a step. A short one becomes one when it ends. So a replay has the same timeouts, in the same order. */
-  private sleep(clock: Clock.Clock, millis: number): Effect.Effect<void> {
-    const plain = clock.sleep(Duration.millis(millis))
+  private sleep(millis: number): Effect.Effect<void> {
+    const plain = this.readings.clock.sleep(Duration.millis(millis))
     if (this.outcome !== undefined || millis === Infinity) return plain
+    const readings = this.readings.take()
     const name = this.numbered("sleep", `${Format.timerPrefix}${millis} ms`)
-    const timer = { ...nothing, kind: "sleep", name, isOptional: true } as const
+    const timer = { ...nothing, kind: "sleep", name, readings, isOptional: true } as const
     const isElapsed = millis <= Limits.briefMillis && !this.state.journal.entries.has(Format.keyOf(timer))
     const step = Effect.withFiber((fiber) =>
       this.outcome !== undefined
@@ -281,7 +290,12 @@ export class Body {
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
     const count = (change: number) => Effect.sync(() => this.timers += change)
-    return isElapsed ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step) : step
+    const whole = isElapsed
+      ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
+      : step
+    if (readings === undefined) return whole
+    const loss = { _tag: "TimerLost", key: Format.keyOf(timer), readings } as const
+    return Effect.onInterrupt(whole, () => Effect.sync(() => this.outcome !== undefined || this.host.input(loss)))
   }
 
   private begin(): void {
@@ -321,7 +335,8 @@ export class Body {
     const defect = Cause.hasDies(exit.cause) ? Exits.reasonOf(exit.cause) : undefined
     const next = Context.get(workflow.annotations, Workflow.SuspendOnFailure)
       ? "suspend"
-      : defect !== undefined && !Context.get(workflow.annotations, Workflow.CaptureDefects)
+      : defect !== undefined &&
+          (Cause.squash(exit.cause) instanceof Mistake || !Context.get(workflow.annotations, Workflow.CaptureDefects))
       ? "block"
       : "undo"
     const failure = {

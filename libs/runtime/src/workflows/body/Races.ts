@@ -3,16 +3,16 @@
  *
  *     Each turn of a loop has a race with the step "poll". A replay skips the first race, and the second must still ask for "poll#2".
  *
- * So the result of a race is stored with the counts of its names. Effect gives the branches of a race a copy of the instance, with
- * an `activityState` of their own. That copy takes the race along.
+ * So the result of a race is stored with its numbers. A count is not enough: a branch beside the race may have the numbers between them.
+ *
+ * Effect gives the branches of a race a copy of the instance, with an `activityState` of their own. That copy takes the race along.
  */
 import * as Limits from "../../base/Limits.ts"
-import type { Request } from "../core/Step.ts"
-import * as Format from "../journal/Format.ts"
+import type * as Format from "../journal/Format.ts"
 import type { Instance } from "./Task.ts"
 
 interface Race {
-  readonly counts: Map<string, number>
+  readonly numbers: Map<string, Array<[first: number, last: number]>>
   readonly outer: Race | undefined
 }
 
@@ -25,22 +25,26 @@ export class Races {
 
   /** The next copy of `instance` is within this race. Returns what ends that. */
   open(name: string, instance: Marked): () => void {
-    const race: Race = { counts: new Map(), outer: this.of(instance) }
+    const race: Race = { numbers: new Map(), outer: this.of(instance) }
     instance.race = race
     this.byName.set(name, race)
     return () => void (instance.race === race && (instance.race = race.outer))
   }
 
-  onAsk(instance: Marked, { kind, name }: Request): void {
-    const [, plain = name, count = 1] = /^(.*)#(\d+)$/s.exec(name) ?? []
+  /** Code with this instance uses these numbers of a name. */
+  use(instance: Marked, key: string, [first, last]: Format.Range): void {
     for (let race = this.of(instance); race !== undefined; race = race.outer) {
-      if (race.counts.size < Limits.raceNamesMax) race.counts.set(Format.keyOf({ kind, name: plain }), Number(count))
+      const ranges = race.numbers.get(key) ?? []
+      const newest = ranges.at(-1)
+      if (newest?.[1] === first - 1 || ranges.length === Limits.raceRangesMax) newest![1] = Math.max(newest![1], last)
+      else ranges.push([first, last])
+      if (race.numbers.size < Limits.raceNamesMax) race.numbers.set(key, ranges)
     }
   }
 
-  countsOf(name: string): Format.Event["counts"] {
-    const counts = this.byName.get(name)?.counts
-    return counts === undefined || counts.size === 0 ? undefined : Object.fromEntries(counts)
+  numbersOf(name: string): Format.Event["numbers"] {
+    const numbers = this.byName.get(name)?.numbers
+    return numbers === undefined || numbers.size === 0 ? undefined : Object.fromEntries(numbers)
   }
 
   private of(instance: Marked): Race | undefined {

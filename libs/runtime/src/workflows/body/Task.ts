@@ -1,18 +1,21 @@
 /** What a body asks for: the request for the core, and the work that finds its result. */
-import { Cause, Context, Effect, Exit, Result, Scope } from "effect"
+import { Cause, Context, Effect, Exit, type Fiber, Result, Scope } from "effect"
 import { WorkflowEngine } from "effect/workflow"
-import type { Changes } from "../../storage/Changes.ts"
+import type { Appended, Changes } from "../../storage/Changes.ts"
 import type { Attempted } from "../core/Input.ts"
 import type { State } from "../core/State.ts"
 import type { Request, Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
+import type { StepOfRun } from "../../storage/Records.ts"
 
 export interface Task extends Request, Exits.Schemas {
   /** The services of the code that asks. */
   readonly context: Context.Context<never>
   /** A wait has none. */
   readonly work?: Work | undefined
+  /** It commits with the result. */
+  readonly appended?: Appended | undefined
   /** The time for one attempt. */
   readonly timeoutMillis?: number | undefined
   /** It usually ends soon. So its run stays in memory where a replay would repeat effects. */
@@ -37,6 +40,10 @@ export interface Job {
   readonly context: () => Context.Context<never>
   /** Returns when these fields of its entry are committed. */
   readonly save: (fields: Partial<Format.Entry>) => Effect.Effect<void>
+  /** Calls `next` when there is room for more. After the end of the attempt, it does nothing else. */
+  readonly append: (entry: Appended, next: () => void) => void
+  /** Work that sets this has a short time to return when its step is aborted. Any other is cancelled at once. */
+  onAbort?: () => void
   readonly end: (ended: Ended) => void
 }
 
@@ -48,7 +55,10 @@ export const Within: Context.Reference<Job | undefined> = Context.Reference<Job 
   defaultValue: () => undefined
 })
 
-/** A defect that only other code can mend. Its attempt counts as the last one. */
+/**
+ * A defect that only other code can mend. An attempt with it counts as the last one. A body that ends with it is blocked, because a
+ * typing error or a long label must not undo its steps.
+ */
 export class Mistake extends Error {}
 
 export const result = (exit: Exits.Json, changes?: Changes): Ended => ({ _tag: "Result", exit, changes })
@@ -97,3 +107,19 @@ export const attempting = (attempt: (job: Job) => Effect.Effect<Exits.Json, unkn
       Effect.map((exit) => result(exit))
     )
   )
+
+/** The attempt whose code uses the application itself, and not its run. Its idempotency keys last as long all the same. */
+export const Around: Context.Reference<Job | undefined> = Context.Reference<Job | undefined>("@dkv/actors/Around", {
+  defaultValue: () => undefined
+})
+
+/** The step that may repeat what this fiber sends. */
+export const repeaterOf = (fiber: Fiber.Fiber<unknown, unknown>): StepOfRun | undefined => {
+  const job = fiber.getRef(Within) ?? fiber.getRef(Around)
+  return job && stepOf(job)
+}
+
+const stepOf = ({ state: { journal: { head, start } }, step }: Job): StepOfRun => {
+  const { entityId, entityType } = start!.envelope.address
+  return [entityType, entityId, step.key, head?.generation ?? 0]
+}

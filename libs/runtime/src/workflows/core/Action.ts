@@ -3,6 +3,7 @@ import type * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { Ending, Outcome } from "./Phase.ts"
 import type { Step } from "./Step.ts"
+import type { Input } from "./Input.ts"
 
 export type Action =
   /** Gives the body the result in the entry of the step. */
@@ -11,12 +12,18 @@ export type Action =
   | { readonly _tag: "Note"; readonly entry: Format.Entry }
   /** Commits the entry with its result, together with the writes of its attempt. The answer is `Stored`. */
   | { readonly _tag: "Store"; readonly step: Step }
-  /** Asks for a place in the step's limit, and for a time. The answer is `Admitted`, or `Attempted` with a wait. */
+  /** Asks for a place in the step's limit, and for a time. The answer is `Admitted`. */
   | { readonly _tag: "Admit"; readonly step: Step; readonly needsTurn: boolean }
   /** The answer is `Attempted`. `key` is the idempotency key, and `attempt` counts from 1. */
   | { readonly _tag: "Attempt"; readonly step: Step; readonly key: string; readonly attempt: number }
   /** Ends what runs for the step, and gives up its place in a limit. */
   | { readonly _tag: "Cut"; readonly step: Step }
+  /** Tells the attempt of the step to end. Its answer is still `Attempted`. */
+  | { readonly _tag: "Abort"; readonly step: Step }
+  /** Gives up the places of an aborted step that has no attempt. The answer is `Attempted`. */
+  | { readonly _tag: "Release"; readonly step: Step }
+  /** Commits the labels, before any later result. */
+  | Extract<Input, { readonly _tag: "Label" }>
   /** Starts a trial of the code. The answer is `Tried`. */
   | { readonly _tag: "Try" }
   /** Asks about the steps `beside` a failure: for its rivals, for compensations, or for both. The answer is `Judged`. */

@@ -12,6 +12,9 @@ import type { Attempted } from "./Input.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { type Policy, type Step, titleOf } from "./Step.ts"
+import type { Turn } from "../journal/Limiter.ts"
+import * as Rules from "../journal/Rules.ts"
+import * as Aborts from "./Aborts.ts"
 
 export const defaults: Policy = {
   attemptsMax: Infinity,
@@ -24,6 +27,8 @@ export const defaults: Policy = {
 /** Starts the next attempt when its time has come. */
 export const run = (state: State, step: Step): void => {
   const { policy } = step.request
+  if (policy?.isInterruptible === true && state.stops(step)) step.abortedBy = "run"
+  if (step.abortedBy !== undefined) return Aborts.end(state, step)
   if (step.entry.attempts?.isRunning === true) return onLost(state, step)
   // Without an entry, the next pass would no longer know that an attempt may have run.
   if (step.isInDoubt && policy !== undefined && policy.isStoredFirst !== true && step.entry.attempts === undefined) {
@@ -36,23 +41,23 @@ export const run = (state: State, step: Step): void => {
   if (state.now < dueAt && !isHurried) return state.waitUntil(step, dueAt)
   state.steps.move(step, "working")
   if (policy?.limit === undefined) return begin(state, step)
-  const { key, perMinute } = policy.limit
   // The ticket is in the journal before it is in the queue, so the run gives it up however it ends.
   if (step.entry.ticket === undefined) {
-    state.save(step, { ticket: { key, id: `${state.now.toFixed()}-${state.keyOf(step).slice(0, 16)}` } })
+    state.save(step, {
+      ticket: Rules.ticketOf(policy.limit, `${state.now.toFixed()}-${state.keyOf(step).slice(0, 16)}`)
+    })
   }
-  state.steps.listen(step, step.entry.ticket?.id)
-  // After an outage, all reserved times have passed, and the steps would start together. So they take a second turn.
-  const hasTurn = turns > 1 || (turns === 1 && state.now - dueAt < Limits.tickMillis)
-  state.act({ _tag: "Admit", step, needsTurn: perMinute !== undefined && !hasTurn })
+  state.steps.listen(step, Rules.topicOf(step.entry.ticket!.id))
+  state.act({ _tag: "Admit", step, needsTurn: Rules.needsTurn(policy.limit, step.entry, state.now) })
 }
 
-export const onAdmitted = (state: State, step: Step, turnAt: number): void => {
-  if (turnAt > state.now) {
-    step.entry = { ...step.entry, dueAt: Math.ceil(turnAt), turns: (step.entry.turns ?? 0) + 1 }
-    return state.waitUntil(step, step.isWoken ? 0 : step.entry.dueAt)
+export const onAdmitted = (state: State, step: Step, { at, isReserved, waitsFor }: Turn): void => {
+  if (step.abortedBy !== undefined) return Aborts.end(state, step)
+  if (!isReserved || at! > state.now) {
+    step.entry = { ...step.entry, waitsFor, ...isReserved && { dueAt: at, turns: (step.entry.turns ?? 0) + 1 } }
+    return state.waitUntil(step, step.isWoken ? 0 : at)
   }
-  step.entry = { ...step.entry, turns: undefined }
+  step.entry = { ...step.entry, turns: undefined, waitsFor: undefined }
   if (isGivenUp(state, step)) giveUp(state, step)
   else if (state.startsWork) begin(state, step)
   else state.waitUntil(step, 0)
@@ -64,6 +69,7 @@ export const onSlow = (state: State, step: Step): void => {
 }
 
 export const onAttempted = (state: State, step: Step, attempted: Attempted): void => {
+  if (step.abortedBy !== undefined) return Aborts.end(state, step, attempted)
   switch (attempted._tag) {
     case "Result":
       return Results.store(state, step, attempted.exit)
@@ -85,6 +91,17 @@ export const onAttempted = (state: State, step: Step, attempted: Attempted): voi
 export const forgetRunning = (state: State, step: Step): void => {
   const { attempts } = step.entry
   if (attempts?.isRunning === true) state.save(step, { attempts: { ...attempts, isRunning: undefined } })
+}
+
+/** Stores the idempotency key of a step that may have begun. */
+export const keepKey = (state: State, step: Step): void => {
+  const mayHaveBegun = step.state === "working" || step.isInDoubt
+  if (
+    mayHaveBegun && step.request.policy !== undefined && step.entry.attempts === undefined &&
+    step.entry.exit === undefined
+  ) {
+    state.save(step, { attempts: attemptsOf(state, step) })
+  }
 }
 
 const attemptsOf = (state: State, step: Step): Format.Attempts =>

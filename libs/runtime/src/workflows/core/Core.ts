@@ -5,6 +5,9 @@
  *
  * Read `Phase.ts` first. `Following.ts` has the replay, `Attempts.ts` and `Waits.ts` the work of a step, and `Ending.ts`
  * the way to the end. `journal/Format.ts` explains the fields of an entry. `test/workflows/core` has transcripts.
+ *
+ * A step can end early in three ways. The body _drops_ one that it no longer waits for, such as the loser of a race. The core
+ * _cuts_ one off, and it then has no result. It _aborts_ one that may still return something, as after the input `Stop`.
  */
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
@@ -16,6 +19,8 @@ import type { Input } from "./Input.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
+import * as Waits from "./Waits.ts"
+import * as Aborts from "./Aborts.ts"
 
 /** `jitter` is a random number in [0, 1). */
 export const step = (state: State, input: Input, now: number, jitter: number): ReadonlyArray<Action> => {
@@ -41,6 +46,14 @@ const dispatch = (state: State, input: Input): void => {
       return Starting.onAsk(state, input)
     case "Drop":
       return Starting.onDrop(state, input.key)
+    case "TimerLost":
+      return Waits.onTimerLost(state, input.key, input.readings)
+    case "Stop":
+      return Starting.onStop(state, input.key)
+    case "Label":
+      return state.act(input)
+    case "Hurry":
+      return Aborts.abortInterruptible(state)
     case "Mark":
       return onMark(state, input.marker)
     case "Rest":
@@ -50,7 +63,7 @@ const dispatch = (state: State, input: Input): void => {
     case "FinalizersEnded":
       return phase._tag === "Undoing" ? Ending.onFinalizersEnded(state, phase, input.hasFailed) : undefined
     case "Admitted":
-      return Attempts.onAdmitted(state, input.step, input.turnAt)
+      return Attempts.onAdmitted(state, input.step, input.turn)
     case "Attempted":
       return Attempts.onAttempted(state, input.step, input.attempted)
     case "Save":

@@ -4,6 +4,13 @@
  */
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
+import type { Step } from "./Step.ts"
+
+/** The labels of the compensations come after all those of the body. No journal has as many results. */
+const undoOffset = 2 ** 24
+
+/** The distance between two labels that follow the same result. */
+const labelSpacing = 2 ** -24
 
 /** Mutable. */
 export class Cursor {
@@ -18,7 +25,11 @@ export class Cursor {
   /** The last entry of the body, until this pass has gone beyond it. */
   private frontier: string | undefined
   private lastPosition: number
+  /** How far the body has come, with its results and its labels. Unlike `delivered`, it never falls. */
+  private progress = 0
   private readonly counts = new Map<string, number>()
+  /** The numbers that skipped steps have used, the highest ones first. */
+  private readonly skipped = new Map<string, Array<Format.Range>>()
 
   constructor(journal: Journal) {
     const all = journal.inOrder.reverse()
@@ -31,7 +42,7 @@ export class Cursor {
       undo: required.filter(({ isUndo }) => isUndo)
     }
     this.lastPosition = all.find(({ position }) => position !== undefined)?.position ?? 0
-    const ofBody = all.filter(({ isUndo, kind }) => isUndo !== true && kind !== "marker")
+    const ofBody = all.filter(({ isUndo, kind }) => isUndo !== true && kind !== "marker" && kind !== "limit")
     const ended = ofBody.find(({ exit }) => exit !== undefined)
     // Once one of the waits has ended, a replay may skip the others. The head lacks a sleep that has just begun.
     const { waits = [] } = journal.head ?? {}
@@ -85,9 +96,11 @@ export class Cursor {
     this.sleeps = this.sleeps.filter(({ startedAt }) => startedAt >= endedAt)
   }
 
-  /** Why the code does not fit the journal, if it ends here. `other` is a new step that it has asked for. */
-  mismatch(isUndo: boolean, other?: Pick<Format.Entry, "kind" | "name">): string | undefined {
+  /** Why the code does not fit the journal, if it ends here. Among the new steps in `asked`, one of the same kind may be a renamed one. */
+  mismatch(isUndo: boolean, asked: Iterable<Step> = []): string | undefined {
     const missing = this.missing(isUndo)
+    const others = Array.from(asked, ({ request }) => request)
+    const other = others.find(({ kind }) => kind === missing?.kind) ?? others[0]
     return missing && `its code does not take the recorded ${missing.kind} "${missing.name}"` +
         (other === undefined ? "" : `, and asks for the ${other.kind} "${other.name}"`) +
         ": deploy code that has it, behind since() or with the option formerly. " +
@@ -116,19 +129,29 @@ export class Cursor {
     return next === undefined ? this.nextPosition() : (Math.min(this.delivered, next) + next) / 2
   }
 
-  /** A name as it is at its first use, and then with its number. */
-  numbered(kind: Format.Kind, name: string): string {
-    const key = Format.keyOf({ kind, name })
-    const count = (this.counts.get(key) ?? 0) + 1
-    this.counts.set(key, count)
-    return count === 1 && !/#\d+$/.test(name) ? name : `${name}#${count}`
+  /** The body gets a result. A short timer gets its position only afterwards. */
+  advance({ position = this.isReplaying ? 0 : this.lastPosition + 1 }: Format.Entry): void {
+    this.progress = Math.max(this.progress, position)
   }
 
-  /** The body skips steps that have used names so often. */
-  skip(counts: Format.Event["counts"]): void {
-    for (const [key, count] of Object.entries(counts ?? {})) {
-      this.counts.set(key, Math.max(count, this.counts.get(key) ?? 0))
-    }
+  /** That of a label is the same in each replay. One within a step does not count, because a replay skips it. */
+  labelPosition(isInStep: boolean, isUndo: boolean): number {
+    if (!isInStep) this.progress += labelSpacing
+    return this.progress + (isUndo ? undoOffset : 0)
+  }
+
+  /** The number of the next step with this kind and name. */
+  nextNumber(key: string): number {
+    const skipped = this.skipped.get(key) ?? []
+    let number = (this.counts.get(key) ?? 0) + 1
+    while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
+    this.counts.set(key, number)
+    return number
+  }
+
+  /** The body skips the steps with these numbers, so no other step gets them. */
+  skip(key: string, ranges: ReadonlyArray<Format.Range>): void {
+    this.skipped.set(key, [...this.skipped.get(key) ?? [], ...ranges].sort(([one], [other]) => other - one))
   }
 
   private firstUntaken(entries: Array<Format.Entry>): Format.Entry | undefined {

@@ -1,5 +1,6 @@
 /** How a run ends: from the end of its body, or from an interrupt, to the end of its finalizers. */
 import * as Format from "../journal/Format.ts"
+import * as Attempts from "./Attempts.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
 import type { BodyEnd, Ending, Failure, Phase } from "./Phase.ts"
@@ -7,11 +8,13 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
+import * as Aborts from "./Aborts.ts"
 
 type In<Tag extends Phase["_tag"]> = Extract<Phase, { readonly _tag: Tag }>
 
 export const stop = (state: State, end: BodyEnd | undefined): void => {
   state.phase = { _tag: "Stopping", end }
+  Aborts.abortInterruptible(state)
   for (const step of [...state.steps.open.values()]) Starting.wake(state, step)
 }
 
@@ -28,6 +31,8 @@ export const onBodyEnded = (state: State, end: BodyEnd): void => {
   if (isRunning && end.next === "suspend") {
     const isRetried = last?.entry.exit?._tag === "Failure" && ["step", "call"].includes(last.request.kind)
     const pause = { status: "suspended", error: end.error } as const
+    // The retry begins a new generation of keys. A step that is cut off may have taken effect with its old one.
+    for (const step of isRetried ? state.dropped : []) Attempts.keepKey(state, step)
     state.drain({ _tag: "Suspended", pause, retried: isRetried ? last.entry : undefined })
     return Starting.cutDropped(state)
   }
@@ -69,8 +74,12 @@ const fail = (state: State, end: Failure): void => {
   const mayCutOff = end.style === "plain"
     ? beside.some(endsWithBody)
     : isTimeout && beside.every((step) => step.request.kind === "step" && endsWithBody(step))
-  const failing = state.phase = { _tag: "Failing", end, cause, beside }
   const mayHaveRivals = end.style !== "async" && !isTimeout
+  // A sleep that has ended just after the cause may be a rival too, and must then not win a replay.
+  for (const step of mayHaveRivals ? state.dropped : []) {
+    if (step.request.wait !== undefined && step.entry.position !== undefined) beside.push(step)
+  }
+  const failing = state.phase = { _tag: "Failing", end, cause, beside }
   if (!mayCutOff && !mayHaveRivals) return onJudged(state, failing, { rivals: new Set(), mayCompensate: true })
   state.act({
     _tag: "Judge",
@@ -97,12 +106,22 @@ export const onJudged = (
 ): void => {
   if (!mayCompensate || beside.every(({ key }) => rivals.has(key))) return stop(state, end)
   const position = cause.entry.position ?? state.cursor.nextPosition()
-  const isInOrder = end.style === "async" || beside.some((step) => step.after === cause.key && step.state !== "new")
+  const followsCause = ({ after }: Step): boolean => after === cause.key
+  const isInOrder = end.style === "async" || beside.some((step) => followsCause(step) && step.state !== "new") ||
+    state.losers.some((step) => followsCause(step) && state.journal.entries.has(step.key))
   state.save(cause, { position, isHeld: true, isInOrder: isInOrder || undefined, failure: end.exit })
+  // The body has gone on without these, and has then asked for an earlier result again. One that follows the cause gets no entry,
+  // because the next pass does not come to it.
+  for (const step of isInOrder ? [] : state.losers.filter((step) => !followsCause(step))) {
+    const stored = state.journal.entries.get(step.key)
+    const isAskedAgain = beside.some(({ key }) => key === step.key) || (stored?.position ?? Infinity) <= position
+    if (!isAskedAgain) state.save(step, { isLate: true })
+  }
   for (const step of beside) {
     if (rivals.has(step.key)) state.save(step, { isLate: true })
     else if (step.entry.exit?._tag === "Failure") state.save(step, { isHeld: true })
   }
+  Aborts.abortInterruptible(state)
   state.drain({ _tag: "Again" })
 }
 
@@ -113,7 +132,8 @@ export const settle = (state: State, { end }: In<"Stopping">): void => {
   if (end !== undefined) return finalize(state, end)
   // A held result comes last. In `race([a, b]).then(throwIfA)`, the held `a` has won, and may register a compensation
   // too. So successes come first, the earliest one first. A held failure only ends the body, as an interrupt does.
-  const held = steps.in.parked.values().filter(({ entry, isAwaited }) => isAwaited && entry.isHeld).toArray()
+  // That of an aborted step is late too, so the body never gets it.
+  const held = [...steps.in.parked].filter(({ entry, isAwaited }) => isAwaited && entry.isHeld && !entry.isLate)
     .sort((one, other) => one.entry.position! - other.entry.position!)
   const success = held.find(({ entry }) => entry.exit?._tag === "Success")
   const next = success ?? (journal.isInterrupted ? undefined : held[0])

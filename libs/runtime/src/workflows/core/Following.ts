@@ -11,6 +11,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
+import * as Waits from "./Waits.ts"
 
 /** Returns true if the body has all results that it can have, and no step works. */
 export const follow = (state: State): boolean => {
@@ -62,10 +63,9 @@ const catchUp = (state: State): void => {
   // The real result of an added step may lead to other new steps than its sample did.
   const isTried = trial !== undefined && trial.size === journal.entries.size
   if (isTried || isUndoing || steps.in.new.size + steps.ready.length === 0) {
-    const [other] = steps.in.new
     return idle(state, {
       _tag: "Mismatch",
-      reason: trial?.finding?.mismatch ?? cursor.mismatch(isUndoing, other?.request)!
+      reason: trial?.finding?.mismatch ?? cursor.mismatch(isUndoing, steps.in.new)!
     })
   }
   state.trial = { size: journal.entries.size }
@@ -83,6 +83,7 @@ export const rest = (state: State): void => {
   if (paused !== undefined) return state.drain({ _tag: "Suspended", pause: paused.pause! })
   const reason = ignoredEvent(state)
   if (reason !== undefined) return idle(state, { _tag: "Mismatch", reason })
+  Waits.checkTimers(state)
   const hasEnded = state.phase._tag === "Stopping" && state.phase.end !== undefined
   idle(state, hasEnded || state.steps.isAwaited ? { _tag: "Waiting" } : { _tag: "Busy", isStopping: false })
 }
@@ -103,7 +104,8 @@ const ignoredEvent = ({ cursor, hasRecorded, journal, phase, steps }: State): st
   }
   if (phase._tag !== "Running" || waits.length === 0) return undefined
   const isIgnored = ({ event, exit, kind, name }: Format.Entry): boolean =>
-    kind === "event" && exit === undefined && journal.events.has(event ?? name)
+    kind === "event" && exit === undefined &&
+    (journal.events.get(event ?? name) ?? journal.unread.first(event ?? name)) !== undefined
   const ignored = journal.head?.waits?.flatMap((key) => cursor.taken.has(key) ? [] : journal.entries.get(key) ?? [])
     .find(isIgnored)
   return ignored &&

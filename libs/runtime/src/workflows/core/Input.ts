@@ -3,6 +3,8 @@ import type * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { BodyEnd, Outcome } from "./Phase.ts"
 import type { Pause, Request, Step } from "./Step.ts"
+import type { Edits } from "../journal/Labels.ts"
+import type { Turn } from "../journal/Limiter.ts"
 
 export type Input =
   // From the body.
@@ -14,6 +16,11 @@ export type Input =
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
   | { readonly _tag: "Drop"; readonly key: string }
+  /** A plain timer with readings was interrupted. A short one has not been asked for. */
+  | { readonly _tag: "TimerLost"; readonly key: string; readonly readings: Format.Readings }
+  /** It wants a step to end now, and still waits for its outcome. */
+  | { readonly _tag: "Stop"; readonly key: string }
+  | { readonly _tag: "Label"; readonly edits: Edits; readonly position: number }
   /** It has asked `since`, and the journal has no answer yet. */
   | { readonly _tag: "Mark"; readonly marker: string }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
@@ -22,8 +29,7 @@ export type Input =
   | { readonly _tag: "BodyEnded"; readonly end: BodyEnd }
   | { readonly _tag: "FinalizersEnded"; readonly hasFailed: boolean }
   // The answers to actions.
-  /** The step has its place, and may start at `turnAt`. */
-  | { readonly _tag: "Admitted"; readonly step: Step; readonly turnAt: number }
+  | { readonly _tag: "Admitted"; readonly step: Step; readonly turn: Turn }
   | { readonly _tag: "Attempted"; readonly step: Step; readonly attempted: Attempted }
   /** A step needs these fields in its entry before it goes on. */
   | { readonly _tag: "Save"; readonly step: Step; readonly fields: Partial<Format.Entry> }
@@ -39,6 +45,8 @@ export type Input =
   // From the owner.
   /** The journal has the events of these topics, or a time has come. */
   | { readonly _tag: "Wake"; readonly topics: ReadonlyArray<string> }
+  /** An interrupt waits for the next pass. So this one must not wait for interruptible steps. */
+  | { readonly _tag: "Hurry" }
   /** An attempt has run for a while, so it is worth a commit to note that it has begun. */
   | { readonly _tag: "Slow"; readonly step: Step }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */

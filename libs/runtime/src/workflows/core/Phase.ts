@@ -29,8 +29,8 @@ export type Phase =
     readonly beside: ReadonlyArray<Step>
   }
   /**
-   * The run ends: its body has ended with `end`, or it is interrupted, or an earlier pass has failed. No step of the body begins.
-   * The steps that have begun come to their end, so that their compensations are known.
+   * The run ends: its body has ended with `end`, or it is interrupted, or an earlier pass has failed. The steps that have
+   * begun come to their end, so that their compensations are known. Of the others, only reads and added steps begin.
    */
   | { readonly _tag: "Stopping"; readonly end: BodyEnd | undefined }
   /** The run stores that it is undoing. From then on, no pass can succeed. */
@@ -74,6 +74,8 @@ export type Ending = Exclude<BodyEnd, { readonly _tag: "Suspend" }> | { readonly
 export interface Waits {
   readonly entries: ReadonlyArray<Format.Entry>
   readonly wakeAt: number | undefined
+  /** See `Format.Head`. */
+  readonly isInDoubt?: boolean | undefined
 }
 
 export type Outcome =

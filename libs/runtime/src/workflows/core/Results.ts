@@ -54,7 +54,11 @@ export const deliver = (state: State, step: Step): void => {
   if (!step.isAwaited) return
   if (step.parent === undefined) {
     state.last = step
-    if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) state.newest = step
+    state.cursor.advance(step.entry)
+    if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) {
+      if (step.key !== state.newest?.key) state.losers.length = 0
+      state.newest = step
+    }
   }
   if (step.request.kind === "event") state.received.add(step.key)
   state.act({ _tag: "Deliver", step })

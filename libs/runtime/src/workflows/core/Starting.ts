@@ -4,21 +4,25 @@ import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
 import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
+import * as Payloads from "./Payloads.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { Step } from "./Step.ts"
 import * as Waits from "./Waits.ts"
+import * as Aborts from "./Aborts.ts"
 
 /** The body asks for a step. It starts when the body is at rest, unless it is within another step. */
 export const onAsk = (state: State, { isProtected, parent, request }: Extract<Input, { _tag: "Ask" }>): void => {
   const { cursor, journal, steps } = state
-  const { kind, name } = request
+  const { digest, kind, name, readings } = request
   const key = Format.keyOf(request)
   const step = steps.open.get(key) ?? new Step(
     request,
     journal.entries.get(key) ?? {
       kind,
       name,
+      digest,
+      readings,
       startedAt: state.now,
       isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || undefined,
       isUndo: state.isUndoing || undefined
@@ -30,6 +34,9 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
   if (step.state !== "done") return
+  if (state.payloads.compare(request, journal.entries.get(key))) {
+    state.act({ _tag: "Warn", step, text: Payloads.warning, isLoss: true })
+  }
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
@@ -59,10 +66,18 @@ export const onDrop = (state: State, key: string): void => {
   state.dropped.add(step)
 }
 
+export const onStop = (state: State, key: string): void => {
+  const step = state.steps.open.get(key)
+  if (step === undefined) return
+  Aborts.abort(state, step, "body")
+  wake(state, step)
+}
+
 /** Ends the steps that the body has stopped waiting for, except those that may have to be undone. */
 export const cutDropped = (state: State): void => {
   for (const step of state.dropped) {
     state.dropped.delete(step)
+    if (step.request.wait === undefined) state.losers.push(step)
     if (step.state === "done" || step.state === "storing") continue
     if (step.request.outlastsBody === true && step.entry.exit === undefined) wake(state, step)
     else cut(state, step)
@@ -75,8 +90,13 @@ export const cut = (state: State, step: Step): void => {
   state.act({ _tag: "Cut", step })
 }
 
+/** A wait that cannot take its event yet holds up the later steps. Otherwise their results could keep it waiting for ever. */
 export const startAll = (state: State, steps: Iterable<Step>): void => {
-  for (const step of Waits.inOrder(state, steps)) start(state, step)
+  const { in: { storing }, ready } = state.steps
+  for (const step of Waits.inOrder(state, steps)) {
+    if ((storing.size > 0 || (ready.length > 0 && !step.isAdded)) && Waits.wouldTake(state, step)) return
+    start(state, step)
+  }
 }
 
 /** Starts the steps whose message or time has come. */
@@ -91,12 +111,23 @@ export const onWake = (state: State, topics: ReadonlyArray<string>): void => {
       else state.dueAt = Math.min(state.dueAt, wakeAt)
     }
   }
-  startAll(state, woken.values().filter((step) => step.state === "waiting"))
+  const due = woken.values().filter((step) => step.state === "waiting").toArray()
+  // Only the next rest shows whether the body still wants that event. No other wait may overtake it until then.
+  const mustRest = [...due, ...state.steps.in.new].some((step) => Waits.wouldTake(state, step))
+  const isPutOff = (step: Step): boolean => mustRest && step.request.wait !== undefined && step.parent === undefined
+  for (const step of due.filter(isPutOff)) putOff(state, step)
+  startAll(state, due.filter((step) => !isPutOff(step)))
+}
+
+const putOff = (state: State, step: Step): void => {
+  step.isPutOff = true
+  state.steps.move(step, "new")
 }
 
 /** The run no longer wants a step. One that waits or has paused finds out what follows from that. */
 export const wake = (state: State, step: Step): void => {
-  if (step.state === "waiting" || step.state === "paused") start(state, step)
+  if (step.state === "waiting" && Waits.wouldTake(state, step)) putOff(state, step)
+  else if (step.state === "waiting" || step.state === "paused") start(state, step)
   else step.isWoken = true
 }
 

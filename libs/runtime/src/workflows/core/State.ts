@@ -8,6 +8,7 @@ import type { Journal } from "../journal/Journal.ts"
 import type { Action } from "./Action.ts"
 import { Cursor } from "./Cursor.ts"
 import type { Finding } from "./Input.ts"
+import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import { Steps } from "./Steps.ts"
@@ -22,6 +23,7 @@ export class State {
   readonly journal: Journal
   readonly cursor: Cursor
   readonly steps: Steps = new Steps()
+  readonly payloads: Payloads = new Payloads()
   phase: Phase
   /** The time of the present input, a random number in [0, 1) for it, and its actions. */
   now = 0
@@ -33,6 +35,8 @@ export class State {
   readonly dropped: Set<Step> = new Set()
   /** The same as `last`, unless the body has asked again for an earlier result, such as that of a child. */
   newest: Step | undefined
+  /** The steps that it has stopped waiting for since `newest`, and that have left `dropped`. */
+  readonly losers: Array<Step> = []
   /** The keys of the waits whose events the body has got. */
   readonly received: Set<string> = new Set()
   /** The last trial, and the size that the journal had then. It has no finding while it runs. */
@@ -59,6 +63,7 @@ export class State {
     this.phase = isStopping ? { _tag: "Stopping", end: undefined } : { _tag: "Running" }
   }
 
+  /** Whether the finalizers run, also after a success. `journal.isUndoing` is true only once the run cannot succeed. */
   get isUndoing(): boolean {
     return this.phase._tag === "Undoing"
   }
@@ -66,6 +71,12 @@ export class State {
   /** Whether no earlier pass has come further than the body is now. */
   get isBeyondJournal(): boolean {
     return this.isUndoing ? this.cursor.missing(true) === undefined : !this.cursor.isReplaying
+  }
+
+  /** Whether the body repeats code of an earlier pass. Its branches may have asked for all recorded steps, and still lack results. */
+  get isReplaying(): boolean {
+    return !this.isBeyondJournal ||
+      (!this.hasRecorded && this.steps.ready.some(({ entry }) => entry.position !== undefined))
   }
 
   /** Whether steps may start. In `Stopping`, most then find that they are unwanted. A step within another one always may, because that one needs it to end. */
@@ -92,9 +103,13 @@ export class State {
   }
 
   get waits(): Waits {
-    const waiting = [...this.steps.in.waiting]
-    const wakeAt = waiting.reduce((first, { wakeAt = Infinity }) => Math.min(first, wakeAt), Infinity)
-    return { entries: waiting.map(({ entry }) => entry), wakeAt: wakeAt < Infinity ? wakeAt : undefined }
+    const putOff = [...this.steps.in.new].filter(({ isPutOff }) => isPutOff)
+    const waiting = [...this.steps.in.waiting, ...putOff]
+    const wakeAt = putOff.length > 0
+      ? 0
+      : waiting.reduce((first, { wakeAt = Infinity }) => Math.min(first, wakeAt), Infinity)
+    const isInDoubt = this.followsCrash && !this.hasRecorded && this.cursor.missing(false) !== undefined
+    return { entries: waiting.map(({ entry }) => entry), isInDoubt, wakeAt: wakeAt < Infinity ? wakeAt : undefined }
   }
 
   act(action: Action): void {

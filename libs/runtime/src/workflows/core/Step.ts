@@ -1,5 +1,6 @@
 /** One durable operation of a body, such as a step, a call, a sleep or a child. */
 import * as Format from "../journal/Format.ts"
+import type { Rule } from "../journal/Rules.ts"
 
 /** What a body asks for. With `wait`, the core finds its result. Otherwise an attempt outside the core does. */
 export interface Request {
@@ -7,6 +8,10 @@ export interface Request {
   readonly name: string
   /** Its idempotency key comes from this name, because a crash may have hidden an attempt under it. */
   readonly firstName?: string | undefined
+  /** That of the payload of a call or a message. See `Payloads.ts`. */
+  readonly digest?: string | undefined
+  /** Of a plain timer. They only go into its entry. */
+  readonly readings?: Format.Readings | undefined
   /** A replay need not take it. */
   readonly isOptional?: boolean | undefined
   /** A message with this topic wakes it: the name of an event, or the id of a child. */
@@ -23,6 +28,8 @@ export interface Request {
 export interface Wait {
   /** `Infinity` for an event without a timeout. */
   readonly millis: number
+  /** It takes the next event of its name. */
+  readonly repeats?: boolean | undefined
   /** A plain timer in a fiber beside the body, such as that of `Effect.timeout`. */
   readonly isTimeout?: boolean | undefined
   /** A short plain timer, for which the driver has waited already. */
@@ -37,13 +44,9 @@ export interface Policy {
   /** The step is stored before its first attempt. So other code cannot pass it after a crash, and lose its undo. */
   readonly isStoredFirst?: boolean | undefined
   readonly atEnd: "pause" | "fail"
-  readonly limit?: Limit | undefined
-}
-
-export interface Limit {
-  readonly key: string
-  readonly concurrent?: number | undefined
-  readonly perMinute?: number | undefined
+  readonly limit?: ReadonlyArray<Rule> | undefined
+  /** A run that ends aborts it, and does not wait for its result. */
+  readonly isInterruptible?: boolean | undefined
 }
 
 /** Why a run needs an operator. */
@@ -87,6 +90,10 @@ export class Step {
   isAdded = false
   /** A message has come for it while it was working, so its next wait ends at once. */
   isWoken = false
+  /** It was woken, and is `new` again until the next rest. A run that leaves before that must wake at once. */
+  isPutOff = false
+  /** It gets no further attempt, because the body has stopped it, or because the run ends. */
+  abortedBy: "body" | "run" | undefined
   /** That of its request, or the id of its ticket. */
   topic: string | undefined
   wakeAt: number | undefined

@@ -1,6 +1,7 @@
-/** Sleeps, and waits for events. The entry of a wait has only whether its event has come in time. */
+/** Sleeps, and waits for events. The entry of a wait has whether its event has come in time, and the event itself if that repeats. */
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import * as Unread from "../journal/Unread.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
@@ -13,9 +14,11 @@ export const run = (state: State, step: Step): void => {
   const { kind, name, topic, wait } = step.request
   if (state.isUnwanted(step) && step.request.isAlwaysWanted !== true) return state.steps.move(step, "parked")
   if (kind === "event" && topic !== (step.entry.event ?? name)) step.entry = { ...step.entry, event: topic! }
+  if (wait!.repeats === true && step.entry.repeats !== true) step.entry = { ...step.entry, repeats: true }
   // New code may have removed the timeout.
   if (kind === "event" && wait!.millis === Infinity) step.entry = { ...step.entry, dueAt: undefined }
-  if (step.entry.dueAt === undefined && wait!.millis < Infinity) {
+  const unread = unreadOf(state, step)
+  if (step.entry.dueAt === undefined && wait!.millis < Infinity && unread === undefined) {
     step.entry = { ...step.entry, dueAt: Math.ceil(state.now + wait!.millis) }
     if (wait!.millis > storedMillisMin && wait!.isTimeout !== true) state.note(step.entry)
   }
@@ -23,30 +26,83 @@ export const run = (state: State, step: Step): void => {
   const sentAt = sentAtOf(state, step)
   // The clock of the sender counts only if the run looks late, as after an outage.
   const hasCome = sentAt !== undefined && (state.now < dueAt || sentAt < dueAt + 1)
+  if (hasCome && unread !== undefined) step.entry = { ...step.entry, taken: state.journal.unread.take(topic!) }
   if (hasCome || state.now >= dueAt) Results.store(state, step, Exits.success(kind === "event" ? hasCome : null))
   else state.waitUntil(step, step.entry.dueAt)
 }
+
+/**
+ * A replay needs the readings of a timer that has lost, too:
+ *
+ *     A poll with `Schedule.upTo` loses against an approval. With the real time, a late replay would end the poll, and let it win.
+ */
+export const onTimerLost = (state: State, key: string, readings: Format.Readings): void => {
+  const hasEntry = state.journal.entries.has(key) || state.steps.open.get(key)?.entry.exit !== undefined
+  if (state.phase._tag === "Running" && !hasEntry) state.note(Format.memo(key, state.now, { readings }))
+}
+
+/** Warns of a pass that has done nothing but begin a plain timer, in place of the one that its run has waited for. */
+export const checkTimers = (state: State): void => {
+  const { cursor, hasRecorded, journal: { head }, steps } = state
+  const isTimer = (key: string): boolean => key.startsWith(`sleep/${Format.timerPrefix}`)
+  if (hasRecorded || head?.waits?.some((key) => isTimer(key) && !cursor.taken.has(key)) !== true) return
+  const step = steps.in.waiting.values().find(({ key }) => isTimer(key) && !head.waits!.includes(key))
+  if (step !== undefined) state.act({ _tag: "Warn", step, text: otherLength, isLoss: false })
+}
+
+const otherLength =
+  "begins in place of a timer with another length. If the body computes that from the time, as Stream.debounce " +
+  "does, each replay starts it again: use Workflows.sleep, or Workflows.wait with a timeout"
+
+/**
+ * Whether this wait would use an event up. It may do so only when the body is at rest, and has had all earlier results:
+ *
+ *     In `race(wait "Message", wait "Stop")`, both events are there. If both waits took theirs, that of the loser would be lost.
+ */
+export const wouldTake = (state: State, step: Step): boolean =>
+  step.request.wait?.repeats === true ? sentAtOf(state, step) !== undefined : unreadOf(state, step) !== undefined
 
 /**
  * Sorts steps that start together. After an outage, several waits may be over:
  *
  *     race(wait "Paid", sleep until 10:00), "Paid" is sent at 10:05, and the run goes on at 10:10.
  *
- * They end in the order of their times, so the sleep still wins.
+ * They end in the order of their times, so the sleep still wins. Repeated events keep the order of their commits, and the waits
+ * for one name that of their numbers.
  */
 export const inOrder = (state: State, steps: Iterable<Step>): Array<Step> => {
   const timeOf = (step: Step): number =>
     step.request.wait === undefined
       ? Number.MAX_SAFE_INTEGER
       : Math.min(sentAtOf(state, step) ?? Infinity, step.entry.dueAt ?? Number.MAX_SAFE_INTEGER)
-  return [...steps].sort((one, other) => timeOf(one) - timeOf(other))
+  const all = [...steps].sort((one, other) => timeOf(one) - timeOf(other))
+  if (state.journal.unread.size === 0) return all
+  const takes = (step: Step): boolean => unreadOf(state, step)?.sentAt === timeOf(step)
+  const takers = all.filter(takes).sort((one, other) =>
+    Unread.inOrder(unreadOf(state, one)!, unreadOf(state, other)!) || numberOf(one) - numberOf(other)
+  )
+  return all.map((step) => takes(step) ? takers.shift()! : step)
+}
+
+const numberOf = ({ request }: Step): number => Number(/#(\d+)$/.exec(request.name)?.[1] ?? 1)
+
+const sentAtOf = (state: State, step: Step): number | undefined =>
+  (singleOf(state, step) ?? unreadOf(state, step))?.sentAt
+
+/** During a deploy, a sender and a run may differ on whether an event repeats. So a wait takes either kind, and a single one first. */
+const unreadOf = (state: State, step: Step): Format.Queued | undefined => {
+  const { kind, topic } = step.request
+  const first = kind === "event" && step.parent === undefined ? state.journal.unread.first(topic!) : undefined
+  return first !== undefined && singleOf(state, step) === undefined ? first : undefined
 }
 
 /** An event with the topic of a sleep ends it early. That is also how a sleep of layout 1 ends. */
-const sentAtOf = ({ journal }: State, { request: { topic } }: Step): number | undefined => {
+const singleOf = ({ journal }: State, { request: { topic, wait } }: Step): { readonly sentAt: number } | undefined => {
   // After a restart, that end belongs to an earlier sleep with the same name.
   if (topic === undefined || (journal.head?.generation !== undefined && topic.startsWith(Format.clockPrefix))) {
     return undefined
   }
-  return journal.events.get(topic)?.sentAt
+  const event = journal.events.get(topic)
+  const hasUsed = (entry: Format.Entry): boolean => Format.hasEvent(entry) && (entry.event ?? entry.name) === topic
+  return event !== undefined && wait?.repeats === true && journal.entries.values().some(hasUsed) ? undefined : event
 }

@@ -6,13 +6,18 @@ import { Snowflake } from "effect/cluster"
 import { type Address, type Entity, workflowTypes } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type * as Exits from "./Exits.ts"
+import type { Index } from "../../streams/Format.ts"
+import type { Trace } from "../../storage/encoding/Message.ts"
 
-export type Kind = "activity" | "step" | "call" | "send" | "read" | "sleep" | "event" | "child" | "marker"
+export type Kind = "activity" | "step" | "call" | "send" | "read" | "sleep" | "event" | "child" | "marker" | "limit"
 
 /** One step in the journal. */
 export interface Entry {
   readonly kind: Kind
   readonly name: string
+  /** That of the payload of a call or a message. */
+  readonly digest?: string | undefined
+  readonly readings?: Readings | undefined
   readonly startedAt: number
   /** Missing while the step is open. */
   readonly exit?: Exits.Json | undefined
@@ -29,6 +34,8 @@ export interface Entry {
   readonly isAddedLate?: true | undefined
   /** The body had stopped waiting for it, so a replay does not get its result either. */
   readonly isLate?: true | undefined
+  /** The body has stopped it, and its work has returned nothing. */
+  readonly isStopped?: true
   /** The body gets this result only after the steps beside it have ended. */
   readonly isHeld?: true | undefined
   /** Although it is held, the body gets it in its order. Runners of layout 2 ignore this, and still undo all. */
@@ -41,10 +48,24 @@ export interface Entry {
   readonly turns?: number | undefined
   /** The event that it waits for, if that has another name. */
   readonly event?: string
+  /** It waits for an event that repeats. */
+  readonly repeats?: true
+  readonly taken?: Queued
   readonly attempts?: Attempts | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
+  /** The key of the limit that it waits for. */
+  readonly waitsFor?: string | undefined
   readonly child?: Reference & { readonly isLinked: boolean }
+}
+
+/** What a body has read just before a plain timer. See `body/Readings.ts`. */
+export interface Readings {
+  /** The key of the last result before the timer, or an empty text. `index` counts the timers since then. */
+  readonly after: string
+  readonly index: number
+  readonly time?: readonly [last: number, reads: number]
+  readonly random?: ReadonlyArray<number>
 }
 
 /** The attempts that have ended without a result. */
@@ -66,6 +87,8 @@ export interface Attempts {
 export interface Ticket {
   readonly key: string
   readonly id: string
+  /** Those for the earlier limits of a list. */
+  readonly before?: ReadonlyArray<Ticket>
 }
 
 export const statuses = ["running", "suspended", "paused", "blocked", "completed", "failed"] as const
@@ -79,22 +102,44 @@ export interface Head {
   readonly reason?: string | undefined
   /** The keys of the first steps that it waits for. */
   readonly waits?: ReadonlyArray<string> | undefined
+  /** It was suspended after a crash, before its replay had come to the steps that may have begun without an entry. */
+  readonly isInDoubt?: true | undefined
   /** The key of its only timer, without the prefix of the application. */
   readonly alarm?: string | undefined
   /** It grows when steps are dropped, so that they get new idempotency keys. */
   readonly generation?: number
+  /** An operator has dropped steps of its present round. So it may come to a child again that its journal lacks. */
+  readonly isRestarted?: true | undefined
   /** Its finalizers have begun after a failure or an interrupt, so it cannot succeed any more. */
   readonly undoing?: { readonly hasCompensations: boolean; readonly failure?: Exits.Json | undefined } | undefined
+  readonly labels?: Labels | undefined
+  /** That of its first pass in this generation, if a tracer has sampled it. */
+  readonly span?: Trace & { readonly generation?: number | undefined }
+}
+
+export interface Labels {
+  readonly values: Readonly<Record<string, string>>
+  /** They are listed under this status. A runner of layout 2 changes only that of the head. */
+  readonly status: Status
+  /** How far the body had come at their last change. See `Cursor.labelPosition`. */
+  readonly position?: number | undefined
 }
 
 /** Any key of a run. */
 export interface Row extends Records.Request {
   readonly entry?: Entry
   readonly head?: Head
+  readonly output?: Index
+  /** In an unread event, and in the message that brings it. */
+  readonly queued?: Queued
   /** In the start: the `idempotencyKey` of the workflow. A caller of layout 1 leaves it out. */
   readonly ownKey?: string
+  /** In the start: the user for whom it was started. */
+  readonly caller?: string | undefined
   /** In the start of a child: its idempotency keys come from this, and not from the id of the start. */
   readonly origin?: string | undefined
+  /** In the start of an awaited child: the keys of the limits that its ancestors hold. */
+  readonly heldKeys?: ReadonlyArray<string> | undefined
   /** In an event: the time of its sender. That in its id may be later, because ids never go back. */
   readonly sentAt?: number | undefined
   /** In the lock of a run: the lease of its holder, or 0 if that has cut its steps off. */
@@ -118,6 +163,9 @@ export interface Ended {
   readonly hasParents?: true | undefined
   /** It has failed or has used events, so more of them may come. */
   readonly mayGetEvents?: true | undefined
+  readonly labels?: Labels["values"] | undefined
+  /** The id of its streams. */
+  readonly output?: string | undefined
   /** One commit cannot delete all its keys. */
   readonly isLarge?: true | undefined
   /** That of its result, unless this record was written with it. */
@@ -128,9 +176,23 @@ export interface Ended {
 export interface Event {
   readonly name: string
   readonly exit: Exits.Json
-  /** In the result of a race: how often its branches had used each name, by `keyOf`. */
-  readonly counts?: Readonly<Record<string, number>> | undefined
+  /** In the result of a race: the numbers that its branches have given to each name, by `keyOf`. */
+  readonly numbers?: Readonly<Record<string, ReadonlyArray<Range>>> | undefined
 }
+
+export type Range = readonly [first: number, last: number]
+
+/** One of the events that repeat. */
+export interface Queued extends Pick<Event, "name" | "exit"> {
+  readonly id: string
+  readonly bytes: number
+  readonly sentAt: number
+  /** That of its first commit. It keeps its place by this when a restart puts it back. */
+  readonly revision?: number
+}
+
+/** It sorts before all other tags of a run, so a read can leave these keys out. */
+export const queuedTag = "Queued"
 
 /** The names of the events that are for the engine. */
 export const control = {
@@ -173,17 +235,35 @@ export const clockPrefix = "DurableClock/"
 export const timerPrefix = "timer of "
 /** The names of the events that decide a `DurableDeferred.raceAll`. */
 export const racePrefix = "raceAll/"
+export const isRace = (name: string): boolean => name.startsWith(racePrefix)
 /** The step that has the generated fields of a payload. */
 export const payloadStep = { kind: "read", name: "payload" } as const
+/** The entry that has the ticket of a whole run. */
+export const limitStep = { kind: "limit", name: "run" } as const
 export const parentField = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
 export const keyOf = ({ kind, name }: Pick<Entry, "kind" | "name">): string => `${kind}/${name}`
 
-/** Whether this is a wait that its event has ended. */
-export const hasEvent = ({ exit, kind }: Entry): boolean =>
-  kind === "event" && exit?._tag === "Success" && exit.value === true
+/** An entry that only the engine reads. It is a marker, because no version lets those decide how far a replay has come. */
+export const memo = (name: string, startedAt: number, fields: Pick<Entry, "child" | "readings">): Entry => ({
+  kind: "marker",
+  name: memoPrefix + name,
+  startedAt,
+  isOptional: true,
+  exit: { _tag: "Success", value: null },
+  ...fields
+})
 
-export const childNameOf = ({ executionId, workflowName }: Reference): string => `${workflowName}/${executionId}`
+export const isMemo = ({ kind, name }: Entry): boolean => kind === "marker" && name.startsWith(memoPrefix)
+
+const memoPrefix = "dkv/"
+
+/** Whether this is a wait that a single event has ended. */
+export const hasEvent = ({ exit, kind, taken }: Entry): boolean =>
+  kind === "event" && taken === undefined && exit?._tag === "Success" && exit.value === true
+
+export const childNameOf = ({ executionId, workflowName }: Reference, isAwaited = true): string =>
+  `${workflowName}/${executionId}${isAwaited ? "" : "/start"}`
 
 /** Whether an entity is a run, or has its sleeps. */
 export const isPart = ({ entityType }: Pick<Entity, "entityType">): boolean => entityType.startsWith(workflowTypes)

@@ -2,6 +2,7 @@
 import * as Limits from "../../base/Limits.ts"
 import type * as Exits from "./Exits.ts"
 import * as Format from "./Format.ts"
+import { Unread } from "./Unread.ts"
 
 export interface Event extends Format.Event {
   readonly requestId: string
@@ -18,6 +19,10 @@ export class Journal {
   /** The id of the reply that has the result. */
   replyId: string | undefined
   head: Format.Head | undefined
+  output: Format.Row["output"]
+  /** Both include what is not committed yet. They are only for the checks of their limits. */
+  streamNames: Set<string> | undefined
+  labels: Format.Labels["values"] | undefined
   /** An earlier owner of the shard has kept the run. See `owner/RunLocks.ts`. */
   lock: Format.Row | undefined
   /** By `Format.keyOf`. */
@@ -25,6 +30,7 @@ export class Journal {
   /** The ids of their rows. */
   readonly ids: Map<string, string> = new Map()
   readonly events: Map<string, Event> = new Map()
+  readonly unread: Unread
   /** The runs that wait for this one, besides that in its start. */
   readonly parents: Array<Format.Reference> = []
   /** The children that have announced their end. A runner of layout 1 does so before it stores their result. */
@@ -33,13 +39,19 @@ export class Journal {
   readonly revisions: Map<string, number> = new Map()
   /** It has all that was stored up to this revision. */
   readonly revision: number
-  /** Its size in the store, and about that in memory. */
+  /** Its size in the store, without the unread events. */
   bytes = 0
-  weight = 0
   hasLayout1Steps = false
+  private values = 0
 
-  constructor(revision: number) {
+  constructor(revision: number, unread: Unread = new Unread(revision)) {
+    this.unread = unread
     this.revision = revision
+  }
+
+  /** About its size in memory. Each value in JSON takes a few words once it is parsed, and the body has a copy. */
+  get weight(): number {
+    return this.bytes + 48 * this.values + this.unread.weight
   }
 
   get isInterrupted(): boolean {
@@ -73,12 +85,11 @@ export class Journal {
     )
   }
 
-  /** Each value in JSON takes a few words once it is parsed, and the body has a copy. */
   count(json: Uint8Array): void {
     let values = 0
     for (let at = 0; at < json.length; at++) if (json[at] === comma || json[at] === brace) values++
     this.bytes += json.length
-    this.weight += json.length + 48 * values
+    this.values += values
   }
 
   add(key: string, row: Format.Row, revision: number): void {
@@ -88,6 +99,7 @@ export class Journal {
       this.entries.set(Format.keyOf(entry), entry)
       this.ids.set(Format.keyOf(entry), requestId)
     } else if (head !== undefined) this.head = head
+    else if (row.output !== undefined) this.output = row.output
     else if (tag === "run") this.start = row
     else if (tag === "lock") this.lock = row
     else if (tag === "activity") this.ids.set(`activity/${row.key}`, requestId)

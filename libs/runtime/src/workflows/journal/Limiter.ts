@@ -1,5 +1,5 @@
 /**
- * Limits steps by a key, across all runners. A step that waits for a place has a ticket in the store, and its run can leave the memory.
+ * Limits steps and runs by a key, across all runners. A step that waits for a place has a ticket in the store, and its run can leave the memory.
  * The commit that gives it a place also wakes it.
  *
  * A rate is a row of reserved times, its _turns_. A turn cannot be given back, so only those of the next seconds are reserved. A few
@@ -15,23 +15,27 @@ import type { Address } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Ticket } from "./Format.ts"
 import * as Requests from "./Requests.ts"
+import { type Rule, topicOf } from "./Rules.ts"
 
 export interface Limiter {
-  /** Returns whether the ticket has a place. If not, it is in the queue. With `perMinute`, a holder must then `reserve`. */
-  readonly acquire: (lock: Lock, ticket: Ticket, limit: Rules, address: Address) => Effect.Effect<boolean>
-  /** Gives up a place, or leaves the queue. */
-  readonly release: (lock: Lock, ticket: Ticket) => Effect.Effect<void>
-  /** Returns the next free time. If that is near, it is reserved, and the interval after it stays free. */
-  readonly reserve: (
+  /** Takes the places of a ticket in their order, and stays in the first queue that has none. Then it asks for a turn of the rate. */
+  readonly enter: (
     lock: Lock,
     ticket: Ticket,
-    limit: Rules
-  ) => Effect.Effect<{ readonly at: number; readonly isReserved: boolean }>
+    rules: ReadonlyArray<Rule>,
+    address: Address,
+    needsTurn: boolean
+  ) => Effect.Effect<Turn>
+  /** Gives up its places, and leaves its queue. */
+  readonly release: (lock: Lock, ticket: Ticket) => Effect.Effect<void>
 }
 
-interface Rules {
-  readonly concurrent?: number | undefined
-  readonly perMinute?: number | undefined
+export interface Turn {
+  /** If so, the holder may start `at` that time. If not, it enters again then, or when it is woken. */
+  readonly isReserved: boolean
+  readonly at: number | undefined
+  /** The key of the last limit that it has come to. */
+  readonly waitsFor: string
 }
 
 /** Mutable. */
@@ -58,13 +62,24 @@ export const make = Effect.fnUntraced(function*(
   const waiting = new Map<string, Array<Wish>>()
 
   const serve = Effect.fnUntraced(function*(key: string, wishes: Array<Wish>) {
-    for (let conflicts = 0; wishes.length > 0;) {
-      const some = wishes.slice(0, Limits.batchMax)
-      const attempt = Effect.suspend(() => commit(access, key, some.filter(({ lock }) => isHeld(lock))))
-      if (yield* persistently("limit a step")(attempt)) {
-        wishes.splice(0, some.length)
-        conflicts = 0
-      } else yield* repeatPause(Math.min(conflicts++, 3))
+    let conflicts = 0
+    // A commit that fails brings the new state along. So the runner that has lost a round is usually first in the next one.
+    let lost: Read | undefined
+    const round = Effect.gen(function*() {
+      const known = lost
+      lost = undefined
+      const read = known ?? (yield* readLimit(access, key, wishes.length))
+      // Each wish may free a place, and the page must have a successor for each.
+      const some = wishes.slice(0, Math.min(Limits.batchMax, read.queue.more ? read.queue.kvs.length : Infinity))
+      lost = yield* commit(access, key, some.filter(({ lock }) => isHeld(lock)), read)
+      if (lost === undefined) wishes.splice(0, some.length)
+    })
+    while (wishes.length > 0) {
+      yield* persistently("limit a step")(round)
+      conflicts = lost === undefined ? 0 : conflicts + 1
+      if (conflicts <= Limits.limitConflictsMax) continue
+      lost = undefined
+      yield* repeatPause(Math.min(conflicts - Limits.limitConflictsMax, 3))
     }
     waiting.delete(key)
   })
@@ -72,79 +87,119 @@ export const make = Effect.fnUntraced(function*(
   const change = <A>(
     lock: Lock,
     key: string,
-    apply: (...all: Parameters<Wish["apply"]>) => () => A
+    apply: (...all: [...Parameters<Wish["apply"]>, answerNow: (answer: A) => void]) => () => A
   ): Effect.Effect<A> =>
     Effect.callback<A>((resume) => {
       const wishes = waiting.get(key) ?? []
       waiting.set(key, wishes)
       const wish: Wish["apply"] = (...all) => {
-        const answer = apply(...all)
+        const answer = apply(...all, (early) => resume(Effect.succeed(early)))
         return () => resume(Effect.succeed(answer()))
       }
       if (wishes.push({ lock, apply: wish }) === 1) fork(serve(key, wishes))
     })
 
+  /** Returns whether the ticket has a place. */
+  const acquire = (
+    lock: Lock,
+    { id, key }: Ticket,
+    { concurrent, perMinute }: Rule,
+    address: Address
+  ): Effect.Effect<boolean> =>
+    change(lock, key, (state, queue, _, answerNow) => {
+      state.concurrent = concurrent ?? (state.concurrent || Limits.concurrentMax)
+      state.turnless = perMinute === undefined ? undefined : {
+        ids: state.turnless?.ids ?? [],
+        max: Math.min(Math.ceil(perMinute * Limits.turnsAheadMillis / 60_000), Limits.turnlessMax)
+      }
+      // Only its own run gives a place up, so a holder need not wait for the commit.
+      if (state.holders.includes(id)) answerNow(true)
+      else queue.set(id, address)
+      return () => state.holders.includes(id)
+    })
+
+  const leave = (lock: Lock, { id, key }: Ticket): Effect.Effect<void> =>
+    change(lock, key, (state, queue) => {
+      state.holders = state.holders.filter((holder) => holder !== id)
+      queue.set(id, undefined)
+      return () => {}
+    })
+
+  /** Returns the next free time. If that is near, it is reserved, and the interval after it stays free. */
+  const reserve = (lock: Lock, { id }: Ticket, { concurrent, key, perMinute }: Rule): Effect.Effect<Turn> =>
+    change(lock, key, (state, _, now) => {
+      const at = Math.max(now, state.freeAt)
+      const isReserved = at <= now + Limits.turnsAheadMillis
+      if (isReserved) {
+        state.freeAt = at + 60_000 / perMinute!
+        if (state.turnless !== undefined) state.turnless.ids = state.turnless.ids.filter((other) => other !== id)
+        if (concurrent === undefined) state.holders = state.holders.filter((holder) => holder !== id)
+      }
+      return () => ({ at: at > now ? Math.ceil(at) : 0, isReserved, waitsFor: key })
+    })
+
   return {
-    acquire: (lock, { id, key }, { concurrent, perMinute }, address) =>
-      change(lock, key, (state, queue) => {
-        state.concurrent = concurrent ?? (state.concurrent || Limits.concurrentMax)
-        state.turnless = perMinute === undefined ? undefined : {
-          ids: state.turnless?.ids ?? [],
-          max: Math.min(Math.ceil(perMinute * Limits.turnsAheadMillis / 60_000), Limits.turnlessMax)
+    enter: Effect.fnUntraced(function*(lock, ticket, rules, address, needsTurn) {
+      const last = rules.at(-1)!
+      for (const one of [...ticket.before ?? [], ticket]) {
+        // A deploy may have changed the keys.
+        const rule = one === ticket ? last : rules.slice(0, -1).find(({ key }) => key === one.key)
+        const needsPlace = rule?.concurrent !== undefined || (needsTurn && one === ticket)
+        if (needsPlace && !(yield* acquire(lock, one, rule!, address))) {
+          return { isReserved: false, at: undefined, waitsFor: one.key }
         }
-        if (!state.holders.includes(id)) queue.set(id, address)
-        return () => state.holders.includes(id)
-      }),
-    release: (lock, { id, key }) =>
-      change(lock, key, (state, queue) => {
-        state.holders = state.holders.filter((holder) => holder !== id)
-        queue.set(id, undefined)
-        return () => {}
-      }),
-    reserve: (lock, { id, key }, { concurrent, perMinute }) =>
-      change(lock, key, (state, _, now) => {
-        const at = Math.max(now, state.freeAt)
-        const isReserved = at <= now + Limits.turnsAheadMillis
-        if (isReserved) {
-          state.freeAt = at + 60_000 / perMinute!
-          if (state.turnless !== undefined) state.turnless.ids = state.turnless.ids.filter((other) => other !== id)
-          if (concurrent === undefined) state.holders = state.holders.filter((holder) => holder !== id)
-        }
-        return () => ({ at, isReserved })
-      })
+      }
+      return needsTurn ? yield* reserve(lock, ticket, last) : { isReserved: true, at: 0, waitsFor: last.key }
+    }),
+    // Each wish is made at once, so an interrupt loses none.
+    release: (lock, ticket) =>
+      ticket.before === undefined
+        ? leave(lock, ticket)
+        : Effect.forEach([ticket, ...ticket.before], (one) => leave(lock, one), {
+          concurrency: "unbounded",
+          discard: true
+        })
   }
 })
 
-/** Returns false at a conflict. */
+const readsOf = (key: string, wishes: number) => ({
+  state: Transaction.get(key),
+  queue: Transaction.page({ prefix: `${key}/`, limit: Math.min(wishes, Limits.batchMax) + Limits.readsMax })
+})
+
+type Read = Transaction.Results<ReturnType<typeof readsOf>>
+
+const readLimit = (
+  { store: { client, layout } }: Requests.Access,
+  name: string,
+  wishes: number
+): Effect.Effect<Read, ClientError> =>
+  Effect.map(client.transact({ then: readsOf(layout.limit(name), wishes) }), ({ results }) => results as Read)
+
+/** At a conflict, it returns what is stored now. */
 const commit = Effect.fnUntraced(function*(
   { nextId, store: { client, layout } }: Requests.Access,
   name: string,
-  wishes: ReadonlyArray<Wish>
-): Effect.fn.Return<boolean, ClientError> {
+  wishes: ReadonlyArray<Wish>,
+  read: Read
+): Effect.fn.Return<Read | undefined, ClientError> {
   const [key, now, changes] = [layout.limit(name), yield* Clock.currentTimeMillis, new Changes()]
-  const read = yield* client.transact({
-    then: {
-      state: Transaction.get(key),
-      queue: Transaction.page({ prefix: `${key}/`, limit: wishes.length + Limits.readsMax })
-    }
-  })
-  if (!read.succeeded) return false
-  const stored = Option.getOrUndefined(read.results.state)
+  const stored = Option.getOrUndefined(read.state)
   const state: State = stored === undefined ? { holders: [], concurrent: 0, freeAt: 0 } : Records.decode(stored)
   const edits = new Map<string, Address | undefined>()
   const answers = wishes.map(({ apply }) => apply(state, edits, now))
-  const first = read.results.queue.kvs.map((one) =>
+  const first = read.queue.kvs.map((one) =>
     [Client.keyText(one.key).slice(key.length + 1), Records.decode<Address>(one)] as const
   )
   const { turnless = { ids: [], max: Infinity } } = state
   turnless.ids = turnless.ids.filter((id) => state.holders.includes(id))
-  for (const [id, address] of new Map([...first, ...edits])) {
+  for (const [id, address] of [...new Map([...first, ...edits])].sort(([one], [other]) => one < other ? -1 : 1)) {
     if (address === undefined || state.holders.length >= state.concurrent || turnless.ids.length >= turnless.max) {
       continue
     }
     state.holders.push(id)
     turnless.ids.push(id)
-    if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, id)
+    if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, topicOf(id))
     edits.set(id, undefined)
   }
   for (const [id, address] of edits) changes.writes.set(`${key}/${id}`, address && Records.encode(address))
@@ -159,10 +214,14 @@ const commit = Effect.fnUntraced(function*(
       ttl: Math.min(Math.ceil(state.freeAt - now) + Limits.leaseMillis, Limits.expiryMillisMax)
     })
     : Transaction.remove(key)
-  const { succeeded } = yield* client.transact({
-    ...transaction,
-    then: stepsOf([...Object.values(transaction.then!), own])
+  // A holder that was woken only confirms its place. A write would make the commits of other runners fail.
+  const isSame = edits.size === 0 && stored !== undefined && Client.text(stored.value) === JSON.stringify(state)
+  const outcome = yield* client.transact({
+    if: transaction.if,
+    then: stepsOf(isSame ? [] : [...Object.values(transaction.then!), own]),
+    else: readsOf(key, wishes.length)
   })
-  if (succeeded) { for (const answer of answers) answer() }
-  return succeeded
+  if (!outcome.succeeded) return outcome.results
+  for (const answer of answers) answer()
+  return undefined
 })

@@ -10,33 +10,33 @@ import * as Stored from "../../storage/Stored.ts"
 import * as Folded from "./Folded.ts"
 import * as Format from "./Format.ts"
 import { Journal } from "./Journal.ts"
+import type { Unread } from "./Unread.ts"
 
-/** With the id of the request that has started the run, a short journal takes one read. */
+/** With the id of the request that has started the run, a short journal takes one read. Unread events that are given are not read again. */
 export const load = Effect.fnUntraced(
-  function*(store: Store, entity: Entity, startId?: string): Effect.fn.Return<Journal, ClientError> {
+  function*(store: Store, entity: Entity, startId?: string, unread?: Unread): Effect.fn.Return<Journal, ClientError> {
     const { client, layout } = store
     startId ??= Option.getOrUndefined(yield* Stored.request(store, entity, "run", ""))?.envelope.requestId ?? "0"
     const [prefix, replyKey] = [layout.requests(entity), layout.replies(startId)]
+    const to = KeyBounds.ofPrefix(Buffer.from(prefix)).end
+    const from = unread === undefined ? prefix : `${prefix}${Format.queuedTag}0`
     const read = yield* client.transact({
-      then: { rows: Transaction.page({ prefix, limit: Limits.batchMax }), reply: Transaction.get(replyKey) }
+      then: { rows: Transaction.page({ from, to, limit: Limits.batchMax }), reply: Transaction.get(replyKey) }
     })
     if (!read.succeeded) return yield* Effect.die("a transaction without conditions has failed")
     const { results: { reply, rows }, revision } = read
-    const journal = new Journal(revision)
+    const journal = new Journal(revision, unread)
     const layout1: Array<Format.Row> = []
     const add = (stored: Client.KeyValue): void => {
       const row = Records.decode<Format.Row>(stored)
+      if (row.queued !== undefined) return journal.unread.add(row.queued, stored.modRevision)
       journal.add(Client.keyText(stored.key), row, stored.modRevision)
       journal.count(stored.value)
       if (row.envelope.tag === "activity" && row.entry === undefined) layout1.push(row)
     }
     rows.kvs.forEach(add)
     if (rows.more) {
-      const rest = {
-        from: KeyBounds.successor(rows.kvs.at(-1)!.key),
-        to: KeyBounds.ofPrefix(Buffer.from(prefix)).end,
-        revision
-      }
+      const rest = { from: KeyBounds.successor(rows.kvs.at(-1)!.key), to, revision }
       yield* Stream.runForEachArray(client.stream(rest), (some) => Effect.sync(() => some.forEach(add)))
     }
     if (journal.start === undefined) return journal

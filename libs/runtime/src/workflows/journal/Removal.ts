@@ -12,10 +12,15 @@ import type { Store } from "../../storage/Store.ts"
 import * as Folded from "./Folded.ts"
 import * as Format from "./Format.ts"
 import * as Requests from "./Requests.ts"
+import * as Streams from "../../streams/Format.ts"
+import * as Labels from "./Labels.ts"
 
-/** A parent may not have the result in its journal yet, and would then start the child again. */
-export const hasRunningParent = Effect.fnUntraced(
-  function*(store: Store, start: Format.Row): Effect.fn.Return<boolean, ClientError> {
+/**
+ * Whether a parent may come to this child again, and would then start it anew. A running one may lack the result in its journal. One
+ * that was running at `endedAt` and has failed may be restarted, but needs new children for that if it has undone its steps.
+ */
+export const hasParentInNeed = Effect.fnUntraced(
+  function*(store: Store, start: Format.Row, endedAt: number = Infinity): Effect.fn.Return<boolean, ClientError> {
     const { address } = start.envelope
     const others = yield* Stream.runCollect(Stored.requests(store, address, "parent"))
     for (const parent of [
@@ -23,11 +28,20 @@ export const hasRunningParent = Effect.fnUntraced(
       ...others.map(({ envelope }) => envelope.payload as Format.Reference)
     ]) {
       const found = parent && (yield* Requests.find(store, Format.entityOf(parent)))
-      if (found === undefined || found.result?._tag === "Complete") continue
-      if (found.head?.generation === undefined) return true
+      if (found === undefined) continue
+      if (found.result?._tag === "Complete") {
+        const mayRestart = found.result.exit._tag === "Failure" && found.head?.undoing?.hasCompensations !== true
+        const hasSeenEnd = Format.timeOf(found.start.envelope.requestId) <= endedAt &&
+          endedAt < Format.timeOf(found.replyId!)
+        if (mayRestart && hasSeenEnd) return true
+        continue
+      }
+      if (found.head?.generation === undefined || found.head.isRestarted === true) return true
       // A parent that continues for ever needs only the children in its present journal.
-      const step = Format.keyOf({ kind: "child", name: Format.childNameOf(Format.referenceOf(address)) })
-      if (Option.isSome(yield* Stored.request(store, found.start.envelope.address, "journal", step))) return true
+      for (const isAwaited of [true, false]) {
+        const step = Format.keyOf({ kind: "child", name: Format.childNameOf(Format.referenceOf(address), isAwaited) })
+        if (Option.isSome(yield* Stored.request(store, found.start.envelope.address, "journal", step))) return true
+      }
     }
     return false
   }
@@ -71,11 +85,26 @@ export const remove = Effect.fnUntraced(function*(store: Store, commits: Commits
 }, orPersistenceError)
 
 /** The same for its own keys. */
-export const removeSteps = (store: Store, commits: Commits, run: Entity, requestId: string, replied: number) =>
-  Stored.clear(store, commits, run, {
-    unchanged: [store.layout.replies(requestId), replied],
-    also: Format.statuses.map((status) => store.layout.run(status, run, Format.timeOf(requestId)))
-  })
+export const removeSteps = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, run: Entity, requestId: string, replied: number) {
+    const { client, layout } = store
+    const unchanged = [layout.replies(requestId), replied] as const
+    const { kvs } = yield* client.getMany([layout.keyed(run, "head", ""), Streams.indexKeyOf(layout, run)])
+    const [head, index] = kvs.map((stored) => Option.getOrUndefined(Option.map(stored, Records.decode<Format.Row>)))
+    // These keys can be found only through the rows, so they go first.
+    const labels = Labels.keysOf(layout, run, requestId, head?.head?.labels)
+    if (labels.length > 0) {
+      yield* commits.attempt(({ expected, removals }) => {
+        expected.set(...unchanged)
+        removals.push(...labels)
+      })
+    }
+    if (index !== undefined) yield* Stored.removeRange(store, Streams.rangeOf(layout, run, index.output!.id), unchanged)
+    const also = Format.statuses.map((status) => layout.run(status, run, Format.timeOf(requestId)))
+    yield* Stored.clear(store, commits, run, { unchanged, also })
+  },
+  orPersistenceError
+)
 
 /**
  * From now on, late events for these runs are dropped. A mark is listed like a reply that ends in the future. A time to live

@@ -83,7 +83,8 @@ export const signal = Effect.fnUntraced(
     const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
     while (true) {
       const [run, earlier, removed] = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
-      const address = run === undefined ? removed === undefined ? early : undefined : addressIn(run)
+      const isLate = removed !== undefined && !(yield* startsInCommit(layout, entity))
+      const address = run === undefined ? isLate ? undefined : early : addressIn(run)
       if (earlier !== undefined || address === undefined) return false
       const sentAt = yield* Clock.currentTimeMillis
       const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
@@ -92,6 +93,13 @@ export const signal = Effect.fnUntraced(
   },
   orPersistenceError
 )
+
+/** Whether the transaction of this fiber starts the run. Its events are then not late, although an earlier run has been removed. */
+export const startsInCommit = (layout: Layout, entity: Entity): Effect.Effect<boolean> =>
+  Effect.map(
+    Changes.current,
+    (transaction) => transaction?.chain.some(({ keyed }) => keyed.has(layout.keyed(entity, "run", ""))) === true
+  )
 
 const addressIn = (stored: Client.KeyValue): Address => Records.decode<Format.Row>(stored).envelope.address
 

@@ -25,18 +25,22 @@ export const claimed = ({ entries }: Mailbox): Array<InboxEntry> =>
 export const receive = (loaded: Stops.Loaded, messages: Messages): Array<string> => {
   const { journal, shared: { store } } = loaded
   return messages.filter((message) => !isStart(message)).map((message) => {
-    const { created, record, record: { envelope: { payload, tag }, key } } = message
+    const { created, record, record: { envelope: { tag }, key } } = message
+    const { queued }: Format.Row = record
+    if (queued !== undefined) journal.unread.receive(queued, created)
     if (created > journal.revision) journal.add(store.layout.request(Records.nameOf(record)), record, created)
     if (created > journal.revision && key !== undefined) journal.count(Records.encode(record))
     acknowledge(loaded, message)
-    return (tag === "resume" ? (payload as { readonly childExecutionId?: string }).childExecutionId : key) ?? ""
+    return queued?.name ?? (tag === "resume" ? topicOf(message) : key) ?? ""
   })
 }
 
 /** Gives a pass its messages, and the topics of earlier ones. Those for a pass that is ending wait for the next round. */
 export const deliver = (loaded: Stops.Loaded, pass: Pass, messages: Messages, earlier: ReadonlyArray<string>): void => {
   const { events } = loaded.journal
-  if (pass.state.phase._tag === "Draining" && !messages.some(({ record }) => record.key === control.kill)) return
+  if (pass.state.phase._tag === "Draining" && !messages.some(({ record }) => record.key === control.kill)) {
+    return messages.some(({ record }) => record.key === control.interrupt) ? pass.input({ _tag: "Hurry" }) : undefined
+  }
   const topics = [...earlier, ...receive(loaded, messages)]
   if (events.has(control.kill)) pass.abandon({ _tag: "Again" })
   else if (events.has(control.restart) || events.has(control.skip)) pass.input(again)
@@ -49,6 +53,12 @@ export const deliverStored = (pass: Pass, events: Iterable<Client.KeyValue>): vo
   const topics: Array<string> = []
   for (const stored of events) {
     const row = Records.decode<Format.Row>(stored)
+    if (row.queued !== undefined) {
+      journal.unread.receive(row.queued, stored.modRevision)
+      topics.push(row.queued.name)
+      continue
+    }
+    if (row.key === control.interrupt) pass.input({ _tag: "Hurry" })
     if (journal.events.has(row.key!) || Format.isControl(row.key!)) continue
     journal.add(Client.keyText(stored.key), row, stored.modRevision)
     topics.push(row.key!)
@@ -59,18 +69,29 @@ export const deliverStored = (pass: Pass, events: Iterable<Client.KeyValue>): vo
 /** Handles the messages of a run that does not go on. */
 export const dismiss = Effect.fnUntraced(function*(loaded: Stops.Loaded, address: Address, messages: Messages) {
   const { journal, shared, writer } = loaded
-  const asksForResult = messages.some(({ record }) => ["parent", "resume"].includes(record.envelope.tag))
   if (journal.start === undefined) yield* OrphanedMessages.keepEvents(loaded, address)
-  else if (journal.result?._tag === "Complete" && asksForResult) {
+  else if (journal.result?._tag === "Complete" && messages.some(asksForResult)) {
     for (const parent of Stops.parentsOf(journal)) {
       writer.add({ fill: (changes) => Stops.wakeParent(loaded, changes, parent) })
     }
+  }
+  if (journal.result?._tag === "Complete" && messages.some(({ record }) => "queued" in record)) {
+    yield* Stops.warnOfUnread(journal)
   }
   for (const message of messages) {
     if (isStart(message)) shared.mailboxes.finish(message)
     else acknowledge(loaded, message)
   }
 })
+
+/** The end of a child does not. Finished runs that have awaited each other would wake each other for ever. */
+const asksForResult = (message: InboxEntry): boolean => {
+  const { tag } = message.record.envelope
+  return tag === "parent" || (tag === "resume" && topicOf(message) === undefined)
+}
+
+const topicOf = ({ record }: InboxEntry): string | undefined =>
+  (record.envelope.payload as { readonly childExecutionId?: string | null }).childExecutionId ?? undefined
 
 const acknowledge = ({ rows, shared, writer }: Stops.Loaded, message: InboxEntry): void => {
   message.state = "running"

@@ -14,14 +14,15 @@ import type { Loaded } from "./Stops.ts"
 /** An event waits for its run, but not for ever. One that was meant for a removed run goes at once. */
 export const keepEvents = Effect.fnUntraced(function*({ journal, rows, shared, writer }: Loaded, address: Address) {
   const { client, layout } = shared.store
-  if (journal.events.size === 0 && journal.head === undefined) return
+  if (journal.events.size + journal.unread.size === 0 && journal.head === undefined) return
   const isLate = Option.isSome(yield* persistently("read a workflow")(client.get(layout.removed(address))))
   const now = yield* Clock.currentTimeMillis
   let wakeAt: number | undefined
-  for (const { name, sentAt } of journal.events.values()) {
-    const end = sentAt + Limits.earlyEventMillis
-    if (isLate || end <= now) writer.add({ fill: (changes) => rows.removeEvent(changes, name) })
-    else wakeAt = Math.min(wakeAt ?? end, end)
+  for (const event of [...journal.events.values(), ...journal.unread.all]) {
+    const end = event.sentAt + Limits.earlyEventMillis
+    if (!isLate && end > now) wakeAt = Math.min(wakeAt ?? end, end)
+    else if ("id" in event) writer.add({ fill: (changes) => rows.removeUnread(changes, event) })
+    else writer.add({ fill: (changes) => rows.removeEvent(changes, event.name) })
   }
   yield* writer.commit((changes) => {
     const alarm = rows.setAlarm(changes, wakeAt)

@@ -16,7 +16,7 @@ const { control } = Format
 export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effect<void> => {
   const { journal } = rows
   const { from, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
-  const all = journal.inOrder
+  const all = journal.inOrder.filter(({ kind }) => kind !== "limit")
   const at = from === undefined ? 0 : all.findIndex((entry) => Format.keyOf(entry) === from)
   if (at < 0 || (from !== undefined && journal.hasUndone)) {
     const warning = Effect.logWarning(
@@ -41,9 +41,20 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
   // An open sleep around steps that stay, such as a deadline, begins again. Without its entry, it would look like a renamed one.
   const isAround = (entry: Format.Entry): boolean =>
     isNamedSleep(entry) && entry.exit === undefined && entry.startedAt < (all[at - 1]?.endedAt ?? 0)
+  // A restart does not end a child. An interrupt must still find it, also before the body has come to it again.
+  const mayGoOn = ({ child, exit, isUndo, name }: Format.Entry): boolean =>
+    payload === undefined && child !== undefined && isUndo !== true && !journal.hasUndone &&
+    (exit === undefined || name !== Format.childNameOf(child))
   const drop = (entry: Format.Entry | undefined): Parameters<Writer["commit"]>[0] => (changes) => {
     if (entry === undefined || (isKept(entry) && entry.exit !== undefined)) return
     if (payload === undefined && Format.keyOf(entry) === Format.keyOf(Format.payloadStep)) return
+    if (mayGoOn(entry)) {
+      if (Format.isMemo(entry)) return
+      rows.putEntry(
+        changes,
+        Format.memo(`child/${Format.childNameOf(entry.child!)}`, entry.startedAt, { child: entry.child! })
+      )
+    }
     if (isAround(entry)) rows.putEntry(changes, { ...entry, dueAt: undefined })
     else if (!isKept(entry)) rows.removeEntry(changes, entry)
     else if (entry.attempts !== undefined) {
@@ -56,6 +67,9 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
       })
     }
     // An operator's restart keeps the events from outside, because they do not come again.
+    if (entry.taken !== undefined && payload === undefined && Format.keyOf(entry) !== from) {
+      rows.putUnread(changes, entry.taken)
+    }
     const isTaken = Format.hasEvent(entry) && !untaken.includes(entry.event ?? entry.name)
     if (isTaken && (payload !== undefined || Format.keyOf(entry) === from)) {
       rows.removeEvent(changes, entry.event ?? entry.name)
@@ -80,13 +94,24 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
         rows.removeEvent(changes, name)
       }
     }
-    rows.putHead(changes, { generation: (journal.head?.generation ?? 0) + 1, undoing: undefined, waits: undefined })
+    const labels = journal.head?.labels && { ...journal.head.labels, position: 0 }
+    rows.putHead(changes, {
+      labels,
+      generation: (journal.head?.generation ?? 0) + 1,
+      isRestarted: payload === undefined || undefined,
+      undoing: undefined,
+      waits: undefined
+    })
     if (payload === undefined) return
     const start = journal.start!
     const envelope = { ...start.envelope, payload: { ...payload, [Format.parentField]: Format.firstParentOf(start) } }
     changes.writes.set(layout.request(Records.nameOf(start)), Records.encode({ ...start, envelope }))
   })
 }
+
+/** Whether the run itself has asked for its restart. */
+export const isContinued = (journal: Journal): boolean =>
+  valueOf<Format.Restart>(journal, control.restart).payload !== undefined
 
 /** Gives the steps of a folded run their keys again, before it goes on. */
 export const unfold = (writer: Writer, rows: Rows): Effect.Effect<void> => {

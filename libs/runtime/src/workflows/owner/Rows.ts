@@ -2,7 +2,7 @@
 import * as Limits from "../../base/Limits.ts"
 import type { InboxEntry as Message } from "../../delivery/inbox/Mailboxes.ts"
 import type { Sender } from "../../delivery/outbox/Sender.ts"
-import type { Changes } from "../../storage/Changes.ts"
+import type { Appended, Changes } from "../../storage/Changes.ts"
 import { type Address, isHashed, keyedAt, type Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import * as Exits from "../journal/Exits.ts"
@@ -10,6 +10,10 @@ import * as Folded from "../journal/Folded.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import { listingOf } from "../journal/Requests.ts"
+import * as Queueing from "../journal/Queueing.ts"
+import * as Streams from "../../streams/Format.ts"
+import * as Writing from "../../streams/Writing.ts"
+import * as Labels from "../journal/Labels.ts"
 
 /** Mutable, with its journal. */
 export class Rows {
@@ -63,10 +67,31 @@ export class Rows {
     }
   }
 
+  removeUnread({ removals }: Changes, event: Format.Queued): void {
+    removals.push(Queueing.keyOf(this.layout, this.address, event))
+  }
+
+  putUnread(changes: Changes, event: Format.Queued): void {
+    Queueing.put(this.layout, changes, this.address, event)
+  }
+
   putHead({ writes }: Changes, fields: Partial<Format.Head>): void {
     const head = this.journal.head = { status: "running", ...this.journal.head, ...fields }
     const row = { ...Format.row(this.sender.nextId(), this.address, "head", "", null), head }
     writes.set(this.layout.keyed(this.address, "head", ""), Records.encode(row))
+  }
+
+  /** Edits that cancel each other still move the position. Otherwise a replay would repeat only those of the body. */
+  label(changes: Changes, edits: Labels.Edits, position?: number): void {
+    const { status = "running" } = this.journal.head ?? {}
+    this.putHead(changes, { labels: { ...this.relist(changes, status, edits)!, position } })
+  }
+
+  append(changes: Changes, entries: ReadonlyArray<Appended>, source?: Writing.Source): void {
+    const { address, journal, layout, sender } = this
+    const output = journal.output = Writing.append(sender, changes, address, journal.output, entries, source)
+    const envelope = { requestId: sender.nextId(), address, tag: Streams.indexTag }
+    changes.writes.set(Streams.indexKeyOf(layout, address), Records.encode({ envelope, key: "", output }))
   }
 
   /** Replaces the timer of the run, and returns the `alarm` for its head. */
@@ -85,7 +110,7 @@ export class Rows {
   }
 
   /** A run without a result has its start in the inbox, where the next owner finds it. */
-  setStatus(changes: Changes, head: Format.Head, result?: Format.Result, wakeAt?: number): void {
+  setStatus(changes: Changes, head: Format.Head, result?: Format.Result, wakeAt?: number, limit?: string): void {
     const { journal, layout } = this
     const [{ writes }, start] = [changes, journal.start!]
     const [pending, reply] = [layout.pending(start.envelope), layout.replies(start.envelope.requestId)]
@@ -98,7 +123,14 @@ export class Rows {
     }
     writes.set(listingOf(layout, start, head.status), new Uint8Array())
     if (journal.head !== undefined || result?._tag !== "Complete") {
-      this.putHead(changes, { reason: undefined, ...head, alarm: this.setAlarm(changes, wakeAt) })
+      const labels = this.relist(changes, head.status, { [Labels.limit]: limit })
+      this.putHead(changes, {
+        reason: undefined,
+        isInDoubt: undefined,
+        ...head,
+        labels,
+        alarm: this.setAlarm(changes, wakeAt)
+      })
     }
     if (result !== undefined) {
       journal.replyId = this.reply(changes, start, result)
@@ -110,7 +142,7 @@ export class Rows {
   /** Follows the `setStatus` of a run that has finished. Returns the keys of the steps that have gone into its start. */
   finish({ writes }: Changes, hasParents: boolean): Array<string> {
     const { address, journal, layout, sender: { owners } } = this
-    const { entries, events, head, replyId, result } = journal
+    const { entries, events, head, output, replyId, result, unread } = journal
     const start = journal.start!
     const { requestId } = start.envelope
     const startKey = layout.request(Records.nameOf(start))
@@ -130,16 +162,21 @@ export class Rows {
     const isFolded = folded !== undefined && folded.length <= Limits.foldedBytesMax
     const hasFailed = Format.statusOf(result, head) === "failed"
     const name = Format.nameOf(address)
+    const keysMax = entries.size + events.size + unread.size + journal.parents.length +
+      (output ? Streams.sizeOf(output) : 0)
     const ended: Format.Ended = {
       id: address.entityId,
       name: isHashed(name) ? name : undefined,
       hasFailed: hasFailed || undefined,
       hasParents: hasParents || undefined,
-      mayGetEvents: hasFailed || events.size > 0 || stored.some(({ kind }) => kind === "event") || undefined,
-      isLarge: entries.size + events.size + journal.parents.length > Limits.removedKeysMax || undefined
+      mayGetEvents: hasFailed || events.size + unread.size > 0 || stored.some(({ kind }) => kind === "event") ||
+        undefined,
+      labels: head?.labels?.values,
+      output: output?.id,
+      isLarge: keysMax > Limits.removedKeysMax || undefined
     }
     writes.set(layout.ended(name, endedAt, requestId), Records.encode(ended))
-    if (head !== undefined && head.generation === undefined && head.undoing === undefined) {
+    if (head !== undefined && (head.generation ?? head.undoing ?? head.labels) === undefined) {
       writes.set(layout.keyed(address, "head", ""), undefined)
     }
     if (!isFolded) return []
@@ -174,6 +211,18 @@ export class Rows {
     ) {
       this.reply(changes, record, { _tag: "Suspended" })
     }
+  }
+
+  /** Moves the keys of the labels, and returns the labels for the head. */
+  private relist({ writes }: Changes, status: Format.Status, edits: Labels.Edits): Format.Labels | undefined {
+    const { address, journal: { head, start }, layout } = this
+    const labels = { ...head?.labels, status, values: Labels.edited(head?.labels?.values, edits) }
+    const before = new Set(Labels.keysOf(layout, address, start!.envelope.requestId, head?.labels))
+    const after = Labels.keysOf(layout, address, start!.envelope.requestId, labels)
+    for (const key of after) if (!before.delete(key)) writes.set(key, new Uint8Array())
+    for (const key of before) writes.set(key, undefined)
+    // Only a run whose program has never set one has none.
+    return after.length === 0 && labels.position === undefined && Labels.limit in edits ? undefined : labels
   }
 
   private reply({ writes }: Changes, row: Format.Row, value: unknown): string {

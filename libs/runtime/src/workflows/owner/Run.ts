@@ -33,6 +33,9 @@ import * as Stops from "./Stops.ts"
 import * as OrphanedMessages from "./OrphanedMessages.ts"
 import * as Tracing from "./Tracing.ts"
 import { Writer } from "./Writer.ts"
+import type { Unread } from "../journal/Unread.ts"
+import * as Admission from "./Admission.ts"
+import * as Recording from "./Recording.ts"
 
 /** The place of a run among those of its type. */
 export interface Place {
@@ -73,6 +76,8 @@ export class Run {
   private asleep: Pass | undefined
   /** Open while the run may be the cause of a crash. */
   private suspected: Deferred.Deferred<boolean> | undefined
+  /** The backlog of a run that continues, for its next round. */
+  private unread: Unread | undefined
   private isClosing = false
   /** See `Leaving`. */
   private busyAfter = -1
@@ -134,8 +139,16 @@ export class Run {
 
   /** The code of its type has come or gone. */
   onDeploy(): void {
-    this.live?.pass.input(again)
+    this.replayIfOutdated()
     this.changed.raise()
+  }
+
+  /** A pass that drains takes no event. So it goes on while a step works, because an event may have to stop that step. */
+  private replayIfOutdated(): void {
+    const pass = this.live?.pass
+    if (pass === undefined || this.isClosing) return
+    const isOutdated = pass.dependencies.definition !== this.shared.definitions.get(this.address.entityType)
+    if (isOutdated && !pass.state.steps.isWorking) pass.input(again)
   }
 
   /** Lets the steps that work end, and starts no others. */
@@ -274,7 +287,8 @@ export class Run {
   }
 
   private load(hint: InboxEntry | undefined): Effect.Effect<Journal> {
-    const { address, shared: { store }, unseen } = this
+    const { address, shared: { store }, unread, unseen } = this
+    this.unread = undefined
     if (hint !== undefined && unseen.take(hint.record, hint.created)) {
       const journal = new Journal(hint.created)
       journal.add(store.layout.keyed(address, "run", ""), { ...hint.record, isFirstKey: undefined }, hint.created)
@@ -282,7 +296,7 @@ export class Run {
     }
     return Effect.map(
       this.place.whileLoading(
-        persistently("read a workflow")(Loading.load(store, address, hint?.record.envelope.requestId))
+        persistently("read a workflow")(Loading.load(store, address, hint?.record.envelope.requestId, unread))
       ),
       (journal) => {
         // A read can overtake the message of the start.
@@ -290,6 +304,10 @@ export class Run {
         return journal
       }
     )
+  }
+
+  private keepUnread({ unread }: Journal): void {
+    if (unread.isWorthKeeping) this.unread = unread
   }
 
   private endSuspicion(isCleared: boolean): void {
@@ -303,6 +321,7 @@ export class Run {
       if (start === undefined || !Messages.isAwake(journal, known)) {
         return yield* Messages.dismiss(loaded, this.address, known)
       }
+      this.isInDoubt ||= head?.isInDoubt === true
       if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
       if (
         result !== undefined || (head === undefined
@@ -313,11 +332,13 @@ export class Run {
       }
       const topics = Messages.receive(loaded, this.messages)
       if (events.has(control.restart)) {
-        return yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(shared.store.layout, writer, rows))
+        if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)
+        yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(shared.store.layout, writer, rows))
+        return Restarts.isContinued(journal) ? this.keepUnread(journal) : undefined
       }
       if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)
       if (events.has(control.kill)) {
-        yield* Children.interruptAll(shared, journal)
+        yield* Children.interruptAll(shared, journal, () => true)
         return yield* this.leave(
           loaded,
           Stops.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))
@@ -325,12 +346,36 @@ export class Run {
       }
       if (verdict !== undefined) {
         const pause = { status: "paused", error: new Error(`${verdict}: its code seems to end the process`) } as const
-        return yield* this.leave(loaded, Stops.suspend(loaded, { pause }, { entries: [], wakeAt: undefined }))
+        return yield* this.leave(
+          loaded,
+          Stops.suspend(loaded, { pause }, { entries: [], wakeAt: undefined, isInDoubt: true })
+        )
       }
       const definition = shared.definitions.get(this.address.entityType)
       if (this.isClosing) return
       if (definition !== undefined) {
-        return yield* Tracing.traced(definition, start, this.pass(loaded, definition, topics))
+        if (this.asleep?.dependencies.definition !== definition) this.dropAsleep()
+        const admission = this.asleep === undefined && Admission.isNeeded(loaded, definition)
+          ? yield* Admission.admit(loaded, definition)
+          : undefined
+        if (admission !== undefined && admission._tag !== "Admitted" && journal.isInterrupted) {
+          return yield* this.leave(loaded, Stops.finish(loaded, nothing, Exit.interrupt()))
+        }
+        if (admission?._tag === "Blocked") {
+          return yield* Effect.as(Stops.block(loaded, admission.reason), "blocked" as const)
+        }
+        if (admission?._tag === "Queued") {
+          const { entry } = admission
+          return yield* this.leave(
+            loaded,
+            Stops.suspend(
+              loaded,
+              {},
+              { entries: [entry], wakeAt: entry.dueAt, isInDoubt: this.isInDoubt && journal.entries.size > 1 }
+            )
+          )
+        }
+        return yield* Tracing.traced(definition, loaded, this.pass(loaded, definition, topics))
       }
       // At the start of a runner, the type may only be late.
       if (this.blocks > 0) yield* Stops.block(loaded, `the runner has no workflow ${Format.nameOf(this.address)}`)
@@ -349,7 +394,6 @@ export class Run {
     return Effect.gen({ self: this }, function*() {
       const { busyAfter, shared, shared: { limiter, pacing } } = this
       const { lock } = loaded
-      if (this.asleep?.dependencies.definition !== definition) this.dropAsleep()
       const pass = this.asleep ?? new Pass(
         { busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
         new State(loaded.journal, this.isInDoubt === true)
@@ -381,39 +425,23 @@ export class Run {
         case "Continued": {
           const event = { name: control.restart, exit: Exits.success(end.restart) }
           yield* persistently("continue a workflow")(Requests.signal(shared, this.address, event))
+          this.keepUnread(loaded.journal)
         }
       }
     })
   }
 
-  private ownerOf({ journal, rows, shared, writer }: Stops.Loaded): Owner {
+  private ownerOf(loaded: Stops.Loaded): Owner {
+    const onResult = (): void => {
+      this.endSuspicion(true)
+      this.replayIfOutdated()
+      if (!this.place.weigh(loaded.journal.weight)) this.close()
+    }
     return {
       isCrowded: this.place.isCrowded,
       patienceMillis: Math.min(this.hasStrayed ? Infinity : Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
       stayMillis: this.hasStrayed ? Limits.briefMillis : 0,
-      put: (entry, own, done) =>
-        writer.add({
-          own,
-          fill: (changes) => rows.putEntry(changes, entry),
-          done: (stored) => {
-            done(stored)
-            if (entry.exit === undefined || entry.position === undefined) return
-            this.endSuspicion(true)
-            if (!this.place.weigh(journal.weight)) this.close()
-          }
-        }),
-      onWork: (since) => {
-        if (journal.head?.status !== "blocked") return
-        writer.add({
-          fill: (changes) => journal.head?.status === "blocked" && rows.setStatus(changes, { status: "running", since })
-        })
-      },
-      markUndoing: ({ exit, finalizers }, failure) => {
-        const mark = finalizers.isEmpty && exit !== undefined
-          ? Effect.void
-          : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations: !finalizers.isEmpty, failure }))
-        return journal.isInterrupted ? Effect.andThen(Children.interruptAll(shared, journal), mark) : mark
-      }
+      ...Recording.of(loaded, onResult)
     }
   }
 

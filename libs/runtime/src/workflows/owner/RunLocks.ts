@@ -57,13 +57,14 @@ export const hold = Effect.fnUntraced(function*(shared: Shared, holder: Holder) 
     const deleted = Stream.runDrain(
       Stream.takeUntil(client.follow({ key }), (found) => found.get(key)?.createRevision !== revision)
     )
-    const events = Stream.runForEach(
-      client.follow({ prefix: layout.requests(address, "deferred") }),
-      (found) => Effect.sync(() => holder.onEvents(found.values()))
-    )
+    const events = (tag: string) =>
+      Stream.runForEach(
+        client.follow({ prefix: layout.requests(address, tag) }),
+        (found) => Effect.sync(() => holder.onEvents(found.values()))
+      )
     yield* Effect.raceAllFirst([
       persistently("watch the lock of a run")(deleted),
-      persistently("watch the events of a run")(events),
+      ...["deferred", Format.queuedTag].map((tag) => persistently("watch the events of a run")(events(tag))),
       holder.overdue,
       untilOlderRunner(shared)
     ])

@@ -74,6 +74,13 @@ export class Runs {
     return true
   }
 
+  /** Gives a type other code, or none. Its runs replay when their working steps have ended. */
+  replace(name: string, definition: Definition | undefined): void {
+    this.definitions.delete(workflowTypes + name)
+    this.shared.cache.drop(({ dependencies }) => dependencies.definition.workflow._tag === name)
+    if (definition !== undefined) this.register(definition)
+  }
+
   unregister({ workflow }: Definition): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.definitions.delete(workflowTypes + workflow._tag)

@@ -31,6 +31,8 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   const exit = Exits.limited(Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded), title)
   const [status, since] = [exit._tag === "Success" ? "completed" : "failed", yield* Clock.currentTimeMillis] as const
   yield* release(run)
+  const ticket = journal.entries.get(Format.keyOf(Format.limitStep))?.ticket
+  if (ticket !== undefined) yield* run.shared.limiter.release(run.lock, ticket)
   const undoing = journal.head?.undoing && { hasCompensations: journal.head.undoing.hasCompensations }
   let folded: Array<string> = []
   yield* writer.commit((changes) => {
@@ -44,6 +46,7 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
     else for (const parent of parents) wakeParent(run, changes, parent)
   })
   for (const key of folded) writer.add({ fill: ({ writes }) => void writes.set(key, undefined) })
+  if (journal.unread.size > 0) yield* warnOfUnread(journal)
   if (exit._tag === "Success") return void counts.completed++
   const defect = exit.cause.find((reason) => reason._tag === "Die")
   if (defect === undefined) return void counts.failed++
@@ -51,6 +54,16 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   counts.died++
   yield* Effect.andThen(Effect.logError(`${title} has died`, cause), ErrorReporter.report(cause))
 })
+
+/** It is logged for each run, because their senders were told that they are stored. */
+export const warnOfUnread = ({ start, unread }: Journal): Effect.Effect<void> => {
+  const names = [...new Set(unread.all.map(({ name }) => name))].slice(0, Limits.largestTypesShown).join(", ")
+  return Effect.logWarning(
+    `${
+      Format.titleOf(start!)
+    } has finished with ${unread.size} unread events (${names}): dkvctl workflows show lists them`
+  )
+}
 
 export const parentsOf = ({ parents, start }: Journal): ReadonlyArray<Format.Reference> => {
   const first = Format.firstParentOf(start!)
@@ -71,6 +84,7 @@ export const suspend = Effect.fnUntraced(
     const { journal, rows, shared, writer } = run
     const head = {
       since: yield* Clock.currentTimeMillis,
+      isInDoubt: waits.isInDoubt || undefined,
       waits: waits.entries.slice(0, Limits.batchMax).map(Format.keyOf)
     }
     for (const open of waits.entries) {
@@ -82,7 +96,10 @@ export const suspend = Effect.fnUntraced(
     }
     if (pause === undefined) {
       const status = { ...head, status: "suspended" } as const
-      return yield* writer.commit((changes) => rows.setStatus(changes, status, { _tag: "Suspended" }, waits.wakeAt))
+      const limit = waits.entries.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor
+      return yield* writer.commit((changes) =>
+        rows.setStatus(changes, status, { _tag: "Suspended" }, waits.wakeAt, limit)
+      )
     }
     const reason = Exits.reasonOf(Cause.die(pause.error))
     const cause = Exits.ofCause(Cause.die(pause.error))
@@ -115,7 +132,7 @@ export const block = Effect.fnUntraced(function*(run: Loaded, why: string) {
   )
 })
 
-/** Gives up what a run has outside its journal: its places in limits, and its sleeps of layout 1. */
+/** Gives up what a run has outside its journal: the places of its steps, and its sleeps of layout 1. */
 export const release = Effect.fnUntraced(function*(run: Loaded) {
   const { journal: { entries, head, start }, rows, shared: { commits, store } } = run
   yield* releaseTickets(run)
@@ -125,8 +142,9 @@ export const release = Effect.fnUntraced(function*(run: Loaded) {
   )
 })
 
+/** A run that has begun keeps its own places, because the next one must not work beside it. */
 const releaseTickets = ({ journal, lock, shared }: Loaded): Effect.Effect<void> => {
-  const tickets = [...journal.entries.values()].flatMap(({ ticket }) => ticket ?? [])
+  const tickets = [...journal.entries.values()].flatMap(({ exit, ticket }) => exit === undefined ? ticket ?? [] : [])
   return Effect.forEach(tickets, (ticket) => shared.limiter.release(lock, ticket), {
     concurrency: "unbounded",
     discard: true

@@ -1,32 +1,73 @@
-/** The services and the span of a pass. */
-import { Context, Effect, Tracer } from "effect"
+/** The services and the span of a pass. A round has one span, until its first rest. Later passes put their new work below that. */
+import { Context, Effect, Fiber, Option, Tracer } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
+import * as Spans from "../../base/Spans.ts"
 import { traceOf } from "../../storage/encoding/Message.ts"
-import type { Definition } from "../body/Body.ts"
-import type * as Format from "../journal/Format.ts"
+import { Current, type Definition } from "../body/Body.ts"
+import { Within } from "../body/Task.ts"
+import type { Loaded } from "./Stops.ts"
 
-export const traced = <A>(
-  { context }: Definition,
-  { envelope }: Format.Row,
-  effect: Effect.Effect<A>
-): Effect.Effect<A> => {
-  const { entityId, entityType, shardId } = envelope.address
-  const trace = traceOf(envelope)
+export const traced = <A>({ context }: Definition, run: Loaded, pass: Effect.Effect<A>): Effect.Effect<A> => {
+  const { entityId, entityType, shardId } = run.journal.start!.envelope.address
   const current = EntityAddress.make({
     entityType: EntityType.make(entityType),
     entityId: EntityId.make(entityId),
     shardId: ShardId.make(shardId.group, shardId.id)
   })
-  return effect.pipe(
-    Effect.withSpan(`${entityType}/run`, {
-      kind: "server",
-      captureStackTrace: false,
-      attributes: { "effect.cluster.entity.id": entityId },
-      parent: trace && Tracer.externalSpan(trace),
-      root: trace === undefined
-    }),
-    Effect.updateContext<never, never>(() =>
-      Context.add(context, Entity.CurrentAddress, current) as Context.Context<never>
-    )
+  return Effect.setContext(
+    Spans.hasTracer(context)
+      ? exported(run, pass, Context.get(context, Tracer.Tracer))
+      : Spans.isNeeded(context)
+      ? inSpan(run, pass)
+      : pass,
+    Context.add(context, Entity.CurrentAddress, current)
   )
+}
+
+const inSpan = <A>({ journal }: Loaded, pass: Effect.Effect<A>): Effect.Effect<A> => {
+  const { envelope, envelope: { address }, ownKey } = journal.start!
+  const trace = traceOf(envelope)
+  return Effect.withSpan(pass, `${address.entityType}/run`, {
+    kind: "server",
+    captureStackTrace: false,
+    attributes: { "effect.cluster.entity.id": address.entityId, "dkv.workflow.key": ownKey },
+    parent: trace && Tracer.externalSpan(trace),
+    root: trace === undefined
+  })
+}
+
+const exported = <A>(run: Loaded, given: Effect.Effect<A>, tracer: Tracer.Tracer): Effect.Effect<A> => {
+  const { generation, span: stored } = run.journal.head ?? {}
+  const pass = Effect.withTracer(given, withoutReplays(tracer))
+  if (stored !== undefined && stored.generation === generation) {
+    return Effect.withParentSpan(pass, Tracer.externalSpan(stored))
+  }
+  return inSpan(
+    run,
+    Effect.withFiber(({ context }) => {
+      const span = { ...traceOf(Context.getUnsafe(context, Tracer.ParentSpan))!, generation }
+      // A trace that is not sampled shows no second span.
+      if (span.sampled) run.writer.add({ fill: (changes) => run.rows.putHead(changes, { span }) })
+      return pass
+    })
+  )
+}
+
+const withoutReplays = (tracer: Tracer.Tracer): Tracer.Tracer =>
+  Tracer.make({
+    context: tracer.context?.bind(tracer),
+    span: (options) => {
+      const fiber = Fiber.getCurrent()
+      const body = fiber?.getRef(Within) === undefined ? fiber?.getRef(Current) : undefined
+      return body !== undefined && (body.isTrial || body.state.isReplaying)
+        ? new Replayed(options)
+        : tracer.span(options)
+    }
+  })
+
+/** It is not exported, and its children go to its parent. */
+class Replayed extends Tracer.NativeSpan {
+  override get spanId(): string {
+    return Option.getOrUndefined(this.parent)?.spanId ?? super.spanId
+  }
 }

@@ -6,6 +6,7 @@ import * as Warnings from "../../base/Warnings.ts"
 import type { Changes } from "../../storage/Changes.ts"
 import type { Lock } from "../../storage/Commits.ts"
 import type { Dependencies as BodyDependencies, Host } from "../body/Body.ts"
+import { withRealRandom } from "../body/Readings.ts"
 import * as Task from "../body/Task.ts"
 import type { Action } from "../core/Action.ts"
 import type { State } from "../core/State.ts"
@@ -13,6 +14,7 @@ import { type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import type { Ticket } from "../journal/Format.ts"
 import type { Limiter } from "../journal/Limiter.ts"
+import { Appender, type Write } from "./Appender.ts"
 
 export interface Dependencies extends BodyDependencies {
   readonly lock: Lock
@@ -22,6 +24,7 @@ export interface Dependencies extends BodyDependencies {
 export interface Owner extends Host {
   /** Calls back when the entries that the core has noted are committed. */
   readonly afterNotes: (next: () => void) => void
+  readonly append: Write
   /** The monotonic time. */
   readonly elapsed: () => number
   /** Asks for a call of `check` at that time. */
@@ -34,6 +37,9 @@ interface Running {
   slowAt: number
   timeoutAt: number
   hasTimedOut: boolean
+  /** While its work runs. */
+  job?: Task.Job | undefined
+  appender?: Appender
 }
 
 /** Mutable. */
@@ -54,16 +60,10 @@ export class Jobs {
     const limit = step.request.policy!.limit!
     const ticket = step.entry.ticket!
     const { address } = this.owner.state.journal.start!.envelope
-    const wait = (until?: number) => ({ _tag: "Attempted", step, attempted: { _tag: "Wait", until } }) as const
     const later = step.isAdded ? ticketsAhead(this.owner.state) : []
     const admission = Effect.gen(function*() {
       for (const held of later) yield* limiter.release(lock, held)
-      const needsPlace = needsTurn || limit.concurrent !== undefined
-      if (needsPlace && !(yield* limiter.acquire(lock, ticket, limit, address))) return wait()
-      const turn = needsTurn ? yield* limiter.reserve(lock, { ...ticket, key: limit.key }, limit) : undefined
-      return turn?.isReserved === false
-        ? wait(Math.ceil(turn.at))
-        : { _tag: "Admitted", step, turnAt: turn?.at ?? 0 } as const
+      return { _tag: "Admitted", step, turn: yield* limiter.enter(lock, ticket, limit, address, needsTurn) } as const
     })
     this.start(step, (running) =>
       this.fork(running, admission, (input) => {
@@ -84,6 +84,19 @@ export class Jobs {
     })
   }
 
+  abort(step: Step): void {
+    const running = this.all.get(step)
+    if (running?.job === undefined) return
+    if (running.job.onAbort === undefined) return running.cancel?.()
+    running.timeoutAt = Math.min(running.timeoutAt, this.owner.elapsed() + Limits.abortMillis)
+    this.owner.checkAt(running.timeoutAt)
+    running.job.onAbort()
+  }
+
+  release(step: Step): void {
+    this.start(step, (running) => this.end(step, running, { _tag: "Parked" }))
+  }
+
   /** Ends what runs for a step, and gives up its place in a limit. */
   cut(step: Step): void {
     const { context, limiter, lock } = this.dependencies
@@ -98,6 +111,7 @@ export class Jobs {
     const all = [...this.all.values()]
     this.all.clear()
     for (const { cancel } of all) cancel?.()
+    for (const { appender } of all) appender?.release()
   }
 
   /** Finds the attempts that are slow, or whose time is over. */
@@ -131,6 +145,7 @@ export class Jobs {
   private work({ attempt, key, step }: Extract<Action, { readonly _tag: "Attempt" }>, running: Running): void {
     const { dependencies, owner } = this
     const task = Task.of(step)
+    if (step.abortedBy !== undefined) return this.end(step, running, { _tag: "Parked" })
     let context: Context.Context<never> | undefined
     if (task.policy !== undefined) {
       const now = owner.elapsed()
@@ -138,13 +153,13 @@ export class Jobs {
       running.timeoutAt = now + (task.timeoutMillis ?? Infinity)
       owner.checkAt(Math.min(running.slowAt, running.timeoutAt))
     }
-    const job: Task.Job = {
+    const job: Task.Job = running.job = {
       state: owner.state,
       step,
       key,
       attempt,
       context: () =>
-        context ??= task.context.pipe(
+        context ??= withRealRandom(task.context).pipe(
           Context.add(Task.Within, job),
           Context.add(Clock.Clock, Context.get(dependencies.context, Clock.Clock)),
           Context.add(Scheduler.Scheduler, dependencies.pacing)
@@ -154,6 +169,10 @@ export class Jobs {
           owner.input({ _tag: "Save", step, fields })
           owner.afterNotes(() => resume(Effect.void))
         }),
+      append: (entry, next) =>
+        this.all.get(step)?.job === job
+          ? (running.appender ??= new Appender(task.name, key, owner.append)).add(entry, next)
+          : next(),
       end: (ended) => this.all.get(step) === running && this.end(step, running, ended)
     }
     running.cancel = undefined
@@ -183,6 +202,7 @@ export class Jobs {
       this.owner.input({ _tag: "Attempted", step, attempted })
     }
     running.slowAt = running.timeoutAt = Infinity
+    running.job = undefined
     if (step.entry.ticket === undefined) report()
     else this.fork(running, limiter.release(lock, step.entry.ticket), report)
   }
@@ -200,4 +220,6 @@ export class Jobs {
  *     "charge" has the only place of a limit when a deploy cuts it off. The new code puts "check" before it, with the same limit.
  */
 const ticketsAhead = ({ cursor, journal }: State): Array<Ticket> =>
-  [...journal.entries].flatMap(([key, { ticket }]) => ticket === undefined || cursor.taken.has(key) ? [] : ticket)
+  [...journal.entries].flatMap(([key, { kind, ticket }]) =>
+    ticket === undefined || kind === "limit" || cursor.taken.has(key) ? [] : ticket
+  )

@@ -74,7 +74,7 @@ export class Leaving {
     const { suspension } = this
     if (suspension === undefined) return input
     if (input._tag === "Rest") suspension.isBegun = false
-    const goesOn = input._tag === "BodyEnded" || input._tag === "Mark" ||
+    const goesOn = input._tag === "BodyEnded" || input._tag === "Mark" || input._tag === "Label" ||
       (input._tag === "Ask" && input.request.wait?.isElapsed !== true)
     if (!goesOn) return input
     if (suspension.isBegun || (input._tag === "BodyEnded" && input.end._tag === "Suspend")) return suspended

@@ -4,7 +4,7 @@ import { Cause, Clock, Context, Duration, Effect, Exit, type Fiber, Random } fro
 import * as Limits from "../../base/Limits.ts"
 import * as Time from "../../base/Time.ts"
 import * as Warnings from "../../base/Warnings.ts"
-import type { Changes } from "../../storage/Changes.ts"
+import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
@@ -18,6 +18,9 @@ import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import * as Trial from "./Trial.ts"
+import * as Task from "../body/Task.ts"
+import type { Edits } from "../journal/Labels.ts"
+import type { Write } from "./Appender.ts"
 
 export interface Dependencies extends JobsDependencies {
   readonly busyAfter: number
@@ -28,8 +31,11 @@ export interface Owner {
   readonly put: (
     entry: Format.Entry,
     own: Changes | undefined,
-    done: (stored: Extract<Input, { readonly _tag: "Stored" }>["stored"]) => void
+    done: (stored: Extract<Input, { readonly _tag: "Stored" }>["stored"]) => void,
+    appended?: Appended
   ) => void
+  readonly append: Write
+  readonly label: (edits: Edits, position: number) => void
   /** Called when a step begins to work, or the body does after its replay. */
   readonly onWork: (now: number) => void
   readonly markUndoing: (body: Body, failure: Exits.Json | undefined) => Effect.Effect<void>
@@ -83,12 +89,13 @@ export class Pass {
     this.jobs = new Jobs(dependencies, {
       ...host,
       elapsed,
+      append: (...all) => this.awake!.owner.append(...all),
       checkAt: (at) => this.alarms.elapsed.set(at),
       afterNotes: (next) => this.afterNote === undefined ? next() : void this.afterNote.push(next)
     })
     this.body = new Body(dependencies, host)
     const isCrowded = (): boolean => this.awake!.owner.isCrowded()
-    this.leaving = new Leaving({ busyAfter, isCrowded, isTestClock: "adjust" in clock }, this.body)
+    this.leaving = new Leaving({ busyAfter, isCrowded, isTestClock: Time.isTestClock(clock) }, this.body)
   }
 
   /** `begin` gives it the inputs that have come before. An interrupt abandons the pass. */
@@ -106,9 +113,9 @@ export class Pass {
 
   /** What the run waits for. A replay begins a short timer again, so that needs a wake-up too. */
   get waits(): Waits {
-    const { entries, wakeAt } = this.state.waits
+    const { wakeAt, ...others } = this.state.waits
     return {
-      entries,
+      ...others,
       wakeAt: this.leaving.hasTimer ? Math.min(wakeAt ?? Infinity, this.state.now + Limits.briefMillis) : wakeAt
     }
   }
@@ -184,7 +191,12 @@ export class Pass {
         const { step } = action
         const own = jobs.changes.get(step)
         jobs.changes.delete(step)
-        return owner.put(step.entry, own, (stored) => this.input({ _tag: "Stored", step, stored }))
+        return owner.put(
+          step.entry,
+          own,
+          (stored) => this.input({ _tag: "Stored", step, stored }),
+          Task.of(step).appended
+        )
       }
       case "Admit":
         return jobs.admit(action)
@@ -194,6 +206,12 @@ export class Pass {
         return jobs.attempt(action)
       case "Cut":
         return jobs.cut(action.step)
+      case "Abort":
+        return jobs.abort(action.step)
+      case "Release":
+        return jobs.release(action.step)
+      case "Label":
+        return owner.label(action.edits, action.position)
       case "Try":
         // A branch that is only slow needs no trial.
         return this.ask(
@@ -212,7 +230,9 @@ export class Pass {
         return body.finalize(action.ending)
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`
-        const cause = `${dependencies.definition.workflow._tag} ${action.step.request.name.replace(/#\d+$/, "")}`
+        const cause = `${dependencies.definition.workflow._tag} ${
+          action.step.request.name.replace(/#\d+$|(?<=^timer of ).*/, "")
+        }`
         return void Effect.runForkWith(dependencies.context)(
           action.isLoss ? Effect.logError(text) : Warnings.warn(cause, text)
         )

@@ -29,10 +29,11 @@ import { Samples } from "./Samples.ts"
  * before any later recorded step, shows nothing. So a check such as `if (!await step("screen")) throw …` can be added.
  */
 export const check = Effect.fnUntraced(
-  function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Finding> {
+  function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Report> {
     const samples = new Samples()
     const added = new Set<string>()
     let isReordered = false
+    let shifted: Report["shifted"]
     let fits = false
     let refusal: string | undefined
     do {
@@ -43,9 +44,10 @@ export const check = Effect.fnUntraced(
       if (verdict.mismatch !== undefined) continue
       fits = true
       isReordered ||= round.isReordered
+      shifted ??= round.state.payloads.shifted
       for (const key of round.pretended) added.add(key)
     } while (samples.next(refusal !== undefined))
-    return fits ? { mismatch: undefined, added, isReordered } : unfit(refusal!)
+    return fits ? { mismatch: undefined, added, isReordered, shifted } : unfit(refusal!)
   },
   Effect.timeoutOrElse({
     duration: Limits.briefMillis,
@@ -53,7 +55,12 @@ export const check = Effect.fnUntraced(
   })
 )
 
-const unfit = (mismatch: string): Finding => ({ mismatch, added: new Set(), isReordered: false })
+export interface Report extends Finding {
+  /** See `Payloads.ts`. */
+  readonly shifted?: State["payloads"]["shifted"]
+}
+
+const unfit = (mismatch: string): Report => ({ mismatch, added: new Set(), isReordered: false })
 
 interface Verdict {
   readonly mismatch: string | undefined
@@ -105,8 +112,14 @@ export const judge = Effect.fnUntraced(
       let before = Infinity
       const decide = (): boolean | undefined => {
         if (verdict(round, before)) return true
-        if (round.blocked !== undefined || round.end !== undefined || pretended.size === keys.length) return false
+        if (round.blocked !== undefined || round.end !== undefined) return false
         if (round.deliverNext(({ key }) => key !== cause && !beside.has(key))) return undefined
+        if (pretended.size >= keys.length) {
+          const further = steps.in.new.values().find((step) => !beside.has(step.key) && runsWhileStopping(step))
+          if (further !== undefined && pretended.size < keys.length + Limits.lateReadsMax) return round.pretend(further)
+          // In a trial, a read goes on to the store.
+          return [...pretended].at(-1)?.startsWith("read/") === true ? undefined : false
+        }
         const next = steps.open.values().find(({ isAwaited, key }) => isAwaited && keys.includes(key))
         if (next !== undefined) before = Math.min(before, finalizers.compensations)
         return next && round.pretend(next)
@@ -135,6 +148,14 @@ export const judge = Effect.fnUntraced(
     orElse: () => Effect.succeed<Judgement>({ rivals: new Set(), mayCompensate: true })
   })
 )
+
+/**
+ * A read, and an event of a run for itself, take place also after a failure. So they do not keep a branch from winning:
+ *
+ *     In `race(wait, step "quote" and then a read)`, `wait` wins and the body fails. "quote" is a rival, although its branch goes on.
+ */
+const runsWhileStopping = ({ isAwaited, request: { isAlwaysWanted, kind } }: Step): boolean =>
+  isAwaited && (kind === "read" || (kind === "send" && isAlwaysWanted === true))
 
 /** One replay. It uses the core only to note what the body asks for. Mutable. */
 class Round<A> {
@@ -165,7 +186,7 @@ class Round<A> {
   }
 
   get mismatch(): string | undefined {
-    return this.first ?? this.state.cursor.mismatch(false, this.state.steps.in.new.values().next().value?.request)
+    return this.first ?? this.state.cursor.mismatch(false, this.state.steps.in.new)
   }
 
   /** Calls `decide` at each rest, until that has an answer, or the body waits for what it cannot have. */

@@ -2,8 +2,10 @@
  * A child is in the journal of its parent before it starts, so an interrupt always finds it. At its end it wakes the parent, which copies
  * the result into its own journal.
  */
-import { Clock, Effect, Exit, Option } from "effect"
+import type { ClientError } from "@dkv/client"
+import { Clock, Context, Effect, Exit, Option, Stream } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import type { Entity } from "../../storage/Layout.ts"
 import * as Stored from "../../storage/Stored.ts"
 import { persistently } from "../../base/Retries.ts"
 import { type Body, nothing } from "../body/Body.ts"
@@ -11,6 +13,7 @@ import * as Task from "../body/Task.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
+import * as Removal from "../journal/Removal.ts"
 import * as Requests from "../journal/Requests.ts"
 
 export interface Child {
@@ -23,12 +26,26 @@ export interface Child {
   readonly mayHaveOrigin: boolean
 }
 
-export const perform = (access: Requests.Access, body: Body, child: Child): Effect.Effect<unknown, unknown> => {
+export interface Parts extends Requests.Access {
+  /** How long the finished runs of this workflow are kept. */
+  readonly keptMillisOf: (name: string) => Effect.Effect<number, ClientError>
+}
+
+/** Whether the code that has asked for a child has lost a race. An async function cannot drop its loser. */
+export const HasLost: Context.Reference<() => boolean> = Context.Reference("@dkv/actors/HasLost", {
+  defaultValue: (): () => boolean => () => false
+})
+
+/** Whether any code still wants the result of the child with this key. */
+export const isWanted = ({ waiters }: Body, key: string): boolean =>
+  waiters.get(key)?.values().some(({ fiber }) => fiber?.self.getRef(HasLost)() !== true) === true
+
+export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<unknown, unknown> => {
   const reference = Format.referenceOf(child.start.envelope.address)
   const { errorSchema, successSchema } = child.isAwaited ? child.schemas : nothing
   const result = body.perform({
     kind: "child",
-    name: Format.childNameOf(reference) + (child.isAwaited ? "" : "/start"),
+    name: Format.childNameOf(reference, child.isAwaited),
     successSchema,
     errorSchema,
     isBrief: true,
@@ -37,7 +54,7 @@ export const perform = (access: Requests.Access, body: Body, child: Child): Effe
     isAlwaysWanted: true,
     work: Task.inFiber((job) =>
       Effect.catchDefect(
-        work(access, job, child),
+        work(access, body, job, child),
         (defect) => Effect.succeed(Task.result(Exits.ofEncoded(Exit.die(defect))))
       )
     )
@@ -51,27 +68,36 @@ export const perform = (access: Requests.Access, body: Body, child: Child): Effe
   )
 }
 
-/** Interrupts the linked children that the body waits for, and those that it has started itself. */
-export const interruptAll = (access: Requests.Access, { entries, start }: Journal): Effect.Effect<void> =>
+/** Interrupts the linked children that the body has started itself, and those that it still `awaits`. */
+export const interruptAll = (
+  access: Requests.Access,
+  { entries, start }: Journal,
+  awaits: (key: string) => boolean
+): Effect.Effect<void> =>
   Effect.suspend(() => {
-    const parent = keyOf(Format.referenceOf(start!.envelope.address))
-    const interrupt = Effect.fnUntraced(function*({ child, exit, name }: Format.Entry) {
-      const entity = Format.entityOf(child!)
-      if (name !== Format.childNameOf(child!)) {
-        const found = yield* Requests.find(access.store, entity)
-        const first = found && Format.firstParentOf(found.start)
-        if (first === undefined || keyOf(first) !== parent) return
-      } else if (exit !== undefined) return
+    const parent = Format.referenceOf(start!.envelope.address)
+    const interrupt = Effect.fnUntraced(function*(entry: Format.Entry) {
+      const entity = Format.entityOf(entry.child!)
+      const isExecuted = entry.name === Format.childNameOf(entry.child!)
+      if (isExecuted && entry.exit !== undefined) return
+      if (!(isExecuted && awaits(Format.keyOf(entry)))) {
+        if (!hasStarted(parent, yield* Requests.find(access.store, entity))) return
+      }
       yield* Requests.command(access, entity, Format.control.interrupt)
     }, repeated)
     const linked = entries.values().filter(({ child, isUndo }) => child?.isLinked === true && isUndo !== true)
     return Effect.forEach(linked, interrupt, { concurrency: Limits.batchMax, discard: true })
   })
 
+const hasStarted = (parent: Format.Reference, child: Requests.Found | undefined): boolean => {
+  const first = child && Format.firstParentOf(child.start)
+  return first !== undefined && keyOf(first) === keyOf(parent)
+}
+
 const repeated = persistently("reach the child of a workflow")
 
 const work = Effect.fnUntraced(
-  function*(access: Requests.Access, job: Task.Job, child: Child): Effect.fn.Return<Task.Ended> {
+  function*(access: Parts, body: Body, job: Task.Job, child: Child): Effect.fn.Return<Task.Ended> {
     const { state, step } = job
     const { address } = child.start.envelope
     const parent = Format.referenceOf(state.journal.start!.envelope.address)
@@ -83,22 +109,79 @@ const work = Effect.fnUntraced(
       ) {
         return { _tag: "Parked" }
       }
+      if (isNew && state.journal.head?.generation !== undefined && found === undefined) {
+        yield* repeated(removeIfDue(access, address))
+      }
       if (isNew) yield* job.save({ child: { ...Format.referenceOf(address), isLinked: child.isLinked } })
       // After a restore, the child has another start, and its steps must have the same idempotency keys.
       const start = { ...child.start, origin: child.mayHaveOrigin ? job.key : undefined }
       if (found === undefined && !(yield* repeated(Requests.start(access, start)))) continue
+      if (found?.result?._tag === "Complete" && isOfEarlierRun(state.journal.start!, found)) {
+        yield* Effect.logWarning(earlierChild(state.journal.start!, found.start))
+      }
       if (!child.isAwaited) return Task.result(Exits.success())
       if (found?.result?._tag === "Complete") return Task.result(found.result.exit)
       if (found !== undefined && !(yield* repeated(register(access, found, parent)))) continue
-      if (state.stops(step)) yield* repeated(Requests.command(access, address, Format.control.interrupt))
+      if (state.stops(step)) {
+        if (found !== undefined && !isWanted(body, step.key) && !hasStarted(parent, found)) return { _tag: "Parked" }
+        yield* repeated(Requests.command(access, address, Format.control.interrupt))
+        if (yield* repeated(isAncestor(access, Format.referenceOf(address), parent))) return { _tag: "Parked" }
+      }
       const isAnnounced = state.journal.announced.has(address.entityId)
       return { _tag: "Wait", until: isAnnounced ? (yield* Clock.currentTimeMillis) + Limits.tickMillis : undefined }
     }
   }
 )
 
+/**
+ * Retention may not have looked at a child since the last round has let it go:
+ *
+ *     Each round starts the same report, sleeps for a month, and continues. Its new entry would keep the old report for ever.
+ */
+const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }: Parts, child: Entity) {
+  const found = yield* Requests.find(store, child)
+  if (found?.result?._tag !== "Complete") return
+  const endedAt = Format.timeOf(found.replyId!)
+  if ((yield* Clock.currentTimeMillis) < endedAt + (yield* keptMillisOf(Format.nameOf(child)))) return
+  if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
+  yield* Removal.remove(store, commits, found.start, found.replied)
+})
+
+const isOfEarlierRun = ({ envelope: { address, requestId } }: Format.Row, child: Requests.Found): boolean =>
+  hasStarted(Format.referenceOf(address), child) &&
+  Format.timeOf(child.replyId!) < Format.timeOf(requestId) - Limits.tickMillis
+
+const earlierChild = (parent: Format.Row, child: Format.Row): string =>
+  `${Format.titleOf(parent)} does not start ${
+    Format.titleOf(child)
+  }, which an earlier run with its key has finished. ` +
+  "If that run has undone the child's work, repair this one: give each run children of its own, as with run.uuid()"
+
 const keyOf = ({ executionId, workflowName }: Format.Reference): string =>
   `${workflowName.length}:${workflowName}:${executionId}`
+
+/**
+ * Whether `child` waits for `run`, directly or through others. A run that stops must not wait for such a child:
+ *
+ *     A awaits B, and B awaits A. After an interrupt, each would wait for the end of the other.
+ */
+const isAncestor = Effect.fnUntraced(function*(
+  { store }: Requests.Access,
+  child: Format.Reference,
+  run: Format.Reference
+): Effect.fn.Return<boolean, ClientError> {
+  const seen = new Map([[keyOf(run), run]])
+  for (const next of seen.values()) {
+    const entity = Format.entityOf(next)
+    const start = Option.getOrUndefined(yield* Stored.request(store, entity, "run", ""))
+    const first = start && Format.firstParentOf(start)
+    const others = yield* Stream.runCollect(Stored.requests(store, entity, "parent"))
+    if (first !== undefined && first.detached !== true) seen.set(keyOf(first), first)
+    for (const { envelope } of others) seen.set(keyOf(envelope.payload as Format.Reference), envelope.payload as never)
+    if (seen.has(keyOf(child)) || seen.size > Limits.ancestorsMax) break
+  }
+  return seen.has(keyOf(child))
+})
 
 const isParent = Effect.fnUntraced(
   function*({ store }: Requests.Access, { start }: Requests.Found, parent: Format.Reference) {

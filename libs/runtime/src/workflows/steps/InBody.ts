@@ -6,6 +6,7 @@ import * as Changes from "../../storage/Changes.ts"
 import { type Body, Current, nothing } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
+import { digestOf } from "../core/Payloads.ts"
 import * as Exits from "../journal/Exits.ts"
 
 export const inRun = <A, E, R>(use: (body: Body) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -28,10 +29,19 @@ export const match = <A, E, R>(
       : inBody(body)
   })
 
+/** The effect of a step has done nothing, and is to run again at this time. */
+export class Later {
+  readonly until: number
+
+  constructor(until: number) {
+    this.until = until
+  }
+}
+
 /** Makes a step of an effect, so that a replay does not repeat it. If it is `transactional`, its writes commit with its entry. */
 export const once = (
   body: Body,
-  task: Pick<Task.Task, "name" | "isOptional" | "isAlwaysWanted">,
+  task: Pick<Task.Task, "name" | "digest" | "isOptional" | "isAlwaysWanted">,
   effect: Effect.Effect<unknown>,
   way: "transactional" | "plain"
 ): Effect.Effect<void> => {
@@ -39,7 +49,12 @@ export const once = (
     const changes = way === "transactional" ? new Changes.Changes() : undefined
     return Effect.map(
       Effect.exit(Effect.provideService(effect, Changes.Current, changes)),
-      (exit) => Exit.isSuccess(exit) ? Task.result(Exits.success(), changes) : Task.result(Exits.ofEncoded(exit))
+      (exit): Task.Ended => {
+        if (Exit.isFailure(exit)) return Task.result(Exits.ofEncoded(exit))
+        return exit.value instanceof Later
+          ? { _tag: "Wait", until: exit.value.until }
+          : Task.result(Exits.success(), changes)
+      }
     )
   })
   return Effect.flatten(body.perform({ ...task, ...nothing, kind: "send", work })) as Effect.Effect<void>
@@ -47,10 +62,16 @@ export const once = (
 
 const errorSchemas = new WeakMap<Schema.Top, Schema.Top>()
 
+/** A call or a message of a body. */
+export interface Outgoing {
+  readonly name: string
+  readonly payload: unknown
+}
+
 /** A call without a timeout of its own is repeated until the actor answers. */
 export const call = <R>(
   body: Body,
-  name: string,
+  { name, payload }: Outgoing,
   { errorSchema, successSchema }: Exits.Schemas,
   hasTimeout: boolean,
   withKey: (idempotencyKey: string) => Effect.Effect<unknown, unknown, R>
@@ -71,6 +92,7 @@ export const call = <R>(
     ...schemas,
     kind: "call",
     name: body.numbered("call", name),
+    digest: digestOf(payload),
     outlastsBody: true,
     policy: Attempts.defaults,
     work
@@ -110,10 +132,15 @@ export const read = <A, E extends { readonly message: string }>(
 /** The message commits with its entry. */
 export const send = <E, R>(
   body: Body,
-  name: string,
+  { name, payload }: Outgoing,
   sent: Effect.Effect<void, E, R>
 ): Effect.Effect<void, never, R> =>
-  once(body, { name: body.numbered("send", name) }, Effect.orDie(sent) as Effect.Effect<void>, "transactional")
+  once(
+    body,
+    { name: body.numbered("send", name), digest: digestOf(payload) },
+    Effect.orDie(sent) as Effect.Effect<void>,
+    "transactional"
+  )
 
 /**
  * `DurableQueue` offers its element at each replay, with an id that an earlier run with the same key has used too. So the journal decides

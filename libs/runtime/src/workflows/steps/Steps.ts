@@ -6,9 +6,13 @@ import * as Limits from "../../base/Limits.ts"
 import type { Body } from "../body/Body.ts"
 import { Mistake, type Task, Within, type Work } from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
-import type { Limit, Policy } from "../core/Step.ts"
+import type { Policy } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import type * as Rules from "../journal/Rules.ts"
+import { isOn, shown, warn } from "../../base/Given.ts"
+import * as StepOptions from "./StepOptions.ts"
+import { unlessRecorded } from "../body/WrongTime.ts"
 
 export interface Options {
   readonly timeout?: Duration.Input | undefined
@@ -19,7 +23,8 @@ export interface Options {
     readonly maxDelay?: Duration.Input | undefined
     readonly then?: "pause" | "fail" | undefined
   } | undefined
-  readonly limit?: Limit | undefined
+  readonly limit?: Rules.Rule | ReadonlyArray<Rules.Rule> | undefined
+  readonly interruptible?: boolean | undefined
   readonly formerly?: string | ReadonlyArray<string> | undefined
 }
 
@@ -46,11 +51,18 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
   const names = (formerly === undefined ? [name] : [...new Set([name, formerly].flat())]).map((one) =>
     body.numbered("step", one)
   )
+  const { entries } = body.state.journal
+  const own = names.find((name) => entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!
+  const millis: Millis = (...given) =>
+    Result.getOrElse(
+      millisOf(...given),
+      (error) => (unlessRecorded(entries, { kind: "step", name: own }, error), Limits.stepMillis)
+    )
   const task: Task = {
     kind: "step",
-    name: names.find((name) => body.state.journal.entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!,
+    name: own,
     firstName: names[1],
-    policy: policyOf(options, undo !== undefined),
+    policy: policyOf(options, undo !== undefined, millis),
     timeoutMillis: timeout === undefined ? Limits.stepMillis : millis("timeout", timeout, 1),
     outlastsBody: undo !== undefined,
     context,
@@ -58,7 +70,11 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
     errorSchema,
     work
   }
+  if (task.policy!.limit !== undefined) checkNotHeld(body, task, task.policy!.limit)
   if (undo !== undefined && !body.state.isUndoing) addUndo(body, task, undo, code.hasReturned)
+  const mistake = StepOptions.mistakeOf(options)
+  // Released programs run with such options, so a refusal would stop their runs at an upgrade.
+  if (mistake !== undefined) warn(mistake, `an option of the step "${name}" has no effect: ${mistake}`)
   return task
 }
 
@@ -79,7 +95,8 @@ const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasRet
     )
   }
   body.finalizers.addUndo((exit) => {
-    const stored = journal.entries.get(Format.keyOf(task))?.exit
+    const entry = journal.entries.get(Format.keyOf(task))
+    const stored = entry?.isStopped === true ? undefined : entry?.exit
     if ((Exit.isSuccess(exit) && hasReturned()) || instance.abandoned || stored?._tag !== "Success") return Effect.void
     const perform = (result: unknown) =>
       Effect.flatten(body.perform({
@@ -104,32 +121,49 @@ const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasRet
   })
 }
 
-const millis = (name: string, input: Duration.Input, least?: number): number =>
-  Result.getOrThrow(millisOf(name, input, least))
+/** Once runs have all places, their steps and their children would wait for ever. */
+export const checkNotHeld = (
+  { state: { journal } }: Body,
+  step: Pick<Format.Entry, "kind" | "name">,
+  rules: ReadonlyArray<Rules.Rule>
+): void => {
+  const held = heldKeys(journal)
+  const rule = rules.find(({ concurrent, key }) => concurrent !== undefined && held.includes(key))
+  if (rule === undefined || journal.entries.get(Format.keyOf(step))?.exit !== undefined) return
+  const holder = journal.start!.heldKeys?.includes(rule.key)
+    ? "a parent of this run has taken"
+    : "this run holds itself"
+  throw new Mistake(`the ${step.kind} "${step.name}" has the limit "${rule.key}", which ${holder}: give it another key`)
+}
 
-const policyOf = ({ limit, retry }: Options, isStoredFirst: boolean): Policy => {
+/** The limits of this run, and those of the runs that have started it and wait for it. */
+export const heldKeys = ({ entries, start }: Body["state"]["journal"]): Array<string> => {
+  const ticket = entries.get(Format.keyOf(Format.limitStep))?.ticket
+  return [...start!.heldKeys ?? [], ...(ticket ? [ticket, ...ticket.before ?? []] : []).map(({ key }) => key)]
+}
+
+type Millis = (name: string, input: Duration.Input, least?: number) => number
+
+const policyOf = ({ interruptible, limit: given, retry }: Options, isStoredFirst: boolean, millis: Millis): Policy => {
   const { defaults } = Attempts
-  if (limit !== undefined) {
-    const { concurrent = 1, key, perMinute = 1 } = limit
-    if (typeof key !== "string") throw new Error("the key of a limit must be a text: convert a number with String()")
-    if (!Number.isInteger(concurrent) || concurrent < 1 || concurrent > Limits.concurrentMax || !(perMinute > 0)) {
-      throw new Error(
-        `in a limit, concurrent must be an integer from 1 to ${Limits.concurrentMax}, and perMinute must be above 0`
-      )
-    }
-  }
+  const isInterruptible = isOn("interruptible", interruptible)
+  const rules = given === undefined ? undefined : StepOptions.rulesOf(given)
+  const limit = rules?.length === 0 ? undefined : rules
   if (retry === undefined) {
-    return limit === undefined && !isStoredFirst ? defaults : { ...defaults, limit, isStoredFirst }
+    return limit === undefined && !isStoredFirst && !isInterruptible
+      ? defaults
+      : { ...defaults, limit, isInterruptible, isStoredFirst }
   }
   const { attempts = Infinity, then = "pause" } = retry
   if (!(attempts >= 1) || !["pause", "fail"].includes(then)) {
-    throw new Error(`in retry, attempts must be at least 1, and then must be "pause" or "fail"`)
+    throw new Error(`in retry, attempts must be at least 1, and then must be "pause" or "fail". It is ${shown(retry)}`)
   }
   const delayMillis = millis("retry.delay", retry.delay ?? defaults.delayMillis)
   return {
     limit,
+    isInterruptible,
     isStoredFirst,
-    attemptsMax: attempts,
+    attemptsMax: Number(attempts),
     atEnd: then,
     forMillis: millis("retry.for", retry.for ?? (attempts < Infinity ? Infinity : defaults.forMillis)),
     delayMillis,

@@ -1,9 +1,11 @@
 /** Sleeps, and waits for events. */
-import { Effect, Exit, type Option, Schema } from "effect"
+import { type Duration, Effect, Exit, Option, Result, Schema } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import { type Body, nothing } from "../body/Body.ts"
 import type * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import { millisOf } from "../../base/Durations.ts"
+import { unlessRecorded } from "../body/WrongTime.ts"
 
 /** A replay need not take a sleep: a program that computes the time until a date skips it once that date has passed. */
 export const sleep = (body: Body, name: string, millis: number, isResident = false): Effect.Effect<void> =>
@@ -22,6 +24,9 @@ export interface Event extends Exits.Schemas {
   readonly name: string
 }
 
+/** `Workflows.event` adds this field to a `DurableDeferred`. */
+export const repeats = (event: object): boolean => "repeats" in event && event.repeats === true
+
 export interface Waiting {
   /** The name of the step, if that is not the name of the event. */
   readonly name?: string
@@ -36,6 +41,7 @@ export const event = (
   awaited: Event,
   { isOwn = false, name = awaited.name, timeoutMillis = Infinity }: Waiting = {}
 ): Effect.Effect<Option.Option<Exits.Any>> => {
+  const { entries, events } = body.state.journal
   const hasCome = body.perform({
     kind: "event",
     name,
@@ -43,13 +49,54 @@ export const event = (
     errorSchema: Schema.Never,
     topic: awaited.name,
     isAlwaysWanted: isOwn,
-    wait: { millis: timeoutMillis }
+    wait: { millis: timeoutMillis, repeats: repeats(awaited) }
   })
   return Effect.flatMap(hasCome, (exit) =>
     timeoutMillis < Infinity && Exit.isSuccess(exit) && exit.value === false
       ? Effect.succeedNone
       // Only a trial goes on without the event.
       : Effect.asSome(
-        body.decode({ ...awaited, kind: "event", name }, body.state.journal.events.get(awaited.name)?.exit)
+        body.decode(
+          { ...awaited, kind: "event", name },
+          (entries.get(`event/${name}`)?.taken ?? events.get(awaited.name))?.exit
+        )
       ))
+}
+
+export interface Options<A = never> {
+  readonly timeout?: Duration.Input | undefined
+  /** For an event that repeats. Those for which it returns true are taken and dropped, and the wait goes on. */
+  readonly drop?: ((value: A) => boolean) | undefined
+}
+
+/** The same with a number, so each wait is a step of its own. It may run again after an interrupt. A wrong option is thrown. */
+export const next = (
+  body: Body,
+  awaited: Event,
+  { drop, timeout = Infinity }: Options = {}
+): ReturnType<typeof event> => {
+  let name = body.numbered("event", awaited.name)
+  const given = millisOf("timeout", timeout, -Infinity)
+  if (Result.isFailure(given)) unlessRecorded(body.state.journal.entries, { kind: "event", name }, given.failure)
+  let timeoutMillis = Math.max(0, Result.getOrElse(given, () => 0))
+  if (drop === undefined) return event(body, awaited, { name, timeoutMillis })
+  if (typeof drop !== "function" || !repeats(awaited)) {
+    throw new Error(`drop needs a function, and an event that repeats: define ${awaited.name} with { repeats: true }`)
+  }
+  let endAt: number | undefined
+  const loop: ReturnType<typeof event> = Effect.flatMap(
+    Effect.suspend(() => event(body, awaited, { name, timeoutMillis })),
+    (found) => {
+      const entry = body.state.journal.entries.get(`event/${name}`)
+      // The sample of a trial has no entry.
+      const isDropped = entry?.exit !== undefined &&
+        Option.exists(found, (exit) => Exit.isSuccess(exit) && drop(exit.value as never))
+      if (!isDropped) return Effect.succeed(found)
+      endAt ??= entry.dueAt ?? entry.startedAt + timeoutMillis
+      timeoutMillis = Math.max(0, endAt - body.state.now)
+      name = body.numbered("event", awaited.name)
+      return loop
+    }
+  )
+  return loop
 }

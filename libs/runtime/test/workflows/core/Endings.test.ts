@@ -78,6 +78,26 @@ transcript(
 )
 
 transcript(
+  "a sleep that has ended just after a failure is judged too, so that it cannot win a replay",
+  `
+  > step pay, step ship, sleep nap 50
+      attempt 1 of pay
+      attempt 1 of ship
+  > ship fails, at 50, commit
+      store ship
+      store nap
+      deliver ship
+  > drop pay, drop nap, body fails
+      [Failing]
+      judge
+  > nap is a rival
+      [Draining]
+      note ship (held)
+      note nap (late)
+  `
+)
+
+transcript(
   "a failure waits for the step beside it, whose result may lead to a compensation",
   `
   > step pay, step ship

@@ -41,6 +41,7 @@ const ends: Record<string, BodyEnd> = {
 
 const plain: Record<string, Input> = {
   "no rivals": { _tag: "Judged", judgement: { rivals: new Set(), mayCompensate: true } },
+  "nap is a rival": { _tag: "Judged", judgement: { rivals: new Set(["sleep/nap"]), mayCompensate: true } },
   "marked": { _tag: "Marked" },
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
@@ -53,6 +54,7 @@ class Player {
   private readonly journal = new Journal(0)
   private state: State
   private now = 0
+  private revision = 0
   private lines: Array<string> = []
 
   constructor() {
@@ -83,6 +85,7 @@ class Player {
       case "call":
       case "sleep":
       case "wait":
+      case "take":
         return this.input({
           _tag: "Ask",
           request: requestOf(first, second, words),
@@ -94,6 +97,13 @@ class Player {
           _tag: "Drop",
           key: state.steps.open.values().find(({ request }) => request.name === second)!.key
         })
+      case "stop":
+        return this.input({ _tag: "Stop", key: `step/${second}` })
+      case "send": {
+        const event = { id: String(++this.revision), name: second, exit: Exits.success(words[0]), bytes: 0 }
+        journal.unread.receive({ ...event, sentAt: this.now }, this.revision)
+        return this.input({ _tag: "Wake", topics: [second] })
+      }
       case "commit":
         return [...state.steps.in.storing].forEach((step) => this.input({ _tag: "Stored", step, stored: "committed" }))
       case "body":
@@ -162,23 +172,41 @@ class Player {
 const nameOf = ({ request }: Step): string => request.name
 
 const remarksOf = (entry: Format.Entry): string => {
-  const { attempts, dueAt, exit, isHeld, isLate, kind } = entry
+  const { attempts, dueAt, exit, isHeld, isLate, isStopped, kind, taken } = entry
   const remarks = [
     attempts?.isRunning && "running",
     attempts?.lost && `${attempts.lost} lost`,
     exit === undefined && dueAt !== undefined && `due at ${dueAt}`,
-    exit !== undefined && kind === "event" && !Format.hasEvent(entry) && "timed out",
+    exit !== undefined && kind === "event" && !Format.hasEvent(entry) && taken === undefined && "timed out",
+    taken?.exit._tag === "Success" && String(taken.exit.value),
+    isStopped && "stopped",
     isHeld && "held",
     isLate && "late"
   ].filter(Boolean)
   return remarks.length === 0 ? "" : ` (${remarks.join(", ")})`
 }
 
-/** `step pay with undo`, `step pay 2 times`, `call stock`, `sleep nap 5000`, `wait Paid` or `wait Paid 5000`. */
+/**
+ * `step pay with undo`, `step pay 2 times`, `step pay interruptible`, `call stock`, `sleep nap 5000`, `wait Paid` or `wait Paid 5000`.
+ * `take` waits for an event that repeats.
+ */
 const requestOf = (word: string, name: string, [first, second]: ReadonlyArray<string>): Request => {
   const hasUndo = second === "undo"
   if (word === "sleep") return { kind: "sleep", name, isOptional: true, wait: { millis: Number(first) } }
   if (word === "wait") return { kind: "event", name, topic: name, wait: { millis: Number(first ?? Infinity) } }
-  const policy = { ...defaults, isStoredFirst: hasUndo, attemptsMax: second === "times" ? Number(first) : Infinity }
+  if (word === "take") {
+    return {
+      kind: "event",
+      name,
+      topic: name.split("#")[0]!,
+      wait: { millis: Number(first ?? Infinity), repeats: true }
+    }
+  }
+  const policy = {
+    ...defaults,
+    isInterruptible: first === "interruptible",
+    isStoredFirst: hasUndo,
+    attemptsMax: second === "times" ? Number(first) : Infinity
+  }
   return { kind: word as Format.Kind, name, policy, outlastsBody: hasUndo || word === "call" }
 }

@@ -1,9 +1,8 @@
-/** Values without a schema as JSON. One that JSON would alter becomes an object with a single tag, such as `{ "$date": … }`. */
+/** Values without a schema as JSON. One that JSON would alter becomes an object with a single tag, such as `{ "$date": … }`. Browsers use it too. */
 // @effect-diagnostics globalDate:off
-import { Predicate } from "effect"
-import { encodeDefect } from "../storage/encoding/Codecs.ts"
 
 type Path = Array<string | number>
+type Plain = (error: Error) => unknown
 
 /** A value that cannot be stored. */
 export class Refused extends Error {
@@ -15,11 +14,11 @@ export const encode = (value: unknown): unknown =>
   value === undefined ? null : value === null ? { $null: true } : write(value, [])
 
 /** A copy of a value in which each error is plain data. */
-export const withoutErrors = (value: unknown): unknown => read(write(value, [], true))
+export const withoutErrors = (value: unknown, plain: Plain): unknown => read(write(value, [], plain))
 
 export const decode = (json: unknown): unknown => json === null ? undefined : read(json)
 
-const write = (value: unknown, parents: Array<object>, takesErrors = false): unknown => {
+const write = (value: unknown, parents: Array<object>, plain?: Plain): unknown => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value
   if (value === undefined) return { $undefined: true }
   // JSON has no -0, and a replay must get what the first pass has got.
@@ -27,12 +26,12 @@ const write = (value: unknown, parents: Array<object>, takesErrors = false): unk
   if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
   if (typeof value === "bigint") return { $bigint: String(value) }
   if (typeof value !== "object") throw refusal(`a ${typeof value}`)
-  if (takesErrors && value instanceof Error) return write(encodeDefect(value), [])
+  if (plain !== undefined && value instanceof Error) return write(plain(value), [])
   if (parents.includes(value)) throw refusal("a circular reference")
   parents.push(value)
   const json = writeObject(value, (part, name) => {
     try {
-      return write(part, parents, takesErrors)
+      return write(part, parents, plain)
     } catch (error) {
       if (error instanceof Refused) error.path.unshift(name)
       throw error
@@ -47,7 +46,7 @@ const writeObject = (value: object, part: (value: unknown, name: Path[number]) =
   if (value instanceof Date) return { $date: value.toJSON() }
   if (value.constructor === Map) return { $map: Array.from(value as Iterable<unknown>, part) }
   if (value.constructor === Set) return { $set: Array.from(value as Iterable<unknown>, part) }
-  if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") }
+  if (value instanceof Uint8Array) return { $bytes: toBase64(value) }
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
     throw refusal(`an instance of ${value.constructor.name}`)
@@ -61,7 +60,7 @@ const refusal = (what: string): Refused => new Refused(`${what} cannot be stored
 
 const read = (json: unknown): unknown => {
   if (Array.isArray(json)) return json.map(read)
-  if (!Predicate.isObject(json)) return json
+  if (typeof json !== "object" || json === null) return json
   const fields = Object.entries(json).map(([name, field]) => [name, read(field)] as const)
   const tag = fields.length === 1 ? tags.get(fields[0]![0]) : undefined
   return tag === undefined ? Object.fromEntries(fields) : tag(fields[0]![1] as never)
@@ -75,6 +74,13 @@ const tags = new Map<string, (content: never) => unknown>([
   ["$date", (text: string | null) => new Date(text ?? NaN)],
   ["$map", (pairs) => new Map(pairs)],
   ["$set", (elements) => new Set(elements)],
-  ["$bytes", (text) => Buffer.from(String(text), "base64")],
+  ["$bytes", (text) => fromBase64(String(text))],
   ["$object", Object.fromEntries]
 ])
+
+const toBase64 = (bytes: Uint8Array): string =>
+  globalThis.Buffer?.from(bytes).toString("base64") ??
+    btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))
+
+const fromBase64 = (text: string): Uint8Array =>
+  globalThis.Buffer?.from(text, "base64") ?? Uint8Array.from(atob(text), (character) => character.charCodeAt(0))

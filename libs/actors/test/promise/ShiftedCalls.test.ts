@@ -1,0 +1,84 @@
+/** Deploys that change the order or the payloads of the calls for one target. */
+import { expect, it, onTestFinished, vi } from "vitest"
+import { actor, event, stream, type WorkflowRun } from "../../src/promise.ts"
+import { flowOf, Go, open } from "./Programs.ts"
+
+const Ledger = actor("Ledger", {
+  initial: [] as Array<number>,
+  calls: { add: (self, amount: number) => self.state.push(amount) }
+})
+const Amounts = stream<number>("Amounts")
+const Amount = event<number>("Amount", { repeats: true })
+
+type Code = (run: WorkflowRun) => Promise<unknown>
+
+const send = (run: WorkflowRun, amount: number) => run.send(Ledger, "a").add(amount)
+const call = (run: WorkflowRun, amount: number) => run.call(Ledger, "a").add(amount)
+
+const inTurn = (way: typeof send | typeof call, ...amounts: Array<number>): Code => async (run) => {
+  for (const amount of amounts) await way(run, amount)
+}
+
+/** A run waits after `first`, and is then replayed with `next`. */
+const deployed = async (first: Code, next: Code) => {
+  const spy = vi.spyOn(console, "log").mockImplementation(() => {})
+  onTestFinished(() => spy.mockRestore())
+  const programOf = (code: Code) => ({
+    actors: [Ledger],
+    workflows: [flowOf(async (run) => (await code(run), await run.wait(Go)))]
+  })
+  const Flow = programOf(first).workflows[0]!
+  const app = await open(programOf(first))
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 hour")
+  await app.deploy(programOf(next))
+  await app.emit(Flow, "a", Go)
+  await app.skip("1 hour")
+  return {
+    amounts: await app.state(Ledger, "a"),
+    status: (await app.workflows.show(Flow, "a")).status,
+    isReported: /"a".* has the payload of another recorded one/.test(spy.mock.calls.join("\n"))
+  }
+}
+
+const emit = (run: WorkflowRun, amount: number) => run.emit(flowOf(async () => {}), "other", Amount, amount)
+
+it.each([
+  ["a message", send],
+  ["a call", call],
+  ["an append", (run: WorkflowRun, amount: number) => run.append(Amounts, amount)],
+  ["an event", emit]
+])("%s before a recorded one is reported", async (_, way) => {
+  expect((await deployed(inTurn(way, 5), inTurn(way, 7, 5))).isReported).toBe(true)
+})
+
+it("a message before several equal ones is reported", async () => {
+  expect((await deployed(inTurn(send, 5, 5), inTurn(send, 7, 5, 5))).isReported).toBe(true)
+})
+
+it("calls that get each other's results are reported", async () => {
+  expect((await deployed(inTurn(call, 5, 7), inTurn(call, 7, 5))).isReported).toBe(true)
+})
+
+it("a deploy that makes a countdown longer blocks no run", async () => {
+  expect(await deployed(inTurn(send, 7, 6), inTurn(send, 9, 8, 7, 6))).toMatchObject({
+    amounts: [7, 6, 7, 6],
+    status: "completed"
+  })
+})
+
+it.each([
+  ["changes payloads", [6, 8, 9], [5, 7, 9]],
+  ["swaps two messages", [7, 5], [5, 7]],
+  ["swaps them, and adds equal ones after them", [7, 5, 7, 5], [5, 7, 7, 5]]
+])("a deploy that %s is not reported", async (_, next, amounts) => {
+  expect(await deployed(inTurn(send, 5, 7), inTurn(send, ...next))).toEqual({
+    amounts,
+    status: "completed",
+    isReported: false
+  })
+})
+
+it("a deploy that removes an event blocks the run, because a later one would take its record", async () => {
+  expect((await deployed(inTurn(emit, 5, 7), inTurn(emit, 7))).status).toBe("blocked")
+})

@@ -1,0 +1,92 @@
+/** A body stops a step, and an interrupt aborts one. */
+import { once } from "node:events"
+import { expect, it } from "vitest"
+import { Failure } from "../../src/promise.ts"
+import { flowOf, Go, open } from "./Programs.ts"
+
+const one = { id: "one" }
+
+const works: Array<[string, (signal: AbortSignal) => Promise<unknown>, unknown]> = [
+  ["returns a part", (signal) => once(signal, "abort").then(() => "part"), "part"],
+  ["throws", (signal) => once(signal, "abort").then(() => signal.throwIfAborted()), undefined],
+  ["ignores its signal", () => new Promise(() => {}), undefined]
+]
+
+it.each(works)(
+  "a stopped step that %s has one attempt, and the same outcome in a replay",
+  async (_, work, expected) => {
+    const begun = Promise.withResolvers<void>()
+    const seen: Array<unknown> = []
+    const Flow = flowOf(async (run) => {
+      seen.push(
+        await run.step("answer", ({ attempt, signal }) => (begun.resolve(), seen.push(attempt), work(signal)), {
+          until: run.wait(Go)
+        })
+      )
+      await run.sleep("replay", "1 hour")
+    })
+    const app = await open({ workflows: [Flow], workflowCacheBytes: 0, patience: 100 })
+    await app.start(Flow, one)
+    await begun.promise
+    await app.emit(Flow, "one", Go)
+    await app.execute(Flow, one)
+    expect(seen).toEqual([1, expected, expected])
+  }
+)
+
+it.each(works)(
+  "an interrupt aborts an interruptible step that %s, and undoes what has a result",
+  async (_, work, expected) => {
+    const begun = Promise.withResolvers<void>()
+    const undone: Array<unknown> = []
+    const undo = (result: unknown) => void undone.push(result)
+    const Flow = flowOf(async (run) => {
+      await run.step("pay", () => "paid", { undo, interruptible: true })
+      await run.step("answer", ({ signal }) => (begun.resolve(), work(signal)), { undo, interruptible: true })
+    })
+    const app = await open({ workflows: [Flow], patience: 100 })
+    const startedAt = app.now()
+    await app.start(Flow, one)
+    await begun.promise
+    await app.workflows.repair(Flow, "one", { action: "interrupt" })
+    await expect(app.execute(Flow, one)).rejects.toThrow("interrupted")
+    expect(undone).toEqual([expected, "paid"].filter(Boolean))
+    expect(app.now() - startedAt).toBeLessThan(10_000)
+  }
+)
+
+it("a step that waits for its next attempt is stopped at once, and is not undone", async () => {
+  const seen: Array<unknown> = []
+  const Flow = flowOf(async (run) => {
+    const options = {
+      retry: { delay: "1 hour" },
+      undo: () => seen.push("undo"),
+      until: run.sleep("most", "1 minute")
+    } as const
+    throw new Error(String(await run.step("try", ({ attempt }) => Promise.reject(seen.push(attempt)), options)))
+  })
+  const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
+  await expect(app.execute(Flow, one)).rejects.toThrow("undefined")
+  expect(seen).toEqual([1])
+})
+
+it("seed 43280: a step that fails at its abort does not block a run that has failed beside it", async () => {
+  const undone: Array<string> = []
+  const Flow = flowOf(async (run) => {
+    await run.step("charge", () => {}, { undo: () => void undone.push("charge") })
+    const begun = Promise.withResolvers<void>()
+    await Promise.all([
+      run.step("check", () => begun.promise.then(() => Promise.reject(new Failure("declined")))),
+      run.step("book", async ({ signal }) => {
+        begun.resolve()
+        await once(signal, "abort")
+        throw new Failure("cancelled")
+      }, { interruptible: true, undo: () => void undone.push("book") })
+    ])
+  })
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, one)
+  await app.skip("1 minute")
+  expect(undone).toEqual(["charge"])
+  await expect(app.execute(Flow, one)).rejects.toThrow("declined")
+})

@@ -1,0 +1,149 @@
+/** Streams of actors and runs, in code and over HTTP. */
+import { expect, it } from "vitest"
+import * as z from "zod"
+import { actor, Failure, stream } from "../../src/promise.ts"
+import { flowOf, Go, keysOf, open } from "./Programs.ts"
+
+const Lines = stream("Lines", z.string())
+const Recent = stream<number>("Recent", { keep: 3 })
+const one = { id: "one" }
+const now = { follow: false }
+
+const Room = actor("Room", {
+  initial: 0,
+  streams: [Lines],
+  runAhead: true,
+  calls: {
+    async say(self, text: string) {
+      await self.append(Lines, text)
+      if (text === "rude") throw new Failure("no")
+    },
+    count: (self, times: number) => void Array.from({ length: times }, () => self.append(Recent, ++self.state)),
+    flood: (self) => void Array.from({ length: 10_001 }, () => self.append(Lines, "x")),
+    spread: (self) => void Array.from({ length: 17 }, (_, at) => self.append(stream(`S${at}`), 1)),
+    close: (self) => self.clear()
+  }
+})
+
+const valuesOf = <A>(entries: AsyncIterable<{ readonly value: A }>) => Array.fromAsync(entries, ({ value }) => value)
+
+it("a handler appends in its commit, and a reader goes on from its position, also after a clear", async () => {
+  const app = await open({ actors: [Room] })
+  const room = app.call(Room, "one")
+  const live = app.read(Room, "one", Lines)[Symbol.asyncIterator]()
+  const first = live.next()
+  await Promise.allSettled(["a", "rude", "b", "c"].map((text) => room.say(text)))
+  const after = (await first).value.position
+  expect(await valuesOf(app.read(Room, "one", Lines, { after, ...now }))).toEqual(["b", "c"])
+  expect(await valuesOf(app.read(Room, "one", Lines, { last: 1, ...now }))).toEqual(["c"])
+  expect([(await live.next()).value.value, (await live.next()).value.value]).toEqual(["b", "c"])
+  await room.close()
+  await room.say("d")
+  expect((await live.next()).value.value).toBe("d")
+  expect(await valuesOf(app.read(Room, "one", Lines, { after, ...now }))).toEqual(["d"])
+  await live.return!()
+})
+
+it("a capped stream frees its old entries, and tells a reader how many it has missed", async () => {
+  const { keys, layer } = keysOf()
+  const app = await open({ actors: [Room], layer })
+  await app.call(Room, "one").count(1)
+  const [first] = await Array.fromAsync(app.read(Room, "one", Recent, now))
+  for (let times = 0; times < 5; times++) await app.call(Room, "one").count(2)
+  expect(await Array.fromAsync(app.read(Room, "one", Recent, { after: first!.position, ...now })))
+    .toMatchObject([{ value: 9, missed: 7 }, { value: 10 }, { value: 11 }])
+  expect(await keys("stream/")).toHaveLength(2)
+})
+
+it("a reader tells a failed attempt from the next, and a replay appends nothing", async () => {
+  const Flow = flowOf(async (run) => {
+    await run.append(Lines, "question")
+    await run.step("answer", async ({ append, attempt }) => {
+      await append(Lines, `a${attempt}`)
+      await run.append(Lines, `b${attempt}`)
+      if (attempt === 1) throw new Error("cut")
+    })
+    await run.sleep("replay", "1 hour")
+    await run.append(Lines, "end")
+  })
+  const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
+  await app.start(Flow, one)
+  const [entries] = await Promise.all([Array.fromAsync(app.read(Flow, "one", Lines)), app.execute(Flow, one)])
+  const grouped = (field: "step" | "attempt") =>
+    [...Map.groupBy(entries, (entry) => entry[field]).values()].map((all) => all.map(({ value }) => value).join())
+  expect(grouped("attempt")).toEqual(["question,end", "a1,b1", "a2,b2"])
+  expect(grouped("step")).toEqual(["question,end", "a1,b1,a2,b2"])
+})
+
+it.each([3, 20_000])("%i entries and the labels of a run go with it", async (count) => {
+  const { keys, layer } = keysOf()
+  const Flow = flowOf((run) => run.step("write", async ({ append }) => {
+    run.label({ customer: "acme" })
+    for (let at = 0; at < count; at++) await Promise.all([append(Lines, String(at)), append(Recent, at)])
+  }))
+  const app = await open({ workflows: [Flow], layer })
+  for (const id of ["one", "two"]) await app.execute(Flow, { id })
+  expect((await valuesOf(app.read(Flow, "one", Lines))).map(Number)).toEqual([...Array(count).keys()])
+  expect((await keys("stream/")).length).toBeLessThan(5 + count / 100)
+  await app.workflows.repair(Flow, "two", { action: "purge" })
+  await app.skip("8 days")
+  expect(await keys("stream/", "label/", "request/")).toEqual([])
+})
+
+it("a long stream goes with its actor", async () => {
+  const { keys, layer } = keysOf()
+  const app = await open({ actors: [Room], layer })
+  await app.call(Room, "one").flood()
+  await app.call(Room, "one").close()
+  await app.skip("1 minute")
+  expect(await keys("stream/", "output/", "discarded/")).toEqual([])
+})
+
+it("mistakes and limits are named", async () => {
+  const app = await open({ actors: [Room] })
+  await expect(app.call(Room, "one").say(5 as never)).rejects.toThrow("does not fit the stream Lines")
+  await expect(app.call(Room, "one").say("é".repeat(600_000))).rejects.toThrow("has 1200002 bytes")
+  await expect(app.call(Room, "one").spread()).rejects.toThrow("may have 16 streams")
+  await expect(valuesOf(app.read(Room, "one", Lines, { after: "7" }))).rejects.toThrow("is no position")
+})
+
+it("server-sent events resume at Last-Event-ID, and end with their run", async () => {
+  const Flow = flowOf(async (run) => {
+    await run.append(Lines, "a\n\nid: 1")
+    await run.wait(Go)
+    await run.append(Lines, "b")
+  })
+  const app = await open({ workflows: [Flow], expose: [{ workflow: Flow, streams: [Lines] }] })
+  const get = (path: string, id = "") =>
+    app.fetch(new Request(`http://localhost/stream/Flow/${path}`, { headers: { "last-event-id": id } }))
+  const eventsOf = async (response: Response) =>
+    [...(await response.text()).matchAll(/^id: (.*)\ndata: (.*)/gm)].map(([, id, data]) => ({
+      id,
+      value: JSON.parse(data!).value
+    }))
+  await app.start(Flow, one)
+  const live = await get("one/Lines")
+  await app.emit(Flow, "one", Go)
+  const all = await eventsOf(live)
+  expect(all.map(({ value }) => value)).toEqual(["a\n\nid: 1", "b"])
+  expect(await eventsOf(await get("one/Lines?last=0", all[0]!.id))).toEqual(all.slice(1))
+  const others = await Promise.all([
+    get("one/Lines", all[1]!.id),
+    get("one/Recent"),
+    get("two/Lines"),
+    get("one/Lines?last=x")
+  ])
+  expect(others.map(({ status }) => status)).toEqual([204, 404, 404, 400])
+})
+
+it("a wrong or a late append in a listener pauses the run, and throws nothing there", async () => {
+  const listener = Promise.withResolvers<(line: never) => Promise<void>>()
+  const Flow = flowOf((run) =>
+    run.step("listen", ({ append }) => new Promise(() => listener.resolve((line) => append(Lines, line))))
+  )
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, one)
+  for (const line of ["a", 5, "late"]) await (await listener.promise)(line as never)
+  await app.skip(0)
+  expect(await app.workflows.show(Flow, "one")).toMatchObject({ status: "paused", streams: [{ entries: 1 }] })
+})

@@ -1,0 +1,70 @@
+/** The client for browsers, over a connection that breaks. */
+import { expect, expectTypeOf, it } from "vitest"
+import { client } from "../../src/browser.ts"
+import { open } from "../promise/Programs.ts"
+import * as Shop from "./Shop.ts"
+
+const connect = async (alter: (response: Response) => Response = (response) => response, retryMillis?: number) => {
+  const app = await open(Shop.program)
+  const fetch = async (url: string, init: RequestInit) =>
+    alter(await app.fetch(new Request(url, init), { basePath: "/api" }))
+  return { app, api: client<typeof Shop>("http://localhost/api/", { fetch, retryMillis }) }
+}
+
+it("values, failures and types are those of the definitions", async () => {
+  const { api } = await connect()
+  const cart = api.call("Cart", "a/b ü")
+  const value = { at: new Date(5), big: 1n, bytes: Buffer.from([1]), map: new Map([[1, null]]) }
+  expect(await cart.echo(value)).toEqual(value)
+  await expect(cart.refuse()).rejects.toMatchObject({
+    message: "sold out",
+    code: "failed",
+    data: { until: new Date(5) }
+  })
+  // @ts-expect-error The payload is a number.
+  await expect(cart.add("5")).rejects.toMatchObject({ status: 400, issues: [{ path: [] }] })
+  await expect(api.state("Cart", "..")).rejects.toThrow("is no id")
+  expectTypeOf(await api.state("Cart", "one")).toEqualTypeOf<{ total: number }>()
+  expectTypeOf(await cart.who()).toEqualTypeOf<string | null>()
+})
+
+it("a request whose answer is lost takes effect once", async () => {
+  let requests = 0
+  const { api, app } = await connect((response) =>
+    requests++ % 2 === 0 ? new Response("gateway", { status: 502 }) : response
+  )
+  await api.send("Cart", "one").add(1)
+  expect(await api.call("Cart", "one").add(2, { idempotencyKey: "ключ" })).toBe(3)
+  const key = await api.start("Order", { items: 2 })
+  for (const item of ["tea", "cup"]) await api.emit("Order", key, "Item", item)
+  await api.result("Order", key)
+  expect(await Array.fromAsync(api.read("Order", key, "Notes"), ({ value }) => value)).toEqual(["tea", "cup"])
+  expect(await app.workflows.count()).toMatchObject([{ count: 1 }])
+})
+
+it("a request without an answer ends in doubt", async () => {
+  const { api } = await connect(() => new Response("gateway", { status: 502 }), 0)
+  await expect(api.call("Cart", "one").add(1)).rejects.toMatchObject({ code: "deadline_exceeded" })
+})
+
+it("a reader resumes when its connection ends within an event, and stops at its signal", async () => {
+  const { api } = await connect((response) => {
+    let left = 150
+    const cut = new TransformStream<Uint8Array>({
+      transform(bytes, controller) {
+        controller.enqueue(bytes.subarray(0, left))
+        if ((left -= bytes.length) <= 0) controller.terminate()
+      }
+    })
+    return new Response(response.body?.pipeThrough(cut), response)
+  })
+  const items = ["tea", "a: b\n\n", "ü\u2028", "cup"]
+  const key = await api.start("Order", { id: "one", items: items.length })
+  const read = Array.fromAsync(api.read("Order", key, "Notes"), ({ value }) => value)
+  for (const item of items) await api.emit("Order", key, "Item", item)
+  expect(await read).toEqual(items)
+  expect((await Array.fromAsync(api.changes("Order", key))).at(-1)?.status).toBe("completed")
+  const stop = new AbortController()
+  expect(await Array.fromAsync(api.changes("Cart", "one", { signal: stop.signal }), (state) => (stop.abort(), state)))
+    .toEqual([{ total: 0 }])
+})

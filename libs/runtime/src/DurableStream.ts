@@ -1,0 +1,94 @@
+/**
+ * Streams that an actor or a run appends to, and that readers follow from any position. `docs/guides/actors/streams.md` is the manual.
+ *
+ * **Example** (Append in a step)
+ *
+ * ```ts
+ * import { DurableStream, Workflows } from "dkv/actors"
+ * import { Effect, Schema } from "effect"
+ *
+ * const Tokens = DurableStream.make("Tokens", { value: Schema.String })
+ *
+ * const answer = Workflows.step("answer", Effect.forEach(["a", "b"], (token) => DurableStream.append(Tokens, token)))
+ * ```
+ */
+import type { ClientError } from "@dkv/client"
+import { Effect, type Schema, Stream } from "effect"
+import * as Definitions from "./actors/Definitions.ts"
+import { Actors } from "./actors/Service.ts"
+import type { AdminError } from "./admin/AdminError.ts"
+import * as Following from "./admin/Following.ts"
+import * as Limits from "./base/Limits.ts"
+import type { Entry, ReadOptions } from "./streams/Reader.ts"
+import { codecOf } from "./workflows/journal/Exits.ts"
+import * as Appends from "./workflows/steps/Appends.ts"
+import * as Given from "./base/Given.ts"
+
+export type { Entry, ReadOptions }
+
+export interface DurableStream<Value extends Schema.Top = Schema.Top> {
+  readonly name: string
+  readonly value: Value
+  readonly keep: number
+}
+
+/** Each actor and each run has its own stream of this name. With `keep`, that has only so many of its newest entries. */
+export const make = <Value extends Schema.Top>(
+  name: string,
+  { keep = Infinity, value, ...others }: { readonly value: Value; readonly keep?: number | undefined }
+): DurableStream<Value> => {
+  if (typeof name !== "string" || name === "" || name.length > Limits.namePartLengthMax) {
+    throw new Error(`a stream needs a name of 1 to ${Limits.namePartLengthMax} characters as its first argument`)
+  }
+  Given.refuseSurplus(`the stream ${name}`, others, ["value", "keep"])
+  if (keep !== Infinity && !(Number.isInteger(keep) && keep >= 1)) {
+    throw new Error(`keep of the stream ${name} is a number of entries from 1, not ${Given.shown(keep)}`)
+  }
+  return { name, value, keep }
+}
+
+/**
+ * Appends to the stream of the present actor or run. In a handler, it is part of the commit. In a body, it is a step. In a step,
+ * entries are stored in batches, and all before its result. A value above the limit of size is a defect.
+ */
+export const append = <Value extends Schema.Top>(
+  { keep, name, value: schema }: DurableStream<Value>,
+  value: Value["Type"]
+): Effect.Effect<void, never, Value["EncodingServices"]> =>
+  Effect.flatMap(
+    codecOf(schema).encode(value),
+    (json) => Appends.append({ name, keep, json: JSON.stringify(json ?? null) })
+  )
+
+/**
+ * Follows the stream of an actor or a run. That of a run ends when the run has finished. It fails with the reason `NotFound` if there is
+ * no such run, and with `Invalid` for a wrong position.
+ */
+export const read = <Value extends Schema.Top>(
+  owner: { readonly name: string } | { readonly _tag: string },
+  id: string,
+  { name, value: schema }: DurableStream<Value>,
+  options: ReadOptions = {}
+): Stream.Stream<Entry<Value["Type"]>, AdminError | ClientError, Actors | Value["DecodingServices"]> => {
+  const { decode } = codecOf(schema)
+  const which = "_tag" in owner
+    ? { kind: "workflow", type: owner._tag } as const
+    : { kind: "actor", type: owner.name } as const
+  if ((which.kind === "actor" && Definitions.of(owner) === undefined) || typeof id !== "string") {
+    return Stream.die(new Error("read needs an actor or a workflow, then its id or key as a text, and then the stream"))
+  }
+  return Stream.suspend(() => {
+    let { after } = options
+    return Actors.use(({ exposed }) => Following.stream(exposed, { ...options, ...which, after, id, name })).pipe(
+      Effect.map(({ entries, position }) => {
+        after = position
+        return Stream.mapArray(entries, (all) => (after = all.at(-1)!.position, all))
+      }),
+      Following.throughOutages
+    )
+  }).pipe(
+    Stream.mapArrayEffect((all) =>
+      Effect.orDie(Effect.forEach(all, (entry) => Effect.map(decode(entry.value), (value) => ({ ...entry, value }))))
+    )
+  )
+}

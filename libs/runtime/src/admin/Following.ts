@@ -1,0 +1,156 @@
+/** Follows the progress of a run, and the streams of an actor or a run. That needs only the store, so it outlasts a runner. */
+import { type Client, ClientError } from "@dkv/client"
+import { Cause, Effect, Option, Schedule, type Scope, Stream } from "effect"
+import { Actors } from "../actors/Service.ts"
+import { isOutage, untilAnswered } from "../base/Retries.ts"
+import type { Problem } from "../delivery/relay/Problem.ts"
+import type { Target } from "../delivery/relay/Target.ts"
+import { indexKeyOf } from "../streams/Format.ts"
+import { type Entry, mistakeOf, Reader, type ReadOptions } from "../streams/Reader.ts"
+import * as Format from "../workflows/journal/Format.ts"
+import * as Labels from "../workflows/journal/Labels.ts"
+import * as Requests from "../workflows/journal/Requests.ts"
+import { AdminError } from "./AdminError.ts"
+import type { Failure } from "./Application.ts"
+import * as Executions from "./Executions.ts"
+import * as Limits from "../base/Limits.ts"
+
+export type Source = Pick<Target, "follow" | "store">
+
+export interface Progress {
+  readonly key: string
+  readonly status: Format.Status
+  readonly labels: Labels.Values
+}
+
+/** The status and the labels of a run: now, and after each change. A slow reader gets only the newest. It ends with the run. */
+export const changes = (
+  workflow: string | { readonly _tag: string },
+  key: string
+): Stream.Stream<Progress, AdminError | ClientError, Actors> =>
+  throughOutages(
+    Actors.use(({ exposed }) =>
+      progress(exposed, { name: typeof workflow === "string" ? workflow : workflow._tag, id: key })
+    )
+  )
+
+/** Opens a stream again while the cluster does not answer. */
+export const throughOutages = <A, R>(
+  open: Effect.Effect<Stream.Stream<A, Failure>, Failure, R>
+): Stream.Stream<A, Failure, Exclude<R, Scope.Scope>> =>
+  Stream.retry(Stream.unwrap(open), Schedule.while(Schedule.spaced(Limits.retryMillis), ({ input }) => isOutage(input)))
+
+/** Fails at once if there is no such run. */
+export const progress = Effect.fnUntraced(
+  function*(
+    source: Source,
+    which: Executions.Execution
+  ): Effect.fn.Return<Stream.Stream<Progress, Failure>, Failure, Scope.Scope> {
+    const { store, store: { layout } } = source
+    const { envelope: { address, requestId }, ownKey: key = which.id } = (yield* Executions.find(store, which)).start
+    const changed = yield* Effect.forEach(
+      [layout.keyed(address, "head", ""), layout.replies(requestId)],
+      (key) => watch(source, key)
+    )
+    const next = Effect.andThen(
+      Effect.raceAllFirst(changed),
+      untilAnswered(Executions.find(store, { ...which, id: address.entityId }))
+    )
+    return Stream.fromEffectRepeat(next).pipe(
+      Stream.takeUntil(({ result }) => result?._tag === "Complete"),
+      Stream.map(({ head, result }) => ({
+        key,
+        status: Format.statusOf(result, head),
+        labels: Labels.own(head?.labels?.values, {})
+      })),
+      Stream.changesWith((one, other) => JSON.stringify(one) === JSON.stringify(other))
+    )
+  }
+)
+
+export interface Wanted extends ReadOptions {
+  readonly kind: "actor" | "workflow"
+  readonly type: string
+  /** The id of the actor, or the key of the run. */
+  readonly id: string
+  readonly name: string
+}
+
+export interface Opened {
+  /** That before the first entry. */
+  readonly position: string
+  /** No entry is left, and none will come. */
+  readonly isOver: boolean
+  readonly entries: Stream.Stream<Entry, Failure>
+}
+
+/** Fails at once if there is no such run. After that, it waits through an outage. */
+export const stream = Effect.fnUntraced(
+  function*(source: Source, wanted: Wanted): Effect.fn.Return<Opened, Failure, Scope.Scope> {
+    const { store, store: { client, layout } } = source
+    const { follow = true, id, kind, name, type } = wanted
+    const mistake = mistakeOf(wanted)
+    if (mistake !== undefined) return yield* AdminError.of("Invalid", mistake)
+    const run = kind === "workflow" ? yield* Executions.find(store, { name: type, id }) : undefined
+    const owner = run?.start.envelope.address ?? { entityType: type, entityId: id }
+    const readIndex = Effect.map(client.get(indexKeyOf(layout, owner)), Option.getOrUndefined)
+    const reader = new Reader(store, owner, name, yield* readIndex, wanted)
+    let isFinal = !follow || run?.result?._tag === "Complete"
+    let mayHaveEnded = false
+    const news: Array<Effect.Effect<unknown, ClientError>> = []
+    if (!isFinal) news.push(Effect.map(yield* watch(source, indexKeyOf(layout, owner)), (index) => reader.see(index)))
+    if (!isFinal && run !== undefined) {
+      news.push(
+        Effect.map(yield* watch(source, layout.replies(run.start.envelope.requestId)), () => mayHaveEnded = true)
+      )
+    }
+    const lookAtRun = Effect.gen(function*() {
+      const found = yield* Requests.find(store, owner)
+      const isSame = found?.created === run!.created
+      // The watch of the index may be later than that of the result.
+      if (isSame && found.result?._tag === "Complete") reader.see(yield* readIndex)
+      else if (!isSame) {
+        return yield* AdminError.of(
+          "NotFound",
+          `the workflow ${type} "${id}" has finished, and was removed with its streams`
+        )
+      }
+      isFinal = found.result?._tag === "Complete"
+      mayHaveEnded = false
+    })
+    const next = Effect.gen(function*() {
+      while (!reader.isBehind) {
+        if (isFinal) return yield* Cause.done()
+        yield* mayHaveEnded ? untilAnswered(lookAtRun) : Effect.raceAllFirst(news)
+      }
+      const entries = yield* untilAnswered(reader.read())
+      if (entries.length > 0 || !isFinal) return entries
+      return yield* AdminError.of(
+        "NotFound",
+        `the rest of the stream ${name} of ${type} "${id}" was removed while it was read`
+      )
+    })
+    return {
+      position: reader.position,
+      isOver: isFinal && !reader.isBehind,
+      entries: Stream.flattenIterable(Stream.fromEffectRepeat(next))
+    }
+  }
+)
+
+/** Its result returns the key now, and then after each change. */
+const watch = (
+  { follow }: Source,
+  key: string
+): Effect.Effect<Effect.Effect<Client.KeyValue | undefined, ClientError>, ClientError, Scope.Scope> =>
+  Effect.mapBoth(follow(key), {
+    onSuccess: Effect.mapError(errorOf),
+    onFailure: ({ message }) => new ClientError({ reason: "Refused", message })
+  })
+
+const errorOf = ({ code, message }: Problem): ClientError =>
+  new ClientError(
+    code === "permission_denied"
+      ? { reason: "Invalid", detail: "PermissionDenied", message }
+      : { reason: "Unavailable", message }
+  )

@@ -1,0 +1,45 @@
+/**
+ * A start can be repeated, because each key has one run. That is not so if the schema generates the key:
+ *
+ *     With `id: z.uuid().default(randomUUID)`, each `POST /start` of `{}` has another key.
+ *
+ * So the first payload of such a request is stored under its idempotency key, and each repeat starts that one.
+ */
+import { Transaction } from "@dkv/client"
+import { Clock, Effect, Option } from "effect"
+import { hash } from "node:crypto"
+import { Actors } from "../actors/Service.ts"
+import type { Operation } from "../delivery/relay/Operation.ts"
+import * as Problem from "../delivery/relay/Problem.ts"
+import * as Records from "../storage/Records.ts"
+import { entityOf } from "../workflows/journal/Format.ts"
+
+/** Returns `generated`, or the payload of an earlier request with the same idempotency key and the same body. */
+export const firstPayload = Effect.fnUntraced(
+  function*(
+    { idempotencyKey, payload, type }: Operation,
+    generated: unknown
+  ): Effect.fn.Return<unknown, Problem.Problem, Actors> {
+    const { sender, store: { client, layout } } = yield* Actors
+    const key = layout.result(
+      entityOf({ workflowName: type, executionId: "start" }),
+      hash("sha256", JSON.stringify([idempotencyKey, payload]))
+    )
+    const listed: Records.Finished = { keys: [key.slice(layout.prefix.length)] }
+    const outcome = yield* Effect.mapError(
+      client.transact({
+        if: [Transaction.isMissing(key)],
+        then: {
+          payload: Transaction.put(key, JSON.stringify(generated)),
+          listing: Transaction.put(
+            layout.finished("idempotencyKeys", yield* Clock.currentTimeMillis, sender.nextId()),
+            Records.encode(listed)
+          )
+        },
+        else: { first: Transaction.get(key) }
+      }),
+      Problem.ofClient
+    )
+    return outcome.succeeded ? generated : Records.decode(Option.getOrThrow(outcome.results.first))
+  }
+)

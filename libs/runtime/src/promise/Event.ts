@@ -1,0 +1,73 @@
+/** Events, and `run.wait`. */
+import { Effect, Option } from "effect"
+import * as Workflows from "../Workflows.ts"
+import type { Body } from "../workflows/body/Body.ts"
+import * as Steps from "../workflows/steps/Steps.ts"
+import * as Waits from "../workflows/steps/Waits.ts"
+import { type Bridge, current } from "./Bridge.ts"
+import type { EventType } from "./Caller.ts"
+import * as Demand from "./Demand.ts"
+import * as Fields from "./Fields.ts"
+import * as Schemas from "./Schemas.ts"
+
+interface Options {
+  /** Each wait takes the next event of this name. Without it, a run has only the first one. Default false. */
+  readonly repeats?: boolean | undefined
+}
+
+const checkEvent = Fields.known("repeats")
+const checkWait = Fields.known("timeout", "drop")
+
+/** Defines an event that runs can wait for. The schema checks its value, and may be left out. */
+export const event = <Input = void, Output = Input>(
+  name: string,
+  schema?: Schemas.Standard<Input, Output> | Options,
+  options?: Options
+): EventType<Input, Output> => {
+  if (Schemas.areOptions<Options>(schema)) return event(name, undefined, schema)
+  checkEvent(`the event ${name}`, options)
+  if (options?.repeats === true) observeRaces()
+  return {
+    effect: Workflows.event(name, { success: Schemas.of<Input>(schema), repeats: options?.repeats }),
+    parse: (input) => Schemas.parse(schema, input)
+  }
+}
+
+/**
+ * A body that defines the first such event of its process gets another pass:
+ *
+ *     `Promise.race([run.wait(event("Reply", { repeats: true })), …])` has read `Promise.race` before that got its wrapper.
+ */
+const observeRaces = (): void => {
+  if (Demand.observeRaces((members) => current()?.takers.onRace(members))) current()?.replay()
+}
+
+export const wait = (
+  body: Body,
+  bridge: Bridge,
+  { effect, parse }: EventType,
+  options?: Waits.Options<unknown>
+): Promise<unknown> => {
+  checkWait("wait", options)
+  const received = (value: unknown = true): unknown => value
+  const valueOf = Option.match({ onNone: () => undefined, onSome: (sent) => received(parse(sent)) })
+  if (!Waits.repeats(effect)) return bridge.perform(Effect.map(Workflows.wait(effect, options), valueOf), "wait")
+  Steps.check("wait", effect.name, bridge.context())
+  const { drop, timeout } = options ?? {}
+  const waited = Waits.next(body, effect, { timeout, drop: drop && ((sent) => drop(received(parse(sent)))) })
+  const result = Effect.flatMap(waited, Effect.transposeOption)
+  let isOver = false
+  return Demand.make(({ reject, resolve }) => {
+    if (isOver) return () => {}
+    const close = bridge.takers.begin(effect.name, body.results)
+    const operation = bridge.operate(
+      "wait",
+      (end) => bridge.fork(Effect.map(result, valueOf), (exit) => (close(), end(exit)))
+    )
+    operation.then(resolve, reject)
+    return () => {
+      isOver = operation.isSettled
+      bridge.withdraw(operation)
+    }
+  }, bridge.takers.unreadOf(effect.name))
+}

@@ -1,0 +1,37 @@
+/** An application that opens at its first use. */
+// @effect-diagnostics asyncFunction:off
+import { Record } from "effect"
+import * as Identity from "../actors/Identity.ts"
+import * as InProgram from "../admin/InProgram.ts"
+import type { Application, Opened } from "./App.ts"
+import type { Perform } from "./Bridge.ts"
+import * as Caller from "./Caller.ts"
+
+export const make = (open: () => Promise<Opened>): Application => {
+  let opening: Promise<Opened> | undefined
+  let ready: Opened | undefined
+  const opened = (): Promise<Opened> => opening ??= open().then((one) => ready = one)
+  const perform: Perform = async (effect) => (await opened()).perform(effect)
+  const iterating = (name: "changes" | "list" | "read") =>
+    async function*(...given: ReadonlyArray<unknown>): AsyncIterable<never> {
+      yield* Reflect.apply((await opened()).app[name], undefined, given) as AsyncIterable<never>
+    }
+  // The first use has reported a failure to open.
+  const close = async (): Promise<void> => await opening?.then(({ app }) => app.close(), () => {})
+  return {
+    ...Caller.make(perform),
+    isReady: () => ready?.app.isReady() === true,
+    as: (user) => Caller.make((effect) => perform(Identity.as(user)(effect))),
+    changes: iterating("changes"),
+    list: iterating("list"),
+    read: iterating("read"),
+    workflows: Record.map(
+      { ...InProgram },
+      (_, name) => async (...given: ReadonlyArray<unknown>) =>
+        Reflect.apply((await opened()).app.workflows[name], undefined, given) as never
+    ),
+    fetch: async (request, options) => (await opened()).app.fetch(request, options),
+    close,
+    [Symbol.asyncDispose]: close
+  }
+}

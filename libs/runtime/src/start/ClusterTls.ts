@@ -1,0 +1,55 @@
+/**
+ * `DKV_ACTORS_TLS`, with which the certificates of the cluster also secure the calls to runners. It is off by default, because a
+ * runner that requires them refuses the processes that call without them.
+ */
+import { ClientConfig } from "@dkv/client/internal"
+import type { Credentials } from "@dkv/tls"
+import { type Config, Effect } from "effect"
+import { ActorsError } from "../base/ActorsError.ts"
+import * as Security from "../network/Security.ts"
+import * as Options from "../Options.ts"
+
+export const variable = "DKV_ACTORS_TLS"
+
+export interface OfMember {
+  readonly peerTls?: Credentials.Files | undefined
+  readonly clientTls?: Security.ClientPort | undefined
+}
+
+type Read<A> = Effect.Effect<A | undefined, ActorsError | Config.ConfigError>
+
+const wrong = (message: string): ActorsError => new ActorsError({ message })
+
+const givenMode: Read<Security.OfCluster["mode"]> = Effect.gen(function*() {
+  const text = yield* Options.variable(variable)
+  const mode = Security.modes.find((each) => each === text?.toLowerCase())
+  if (text === undefined || mode !== undefined) return mode
+  return yield* wrong(`${variable} "${text}" is not known: write require, or accept or dial during a move to TLS`)
+})
+
+export const ofReplica = ({ clientTls, peerTls }: OfMember): Read<Security.OfCluster> =>
+  Effect.gen(function*() {
+    const mode = yield* givenMode
+    if (mode === undefined) return undefined
+    if (peerTls !== undefined && clientTls !== undefined) return { mode, own: peerTls, forClients: clientTls }
+    return yield* wrong(
+      `${variable} needs a member with TLS for members and clients: set DKV_CERTS_DIR to its directory from dkvctl cert create`
+    )
+  })
+
+export const withoutMember = (isRunner: boolean): Read<Security.OfCluster> =>
+  Effect.gen(function*() {
+    const mode = yield* givenMode
+    if (mode === undefined) return undefined
+    if (isRunner) {
+      return yield* wrong(
+        `${variable} uses the certificates of a runner's own member, and this runner has none: ` +
+          "set DKV_ACTORS_CA_FILE, DKV_ACTORS_CERT_FILE and DKV_ACTORS_KEY_FILE in its place"
+      )
+    }
+    const { tls } = yield* ClientConfig.config
+    if (typeof tls === "object") return { mode, own: { ...tls, trustedCaFile: tls.caFile } }
+    return yield* wrong(
+      `${variable} needs the certificate of a user: set DKVCTL_CERTS_DIR to its directory from dkvctl cert user`
+    )
+  })

@@ -1,0 +1,170 @@
+/** The browser's client. `docs/guides/actors/browser.md` is the manual. Its imports from other folders are types, except for JSON. */
+// @effect-diagnostics asyncFunction:off globalFetch:off
+import type { Progress } from "../admin/Following.ts"
+import * as Json from "../base/Json.ts"
+import type { ActorType, EventType, Methods, PayloadOf, ResultOf, StateOf, WorkflowType } from "../promise/Caller.ts"
+import type { StreamType } from "../promise/Stream.ts"
+import type { Entry, ReadOptions } from "../streams/Reader.ts"
+import { follow } from "./Following.ts"
+import { errorOf, type Options, repeat, RequestError } from "./Requests.ts"
+
+interface Abortable {
+  readonly signal?: AbortSignal | undefined
+}
+
+interface Once extends Abortable {
+  /** Give one to repeat a request yourself, as after a reload. Default: a random one. */
+  readonly idempotencyKey?: string | undefined
+}
+
+type Names<All, Kind> = { [Name in keyof All & string]: All[Name] extends Kind ? Name : never }[keyof All & string]
+
+/** JSON has no `undefined`. */
+type Received<A> = A extends void ? null : A
+
+type Calls<Actor, Way extends string> = {
+  readonly [Name in keyof Methods<Actor, Way>]: Methods<Actor, Way>[Name] extends (payload: infer P) => Promise<infer A>
+    ? (payload: P, options?: Once) => Promise<Way extends "send" ? void : Received<A>>
+    : never
+}
+
+/** `All` has the definitions by their names, as a module that exports them does. */
+export interface Client<All> {
+  readonly call: <Name extends Names<All, ActorType>>(actor: Name, id: string) => Calls<All[Name], "call">
+  readonly send: <Name extends Names<All, ActorType>>(actor: Name, id: string) => Calls<All[Name], "send">
+  readonly state: <Name extends Names<All, ActorType>>(
+    actor: Name,
+    id: string,
+    options?: Abortable
+  ) => Promise<Received<StateOf<All[Name]>>>
+  /** Starts a run unless its key has one, and returns that key. */
+  readonly start: <Name extends Names<All, WorkflowType>>(
+    workflow: Name,
+    payload: PayloadOf<All[Name]>,
+    options?: Once
+  ) => Promise<string>
+  /** Starts a run unless its key has one, and waits for its result. */
+  readonly execute: <Name extends Names<All, WorkflowType>>(
+    workflow: Name,
+    payload: PayloadOf<All[Name]>,
+    options?: Once
+  ) => Promise<Received<ResultOf<All[Name]>>>
+  /** Waits for the result of a run that exists, however long that takes. */
+  readonly result: <Name extends Names<All, WorkflowType>>(
+    workflow: Name,
+    key: string,
+    options?: Abortable
+  ) => Promise<Received<ResultOf<All[Name]>>>
+  readonly emit: <Name extends Names<All, EventType>>(
+    workflow: Names<All, WorkflowType>,
+    key: string,
+    event: Name,
+    ...value: undefined extends ResultOf<All[Name]> ? [value?: ResultOf<All[Name]>, options?: Once]
+      : [value: ResultOf<All[Name]>, options?: Once]
+  ) => Promise<void>
+  /** Follows the state of an actor, or the status and the labels of a run. */
+  readonly changes: <Name extends Names<All, ActorType | WorkflowType>>(
+    type: Name,
+    id: string,
+    options?: Abortable
+  ) => AsyncIterable<All[Name] extends ActorType ? Received<StateOf<All[Name]>> : Progress>
+  /** Follows a stream. It resumes after a lost connection, and misses and repeats nothing. */
+  readonly read: <Name extends Names<All, StreamType>>(
+    type: Names<All, ActorType | WorkflowType>,
+    id: string,
+    stream: Name,
+    options?: ReadOptions & Abortable
+  ) => AsyncIterable<Entry<All[Name] extends StreamType<never, infer A> ? Received<A> : never>>
+}
+
+/** `base` is where the server has mounted `app.fetch`, such as `/api`. A request rejects with `RequestError`. */
+export const client = <All>(
+  base: string,
+  { fetch: ask = (url, init) => fetch(url, init), retryMillis = 60_000 }: Options = {}
+): Client<All> => {
+  const urlOf = (path: ReadonlyArray<string>): string => {
+    // A URL would resolve the dots, and reach another route.
+    const wrong = path.findIndex((part) => typeof part !== "string" || /^\.{0,2}$/.test(part))
+    if (wrong >= 0) {
+      throw new RequestError(0, {
+        code: "invalid_argument",
+        message: `${JSON.stringify(path[wrong])} is no id: give a text that is not empty`
+      })
+    }
+    return [base.replace(/\/$/, ""), ...path.map(encodeURIComponent)].join("/")
+  }
+  const request = (path: ReadonlyArray<string>, signal: AbortSignal | undefined, init?: object): Promise<never> =>
+    repeat(
+      async (failures) => {
+        // A dead connection is silent. The server holds a call or a wait for up to 30 s, and a slow upload gets more time in each attempt.
+        const timeout = AbortSignal.timeout((/call|result/.test(path[0]!) ? 40_000 : 10_000) + 5000 * failures)
+        const response = await ask(urlOf(path), {
+          headers: {},
+          ...init,
+          signal: AbortSignal.any([timeout, signal ?? timeout])
+        })
+        if (!response.ok || !response.headers.get("content-type")?.includes("json")) throw await errorOf(response)
+        return decode(await response.json())
+      },
+      retryMillis,
+      signal
+    )
+  const post = async (
+    path: ReadonlyArray<string>,
+    payload: unknown,
+    { idempotencyKey, signal }: Once = {}
+  ): Promise<never> => {
+    const key = idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")
+    return await request(path, signal, {
+      method: "POST",
+      headers: {
+        // Fastify refuses an empty body of this type.
+        ...payload !== undefined && { "content-type": "application/json" },
+        "idempotency-key": String.fromCharCode(...new TextEncoder().encode(key))
+      },
+      body: payload === undefined ? null : JSON.stringify(Json.encode(payload))
+    })
+  }
+  const calls = (route: string) => (type: string, id: string): never =>
+    new Proxy(
+      {},
+      {
+        get: (_, name) =>
+          typeof name === "string" && name !== "then"
+            ? (payload: unknown, options?: Once) => post([route, type, id, name], payload, options)
+            : undefined
+      }
+    ) as never
+  const start = async (type: string, payload: unknown, options?: Once): Promise<string> =>
+    (await post(["start", type], payload, options) as Progress).key
+  const result = async (type: string, key: string, options?: Abortable): Promise<never> => {
+    while (true) {
+      const found: Progress & { readonly result: never } = await request(["result", type, key], options?.signal)
+      if (found.status === "completed") return found.result
+    }
+  }
+  const events = (
+    path: ReadonlyArray<string>,
+    { signal, ...given }: ReadOptions & Abortable = {}
+  ): AsyncIterable<never> => {
+    const query = new URLSearchParams(
+      Object.entries(given).flatMap(([name, value]): Array<[string, string]> =>
+        value === undefined ? [] : [[name, String(value)]]
+      )
+    )
+    return follow((headers, signal) => ask(`${urlOf(path)}?${query}`, { headers, signal }), decode, signal)
+  }
+  return {
+    call: calls("call"),
+    send: calls("send"),
+    state: (type, id, options) => request(["state", type, id], options?.signal),
+    start,
+    execute: async (type, payload, options) => await result(type, await start(type, payload, options), options),
+    result,
+    emit: async (type, key, name, ...[value, options]) => void await post(["emit", type, key, name], value, options),
+    changes: (type, id, options) => events(["changes", type, id], options),
+    read: (type, id, name, options) => events(["stream", type, id, name], options)
+  }
+}
+
+const decode = (json: unknown): never => (Json.decode(json) ?? null) as never

@@ -1,0 +1,82 @@
+/** The requests of the browser's client, and when they are repeated. */
+// @effect-diagnostics asyncFunction:off newPromise:off globalTimers:off globalDate:off globalRandom:off globalFetch:off extendsNativeError:off
+import * as Json from "../base/Json.ts"
+import type { Problem } from "../delivery/relay/Problem.ts"
+
+export interface Options {
+  /** Wrap `fetch` to add a token or other headers. Default: that of the browser, which sends the cookies of its own site. */
+  readonly fetch?:
+    | ((url: string, init: RequestInit & { headers: Record<string, string> }) => Promise<Response>)
+    | undefined
+  /** How long a request is repeated after its first failure. Default 60 000. */
+  readonly retryMillis?: number | undefined
+}
+
+/** A request has failed for good. After the `code` `deadline_exceeded`, it may have taken effect. */
+export class RequestError extends Error {
+  override readonly name = "RequestError"
+  /** That of HTTP, or 0 without an answer. */
+  readonly status: number
+  /** Undefined if the answer is not one of dkv. */
+  readonly code: Problem["code"] | undefined
+  /** The fields of a payload that do not fit its schema. */
+  readonly issues: Problem["issues"]
+  /** The data of a `Failure`, whose message this error has. */
+  readonly data: unknown
+
+  constructor(status: number, { code, error, issues, message }: Partial<Problem>) {
+    const failure = (error ?? {}) as { readonly message?: string; readonly data?: unknown }
+    super(failure.message ?? message ?? `the server has answered with the status ${status}`)
+    this.status = status
+    this.code = code
+    this.issues = issues
+    this.data = Json.decode(failure.data)
+  }
+}
+
+export const errorOf = async (response: Response): Promise<RequestError> =>
+  new RequestError(response.status, Object(await response.json().catch(() => ({}))))
+
+/** Any other error comes from the network. */
+export const isFinal = (error: unknown): boolean =>
+  error instanceof RequestError && ![429, 502, 503, 504].includes(error.status)
+
+export const pause = (failures: number, signal: AbortSignal | undefined): Promise<void> =>
+  new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener("abort", end)
+      resolve()
+    }
+    const timer = setTimeout(end, signal?.aborted ? 0 : Math.min(100 * 2 ** failures, 2500) * (1 + Math.random()))
+    signal?.addEventListener("abort", end)
+  })
+
+/** Repeats an attempt while the network or the application is down. */
+export const repeat = async <A>(
+  attempt: (failures: number) => Promise<A>,
+  millis: number,
+  signal: AbortSignal | undefined
+): Promise<A> => {
+  let deadline: number | undefined
+  let isInDoubt = false
+  for (let failures = 0;; failures++) {
+    try {
+      return await attempt(failures)
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (isFinal(error)) throw error
+      const { code, message, status = 0 } = error as Partial<RequestError>
+      isInDoubt ||= code !== "unavailable"
+      if (Date.now() >= (deadline ??= Date.now() + millis)) {
+        throw isInDoubt
+          ? new RequestError(status, {
+            code: "deadline_exceeded",
+            message: `the request may have taken effect: ${message}`
+          })
+          : error
+      }
+      await pause(failures, signal)
+    }
+  }
+}

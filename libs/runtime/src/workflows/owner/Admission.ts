@@ -1,0 +1,99 @@
+/**
+ * The limits of a whole run. Its body begins only when it has all its places, so a run in a queue takes no memory. It keeps them
+ * until it finishes. The ticket is in an entry, where a runner of layout 2 finds and releases it too.
+ */
+import { Clock, Context, Effect } from "effect"
+import { isDeepStrictEqual } from "node:util"
+import type { Definition } from "../body/Body.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type * as Labels from "../journal/Labels.ts"
+import * as Rules from "../journal/Rules.ts"
+import type { Loaded } from "./Stops.ts"
+
+/** What a workflow makes of a payload. */
+export interface Terms {
+  readonly rules: ReadonlyArray<Rules.Rule>
+  readonly labels: Labels.Values
+}
+
+/** An annotation of a workflow. The function throws at a mistake. */
+export const TermsOf: Context.Reference<((payload: unknown) => Terms) | undefined> = Context.Reference<
+  ((payload: unknown) => Terms) | undefined
+>("@dkv/actors/Terms", { defaultValue: () => undefined })
+
+export type Verdict =
+  | { readonly _tag: "Admitted" }
+  | { readonly _tag: "Queued"; readonly entry: Format.Entry }
+  | { readonly _tag: "Blocked"; readonly reason: string }
+
+const admitted: Verdict = { _tag: "Admitted" }
+const key = Format.keyOf(Format.limitStep)
+
+/** A run that has begun and is ending needs no place. One that is interrupted before that ends without its body if it gets none. */
+export const isNeeded = ({ journal }: Loaded, { workflow }: Definition): boolean =>
+  (Context.get(workflow.annotations, TermsOf) !== undefined || journal.entries.has(key)) && !journal.isUndoing &&
+  (!journal.isInterrupted || journal.entries.values().every(({ exit, kind }) => kind === "limit" && exit === undefined))
+
+export const admit = Effect.fnUntraced(
+  function*(run: Loaded, { context, workflow }: Definition): Effect.fn.Return<Verdict> {
+    const { journal, rows, writer } = run
+    const terms = yield* Exits.codecOf(workflow.payloadSchema).decode(Format.payloadOf(journal.start!)).pipe(
+      Effect.map((payload) => Context.get(workflow.annotations, TermsOf)?.(payload)),
+      Effect.provideContext(context),
+      Effect.exit
+    )
+    if (terms._tag === "Failure") {
+      return { _tag: "Blocked", reason: `its payload gives no valid limit or labels: ${Exits.reasonOf(terms.cause)}` }
+    }
+    const { labels = {}, rules = [] } = terms.value ?? {}
+    if (journal.head?.labels === undefined && Object.keys(labels).length > 0) {
+      journal.labels = labels
+      writer.add({ fill: (changes) => rows.label(changes, labels) })
+    }
+    // A deploy, or the payload of a new round, may give other keys.
+    const { ticket } = journal.entries.get(key) ?? {}
+    const keysOf = (all: ReadonlyArray<{ readonly key: string }>): Array<string> => all.map(({ key }) => key)
+    if (ticket !== undefined && !isDeepStrictEqual(keysOf([...ticket.before ?? [], ticket]), keysOf(rules))) {
+      yield* leave(run)
+    }
+    return rules.length === 0 || journal.entries.get(key)?.exit !== undefined ? admitted : yield* queue(run, rules)
+  }
+)
+
+/** Gives the places up, so that the run queues again. An entry that is open at a crash asks for them again too. */
+export const leave = Effect.fnUntraced(function*({ journal, lock, rows, shared, writer }: Loaded) {
+  const entry = journal.entries.get(key)
+  if (entry === undefined) return
+  yield* writer.commit((changes) => rows.putEntry(changes, { ...entry, exit: undefined }))
+  yield* shared.limiter.release(lock, entry.ticket!)
+  journal.entries.delete(key)
+  yield* writer.commit((changes) => rows.removeEntry(changes, entry))
+})
+
+const queue = Effect.fnUntraced(function*(run: Loaded, rules: ReadonlyArray<Rules.Rule>): Effect.fn.Return<Verdict> {
+  const { journal, lock, rows, shared, writer } = run
+  const { address, requestId } = journal.start!.envelope
+  const put = (entry: Format.Entry): void => {
+    journal.entries.set(key, entry)
+    writer.add({ fill: (changes) => rows.putEntry(changes, entry) })
+  }
+  const startedAt = yield* Clock.currentTimeMillis
+  if (!journal.entries.has(key)) {
+    // The ticket is in the journal before it is in the queue, so the run gives it up however it ends.
+    const ticket = Rules.ticketOf(rules, `${Format.timeOf(requestId)}-${requestId}`)
+    put({ ...Format.limitStep, startedAt, isOptional: true, ticket })
+    yield* writer.flush()
+  }
+  const entry = journal.entries.get(key)!
+  const { dueAt = 0, turns = 0 } = entry
+  if (startedAt < dueAt) return { _tag: "Queued", entry }
+  const needsTurn = Rules.needsTurn(rules, entry, startedAt)
+  const { at, isReserved, waitsFor } = yield* shared.limiter.enter(lock, entry.ticket!, rules, address, needsTurn)
+  const now = yield* Clock.currentTimeMillis
+  if (!isReserved || at! > now) {
+    return { _tag: "Queued", entry: { ...entry, waitsFor, dueAt: at, turns: isReserved ? turns + 1 : undefined } }
+  }
+  put({ ...entry, waitsFor: undefined, dueAt: undefined, turns: undefined, endedAt: now, exit: Exits.success() })
+  return admitted
+})

@@ -1,0 +1,55 @@
+/** Commits what a pass does, in its order. */
+import { Effect } from "effect"
+import type { Edits } from "../journal/Labels.ts"
+import type { Owner } from "../pass/Pass.ts"
+import * as Children from "../steps/Children.ts"
+import type { Loaded } from "./Stops.ts"
+
+export const of = (
+  { journal, rows, shared, writer }: Loaded,
+  onResult: () => void
+): Pick<Owner, "put" | "append" | "label" | "onWork" | "markUndoing"> => {
+  /** A step may report its progress faster than the store commits. Then only the newest labels are written. */
+  let unstored: { readonly edits: Edits; readonly position: number } | undefined
+  return {
+    put: (entry, own, done, appended) =>
+      writer.add({
+        own,
+        fill: (changes) => {
+          rows.putEntry(changes, entry)
+          if (entry.taken !== undefined) rows.removeUnread(changes, entry.taken)
+          if (appended !== undefined) rows.append(changes, [appended])
+        },
+        done: (stored) => {
+          done(stored)
+          if (entry.exit !== undefined && entry.position !== undefined) onResult()
+        }
+      }),
+    append: (take, source, done) => writer.add({ fill: (changes) => rows.append(changes, take(), source), done }),
+    label: (edits, position) => {
+      const isPlanned = unstored !== undefined
+      unstored = { edits: { ...unstored?.edits, ...edits }, position }
+      if (isPlanned) return
+      writer.add({
+        fill: (changes) => {
+          rows.label(changes, unstored!.edits, unstored!.position)
+          unstored = undefined
+        }
+      })
+    },
+    onWork: (since) => {
+      if (journal.head?.status !== "blocked") return
+      writer.add({
+        fill: (changes) => journal.head?.status === "blocked" && rows.setStatus(changes, { status: "running", since })
+      })
+    },
+    markUndoing: (body, failure) => {
+      const { exit, finalizers } = body
+      const mark = finalizers.isEmpty && exit !== undefined
+        ? Effect.void
+        : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations: !finalizers.isEmpty, failure }))
+      const awaits = (key: string): boolean => Children.isWanted(body, key)
+      return journal.isInterrupted ? Effect.andThen(Children.interruptAll(shared, journal, awaits), mark) : mark
+    }
+  }
+}

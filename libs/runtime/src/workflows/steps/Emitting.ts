@@ -1,0 +1,99 @@
+/** Sends an event to a run. In a body, that is a step. */
+import { Clock, Effect } from "effect"
+import { ActorError } from "../../base/ActorError.ts"
+import * as Limits from "../../base/Limits.ts"
+import { isFull, persistently } from "../../base/Retries.ts"
+import * as Warnings from "../../base/Warnings.ts"
+import type { Headroom } from "../../delivery/outbox/Headroom.ts"
+import * as Changes from "../../storage/Changes.ts"
+import type { Address } from "../../storage/Layout.ts"
+import { type Body, Current } from "../body/Body.ts"
+import { type Job, repeaterOf, Within } from "../body/Task.ts"
+import { digestOf } from "../core/Payloads.ts"
+import * as Format from "../journal/Format.ts"
+import * as Queueing from "../journal/Queueing.ts"
+import * as Requests from "../journal/Requests.ts"
+import { Later, match, once } from "./InBody.ts"
+import * as Waits from "./Waits.ts"
+
+export interface Parts extends Requests.Access {
+  readonly headroom: Headroom
+  /** Limits the warnings of a caller's fiber. */
+  readonly withWarnings: <A>(effect: Effect.Effect<A>) => Effect.Effect<A>
+}
+
+/** Effect's engine has no option for an idempotency key, so `Workflows.emit` adds it to the definition. */
+export interface Definition extends Waits.Event {
+  readonly idempotencyKey?: string | undefined
+}
+
+/** An event that repeats may die with `ActorError`. */
+export const send = Effect.fnUntraced(
+  function*(parts: Parts, address: Address, definition: Definition, { exit, name }: Format.Event) {
+    const { executionId, workflowName } = Format.referenceOf(address)
+    const repeats = Waits.repeats(definition)
+    const numbers = (yield* Effect.service(Current))?.races?.numbersOf(name)
+    const signal = persistently("send an event to a workflow")(
+      Requests.signal(parts, address, { name, exit, numbers }, address)
+    )
+    const dropped = `the event "${name}" for the workflow ${workflowName} ${executionId} is dropped, ` +
+      "because that run has an event with this name already, or has been removed. " +
+      "To deliver each one, define the event with { repeats: true }"
+    const sent = repeats
+      ? queue(parts, address, { name, exit, idempotencyKey: definition.idempotencyKey })
+      : Effect.flatMap(
+        signal,
+        (isStored) => isStored ? Effect.void : Warnings.warn(`${workflowName} ${name}`, dropped)
+      )
+    yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body) => {
+      if (repeats || body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName) {
+        const step = emitNameOf(body, `${workflowName}/${executionId}/${name}`)
+        return once(body, { name: step, digest: digestOf(exit), isOptional: !repeats }, sent, "transactional")
+      }
+      const isRace = Format.isRace(name)
+      return Effect.andThen(
+        once(body, { name, isOptional: true, isAlwaysWanted: true }, isRace ? signal : sent, "plain"),
+        isRace ? Effect.asVoid(Waits.event(body, { ...definition, name }, { isOwn: true })) : Effect.void
+      )
+    })
+  }
+)
+
+const queue = Effect.fnUntraced(function*(parts: Parts, address: Address, sent: Queueing.Sent) {
+  const job = yield* Within
+  const transaction = yield* Changes.current
+  const refuse = (message: string, cause?: Error): Effect.Effect<never> =>
+    Effect.die(new ActorError({ message, cause }))
+  const title = `the event "${sent.name}"`
+  if (transaction === undefined && !(yield* parts.headroom.forNewWork(2 * JSON.stringify(sent).length))) {
+    return yield* refuse(`${title} was not stored: ${yield* parts.headroom.explain}`)
+  }
+  return yield* Effect.catchTags(Queueing.send(parts, address, { ...sent, step: repeaterOf(yield* Effect.fiber) }), {
+    Refused: (cause): Effect.Effect<Later | void> => {
+      if (cause.reason === "Full" && job?.step.request.kind === "send") return later(job, cause.message)
+      // A handler or a step would be tried again in vain.
+      return cause.reason === "Ended" && (transaction ?? job) !== undefined
+        ? Effect.logWarning(`${cause.message}. Its execution id is ${address.entityId}`)
+        : refuse(cause.message, cause)
+    },
+    PersistenceError: (cause) =>
+      refuse(`${title} ${isFull(cause.cause) ? "was not" : "may or may not be"} stored: ${cause.message}`, cause)
+  })
+})
+
+/** A body waits for a receiver that is behind. It looks again after as long as it has waited, up to a minute. */
+const later = Effect.fnUntraced(function*({ state, step }: Job, why: string): Effect.fn.Return<Later> {
+  const now = yield* Clock.currentTimeMillis
+  const millis = Math.min(Math.max(now - step.entry.startedAt, Limits.attemptPauseMillis), Limits.stepPauseMillisMax)
+  yield* Warnings.warn(why, `${Format.titleOf(state.journal.start!)} waits, because ${why}`)
+  return new Later(now + millis)
+})
+
+/** Each event to another run is a step of its own. Released journals have the first one with a name under that name alone. */
+const emitNameOf = (body: Body, plain: string): string => {
+  const { isUndoing, journal } = body.state
+  const numbered = body.numbered("send", plain)
+  const entry = journal.entries.get(`send/${plain}`)
+  const isFirst = numbered.endsWith(plain) || numbered.endsWith(`${plain}#1`)
+  return isFirst && entry !== undefined && (entry.isUndo === true) === isUndoing ? plain : numbered
+}

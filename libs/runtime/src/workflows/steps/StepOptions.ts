@@ -1,0 +1,51 @@
+/** Finds the options of a step that would have no effect, although their writer relies on them. */
+import { Schedule } from "effect"
+import * as Given from "../../base/Given.ts"
+import * as Rules from "../journal/Rules.ts"
+
+type Limits = Rules.Rule | ReadonlyArray<Rules.Rule> | undefined
+
+interface Options {
+  readonly retry?: object | boolean | undefined
+  readonly limit?: Limits
+  readonly undo?: unknown
+}
+
+const limitFields: ReadonlyArray<string> = ["key", "concurrent", "perMinute", "priority"]
+const limitSynonyms = { concurrent: /concurren|parallel|^(?:max|limit)$/i, perMinute: /^per[A-Z_]|^(?:rate|rp[ms])$/ }
+
+const retryFields = ["attempts", "for", "maxDelay", "delay", "then"]
+const retrySynonyms = {
+  attempts: /attempt|tries|^(?:max|limit|times|count)$/i,
+  for: /duration/i,
+  maxDelay: /^max.*(?:delay|interval)/i,
+  delay: /^(?:initial|min|base)?(?:delay|interval)(?:ms|millis|seconds)?$/i
+}
+
+export const mistakeOf = ({ limit, retry, undo }: Options): string | undefined => {
+  if (undo && typeof undo !== "function") {
+    return `undo is ${Given.shown(undo)}: write a function, as in undo: () => refund()`
+  }
+  if (Schedule.isSchedule(retry)) {
+    return `retry of a step takes no Schedule: write for example { attempts: 3, delay: "1 second" }`
+  }
+  // It may come from `isFlaky && { … }`, which means the default.
+  if (retry === false) {
+    Given.warn("retry", "retry: false has no effect on a step. For one attempt, write retry: { attempts: 1 }")
+  }
+  const inRetry = typeof retry === "boolean" ? undefined : Given.mistyped("retry", retry, retryFields, retrySynonyms)
+  if (inRetry !== undefined || limit === undefined) return inRetry
+  return [limit].flat().map((rule) => Given.mistyped("limit", rule, limitFields, limitSynonyms)).find(Boolean)
+}
+
+/** Throws at a mistake, and shows what was given. */
+export const rulesOf = (given: Limits): ReadonlyArray<Rules.Rule> => {
+  if ([given].flat().some((rule) => rule !== undefined && rule?.key === undefined)) {
+    throw new Error(`the limit ${Given.shown(given)} has no key: write for example { key: "mail", concurrent: 5 }`)
+  }
+  try {
+    return Rules.of(given)
+  } catch (cause) {
+    throw new Error(`${(cause as Error).message}. The limit is ${Given.shown(given)}`)
+  }
+}
