@@ -112,7 +112,7 @@ export class FakeCluster {
     )
 
   readonly service = Cluster.of({
-    client: Effect.die(new Error("the fake cluster has no client")),
+    client: Effect.fail(new ClusterError({ reason: "Failed", message: "the fake cluster has no client" })),
     put: (key, value, options = {}) =>
       this.counted(this.compared(key, options.ifRevision, () => {
         if (options.ttlMillis !== undefined) this.calls.push(["ttl", options.ttlMillis])

@@ -7,6 +7,7 @@ import { argument, help, textOption, toggle } from "../Params.ts"
 import { wrong } from "../UsageError.ts"
 import * as Answers from "./Answers.ts"
 import * as CallCommands from "./CallCommands.ts"
+import * as FollowCommands from "./FollowCommands.ts"
 import { flags, handlers, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("actors").pipe(Command.withSharedFlags(flags))
@@ -159,6 +160,7 @@ export const actors = group.pipe(
     shards,
     states,
     state,
+    FollowCommands.stream(handlers(group), "actor", { type, id }),
     ...CallCommands.ofActors(handlers(group), { type, id }),
     space,
     inbox,

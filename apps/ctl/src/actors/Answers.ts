@@ -1,6 +1,6 @@
 /** What the commands about actors and workflows print. */
 import { Phrases } from "@dkv/protocol/internal"
-import type { Executions, Page, Purging, RunRepairs, Usage, Views } from "@dkv/runtime/internal/admin"
+import type { Executions, Page, Purging, RunRepairs, Streams, Usage, Views } from "@dkv/runtime/internal/admin"
 import type { Answer } from "../Answer.ts"
 import * as Cells from "./Cells.ts"
 
@@ -90,15 +90,31 @@ export const stuck: (page: Page<Views.Stuck>) => Answer = paged<Views.Stuck>("me
 const outcome = ({ error, result }: Views.Progress): string =>
   error !== undefined ? Cells.shortError(error) : (result ?? undefined) === undefined ? "" : Cells.shortJson(result)
 
-export const workflows = paged<Views.Workflow>("workflows", {
+const ofRun: Columns<Views.Workflow> = {
   name: ({ name }) => Cells.text(name),
   id: ({ id }) => Cells.text(id),
   status: ({ status }) => status,
   started: ({ startedMillis }) => Cells.time(startedMillis),
   payload,
-  outcome,
+  outcome: (run) => outcome(run) || awaitedLimit(run),
   key: ({ key = "" }) => Cells.text(key)
-})
+}
+
+const awaitedLimit = ({ waitsFor }: Views.Workflow): string =>
+  waitsFor === undefined ? "" : `waits for limit ${Cells.text(waitsFor)}`
+
+const labels = (run: Views.Workflow): string =>
+  Object.entries(run.labels ?? {}).map(([name, value]) => Cells.text(`${name}=${value}`)).join(", ")
+
+/** Without labels, the key stays the last column, where scripts expect it. */
+export const workflows = (page: Page<Views.Workflow>): Answer =>
+  paged("workflows", page.items.some((run) => run.labels !== undefined) ? { ...ofRun, labels } : ofRun)(page)
+
+export const streams = (items: ReadonlyArray<Streams.Kept>): Answer =>
+  paged<Streams.Kept>("streams", {
+    name: ({ name }) => Cells.text(name),
+    entries: ({ entries }) => String(entries)
+  })({ items })
 
 export const counts = (items: ReadonlyArray<Executions.Count>): Answer =>
   paged<Executions.Count>("counts", {
@@ -129,13 +145,27 @@ export const workflow = (details: Executions.Details): Answer => ({
 
 const isDue = ({ dueMillis, status }: Views.Step): boolean => status === "running" && dueMillis !== undefined
 
-const notesOfRun = ({ key, parents, waits }: Executions.Details) => [
+const notesOfRun = ({ key, parents, round, streams = [], unread, waits, ...run }: Executions.Details) => [
   key !== undefined && `key ${Cells.text(key)}`,
-  firstOf(waits, ({ kind, name, startedMillis }) => `waits for ${kind} ${name} since ${Cells.time(startedMillis)}`),
+  round &&
+  `round ${round.number}${
+    round.startedMillis === undefined ? "" : `, first step at ${Cells.time(round.startedMillis)}`
+  }`,
+  run.labels && `labels ${labels(run)}`,
+  firstOf(waits.filter(({ isWorking }) => isWorking), ({ kind, name }) => `works on ${kind} ${name}`),
+  firstOf(
+    waits.filter(({ isWorking, kind }) => !isWorking && kind !== "limit"),
+    ({ kind, name, startedMillis }) => `waits for ${kind} ${name} since ${Cells.time(startedMillis)}`
+  ),
+  awaitedLimit(run),
+  unread && `${unread.count} unread: ${Cells.text([...new Set(unread.first.map(({ name }) => name))].join(", "))}`,
+  ...streams.map(({ entries, name }) => `stream ${Cells.text(name)} (${entries})`),
   firstOf(parents, ({ id, name }) => `parent ${name}/${id}`)
 ]
 
 const notesOfStep = (step: Views.Step) => [
+  step.isWorking && "working",
+  (step.value ?? null) !== null && `value ${Cells.shortJson(step.value)}`,
   step.failedAttempts && `${step.failedAttempts} failed attempt${step.failedAttempts === 1 ? "" : "s"}`,
   isDue(step) && outcome(step),
   step.limit !== undefined && `limit ${Cells.text(step.limit)}`

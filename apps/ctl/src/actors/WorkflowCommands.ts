@@ -1,5 +1,5 @@
 /** The commands below `dkvctl workflows`. */
-import { Executions, listMax, RunRepairs, Signals } from "@dkv/runtime/internal/admin"
+import { type AdminError, Executions, listMax, RunRepairs, Signals } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
@@ -11,6 +11,7 @@ import { wrong } from "../UsageError.ts"
 import * as Answers from "./Answers.ts"
 import * as CallCommands from "./CallCommands.ts"
 import * as Cells from "./Cells.ts"
+import * as FollowCommands from "./FollowCommands.ts"
 import { flags, handlers, type Names, optional, paging, text } from "./Group.ts"
 
 const group = Command.make("workflows").pipe(Command.withSharedFlags(flags))
@@ -26,15 +27,35 @@ const filter = {
     Flag.optional,
     Flag.map(Option.getOrUndefined)
   ),
+  label: Flag.String("label").pipe(
+    Flag.withMetavar("NAME=VALUE"),
+    Flag.withDescription("Only those with this label. Repeat it for those that have several"),
+    Flag.atLeast(0)
+  ),
+  waitsFor: text("waits-for", "Only those that wait for the limit with this key", "KEY"),
   since: text("since", "Only those started since then: an age such as 1h, or a date such as 2026-03-01T14:30Z", "TIME"),
   until: text("until", "Only those started before then", "TIME")
 }
 
+/** The texts of a filter that may have escapes. */
+const namesOf = ({ label = [], name, waitsFor }: Executions.TextFilter): Names => ({
+  name,
+  limit: waitsFor,
+  ...Object.fromEntries(label.map((text, at) => [`label ${at + 1}`, text]))
+})
+
+const filterOf = (given: Executions.TextFilter, plain: Names): Effect.Effect<Executions.Filter, AdminError> =>
+  Executions.filterOf({
+    ...given,
+    name: plain.name,
+    waitsFor: plain.limit,
+    label: given.label?.map((_, at) => plain[`label ${at + 1}`]!)
+  })
+
 const executions = Command.make("list", { ...filter, ...paging }, (given) =>
   list(
-    { name: given.name },
-    (store, names) =>
-      Effect.flatMap(Executions.filterOf({ ...given, ...names }), (filter) => Executions.list(store, filter, given)),
+    namesOf(given),
+    (store, names) => Effect.flatMap(filterOf(given, names), (filter) => Executions.list(store, filter, given)),
     Answers.workflows
   )).pipe(help(
     "List the runs, the newest first",
@@ -43,9 +64,8 @@ const executions = Command.make("list", { ...filter, ...paging }, (given) =>
 
 const count = Command.make("count", filter, (given) =>
   Effect.asVoid(read(
-    { name: given.name },
-    (store, names) =>
-      Effect.flatMap(Executions.filterOf({ ...given, ...names }), (filter) => Executions.count(store, filter)),
+    namesOf(given),
+    (store, names) => Effect.flatMap(filterOf(given, names), (filter) => Executions.count(store, filter)),
     Answers.counts
   ))).pipe(help("Count the runs by name and status"))
 
@@ -73,13 +93,15 @@ interface Target extends Executions.TextFilter {
 
 /** `names` are those of the action, which may have escapes. */
 const repair = Effect.fnUntraced(function*<Given extends Names>(
-  { all, id, name, since, status, until }: Target,
+  given: Target,
   names: Given,
   actionOf: (names: Given) => RunRepairs.Action
 ) {
+  const { all, id, label, name, since, status, until, waitsFor } = given
   if (all === (id !== undefined)) return yield* wrong("give either the name and the key of a run, or --all")
   if (name !== undefined && id !== undefined) {
     if ((status ?? since ?? until) !== undefined) return yield* wrong("--status, --since and --until need --all")
+    if ((label?.[0] ?? waitsFor) !== undefined) return yield* wrong("--label and --waits-for need --all")
     yield* change(
       { ...names, name, id },
       (store, plain) =>
@@ -91,9 +113,9 @@ const repair = Effect.fnUntraced(function*<Given extends Names>(
     )
     return
   }
-  const { reason, refused, runs } = yield* change({ ...names, name }, (store, plain) =>
+  const { reason, refused, runs } = yield* change({ ...names, ...namesOf(given) }, (store, plain) =>
     Effect.flatMap(
-      Executions.filterOf({ name: plain.name, status, since, until }),
+      filterOf(given, plain),
       (filter) =>
         Effect.flatMap(
           Signals.checked(store, filter, actionOf(plain)),
@@ -159,8 +181,13 @@ const signal = Command.make(
   "signal",
   {
     ...target,
-    event: optional(argument("event", "The name of the DurableDeferred, such as Approved")),
-    json: optional(argument("json", "Its value, if it has one"))
+    event: optional(argument("event", "The name of the event, such as Approved")),
+    json: optional(argument("json", "Its value, if it has one")),
+    repeats: toggle(
+      "repeats",
+      "The event repeats. Needed only if it is not exposed, and the run has not waited for it yet"
+    ),
+    idempotencyKey: text("idempotency-key", "Of the repeated events with this name and key, a run gets only the first")
   },
   Effect.fnUntraced(function*(given) {
     const [id, event, json] = afterKey(given, given.event, given.json)
@@ -169,12 +196,18 @@ const signal = Command.make(
       try: (): unknown => json === undefined ? undefined : JSON.parse(json),
       catch: () => wrong(`the value ${Cells.text(json!)} is not JSON: a text needs quotes, such as '"yes"'`)
     })
-    yield* repair({ ...given, id }, { event }, ({ event }) => ({ action: "signal", event, value }))
+    yield* repair({ ...given, id }, { event }, ({ event }) => ({
+      action: "signal",
+      event,
+      value,
+      repeats: given.repeats || undefined,
+      idempotencyKey: given.idempotencyKey
+    }))
   })
 ).pipe(
   help(
     "Send an event to a run",
-    "Exit code 1 if the run has this event already, or has finished. If the workflow exposes events, the name and the value are checked."
+    "Exit code 1 if the run has finished, has too many unread events, or has this single event already. If the workflow exposes events, the name and the value are checked."
   )
 )
 
@@ -183,6 +216,8 @@ export const workflows = group.pipe(
     executions,
     count,
     show,
+    FollowCommands.changes(handlers(group), { name, id }),
+    FollowCommands.stream(handlers(group), "workflow", { type: name, id }),
     ...CallCommands.ofWorkflows(handlers(group), { name, id }),
     signal,
     resume,
@@ -197,6 +232,7 @@ export const workflows = group.pipe(
     { command: "dkvctl workflows list Order --status failed --since 1h", description: "New orders that have failed" },
     { command: "dkvctl workflows show Order order-17 -w table", description: "The steps of one" },
     { command: "dkvctl workflows signal Order order-17 Approved true", description: "Send it an event" },
+    { command: "dkvctl workflows stream Chat ann Tokens --follow", description: "A stream as it grows" },
     { command: "dkvctl workflows resume Order --all --status paused", description: "Go on after an outage" }
   ])
 )

@@ -4,6 +4,11 @@ import type { Admin, Findings } from "@dkv/protocol"
 import { Option } from "effect"
 import type { Answer } from "../Answer.ts"
 import type { Reply } from "./ClusterStatus.ts"
+import type { Finding } from "./RunnerFindings.ts"
+
+interface Report extends Pick<Findings.Report, "members"> {
+  readonly findings: ReadonlyArray<Finding>
+}
 
 export interface StatusAnswer {
   /** Its lines and its JSON array have one element for each given endpoint. Its table has all members. */
@@ -39,7 +44,7 @@ const head = [
   "disk"
 ]
 
-export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Findings.Report): StatusAnswer => {
+export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Report): StatusAnswer => {
   const given = replies.map(({ endpoint, status }): Row => ({
     endpoint,
     status,

@@ -9,6 +9,7 @@ import * as Params from "../Params.ts"
 import * as Session from "../Session.ts"
 import { Screen } from "../terminal/Screen.ts"
 import * as Text from "../terminal/Text.ts"
+import * as RunnerFindings from "./RunnerFindings.ts"
 import * as SpaceSentence from "./SpaceSentence.ts"
 import * as StatusAnswers from "./StatusAnswers.ts"
 import * as ClusterStatus from "./ClusterStatus.ts"
@@ -22,7 +23,8 @@ export const status = Command.make(
     Session.run(Effect.fnUntraced(function*(settings, cluster) {
       const { answers, given, list } = yield* ClusterStatus.read(settings, cluster)
       const report = list === undefined ? { members: [], findings: [] } : Findings.of(list, answers)
-      const { answer, otherLines, sentences: ofFindings } = StatusAnswers.of(given, report)
+      const findings = yield* RunnerFindings.add(cluster, report)
+      const { answer, otherLines, sentences: ofFindings } = StatusAnswers.of(given, { ...report, findings })
       yield* Answer.print(settings.format, answer)
       const sentences = settings.format === "json"
         ? []
@@ -37,7 +39,7 @@ export const status = Command.make(
         const message = `the endpoints lead to ${places.length} separate clusters: ${places.join("; ")}`
         return yield* Failure.of(ExitCode.failed, message)
       }
-      if (!given.every(isWell) || (flags.check && report.findings.some(({ severity }) => severity !== "note"))) {
+      if (!given.every(isWell) || (flags.check && findings.some(({ severity }) => severity !== "note"))) {
         return yield* Failure.of(ExitCode.failed, "")
       }
     }))

@@ -76,15 +76,18 @@ export const create = Command.make(
     for (const member of members) yield* CertFiles.makeMember(directory, member, given.days)
     yield* CertFiles.makeUser(directory, operator, given.days)
     const [first] = members
+    const own = `${directory}/${first!.name}`
     yield* Answer.print(format, {
       simple: [
         `${directory} has certificates for ${
           members.map(({ name }) => name).join(", ")
         } and the user root, valid until ${until}.`,
-        `Copy ${directory}/${first!.name} to the machine of ${
-          first!.name
-        }, and so on. Start each member with its directory:`,
-        `  dkv --certs-dir ${directory}/${first!.name} --name ${first!.name} --initial-cluster ...`,
+        `Copy ${own} to the machine of ${first!.name}, and so on. Start each member with its directory:`,
+        `  dkv --certs-dir ${own} --name ${first!.name} --initial-cluster ...`,
+        "Or start each replica of an application with it:",
+        `  DKV_CERTS_DIR=${own} DKV_ACTORS_TLS=require`,
+        "Or, if these certificates are only for runners, give each process:",
+        `  DKV_ACTORS_CA_FILE=${own}/peer-ca.pem DKV_ACTORS_CERT_FILE=${own}/peer.pem DKV_ACTORS_KEY_FILE=${own}/peer.key`,
         "Use the cluster as root:",
         `  dkvctl --certs-dir ${directory}/root member-list`,
         `Keep ${directory}/member-ca.key and ${directory}/client-ca.key secret: they make new certificates.`,

@@ -134,6 +134,7 @@ it.live("runs are found by key and time, and repaired one by one or all at once"
     assert.strictEqual(yield* printed("restart Order ask2 --from ship"), "OK\n")
     yield* becomes("ask2", "completed")
     assert.deepStrictEqual(control.seen, ["mail", "mail", "ship", "ship", "ship"])
+    assert.match(yield* printed("show Order ask2"), /\tkey ask2; round 2, first step at \d{4}-.*Z\n/)
   }).pipe(Effect.provide(world)))
 
 it.live("a command that could reach more runs than were meant is refused", () =>
