@@ -68,3 +68,10 @@ export const formDepthMax = 3
 
 /** The room of each type is estimated so often. A member counts all keys for that. */
 export const spacePollMillis = 60_000
+
+/** Runs are counted by several labels so often. A member reads a key for each run with the rarest one. */
+export const scanPollMillis = 30_000
+
+/** A stream shows so many of its newest entries, within `shownLength`. An entry is shortened to so many characters. */
+export const tailEntries = 2000
+export const entryLength: number = 16 * 1024

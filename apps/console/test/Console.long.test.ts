@@ -367,6 +367,7 @@ describe("the application", () => {
     await press(page, "Restart from ship")
     await confirm(page)
     await eventually(async () => stage.shipped).toEqual([17, 17])
+    await see(page, "2, first step at")
     await find(page, "order")
     await see(page, "No run has the key")
   })
@@ -413,6 +414,45 @@ describe("the application", () => {
     await field(page, "by").fill("Ann")
     await confirm(page)
     await heading(page, "Order · order-30 Completed")
+  })
+
+  test("filters runs by their labels and their limit, and acts only on those", async ({ go, page }) => {
+    await go("actors?prefix=shop/")
+    await follow(page, "Workflows", "topic=tea")
+    await see(page, "3 runs in this list")
+    await follow(page, "advisers")
+    await see(page, "2 runs in this list")
+    await page.getByLabel("And label").fill("plan=free")
+    await page.keyboard.press("Enter")
+    await see(page, "1 run in this list")
+    for (const name of ["Kill", "Kill 1 run"]) await press(page, name)
+    await see(page, "Done for 1 run.")
+    await eventually(() => stage.rest("GET /v1/actors/workflows?prefix=shop/&name=Advice&status=failed"))
+      .toMatchObject({ items: [{ key: "chat-3" }] })
+  })
+
+  test("shows the step that works, unread events, and a stream as it grows", async ({ go, page }) => {
+    await go("workflows?prefix=shop/&name=Advice&id=chat-1")
+    await Promise.all(
+      ["Working on the step answer", "And for black tea?", "Green tea needs"].map((text) => see(page, text))
+    )
+    assert.strictEqual(await page.locator(".dropped").textContent(), "Green tea is best")
+    stage.say([" <b>", "Enjoy", "</b>"])
+    await see(page, "two minutes. <b>Enjoy</b>")
+    await press(page, "Send event")
+    await field(page, "Name of the event").fill("Stop")
+    await field(page, "It repeats").selectOption("yes")
+    await confirm(page)
+    await heading(page, "2 unread events")
+    stage.say(Array.from({ length: 5000 }, (_, at) => ` word${at}`))
+    await Promise.all([see(page, /^\s*word3000 .* word4999$/), see(page, "only the end, with 2,000 entries")])
+
+    await go("actors?prefix=shop/&view=states&type=Stock&id=cups")
+    for (const count of [3, 4]) {
+      await stage.rest("POST /v1/actors/call/Stock/cups/Add?prefix=shop/", { count })
+      await see(page, `{"added": ${count}}`)
+    }
+    assert.strictEqual(await page.locator(".stream").textContent(), `{"added": 3}\n{"added": 4}`)
   })
 })
 

@@ -1,10 +1,13 @@
 /** The application of the shop, with work in each status. */
-import { Actor, Actors, Workflows } from "@dkv/actors"
+import { Actor, Actors, DurableStream, Workflows } from "@dkv/actors"
 import { Client } from "@dkv/client"
 import * as FreePorts from "@dkv/testing/FreePorts"
 import { Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableDeferred, Workflow } from "effect/workflow"
+import * as Advice from "./Advice.ts"
+
+const Moves = DurableStream.make("Moves", { value: Schema.Struct({ added: Schema.Int }) })
 
 const Stock = Actor.make("Stock", {
   state: Schema.Struct({ count: Schema.Int }),
@@ -38,7 +41,9 @@ const programOf = (recounted: Set<string>, shipped: Array<number>) =>
     Stock.toLayer((self) => ({
       Add: ({ count }) => {
         const sum = self.state.count + count
-        return sum < 0 ? Effect.fail({ _tag: "SoldOut" as const }) : Effect.as(self.set({ count: sum }), sum)
+        return sum < 0
+          ? Effect.fail({ _tag: "SoldOut" as const })
+          : self.set({ count: sum }).pipe(Effect.andThen(DurableStream.append(Moves, { added: count })), Effect.as(sum))
       },
       Recount: () =>
         recounted.size < recounted.add(self.id).size
@@ -69,7 +74,8 @@ const programOf = (recounted: Set<string>, shipped: Array<number>) =>
 /** Starts two runners. */
 export const run = Effect.fnUntraced(function*(endpoints: ReadonlyArray<string>) {
   const shipped: Array<number> = []
-  const program = programOf(new Set(), shipped)
+  const advice = yield* Advice.make
+  const program = Layer.merge(programOf(new Set(), shipped), advice.layer)
   const login = { user: "root", password: "root-secret" }
   const [context] = yield* Effect.forEach(yield* FreePorts.take(2), (port) =>
     program.pipe(
@@ -96,6 +102,7 @@ export const run = Effect.fnUntraced(function*(endpoints: ReadonlyArray<string>)
       until: (all) => all.length === 0,
       schedule: Schedule.spaced(100)
     })
+    yield* advice.start
   }).pipe(Effect.provideContext(context!))
-  return { shipped }
+  return { say: advice.say, shipped }
 })

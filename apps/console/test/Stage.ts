@@ -57,7 +57,7 @@ export const start = Effect.gen(function*() {
     await web.ok("PATCH /v1/access", { enabled: true }, { authorization: `Basic ${btoa("root:root-secret")}` })
     await logInAgain()
   })
-  const { shipped } = yield* Orders.run(cluster.seats.map(({ clientAddress }) => clientAddress))
+  const { say, shipped } = yield* Orders.run(cluster.seats.map(({ clientAddress }) => clientAddress))
   const browser = yield* Chromium.launch
 
   /** With `isLoggedIn`, the tab begins with a token of root. */
@@ -95,5 +95,5 @@ export const start = Effect.gen(function*() {
   const rest: Shop.Rest = (line, json) => web.ok(line, json, { authorization: `Bearer ${token}` })
   const put = (member: number, key: string): Promise<unknown> =>
     webs[member]!.ok(`PUT /v1/kv/${key}`, { value: "x".repeat(100) }, { authorization: `Bearer ${token}` })
-  return { cluster, home, logInAgain, open, put, rest, shipped, startMember, web }
+  return { cluster, home, logInAgain, open, put, rest, say, shipped, startMember, web }
 })

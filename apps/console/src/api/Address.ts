@@ -12,15 +12,19 @@ export interface Address {
 
 export const href = (page: string, params: Query = {}): string => `#/${page}${queryOf(params)}`
 
+/** The present address with some other parameters. */
+export const here = (params: Query): string => href(current.value.page, { ...current.value.params, ...params })
+
 export const go = (page: string, params: Query = {}): void => location.assign(href(page, params))
 
 const parse = (fragment: string): Address => {
   const [, page = "", query = ""] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment)!
   const pairs = query.split("&").map((pair) => /^([^=]*)=?(.*)$/s.exec(pair)!).filter(([, , value]) => value !== "")
-  return {
-    page: page || "cluster",
-    params: Object.fromEntries(pairs.map(([, name, value]) => [name!, Bytes.percentDecode(value!)]))
-  }
+  const params: Params = Object.fromEntries(pairs.map(([, name, value]) => [name!, Bytes.percentDecode(value!)]))
+  // The page Workflows is also a view of an application.
+  return page === "actors" && params.view === "workflows"
+    ? { page: "workflows", params: { ...params, view: undefined } }
+    : { page: page || "cluster", params }
 }
 
 export const current: Store<Address> = new Store(parse(location.hash))

@@ -25,10 +25,11 @@ export class RestError extends Error {
   }
 }
 
-export type Query = Readonly<Record<string, string | number | boolean | undefined>>
+export type Query = Readonly<Record<string, string | number | boolean | undefined | ReadonlyArray<string>>>
 
 export const queryOf = (query: Query): string =>
   Object.entries(query)
+    .flatMap(([name, value]) => [value].flat().map((one) => [name, one] as const))
     .filter(([, value]) => value !== undefined && value !== "")
     .map(([name, value], at) => `${at === 0 ? "?" : "&"}${name}=${Bytes.percentEncode(String(value))}`)
     .join("")

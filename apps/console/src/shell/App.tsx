@@ -9,7 +9,7 @@ import * as Session from "../api/Session.ts"
 import { useStore } from "../api/Store.ts"
 import type { Answer, Me, Status } from "../api/Types.ts"
 import * as Limits from "../Limits.ts"
-import { ActorsPage } from "../pages/actors/ActorsPage.tsx"
+import { ActorsPage, WorkflowsPage } from "../pages/actors/ActorsPage.tsx"
 import { ClusterPage } from "../pages/cluster/ClusterPage.tsx"
 import { CoordinationPage } from "../pages/coordination/CoordinationPage.tsx"
 import { GossipPage } from "../pages/gossip/GossipPage.tsx"
@@ -27,9 +27,13 @@ const pages = new Map<string, { readonly title: string; readonly View: (props: P
   ["keys", { title: "Keys", View: KeysPage }],
   ["coordination", { title: "Coordination", View: CoordinationPage }],
   ["actors", { title: "Actors", View: ActorsPage }],
+  ["workflows", { title: "Workflows", View: WorkflowsPage }],
   ["gossip", { title: "Gossip", View: GossipPage }],
   ["users", { title: "Users", View: UsersPage }]
 ])
+
+/** The links between these pages keep the prefix. */
+const isOfApplication = (page: string): boolean => page === "actors" || page === "workflows"
 
 const missing = {
   title: "Not found",
@@ -75,9 +79,14 @@ export const App = (): JSX.Element => {
   )
   useEffect(() => scrollTo(0, 0), [page, params.after, params.id, page === "actors" && params.view])
 
-  const isOffered: Readonly<Record<string, boolean>> = { actors: applications.length > 0, gossip: hasGossip }
+  const hasActors = applications.length > 0 || isOfApplication(page)
+  const isOffered: Readonly<Record<string, boolean>> = { actors: hasActors, workflows: hasActors, gossip: hasGossip }
   const links = [...pages].filter(([name]) => name === page || (isOffered[name] ?? true))
-    .map(([name, { title }]) => ({ title, href: Address.href(name), isCurrent: name === page }))
+    .map(([name, { title }]) => ({
+      title,
+      href: Address.href(name, [name, page].every(isOfApplication) ? { prefix: params.prefix } : {}),
+      isCurrent: name === page
+    }))
   return (
     <>
       <header class="top">

@@ -62,6 +62,9 @@ export const printable = (text: string): string =>
     return code < 0x80 || (code >= 0xdc80 && code <= 0xdcff) ? `\\x${hexOf(code & 0xff)}` : `\\u{${code.toString(16)}}`
   })
 
+/** The same, but tabs and line ends stay. */
+export const printableLines = (text: string): string => text.replace(/[^\t\n\r]+/g, printable)
+
 /** Whether a value is meant to be read as text. */
 export const isText = (value: string): boolean => !/[\p{Cs}]|[^\P{Cc}\t\n\r]/u.test(value)
 

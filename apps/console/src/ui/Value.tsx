@@ -46,7 +46,7 @@ export const Value = ({ fields, form: wanted = "", hrefOf, value }: ValueProps):
 
 const contentOf = (value: string, form: Form): JSX.Element => {
   if (value === "") return <Empty>The value is empty.</Empty>
-  if (form === "text") return <Start text={value} show={(start) => start.replace(/[^\t\n\r]+/g, Bytes.printable)} />
+  if (form === "text") return <Start text={value} show={Bytes.printableLines} />
   if (form === "json") {
     const fault = Json.faultOf(value)
     return fault === undefined ? <Start text={Json.indent(value)} /> : <Notice>The value is not JSON: {fault}</Notice>

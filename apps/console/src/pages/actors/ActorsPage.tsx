@@ -1,8 +1,8 @@
-/** One application of actors and workflows. */
+/** The two pages of an application: Actors and Workflows. */
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
 import { Field, Filter } from "../../ui/Form.tsx"
-import { Links, Page } from "../../ui/Parts.tsx"
+import { type Children, Links, Page } from "../../ui/Parts.tsx"
 import type { PageProps } from "../PageProps.ts"
 import { useCatalog } from "./Catalog.ts"
 import type { ViewProps } from "./Listing.tsx"
@@ -36,25 +36,52 @@ const MessageLists = ({ params, prefix }: ViewProps): JSX.Element => {
 
 const views = [
   { name: "overview", title: "Overview", View: Overview },
-  { name: "workflows", title: "Workflows", View: Workflows },
   { name: "states", title: "States", View: States },
   { name: "inbox", title: "Messages", View: MessageLists },
   { name: "runners", title: "Runners", View: Runners }
 ]
 
-export const ActorsPage = ({ applications, params }: PageProps): JSX.Element => {
-  const { prefix = applications[0] ?? "actors/", view = "" } = params
+export const ActorsPage = (props: PageProps): JSX.Element => {
+  const { find, view = "" } = props.params
   const current = views.find(({ name }) => name === (Object.hasOwn(lists, view) ? "inbox" : view)) ?? views[0]!
-  const View = params.find === undefined ? current.View : Search
+  const links = views.map(({ name, title }) => ({
+    title,
+    href: Address.href("actors", { prefix: prefixOf(props), view: name }),
+    isCurrent: name === current.name && find === undefined
+  }))
+  return (
+    <Frame {...props} page="actors" title="Actors" view={current.name} View={current.View}>
+      <Links kind="tabs" label="Views" links={links} />
+    </Frame>
+  )
+}
+
+export const WorkflowsPage = (props: PageProps): JSX.Element => (
+  <Frame {...props} page="workflows" title="Workflows" View={Workflows} />
+)
+
+const prefixOf = ({ applications, params }: PageProps): string => params.prefix ?? applications[0] ?? "actors/"
+
+interface FrameProps extends PageProps, Children {
+  readonly page: string
+  readonly title: string
+  readonly view?: string
+  readonly View: (props: ViewProps) => JSX.Element
+}
+
+/** The search, and the choice of the application. */
+const Frame = (props: FrameProps): JSX.Element => {
+  const { applications, children, page, params, title, view } = props
+  const prefix = prefixOf(props)
+  const View = params.find === undefined ? props.View : Search
   const catalog = useCatalog(prefix)
-  const href = (prefix: string, view: string): string => Address.href("actors", { prefix, view })
   return (
     <Page
-      title="Actors"
+      title={title}
       actions={
         <>
           <search>
-            <Filter page="actors" keep={{ prefix }} label="Find">
+            <Filter page={page} keep={{ prefix }} label="Find">
               <Field
                 label="Key of a run, or id of an actor"
                 example="Key of a run, or id of an actor"
@@ -63,7 +90,7 @@ export const ActorsPage = ({ applications, params }: PageProps): JSX.Element => 
               />
             </Filter>
           </search>
-          <Filter key={prefix} page="actors" keep={{ view: current.name }} label="Open">
+          <Filter key={prefix} page={page} keep={{ view }} label="Open">
             <Field label="Prefix" name="prefix" initial={prefix} />
           </Filter>
         </>
@@ -75,20 +102,12 @@ export const ActorsPage = ({ applications, params }: PageProps): JSX.Element => 
           label="Applications"
           links={applications.map((each) => ({
             title: each,
-            href: href(each, current.name),
+            href: Address.href(page, { prefix: each, view }),
             isCurrent: each === prefix
           }))}
         />
       )}
-      <Links
-        kind="tabs"
-        label="Views"
-        links={views.map((view) => ({
-          title: view.title,
-          href: href(prefix, view.name),
-          isCurrent: view.View === View
-        }))}
-      />
+      {children}
       <View catalog={catalog} prefix={prefix} params={params} />
     </Page>
   )

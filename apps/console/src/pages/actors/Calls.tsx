@@ -67,7 +67,7 @@ export const Start = ({ catalog, params, prefix }: ViewProps): JSX.Element | nul
     const { name = "" } = values
     const path = Rest.path`actors/start/${name}` + Rest.queryOf({ prefix })
     const { key } = await Rest.change<{ readonly key: string }>("POST", path, payloadOf(values))
-    Address.go("actors", { prefix, view: "workflows", name, id: key })
+    Address.go("workflows", { prefix, name, id: key })
   }
   return workflows.length === 0 ? null : (
     <Action label="Start" title="Start a run" run={run}>

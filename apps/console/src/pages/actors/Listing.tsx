@@ -2,6 +2,7 @@
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
 import { useRest } from "../../api/Live.ts"
+import type { Query } from "../../api/Rest.ts"
 import type { Catalog } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import { Current } from "../../ui/Current.tsx"
@@ -16,7 +17,7 @@ export interface ViewProps {
 
 interface Props<Item> extends ViewProps {
   readonly list: string
-  readonly filter: Address.Params
+  readonly filter: Query
   readonly keyOf: (item: Item) => string
   readonly columns: Columns<Item>
   readonly empty: string
@@ -35,7 +36,7 @@ export const Listing = <Item,>(
     { prefix, ...filter, after, limit: Limits.rowsMax },
     Limits.slowPollMillis
   )
-  const href = (after: string | undefined): string => Address.href("actors", { ...params, prefix, [position]: after })
+  const href = (after: string | undefined): string => Address.here({ prefix, [position]: after })
   const content = (
     <Current live={live}>
       {({ items, next }) => (

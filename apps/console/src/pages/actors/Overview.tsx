@@ -68,8 +68,7 @@ const cell = (count: number | undefined, href: string, tone: Tone): ComponentChi
 const distinct = (names: ReadonlyArray<string>): ReadonlyArray<string> => [...new Set(names)].sort()
 
 const OfWorkflows = ({ counts, ...props }: ViewProps & Counts): JSX.Element => {
-  const href = (name: string, status?: string) =>
-    Address.href("actors", { prefix: props.prefix, view: "workflows", name, status })
+  const href = (name: string, status?: string) => Address.href("workflows", { prefix: props.prefix, name, status })
   const columns = Object.entries(statuses).map(([status, [title, tone]]) => [
     title,
     (name: string) =>

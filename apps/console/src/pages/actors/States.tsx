@@ -1,17 +1,18 @@
-/** The actors that have a state, and one actor with its messages. */
+/** The actors that have a state, and one actor with its streams and messages. */
 import type { JSX } from "preact"
-import { useLive } from "../../api/Live.ts"
+import { useLive, useRest } from "../../api/Live.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
 import * as Data from "../../text/Data.ts"
 import { Current } from "../../ui/Current.tsx"
 import { Field, Filter } from "../../ui/Form.tsx"
-import { Card, Empty, Facts, Name } from "../../ui/Parts.tsx"
+import { Card, Empty, Facts, Failure, Name } from "../../ui/Parts.tsx"
 import type { Columns } from "../../ui/Table.tsx"
 import { Code, Summary } from "../../ui/Value.tsx"
 import { Call } from "./Calls.tsx"
 import { ActorLink, Listing, type ViewProps } from "./Listing.tsx"
 import { type List, lists, Messages } from "./Messages.tsx"
+import { Streams } from "./Streams.tsx"
 
 type State = Answer<"actors", "state">
 
@@ -51,6 +52,8 @@ export const States = (props: ViewProps): JSX.Element => {
 const Actor = ({ catalog, id, params, prefix, type }: ViewProps & Record<"type" | "id", string>): JSX.Element => {
   const query = { prefix, type, id }
   const live = useLive(`actor ${Rest.queryOf(query)}`, () => Rest.ifFound(Rest.get<State>("actors/state", query)))
+  const output = useRest<Answer<"actors", "streams">>("actors/streams", query)
+  const streams = output.reading?.data.streams ?? []
   return (
     <>
       <Card
@@ -73,6 +76,10 @@ const Actor = ({ catalog, id, params, prefix, type }: ViewProps & Record<"type" 
             )}
         </Current>
       </Card>
+      {live.error === undefined && <Failure error={output.error} />}
+      {streams.length > 0 && (
+        <Streams prefix={prefix} params={params} path="actors/entries" owner={{ type, id }} streams={streams} />
+      )}
       {Object.keys(lists).map((list) => <Messages key={list} prefix={prefix} params={params} list={list as List} />)}
     </>
   )

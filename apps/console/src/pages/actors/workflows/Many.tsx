@@ -14,15 +14,16 @@ import { type Counts, type Run, StatusBadge, sumOf } from "./Runs.tsx"
 import * as Slices from "./Slices.ts"
 
 interface Props extends ViewProps, Counts {
+  readonly filter: Slices.Filter
   readonly selected: ReadonlyArray<Run>
   readonly onDone: () => void
 }
 
 export const Many = (props: Props): JSX.Element => {
-  const { counts, params: { name, status }, selected } = props
+  const { counts, filter: { label, name, status, waitsFor }, selected } = props
   const [verb, setVerb] = useState<Verb>()
   const isAll = selected.length === 0
-  const covered = !isAll ? selected : (name ?? status) === undefined ? [] : counts
+  const covered = !isAll ? selected : (name ?? status ?? label[0] ?? waitsFor) === undefined ? [] : counts
   const offered = verbs.filter((verb) =>
     covered.some(({ status }) => kinds[verb].statuses.includes(status)) &&
     !(verb === "restart" && isAll && status === undefined)
@@ -30,7 +31,11 @@ export const Many = (props: Props): JSX.Element => {
   return (
     <div class="actions many">
       {offered.length === 0
-        ? <span class="muted">To act on many runs, select them, or choose a workflow or a status.</span>
+        ? (
+          <span class="muted">
+            To act on many runs, select them, or choose a workflow, a status, a label or a limit.
+          </span>
+        )
         : (
           <strong class="first">
             {isAll ? `${Format.count(sumOf(counts), "run")} in this list` : `${selected.length} selected`}
@@ -51,7 +56,7 @@ interface Plan extends Counts {
 /** Runs that start after the count are left alone. */
 const planOf = async (
   verb: Verb,
-  { params: { name, since, status, until }, prefix, selected }: Props
+  { filter: given, prefix, selected }: Props
 ): Promise<Plan> => {
   const isFit = ({ status }: Pick<Run, "status">): boolean => kinds[verb].statuses.includes(status)
   if (selected.length > 0) {
@@ -64,12 +69,12 @@ const planOf = async (
   }
   const [newest] = (await Rest.get<{ readonly items: ReadonlyArray<Run> }>("actors/workflows", {
     prefix,
-    name,
-    since,
-    until,
+    name: given.name,
+    since: given.since,
+    until: given.until,
     limit: 1
   })).items
-  const filter = { prefix, name, status, since, until: new Date((newest?.startedMillis ?? 0) + 1).toISOString() }
+  const filter = { ...given, until: new Date((newest?.startedMillis ?? 0) + 1).toISOString() }
   const counts = (await Rest.get<Counts>("actors/workflow-counts", filter)).counts.filter(isFit)
   return {
     counts,

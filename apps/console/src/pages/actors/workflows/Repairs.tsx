@@ -32,7 +32,7 @@ export const kinds: Readonly<Record<Verb, Kind>> = {
     phrase: "Send an event to",
     statuses: open,
     isSafe: true,
-    effect: "A run keeps the first event of each name."
+    effect: "A run takes repeated events in their order. Of a single event, it keeps the first."
   },
   resume: {
     label: "Resume",
@@ -76,6 +76,7 @@ export const titleOf = (verb: Verb, runs: string): string => `${kinds[verb].phra
 export const fieldsOf = (values: Values): object => ({
   event: values.event || values.other,
   value: payloadOf(values),
+  repeats: values.repeats === "yes" || undefined,
   from: values.from || undefined,
   step: values.step
 })
@@ -85,8 +86,8 @@ type Events = ReadonlyArray<{ readonly name: string; readonly payload?: unknown 
 export const eventsOf = (catalog: Catalog | undefined, workflow: string | undefined): Events =>
   catalog?.workflows.find(({ name }) => name === workflow)?.events ?? []
 
-/** An event that has come, and a marker, are no steps of the code. */
-export const isOwn = ({ kind }: Step): boolean => kind !== "deferred" && kind !== "marker"
+/** An event that has come, a marker, and the limit of a run are no steps of the code. */
+export const isOwn = ({ kind }: Step): boolean => kind !== "deferred" && kind !== "marker" && kind !== "limit"
 
 export interface RunProps extends ViewProps {
   readonly run: Details
@@ -117,8 +118,7 @@ export const Repair = (
       {...isFromStep && { symbol: "↻" }}
       isDangerous={!isSafe}
       isPrimary={verb === "signal" ? step !== undefined : verb === "resume" && run.status === "paused"}
-      run={(values) =>
-        change(values).then(() => verb === "purge" && Address.go("actors", { prefix, view: "workflows", name }))}
+      run={(values) => change(values).then(() => verb === "purge" && Address.go("workflows", { prefix, name }))}
     >
       <p>{effect}</p>
       {verb === "signal" && <Event published={published} waits={step ? [step] : run.waits} />}
@@ -155,6 +155,13 @@ export const Event = (
         />
       )}
       {chosen === "" && <Field label="Name of the event" name="other" />}
+      {chosen === "" && (
+        <Choice
+          label="It repeats"
+          name="repeats"
+          options={[["", "If the run has used it as a repeated event"], ["yes", "Yes"]]}
+        />
+      )}
       <Payload key={chosen} label="Value" schema={schema} />
       {schema === undefined && (
         <small>This event is not exposed, so its value is not checked. One that does not fit blocks the run.</small>

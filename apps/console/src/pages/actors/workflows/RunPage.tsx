@@ -1,4 +1,4 @@
-/** One run: why it has stopped, what it waits for, its relatives, and its timeline. */
+/** One run: why it has stopped, what it works on or waits for, its relatives, its streams, and its timeline. */
 import type { JSX } from "preact"
 import { useRest } from "../../../api/Live.ts"
 import * as Limits from "../../../Limits.ts"
@@ -6,10 +6,23 @@ import * as Data from "../../../text/Data.ts"
 import * as Format from "../../../text/Format.ts"
 import { Current } from "../../../ui/Current.tsx"
 import { Card, Facts, Moment, Name, Notice, sentence } from "../../../ui/Parts.tsx"
-import { Start } from "../../../ui/Value.tsx"
+import { Table } from "../../../ui/Table.tsx"
+import { Start, Summary } from "../../../ui/Value.tsx"
 import type { ViewProps } from "../Listing.tsx"
+import { Streams } from "../Streams.tsx"
+import { Labels, LimitLink } from "./Labels.tsx"
 import { Repair, type RunProps, verbs } from "./Repairs.tsx"
-import { childOf, type Details, durationOf, keyOf, type Relative, RunLink, StatusBadge, Title } from "./Runs.tsx"
+import {
+  childOf,
+  type Details,
+  durationOf,
+  keyOf,
+  type Relative,
+  RunLink,
+  StatusBadge,
+  type Step,
+  Title
+} from "./Runs.tsx"
 import { Due, StepName, Timeline } from "./Timeline.tsx"
 
 const advice: Readonly<Record<string, string>> = {
@@ -42,12 +55,18 @@ export const RunPage = (props: ViewProps): JSX.Element => {
               facts={{
                 Started: <Moment millis={run.startedMillis} />,
                 Duration: durationOf(run),
+                Round: run.round && <Round {...run.round} />,
                 "Execution id": <Name text={run.id} />,
+                Labels: run.labels && <Labels within={{ prefix }} labels={run.labels} />,
                 [run.parents.length > 1 ? "Parents" : "Parent"]: relatives(prefix, run.parents),
                 Children: relatives(prefix, run.children)
               }}
             />
           </Card>
+          {run.unread && <Unread {...run.unread} />}
+          {run.streams?.[0] && (
+            <Streams {...props} path="actors/workflow-entries" owner={{ name, id: run.id }} streams={run.streams} />
+          )}
           <Timeline key={run.id} {...props} run={run} />
           <div class="columns fitted">
             {Object.entries({
@@ -68,6 +87,39 @@ export const RunPage = (props: ViewProps): JSX.Element => {
   )
 }
 
+const Round = ({ number, startedMillis }: NonNullable<Details["round"]>): JSX.Element => (
+  <span title="continueWith or a restart begins a round. The steps that it drops are not kept.">
+    {number}
+    {startedMillis !== undefined && (
+      <>
+        , first step at <Moment millis={startedMillis} />
+      </>
+    )}
+  </span>
+)
+
+const Unread = ({ count, first }: NonNullable<Details["unread"]>): JSX.Element => (
+  <Card
+    title={Format.count(count, "unread event")}
+    actions={count > first.length && <small>These are the first {first.length}.</small>}
+  >
+    <div class="unread" tabIndex={0}>
+      <Table
+        rows={first.map((event, at) => ({ ...event, at }))}
+        keyOf={({ at }) => String(at)}
+        empty=""
+        columns={{
+          Event: ({ name }) => <Name text={name} />,
+          Value: ({ value }) => <Summary json={value ?? undefined} />,
+          Sent: ({ sentMillis }) => <Moment millis={sentMillis} />
+        }}
+      />
+    </div>
+  </Card>
+)
+
+const workingFirst = (one: Step, other: Step): number => Number(other.isWorking ?? 0) - Number(one.isWorking ?? 0)
+
 const rest = (all: ReadonlyArray<unknown>): JSX.Element | false =>
   all.length > Limits.briefRows && <li class="muted">and {Format.count(all.length - Limits.briefRows, "other")}</li>
 
@@ -86,16 +138,21 @@ const relatives = (prefix: string, all: ReadonlyArray<Relative>): JSX.Element | 
 const Waits = (props: RunProps): JSX.Element | false =>
   props.run.waits.length > 0 && (
     <ul class="notice accent stack tight">
-      {props.run.waits.slice(0, Limits.briefRows).map((step) => {
+      {props.run.waits.toSorted(workingFirst).slice(0, Limits.briefRows).map((step) => {
         const status = childOf(props.run, step)?.status
         return (
           <li key={`${step.kind} ${step.name}`} class="heading">
             <p>
-              Waiting for the {step.kind}{" "}
+              {step.isWorking ? "Working on" : "Waiting for"} the {step.kind}{" "}
               <strong>
                 <StepName {...props} step={step} />
               </strong>{" "}
               since <Moment millis={step.startedMillis} />. {status && `It is ${status}.`}{" "}
+              {step.kind !== "limit" && step.limit !== undefined && step.limit === props.run.waitsFor && (
+                <>
+                  It waits for the limit <LimitLink within={{ prefix: props.prefix }} limit={step.limit} />.{" "}
+                </>
+              )}
               <Due run={props.run} step={step} />
             </p>
             {step.kind === "event" && <Repair {...props} verb="signal" step={step} />}

@@ -6,6 +6,7 @@ import * as Format from "../../../text/Format.ts"
 import { Badge, Moment, Name, type Tone } from "../../../ui/Parts.tsx"
 import type { Columns } from "../../../ui/Table.tsx"
 import { Summary, ErrorSummary } from "../../../ui/Value.tsx"
+import { Labels, LimitLink } from "./Labels.tsx"
 
 export type Run = Answer<"actors", "workflows">["items"][number]
 export type Details = Answer<"actors", "workflow">
@@ -41,7 +42,7 @@ export const durationOf = (progress: Progress): string => Format.span(endOf(prog
 export const keyOf = ({ id, name }: Relative): string => `${name}/${id}`
 
 export const hrefOf = (prefix: string, { id, name }: Relative): string =>
-  Address.href("actors", { prefix, view: "workflows", name, id })
+  Address.href("workflows", { prefix, name, id })
 
 export const Title = ({ run: { id, key, name } }: { readonly run: Relative }): JSX.Element => (
   <>
@@ -55,11 +56,26 @@ export const RunLink = ({ prefix, run }: { readonly prefix: string; readonly run
   </a>
 )
 
-export const columnsOf = (prefix: string): Columns<Run> => ({
+export const columnsOf = (prefix: string, within: Address.Params = { prefix }): Columns<Run> => ({
   Run: (run) => <RunLink prefix={prefix} run={run} />,
-  Status: ({ status }) => <StatusBadge status={status} />,
-  "Payload or error": ({ error, payload }) =>
-    error === undefined ? <Summary json={payload} /> : <ErrorSummary json={error} />,
+  Status: ({ status, waitsFor }) => (
+    <>
+      <StatusBadge status={status} />
+      {waitsFor !== undefined && (
+        <p>
+          <small>
+            for the limit <LimitLink within={within} limit={waitsFor} />
+          </small>
+        </p>
+      )}
+    </>
+  ),
+  "Payload or error": ({ error, labels, payload }) => (
+    <>
+      {error === undefined ? <Summary json={payload} /> : <ErrorSummary json={error} />}
+      {labels && <Labels within={within} labels={labels} />}
+    </>
+  ),
   Started: ({ startedMillis }) => <Moment millis={startedMillis} />,
   Duration: (run) => <span class="whole">{durationOf(run)}</span>
 })

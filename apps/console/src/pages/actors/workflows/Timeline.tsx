@@ -6,18 +6,24 @@ import * as Format from "../../../text/Format.ts"
 import { Badge, Card, Empty, Name, type Tone } from "../../../ui/Parts.tsx"
 import { Summary, ErrorSummary } from "../../../ui/Value.tsx"
 import { hrefOfActor } from "../Listing.tsx"
+import { LimitLink } from "./Labels.tsx"
 import { isOwn, Repair, type RunProps } from "./Repairs.tsx"
 import { childOf, type Details, endOf, RunLink, statuses, type Step } from "./Runs.tsx"
 
 /** An event has two steps with the same name. */
-const kinds: Readonly<Record<string, string>> = { event: "wait for event", deferred: "received event" }
+const kinds: Readonly<Record<string, string>> = {
+  event: "wait for event",
+  deferred: "received event",
+  limit: "wait for limit"
+}
 
 export const Timeline = (props: RunProps): JSX.Element => {
   const { run } = props
   const [rows, setRows] = useState(Limits.rowsMax)
   const steps = run.steps.slice(-rows)
   const earlier = run.steps.length - steps.length
-  const start = earlier > 0 ? steps[0]!.startedMillis : run.startedMillis
+  // After a `continueWith`, the run may be much older than its steps.
+  const start = Math.min(...steps.map(({ startedMillis }) => startedMillis))
   // A step that an interrupt has left behind ends with its run.
   const stopOf = (step: Step): number => Math.max(step.startedMillis, Math.min(endOf(step), endOf(run)))
   // A wait that has been open for days would leave no room for the steps before it.
@@ -69,7 +75,7 @@ export const Timeline = (props: RunProps): JSX.Element => {
                     <Repair {...props} verb="restart" step={step} />
                   )}
                 </div>
-                <StepOutcome run={run} step={step} />
+                <StepOutcome {...props} step={step} />
               </li>
             )
           })}
@@ -84,6 +90,7 @@ const stateOf = (run: Details, step: Step): readonly [title: string, tone: Tone]
   if (kind === "event" && result === "timed out") return ["Timed out", "warning"]
   if (step.error === "interrupted") return ["Stopped", "plain"]
   if (status !== "running") return statuses[status]
+  if (step.isWorking) return ["Working", "accent"]
   if (failedAttempts !== undefined) return run.status === "paused" ? statuses.paused : ["Retrying", "warning"]
   const child = childOf(run, step)?.status
   if (child === "paused" || child === "blocked") return statuses[child]
@@ -95,8 +102,9 @@ interface StepProps {
   readonly step: Step
 }
 
-const StepOutcome = ({ run, step }: StepProps): JSX.Element => {
-  const { error, failedAttempts, kind, lastFailure, limit, result } = step
+const StepOutcome = ({ prefix, run, step }: RunProps & StepProps): JSX.Element => {
+  const { error, failedAttempts, kind, lastFailure, limit } = step
+  const result = kind === "event" ? step.value : step.result
   return (
     <div class="outcome">
       {failedAttempts !== undefined && (
@@ -106,14 +114,14 @@ const StepOutcome = ({ run, step }: StepProps): JSX.Element => {
         </div>
       )}
       {error !== undefined && error !== lastFailure && error !== "interrupted" && <ErrorSummary json={error} />}
-      {(result ?? null) !== null && kind !== "event" && (
+      {(result ?? null) !== null && (
         <div class="result">
           <Summary json={result} />
         </div>
       )}
-      {limit !== undefined && (
+      {limit !== undefined && kind !== "limit" && (
         <small>
-          In the limit <Name text={limit} />
+          In the limit <LimitLink within={{ prefix }} limit={limit} />
         </small>
       )}
       <Due run={run} step={step} />
@@ -121,16 +129,22 @@ const StepOutcome = ({ run, step }: StepProps): JSX.Element => {
   )
 }
 
-export const Due = ({ run, step: { dueMillis, kind, status } }: StepProps): JSX.Element | false =>
-  dueMillis !== undefined && status === "running" && run.status !== "paused" && (
+export const Due = ({ run, step: { dueMillis, isWorking, kind, status } }: StepProps): JSX.Element | false =>
+  dueMillis !== undefined && status === "running" && !isWorking && run.status !== "paused" && (
     <span class="muted" title={Format.moment(dueMillis)}>
-      {kind === "sleep" ? "It ends" : kind === "event" ? "It times out" : "The next attempt is"}{" "}
-      {dueMillis > Date.now() ? `in ${Format.span(dueMillis - Date.now())}` : "now"}.
+      {kind === "sleep"
+        ? "It ends"
+        : kind === "event"
+        ? "It times out"
+        : kind === "limit"
+        ? "Its turn is"
+        : "The next attempt is"} {dueMillis > Date.now() ? `in ${Format.span(dueMillis - Date.now())}` : "now"}.
     </span>
   )
 
-/** A link, if the step is a child or has reached an actor. */
+/** A link, if the step is a child or a limit, or has reached an actor. */
 export const StepName = ({ prefix, run, step }: RunProps & StepProps): JSX.Element => {
+  if (step.kind === "limit" && step.limit !== undefined) return <LimitLink within={{ prefix }} limit={step.limit} />
   const child = childOf(run, step)
   if (child !== undefined) return <RunLink prefix={prefix} run={child} />
   const [, type, id] = /^(?:call|send) (?:undo: )?([^/]+)\/(.+)\/[^/]+$/s.exec(`${step.kind} ${step.name}`) ?? []

@@ -10,6 +10,7 @@ import { Links } from "../../../ui/Parts.tsx"
 import type { Totals } from "../Attention.tsx"
 import { Start } from "../Calls.tsx"
 import { Listing, type ViewProps } from "../Listing.tsx"
+import { labelsIn, paramsOf } from "./Labels.tsx"
 import { Many } from "./Many.tsx"
 import { RunPage } from "./RunPage.tsx"
 import { columnsOf, type Counts, keyOf, type Run, RunLink, statuses, sumOf } from "./Runs.tsx"
@@ -27,17 +28,20 @@ const zoned = (text: string | undefined): string | undefined => {
 }
 
 const List = (props: ViewProps): JSX.Element => {
-  const { params: { name, since, status, until }, prefix } = props
-  const query = { prefix, name, since: zoned(since), until: zoned(until) }
+  const { params: { name, since, status, until, waitsFor }, prefix } = props
+  const label = labelsIn(props.params)
+  const within = { prefix, name, status, since, until, waitsFor, ...paramsOf(label) }
+  const query = { prefix, name, label, waitsFor, since: zoned(since), until: zoned(until) }
+  const isScan = label.concat(waitsFor ?? []).length > 1
   const counts = useLive("counts", async () => {
     const { hasAllRuns } = await Rest.get<Totals>("actors/totals", { prefix })
     return hasAllRuns ? (await Rest.get<Counts>("actors/workflow-counts", query)).counts : undefined
-  }, Limits.slowPollMillis).reading?.data
+  }, isScan ? Limits.scanPollMillis : Limits.slowPollMillis).reading?.data
   const countsOf = (status: string | undefined) => counts?.filter((each) => each.status === (status ?? each.status))
   const link = (title: string, own?: string) => ({
     title,
     count: counts && sumOf(countsOf(own)!),
-    href: Address.href("actors", { prefix, name, since, until, view: "workflows", status: own }),
+    href: Address.href("workflows", { ...within, status: own }),
     isCurrent: own === status
   })
   const [selected, select] = useState<ReadonlyArray<Run>>([])
@@ -57,9 +61,20 @@ const List = (props: ViewProps): JSX.Element => {
   }
   return (
     <section class="card" aria-label="Workflows">
-      <div class="toolbar">
-        <Filter page="actors" keep={{ prefix, view: "workflows", status }}>
+      <div class="toolbar crowded">
+        <Filter page="workflows" keep={{ prefix, status }}>
           <Field label="Workflow" name="name" initial={name} suggestions={counts?.map(({ name }) => name)} isOptional />
+          {Object.entries(paramsOf([...label, ""])).map(([name, text], at) => (
+            <Field
+              key={name}
+              label={at === 0 ? "Label" : "And label"}
+              name={name}
+              initial={text}
+              example="name=value"
+              isOptional
+            />
+          ))}
+          <Field label="Waits for the limit" name="waitsFor" initial={waitsFor} isOptional />
           <Field label="Started since" name="since" initial={since} example="such as 1h" isOptional />
           <Field label="Started before" name="until" initial={until} example="such as 2026-03-01" isOptional />
         </Filter>
@@ -72,7 +87,7 @@ const List = (props: ViewProps): JSX.Element => {
       />
       <Many
         {...props}
-        params={{ ...query, status }}
+        filter={{ ...query, status }}
         counts={countsOf(status) ?? []}
         selected={selected}
         onDone={() => select([])}
@@ -84,7 +99,7 @@ const List = (props: ViewProps): JSX.Element => {
         filter={{ ...query, status }}
         keyOf={keyOf}
         empty="There are no such runs."
-        columns={{ ...columnsOf(prefix), Run: withBox }}
+        columns={{ ...columnsOf(prefix, within), Run: withBox }}
       />
     </section>
   )
