@@ -213,7 +213,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "do not wake the step that gets a place in a limit",
     breaks: [rules.workflow],
     file: "libs/runtime/src/workflows/journal/Limiter.ts",
-    find: "if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, id)",
+    find: "if (!edits.has(id)) Requests.wake(layout, changes, nextId(), address, topicOf(id))",
     replace: ""
   },
   {

@@ -35,17 +35,19 @@ export const sources = Effect.fnUntraced(function*(patch: Patch) {
 })
 
 /** Returns a file that runs a program of the simulator with the patch. The scope removes it. */
-export const program = Effect.fnUntraced(function*(patch: Patch, entry: "worker.ts" | "main.ts" = "worker.ts") {
-  const files = yield* FileSystem.FileSystem
-  const byUrl = Array.from(yield* sources(patch), ([path, text]) => [pathToFileURL(root + path).href, text])
-  const file = yield* files.makeTempFileScoped({ prefix: "dkv-planted-", suffix: ".mjs" })
-  yield* files.writeFileString(
-    file,
-    `const patched = new Map(${JSON.stringify(byUrl)})
+export const program = Effect.fnUntraced(
+  function*(patch: Patch, entry: "worker.ts" | "main.ts" | "programs/main.ts" = "worker.ts") {
+    const files = yield* FileSystem.FileSystem
+    const byUrl = Array.from(yield* sources(patch), ([path, text]) => [pathToFileURL(root + path).href, text])
+    const file = yield* files.makeTempFileScoped({ prefix: "dkv-planted-", suffix: ".mjs" })
+    yield* files.writeFileString(
+      file,
+      `const patched = new Map(${JSON.stringify(byUrl)})
     process.getBuiltinModule("node:module").registerHooks({
       load: (url, context, next) => ({ ...next(url, context), ...patched.has(url) && { source: patched.get(url) } })
     })
     await import(${JSON.stringify(new URL(entry, import.meta.url))})`
-  )
-  return file
-})
+    )
+    return file
+  }
+)

@@ -2,9 +2,10 @@
 import { NodeRuntime, NodeServices } from "@effect/platform-node"
 import { Effect } from "effect"
 import * as Apply from "./Apply.ts"
+import { planted } from "./programs/Planted.ts"
 import * as Subjects from "./Subjects.ts"
 
-Apply.apply(Subjects.all.flatMap(Subjects.bugsOf)).pipe(
+Apply.apply([...Subjects.all.flatMap(Subjects.bugsOf), ...planted]).pipe(
   Effect.provide(NodeServices.layer),
   NodeRuntime.runMain
 )

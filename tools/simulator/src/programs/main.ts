@@ -6,6 +6,7 @@ import { createRequire } from "node:module"
 import * as Generator from "./language/Generator.ts"
 import type { Scenario } from "./language/Program.ts"
 import { type Rule, rules } from "./model/Rules.ts"
+import * as Planted from "./Planted.ts"
 import * as Search from "./Search.ts"
 
 const directory = ".data/programs"
@@ -53,6 +54,14 @@ const search = Effect.fnUntraced(
   }
 )
 
+const searchPlanted = Effect.fnUntraced(function*(seed: number, count: number, rule: Rule | undefined) {
+  for (const bug of Planted.planted.filter(({ breaks }) => breaks === (rule ?? breaks))) {
+    const found = yield* Planted.search(bug, seed, count)
+    yield* Console.log(`${bug.name}: ${Option.getOrElse(found, () => `not found in ${count} programs`)}`)
+    if (Option.isNone(found)) yield* fail
+  }
+})
+
 const programs = Command.make(
   "programs",
   {
@@ -68,6 +77,7 @@ const programs = Command.make(
       Flag.optional
     ),
     shrink: Flag.Int("shrink").pipe(Flag.withDescription("Failures to shrink for each rule"), Flag.withDefault(1)),
+    planted: Flag.Boolean("planted").pipe(Flag.withDescription("Search for the planted bugs"), Flag.withDefault(false)),
     replay: Flag.String("replay").pipe(
       Flag.withDescription("Run a shrunk scenario, with a line per event"),
       Flag.optional
@@ -77,6 +87,7 @@ const programs = Command.make(
     if (Option.isSome(options.replay)) return yield* replay(options.replay.value)
     const program = Option.getOrUndefined(options.program)
     const rule = Option.getOrUndefined(options.rule)
+    if (options.planted) return yield* searchPlanted(options.seed, options.count, rule)
     const failures = yield* search(
       options.seed,
       program === undefined ? options.count : 1,

@@ -1,11 +1,11 @@
-/** The model accepts the history of a simple order, and finds each mistake that is written into it. */
+/** The model accepts the histories of an order and a chat, and finds each mistake that is written into them. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Execution from "../../src/programs/execution/Execution.ts"
 import type { Chronicle, History } from "../../src/programs/execution/History.ts"
 import * as Model from "../../src/programs/model/Model.ts"
 import type { Rule } from "../../src/programs/model/Rules.ts"
-import { order } from "./Examples.ts"
+import { chat, order, programOf, scenarioOf } from "./Examples.ts"
 
 const rulesOf = (chronicle: Chronicle): Array<Rule> => Model.check(chronicle).map(({ rule }) => rule)
 
@@ -38,11 +38,31 @@ const mistakes: ReadonlyArray<readonly [Rule, (history: History) => unknown]> = 
   ["blocked", (history) => show(history, { status: "blocked" })]
 ]
 
-it.live.each(["async", "effect"] as const)(
-  "the model finds each mistake in a history of the %s style",
-  (style) =>
+const readingOf = ({ readings }: History) => readings.get(0)!
+
+const chatMistakes: typeof mistakes = [
+  ["eventOnce", (history) => set(visitsOf(history, "3")[0]!.ended, { text: "3=request1" })],
+  ["eventOrder", (history) => set(visitsOf(history, "2")[0]!.ended, { text: "2=request3" })],
+  ["eventKept", (history) => show(history, { unread: undefined })],
+  ["reader", (history) => readingOf(history).followed.shift()],
+  ["appended", (history) => set(readingOf(history), { entries: readingOf(history).entries.slice(0, -1) })],
+  ["attempts", (history) => set(readingOf(history), { entries: readingOf(history).entries.toSpliced(-2, 1) })],
+  ["stopped", (history) => set(visitsOf(history, "4")[0]!.ended, { text: "4=stopped" })],
+  ["labelBack", (history) => readingOf(history).stages.push("p0a/0/1")],
+  ["labelLast", ({ works }) => set(works[1], { id: "another" })],
+  ["labelList", ({ inspections }) => set(inspections.rested!.lists[0], { items: [] })],
+  ["limit", ({ works }) => set(works[2], { begun: works[0]!.ended })],
+  ["place", (history) => show(history, { status: "suspended", waitsFor: "turn0" })]
+]
+
+it.live.each((["async", "effect"] as const).flatMap((style) => [
+  { title: `an ${style} order`, scenario: order(style), mistakes },
+  { title: `an ${style} chat`, scenario: chat(style), mistakes: chatMistakes }
+]))(
+  "the model finds each mistake in the history of $title",
+  ({ mistakes, scenario }) =>
     Effect.gen(function*() {
-      const chronicle = yield* Execution.run(order(style))
+      const chronicle = yield* Execution.run(scenario)
       assert.deepStrictEqual(rulesOf(chronicle), [])
       for (const [rule, spoil] of mistakes) {
         const copy = structuredClone(chronicle)
@@ -70,4 +90,21 @@ it.live("a scenario gives the same trace each time", () =>
     } as const
     for (const trace of traces) yield* Execution.run(scenario, (line) => trace.push(line))
     assert.deepStrictEqual(traces[1], traces[0])
+  }))
+
+it.live("an added test may work before its run is blocked, if the body throws before any recorded step", () =>
+  Effect.gen(function*() {
+    const test = { kind: "step", id: 2, millis: 0, value: true, change: "added" } as const
+    // The first release reaches step 4 while it stops.
+    const program = programOf("effect", [
+      { kind: "branch", id: 1, test, body: [], otherwise: [{ kind: "step", id: 3, millis: 2500 }] },
+      { kind: "step", id: 4, millis: 0 },
+      { kind: "throw", id: 5 }
+    ])
+    const chronicle = yield* Execution.run({ ...scenarioOf(program), faults: [{ kind: "deploy", atMillis: 1000 }] })
+    const { inspections, passes, works } = chronicle.histories[0]!
+    assert.strictEqual(inspections.rested!.runs[0]!.status, "blocked")
+    assert.deepStrictEqual(rulesOf(chronicle), [])
+    set(passes[0]!.visits.find(({ path }) => path === "4"), { ended: { ...works[0]!.ended, isOk: true, text: "4=ok" } })
+    assert.include(rulesOf(chronicle), "blockedLate")
   }))

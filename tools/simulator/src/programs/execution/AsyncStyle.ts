@@ -1,17 +1,19 @@
 /** Runs a script as an async function. */
-import { Failure, type Run } from "@dkv/runtime/promise"
+import { Failure, type WorkflowRun } from "@dkv/runtime/promise"
 import * as Names from "../language/Names.ts"
-import { type Block, isLeaf, type Leaf, type Op, type Step } from "../language/Program.ts"
+import { bareWaitOf, type Block, isLeaf, type Leaf, type Op, type Step, type Wait } from "../language/Program.ts"
 import * as Definitions from "./Definitions.ts"
 import type { Visit } from "./History.ts"
 import { type Host, type Payload, type Place, Probe, top, valueOf, type Values } from "./Probe.ts"
 import * as Service from "./Service.ts"
 
 interface Body {
-  readonly run: Run<Payload>
+  readonly run: WorkflowRun<Payload>
   readonly probe: Probe
   readonly Tally: Definitions.Tally
   readonly flows: Definitions.AsyncFlows
+  /** For the step that it performs. */
+  readonly until?: Promise<unknown>
 }
 
 export const workflows = (host: Host, Tally: Definitions.Tally): Definitions.AsyncFlows => {
@@ -49,6 +51,22 @@ const perform = (body: Body, op: Op, place: Place): Promise<Values> => {
   return noted(body.probe, visit, result)
 }
 
+/** An async function around a wait would keep it from losing. */
+const rival = (body: Body, lane: Block, place: Place): Promise<Values> => {
+  const op = bareWaitOf(lane)
+  if (op === undefined) return block(body, lane, place)
+  const visit = body.probe.begin(op, place)
+  return wait(body, op).then((text) => {
+    const values = valueOf(visit, text)
+    body.probe.end(visit, true, values.join(" "))
+    return values
+  })
+}
+
+const wait = ({ probe, run }: Body, { event, timeoutMillis: timeout }: Wait): Promise<string> =>
+  run.wait(Definitions.asyncEvent(probe.number, event), { timeout })
+    .then((value) => typeof value === "string" ? value : "timeout")
+
 const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Visit }): Promise<Values> => {
   const inner = (ops: Block, at: Place = place) => block(body, ops, at)
   const failure = () => new Failure(`failure ${place.parent.path}`)
@@ -56,9 +74,10 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
     case "all":
       return (await Promise.all(op.lanes.map((lane) => inner(lane)))).flat()
     case "race":
-      return Promise.race(op.lanes.map((lane) => inner(lane)))
+      if (op.isUntil) return block({ ...body, until: rival(body, op.lanes[1]!, place) }, op.lanes[0]!, place)
+      return Promise.race(op.lanes.map((lane) => rival(body, lane, place)))
     case "any":
-      return Promise.any(op.lanes.map((lane) => inner(lane))).catch(() => Promise.reject(failure()))
+      return Promise.any(op.lanes.map((lane) => rival(body, lane, place))).catch(() => Promise.reject(failure()))
     case "try":
       return inner(op.body).catch(() => inner(op.otherwise))
     case "branch": {
@@ -84,6 +103,9 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
       body.run.undo(() => inner(op.compensation, { ...place, isUndo: true }))
       return values
     }
+    case "label":
+      body.run.label({ stage: place.parent.address })
+      return []
     case "busy":
       await body.probe.host.recorder.delay(op.millis!)
       return []
@@ -103,13 +125,15 @@ const leaf = async (body: Body, op: Leaf, visit: Visit): Promise<string> => {
     case "step":
       return probe.read(op, visit, await step(body, op, visit))
     case "sleep":
-      await run.sleep(Names.present(number, op), op.millis)
+      await run.sleep(Names.present(number, op), probe.timeOf(op, visit))
       return "ok"
-    case "wait": {
-      const options = op.timeoutMillis === undefined ? {} : { timeout: op.timeoutMillis }
-      const value = await run.wait(Definitions.asyncEvent(number, op.event), options)
-      return typeof value === "string" ? value : "timeout"
-    }
+    case "wait":
+      return await wait(body, op)
+    case "append":
+      await run.append(Definitions.Output, visit.address)
+      return "ok"
+    case "uuid":
+      return `id${JSON.stringify(await run.uuid())}`
     case "emit": {
       const target = op.run === 0 && program.hasDefault ? FlowWithDefault : AsyncFlow
       await run.emit(target, Names.run(number, op.run), Definitions.asyncEvent(number, op.event), visit.address)
@@ -130,8 +154,8 @@ const leaf = async (body: Body, op: Leaf, visit: Visit): Promise<string> => {
   }
 }
 
-const step = ({ probe, run, Tally }: Body, op: Step, visit: Visit): Promise<unknown> => {
-  const request = async (call: Pick<Service.Call, "key" | "signal" | "undoes" | "inner">): Promise<unknown> => {
+const step = ({ probe, run, Tally, until }: Body, op: Step, visit: Visit): Promise<unknown> => {
+  const request = async (call: Omit<Service.Call, "probe" | "visit" | "step">): Promise<unknown> => {
     const answer = await Service.request({ probe, visit, step: op, ...call })
     if (answer !== Service.declined) return answer
     const data = op.trouble === "declines with a cause" ? { cause: new Error("status 402") } : undefined
@@ -144,10 +168,17 @@ const step = ({ probe, run, Tally }: Body, op: Step, visit: Visit): Promise<unkn
     new Promise((resolve) => probe.host.recorder.after(1, () => report("send", key).then(resolve, resolve)))
   return run.step(
     Names.present(probe.number, op),
-    ({ key, signal }) =>
-      request({ key, signal, inner: op.inner && (() => op.inner === "call" ? report("call", key) : inCallback(key)) }),
+    ({ append, key, signal }) =>
+      request({
+        key,
+        signal,
+        append: (value) => append(Definitions.Output, value),
+        label: (stage) => run.label({ stage }),
+        inner: op.inner && (() => op.inner === "call" ? report("call", key) : inCallback(key))
+      }),
     {
       ...Service.optionsOf(probe.number, op),
+      until,
       ...op.undo && { undo: (receipt, { key, signal }) => request({ key, signal, undoes: String(receipt) }) }
     }
   )

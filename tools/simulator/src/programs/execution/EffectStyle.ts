@@ -1,10 +1,10 @@
 /** Runs a script with Effect: with the operations of `Workflows`, and with Effect's own. */
-import { type Actors, Workflows } from "@dkv/actors"
+import { type Actors, DurableStream, Workflows } from "@dkv/actors"
 import { Cause, Effect, Exit, type Layer, Option, Schema, type Scope } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, type WorkflowEngine } from "effect/workflow"
 import * as Names from "../language/Names.ts"
 import { type Block, isLeaf, type Leaf, type Op, type Step } from "../language/Program.ts"
-import { effectEvent, EffectFlow, type Tally } from "./Definitions.ts"
+import { effectEvent, EffectFlow, Output, settings, type Tally } from "./Definitions.ts"
 import type { Visit } from "./History.ts"
 import { type Host, type Place, Probe, top, valueOf, type Values } from "./Probe.ts"
 import * as Service from "./Service.ts"
@@ -17,7 +17,7 @@ interface Body {
 type Code<A> = Effect.Effect<A, string, Actors.Services | WorkflowEngine.WorkflowInstance | Scope.Scope>
 
 export const layer = (host: Host, Tally: Tally): Layer.Layer<never, never, Actors.Services> =>
-  EffectFlow.toLayer(Effect.fnUntraced(function*(payload) {
+  Workflows.configure(EffectFlow, settings(host.recorder)).toLayer(Effect.fnUntraced(function*(payload) {
     const probe = new Probe(host, payload)
     const values = yield* noted(probe, undefined, block({ probe, Tally: Tally.effect }, probe.body, top))
     return probe.next === undefined ? values : yield* Workflows.continueWith(EffectFlow, probe.next)
@@ -91,6 +91,8 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
         inner([op.work]),
         () => Effect.ignore(inner(op.compensation, { ...place, isUndo: true }))
       )
+    case "label":
+      return Effect.as(Workflows.label({ stage: place.parent.address }), [])
     case "busy":
       return Effect.as(Effect.promise(() => body.probe.host.recorder.delay(op.millis!)), [])
     case "never":
@@ -112,7 +114,7 @@ const leaf = (body: Body, op: Leaf, visit: Visit): Code<string> => {
     case "sleep":
       if (op.isTimeout) return Effect.as(Effect.sleep(op.millis), "ok")
       if (op.isOwn) return Effect.as(DurableClock.sleep({ name: `clock${visit.path}`, duration: op.millis }), "ok")
-      return Effect.as(Workflows.sleep(Names.present(number, op), op.millis), "ok")
+      return Effect.as(Workflows.sleep(Names.present(number, op), probe.timeOf(op, visit)), "ok")
     case "wait": {
       const event = effectEvent(number, op.event)
       const options = op.timeoutMillis === undefined ? {} : { timeout: op.timeoutMillis }
@@ -121,6 +123,10 @@ const leaf = (body: Body, op: Leaf, visit: Visit): Code<string> => {
         : Effect.map(Workflows.wait(event, options), Option.getOrNull)
       return Effect.map(value, (text) => typeof text === "string" ? text : "timeout")
     }
+    case "append":
+      return Effect.as(DurableStream.append(Output.effect, visit.address), "ok")
+    case "uuid":
+      return Workflows.uuid
     case "emit": {
       const event = effectEvent(number, op.event)
       return DurableDeferred.tokenFromPayload(event, { workflow: EffectFlow, payload: payloadOf(op.run) }).pipe(
@@ -147,11 +153,13 @@ const leaf = (body: Body, op: Leaf, visit: Visit): Code<string> => {
 
 const step = ({ probe, Tally }: Body, op: Step, visit: Visit): Code<unknown> => {
   const request = Effect.fnUntraced(function*(key: string, undoes?: string) {
-    const run = Effect.runPromiseWith(yield* Effect.context<Actors.Services>())
+    const run = Effect.runPromiseWith(yield* Effect.context<Actors.Services | WorkflowEngine.WorkflowInstance>())
     const answer = yield* Effect.promise((signal) => {
       const report = () => run(Tally.call(`p${probe.number}`).report(undefined, { idempotencyKey: key }), { signal })
       const inner = op.inner && undoes === undefined ? report : undefined
-      return Service.request({ probe, visit, step: op, key, signal, undoes, inner })
+      const append = (value: string) => run(DurableStream.append(Output.effect, value))
+      const label = (stage: string) => run(Workflows.label({ stage }))
+      return Service.request({ probe, visit, step: op, key, signal, undoes, inner, append, label })
     })
     return answer === Service.declined ? yield* Effect.fail(`failure ${visit.path}`) : answer
   })

@@ -7,6 +7,7 @@ import type { Action, Scenario } from "../language/Program.ts"
 import { Cluster, type Services } from "./Cluster.ts"
 import * as History from "./History.ts"
 import { Operator } from "./Operator.ts"
+import { Readers } from "./Readers.ts"
 import { Recorder } from "./Recorder.ts"
 
 /** Each stage lasts longer than all sleeps of a program together. */
@@ -53,8 +54,9 @@ export const run = Effect.fnUntraced(function*(
 
 const direct = async (cluster: Cluster, recorder: Recorder): Promise<void> => {
   await cluster.start()
-  const operator = new Operator(App.appOf(await cluster.run(Effect.context<Services>())), recorder)
-  await new Director(cluster, recorder, operator).toEnd()
+  const app = App.appOf(await cluster.run(Effect.context<Services>()))
+  const operator = new Operator(app, recorder)
+  await new Director(cluster, recorder, operator, new Readers(app, operator, recorder)).toEnd()
 }
 
 /** Mutable. */
@@ -62,9 +64,11 @@ class Director {
   private readonly cluster: Cluster
   private readonly recorder: Recorder
   private readonly operator: Operator
+  private readonly readers: Readers
   private readonly histories: ReadonlyArray<History.History>
 
-  constructor(cluster: Cluster, recorder: Recorder, operator: Operator) {
+  constructor(cluster: Cluster, recorder: Recorder, operator: Operator, readers: Readers) {
+    this.readers = readers
     this.cluster = cluster
     this.recorder = recorder
     this.operator = operator
@@ -77,7 +81,7 @@ class Director {
     // Time may have been skipped while a runner stopped, so that the last fault came late.
     const lateMillis = recorder.world.skippingNow - stageMillis / 2
     if (recorder.chronicle.disturbances.some(({ toMillis }) => toMillis > lateMillis)) await this.pass(stageMillis)
-    recorder.onVisit = () => {}
+    recorder.onVisit = (history, { pass }) => this.readers.follow(history, pass.run)
     await this.inspect("rested")
     if (cluster.release !== "first") await cluster.disturb("roll back")
     await this.pass(stageMillis)
@@ -92,6 +96,7 @@ class Director {
     await this.pass(stageMillis)
     await this.inspect("interrupted")
     await Promise.all(histories.map(async (history) => history.tally = await operator.tally(history)))
+    await Promise.all(histories.map((history) => this.readers.readAll(history)))
   }
 
   private async schedule(): Promise<void> {
@@ -104,7 +109,10 @@ class Director {
         if (action.after === after && waiting.get(history)!.delete(action)) plan(history, action)
       }
     }
-    recorder.onVisit = (history, { op }) => release(history, op.id)
+    recorder.onVisit = (history, { op, pass }) => {
+      this.readers.follow(history, pass.run)
+      release(history, op.id)
+    }
     for (const history of this.histories) {
       plan(history, { kind: "start", run: 0, atMillis: history.program.atMillis })
       release(history, undefined)
@@ -129,7 +137,8 @@ class Director {
     for (let turn = 0; open.length > 0 && turn < 4; turn++) {
       const statuses = await Promise.all(open.map(async (history) => {
         const runs = await Promise.all(history.program.scripts.map((_, run) => operator.show(history, run)))
-        history.inspections[stage] = { at: recorder.now(), release: cluster.release, runs }
+        const lists = await this.readers.lists(history)
+        history.inspections[stage] = { at: recorder.now(), release: cluster.release, runs, lists }
         recorder.trace?.(
           `${stage}: ${
             runs.map((run) => run && `${run.key} is ${run.status} ${JSON.stringify(run.error ?? "")}`).join(", ")

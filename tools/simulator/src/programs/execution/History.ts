@@ -1,5 +1,5 @@
 /** What one program has done, as its own code and its callers have seen it. The model gets nothing else, except for the log. */
-import type { Workflows } from "@dkv/actors"
+import type { DurableStream, Workflows } from "@dkv/actors"
 import type { Action, Fault, Op, Program, Scenario, Step } from "../language/Program.ts"
 import type { Release } from "../language/Releases.ts"
 
@@ -54,6 +54,8 @@ export interface Work {
   readonly key: string
   /** The receipt that an undo has got. */
   readonly undoes: string | undefined
+  /** Unique in its scenario. It is the value of its label, and its entries begin with it. */
+  readonly id: string
   readonly hasEffect: boolean
   readonly begun: Moment
   ended?: Moment & { readonly how: "returned" | "declined" | "threw" | "aborted" }
@@ -82,6 +84,26 @@ export interface Inspection {
   readonly release: Release
   /** By the index of the run. Undefined if it does not exist. */
   readonly runs: ReadonlyArray<Workflows.Details | undefined>
+  /** What lists by labels have returned at that time. */
+  readonly lists: ReadonlyArray<List>
+}
+
+export interface List {
+  readonly labels: Readonly<Record<string, string>>
+  readonly items: ReadonlyArray<Workflows.Run>
+}
+
+/** What the readers of a run or of the actor have got. Mutable. */
+export interface Reading {
+  /** By a reader that often stops, and resumes from its position. */
+  readonly followed: Array<DurableStream.Entry<string>>
+  /** By one read at the end. */
+  entries: ReadonlyArray<DurableStream.Entry<string>>
+  /** The label `stage`, after each change of it. */
+  readonly stages: Array<string | undefined>
+  /** The readers that still wait. */
+  open: number
+  error?: string
 }
 
 /** Mutable. */
@@ -95,6 +117,8 @@ export interface History {
   /** What `show` has returned for paused runs. */
   readonly pauses: Array<{ readonly run: number; readonly at: Moment; readonly details: Workflows.Details }>
   readonly inspections: Partial<Record<Stage, Inspection>>
+  /** By the index of the run. */
+  readonly readings: Map<number | "actor", Reading>
   /** The addresses in the state of the actor, at the end. */
   tally: ReadonlyArray<string>
 }
@@ -132,6 +156,7 @@ export const of = (scenario: Scenario, epochMillis: number): Chronicle => ({
     deliveries: new Map(),
     pauses: [],
     inspections: {},
+    readings: new Map(),
     tally: []
   }))
 })

@@ -15,7 +15,7 @@ export class Operator {
   private readonly app: App.Calls
   private readonly recorder: Recorder
   private readonly flows: Definitions.AsyncFlows
-  private readonly Tally: Definitions.Tally
+  readonly Tally: Definitions.Tally
 
   constructor(app: App.Calls, recorder: Recorder) {
     this.app = app
@@ -57,7 +57,7 @@ export class Operator {
     return this.app.state(this.Tally, `p${program.number}`)
   }
 
-  private flowOf({ program }: History, run: number) {
+  flowOf({ program }: History, run: number) {
     if (program.style === "effect") return Definitions.EffectFlow
     return run === 0 && program.hasDefault ? this.flows.FlowWithDefault : this.flows.AsyncFlow
   }
@@ -72,10 +72,15 @@ export class Operator {
     switch (action.kind) {
       case "start":
         return await app.start(flow, { key, round: 0 })
-      case "emit":
-        return program.style === "async"
-          ? await app.emit(flow, key, Definitions.asyncEvent(number, action.event!), value)
-          : await app.emit(flow, key, Definitions.effectEvent(number, action.event!), value)
+      case "emit": {
+        const options = action.isRetried ? { idempotencyKey: value } : undefined
+        const emit = async (): Promise<void> =>
+          program.style === "async"
+            ? await app.emit(flow, key, Definitions.asyncEvent(number, action.event!), value, options)
+            : await app.emit(flow, key, Definitions.effectEvent(number, action.event!), value, options)
+        if (action.isRetried) await Promise.any([emit(), emit()])
+        return await emit()
+      }
       case "restart":
         return await app.workflows.repair(flow, key, { action: "restart", ...name !== undefined && { from: name } })
       case "skip":

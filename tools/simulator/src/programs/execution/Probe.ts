@@ -1,6 +1,6 @@
 /** What both interpreters have in common: each pass of a body gets its code from a probe, and tells it what it does. */
 import * as Names from "../language/Names.ts"
-import type { Block, Op, Step } from "../language/Program.ts"
+import type { Block, Op, Sleep, Step } from "../language/Program.ts"
 import * as Releases from "../language/Releases.ts"
 import type { Ending, History, Pass, Visit } from "./History.ts"
 import type { Recorder } from "./Recorder.ts"
@@ -89,7 +89,8 @@ export class Probe {
   }
 
   /** Uses the result of a step as ordinary code does. After a deploy, that result may be made up. */
-  read(step: Step, { address }: Visit, result: unknown): string {
+  read(step: Step, { address, parent }: Visit, result: unknown): string {
+    if (result === undefined && parent?.op.kind === "race" && parent.op.isUntil) return "stopped"
     if (typeof step.value === "boolean") return result ? "true" : "false"
     if (step.value === undefined) {
       return typeof result === "string" && result.startsWith(`${address} `) ? "ok" : "another result"
@@ -98,6 +99,13 @@ export class Probe {
     for (let at = 0; at < 3 && batches < turnsMax; at += result as number) batches++
     if (batches === turnsMax) this.pass.hasSpun = true
     return String(batches)
+  }
+
+  /** A date counts from the first visit, so it is the same in each pass. */
+  timeOf({ isDate, millis }: Sleep, visit: Visit): number | Date {
+    if (!isDate) return millis
+    const first = this.history.passes.flatMap(({ visits }) => visits).find(({ address }) => address === visit.address)
+    return new Date(this.host.recorder.chronicle.epochMillis + (first ?? visit).begun.millis + millis)
   }
 
   private say(text: string): void {

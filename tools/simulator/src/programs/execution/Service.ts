@@ -13,12 +13,17 @@ export interface Call {
   readonly signal: AbortSignal
   /** Makes it the undo of the step with this receipt. */
   readonly undoes?: string | undefined
+  readonly append?: ((value: string) => unknown) | undefined
+  readonly label?: ((stage: string) => unknown) | undefined
   /** Further work before the answer. */
   readonly inner?: (() => Promise<unknown>) | undefined
 }
 
 /** The answer to a request that is declined. Each style makes its expected error of it. */
 export const declined: unique symbol = Symbol("declined")
+
+/** The entries of an attempt that returns. It appends the first one at its start. */
+export const entriesOf = ({ id }: Work): Array<string> => [1, 2, 3].map((part) => `${id} ${part}`)
 
 export const attemptsMax = 3
 
@@ -37,6 +42,7 @@ export const optionsOf = (program: number, step: Step) => {
   return {
     ...isBounded && { retry },
     ...step.trouble === "hangs once" && { timeout: timeoutMillis },
+    ...step.isInterruptible && { interruptible: true },
     ...step.isLimited && { limit: { key: `limit${program}`, concurrent: 1 } },
     ...step.isRenamed && step.change === "renamed with formerly" && { formerly: Names.former(program, step) }
   }
@@ -48,7 +54,8 @@ export const request = async (call: Call): Promise<unknown> => {
   if (!isAlive()) return never()
   const answer = answerTo(call)
   const hasEffect = answer === "returns" || answer === "loses the answer" || answer === "hangs"
-  const work: Work = { visit, step, key, undoes, hasEffect, begun: recorder.now() }
+  const id = `${visit.address}@${history.works.length}`
+  const work: Work = { id, visit, step, key, undoes, hasEffect, begun: recorder.now() }
   const title = `${visit.address} ${undoes === undefined ? "work" : "undo"}`
   const end = (how: NonNullable<Work["ended"]>["how"]): void => {
     if (work.ended !== undefined || !isAlive()) return
@@ -57,12 +64,21 @@ export const request = async (call: Call): Promise<unknown> => {
   }
   history.works.push(work)
   recorder.trace?.(`${title} begins with the key ${key}`)
-  signal.addEventListener("abort", () => end("aborted"))
+  const aborted = Promise.withResolvers<void>()
+  signal.addEventListener("abort", () => {
+    end("aborted")
+    if (step.onAbort !== undefined) aborted.resolve()
+  })
+  const entries = step.appends && undoes === undefined ? entriesOf(work) : []
+  if (step.labels && undoes === undefined) call.label!(id)
+  if (entries.length > 0) await call.append!(entries[0]!)
 
   const millis = answer === "hangs" ? timeoutMillis : undoes === undefined ? step.millis : Math.min(step.millis, 40)
-  if (millis > 0) await recorder.delay(millis)
+  if (millis > 0) await Promise.race([recorder.delay(millis), aborted.promise])
   if (answer === "ends the process" && !signal.aborted) host.endProcess()
   if (answer === "hangs" || !isAlive()) return never()
+  if (step.onAbort === "throws") signal.throwIfAborted()
+  for (const entry of answer === "returns" ? entries.slice(1) : []) await call.append!(entry)
   if (call.inner !== undefined && !signal.aborted) await call.inner()
   end(answer === "returns" ? "returned" : answer === "declines" ? "declined" : "threw")
   if (answer === "returns") return step.value ?? `${visit.address} ${key}`

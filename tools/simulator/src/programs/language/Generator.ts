@@ -7,7 +7,7 @@
  * Source: Groce and others, "Swarm Testing", ISSTA 2012.
  */
 import { Arbitrary, Effect, Schema } from "effect"
-import type { Action, Block, Change, Fault, Op, Program, Scenario, Step, Trouble } from "./Program.ts"
+import type { Action, Block, Change, EventName, Fault, Op, Program, Scenario, Step, Trouble } from "./Program.ts"
 import { allOps, changeOf, faultKinds, opsOf } from "./Program.ts"
 import * as Valid from "./Valid.ts"
 
@@ -76,8 +76,10 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   return map(programs, (programs) => ({ hasTwoRunners, cacheBytes, faults, programs }))
 }
 
+type Kind = Op["kind"] | "until"
+
 /** A feature is a list of kinds of operations. */
-const features: ReadonlyArray<ReadonlyArray<Op["kind"]>> = [
+const features: ReadonlyArray<ReadonlyArray<Kind>> = [
   ["sleep", "sleep"],
   ["wait", "wait", "sleep"],
   ["wait", "emit", "emit"],
@@ -91,6 +93,9 @@ const features: ReadonlyArray<ReadonlyArray<Op["kind"]>> = [
   ["detach"],
   ["busy"]
 ]
+
+/** Fewer programs have these, because their readers take time. */
+const rareFeatures: typeof features = [["append"], ["label", "label"], ["until"], ["uuid"]]
 
 const troubles: ReadonlyArray<Trouble> = [
   "declines",
@@ -116,19 +121,26 @@ const changes: ReadonlyArray<Change> = [
 
 /** What one program may use. */
 interface Palette {
-  readonly kinds: ReadonlyArray<Op["kind"]>
+  readonly kinds: ReadonlyArray<Kind>
   readonly troubles: ReadonlyArray<Trouble>
   readonly changes: ReadonlyArray<Change>
   readonly stepMillis: ReadonlyArray<number>
   readonly ownPercent: number
   readonly undoPercent: number
   readonly limitPercent: number
+  readonly interruptiblePercent: number
+  readonly events: ReadonlyArray<EventName>
+  readonly limit: Program["limit"]
   readonly continues: ReadonlyArray<number>
   readonly runs: number
 }
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
+  { kinds: ["label", "label", "label", "step", "step", "sleep", "busy", "loop", "all", "compensated"] },
+  { kinds: ["race", "any", "all", "loop", "wait", "wait", "wait", "wait", "sleep", "step"], events: ["Note"] },
+  { kinds: ["race", "wait", "wait", "emit", "until"], events: ["Note"], continues: [0, 1, 2] },
+  { kinds: ["step", "step", "sleep", "start"], limit: "list", runs: 3 },
   { kinds: ["step", "step", "all", "race", "execute", "start"], limitPercent: 80 },
   { kinds: ["wait", "emit", "emit", "sleep"], continues: [1, 2] },
   { kinds: ["race", "race", "wait", "wait", "sleep", "sleep"], continues: [1, 2] },
@@ -142,13 +154,19 @@ const ending = flatMap(below(8), (at) => Constant<Block>(at > 2 ? [] : [{ kind: 
 
 const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluster): Any<Program> => {
   const palette: Any<Palette> = all({
-    kinds: map(subset(30, features), (chosen) => ["step" as const, "step" as const, ...chosen.flat()]),
+    kinds: map(
+      all([subset(30, features), subset(15, rareFeatures)]),
+      (chosen): Array<Kind> => ["step", "step", ...chosen.flat(2)]
+    ),
     troubles: hasDeadlyStep && number === 0 ? Constant(["ends its process"] as const) : subset(25, troubles),
     changes: subset(faults.some(({ kind }) => kind === "deploy") ? 25 : 0, changes),
     stepMillis: Constant([0, 0, 10, 40, 100, 2500, hasLongSteps ? 20_000 : 0]),
     ownPercent: pick(0, 0, 30, 100),
     undoPercent: pick(0, 30, 70),
     limitPercent: Constant(8),
+    interruptiblePercent: pick(0, 0, 0, 60),
+    events: pick<Palette["events"]>(singleEvents, singleEvents, singleEvents, ["Note"], ["Note", "Note", "Paid"]),
+    limit: sometimes(15, pick("one", "list")),
     continues: Constant([0, 0, 0, 1, 2]),
     runs: pick(2, 2, 3)
   })
@@ -162,6 +180,7 @@ const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluste
     const code = all({
       style: pick("async", "effect"),
       hasDefault: flag(4),
+      limit: Constant(palette.limit),
       atMillis: near(0, 0, 0, 0, 2000, 4000),
       scripts: several(Constant(runs), script)
     })
@@ -187,7 +206,7 @@ const someOf = <A>(percent: number, values: ReadonlyArray<A>): Any<A | undefined
   values.length === 0 ? Constant(undefined) : sometimes(percent, pick(...values))
 
 const id = Constant(0)
-const event = pick("Paid", "Paid", "Paid", "Sent")
+const singleEvents: Palette["events"] = ["Paid", "Paid", "Paid", "Sent"]
 const pause = pick(50, 2000, 2000, hour, hour)
 
 const step = (palette: Palette): Any<Step> =>
@@ -201,16 +220,26 @@ const step = (palette: Palette): Any<Step> =>
     inner: sometimes(6, pick("call", "call", "callback")),
     isShared: flag(30),
     isLimited: flag(palette.limitPercent),
+    isInterruptible: flag(palette.interruptiblePercent),
+    onAbort: sometimes(60, pick("returns", "throws")),
+    appends: flag(palette.kinds.includes("append") ? 60 : 0),
+    labels: flag(palette.kinds.includes("label") ? 40 : 0),
     isOwn: flag(palette.ownPercent),
     change: someOf(40, palette.changes)
   })
 
-const operation = (name: Op["kind"], palette: Palette, depth: number): Any<Op> => {
+const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
   const inner = block(palette, depth)
   const optional = block(palette, depth, pick(0, 1))
   const isOwn = flag(palette.ownPercent)
   const run = pick(1, 1, palette.runs - 1)
+  const event = pick(...palette.events)
   switch (name) {
+    case "until": {
+      const work = step({ ...palette, stepMillis: [...palette.stepMillis, 100, 2500, 2500] })
+      const signal = flatMap(pick("wait", "sleep"), (kind) => operation(kind, palette, 0))
+      return map(all([work, signal]), (ops) => ({ kind: "race", id: 0, isUntil: true, lanes: ops.map((op) => [op]) }))
+    }
     case "sleep":
       return all({
         kind: Constant(name),
@@ -218,6 +247,7 @@ const operation = (name: Op["kind"], palette: Palette, depth: number): Any<Op> =
         millis: pause,
         isOwn,
         isTimeout: flag(30),
+        isDate: flag(15),
         change: someOf(30, palette.changes)
       })
     case "wait":
@@ -247,13 +277,20 @@ const operation = (name: Op["kind"], palette: Palette, depth: number): Any<Op> =
       return all({ kind: Constant(name), id, body: inner })
     case "compensated": {
       const work = flatMap(pick("step", "call", "call", "send", "execute"), (kind) => operation(kind, palette, 0))
-      const compensation = block({ ...palette, kinds: ["step", "step", "step", "call", "send", "sleep", "fail"] }, 0)
+      const reports = palette.kinds.filter((kind) => kind === "append" || kind === "label")
+      const compensation = block({
+        ...palette,
+        kinds: ["step", "step", "step", "call", "send", "sleep", "fail", ...reports]
+      }, 0)
       return all({ kind: Constant(name), id, work: work as Any<Step>, compensation })
     }
     case "busy":
       return all({ kind: Constant(name), id, millis: pick(1, 30, 300, 2500) })
     case "call":
     case "send":
+    case "append":
+    case "uuid":
+    case "label":
     case "fail":
       return Constant({ kind: name, id: 0 } as Op)
     default:
@@ -284,7 +321,10 @@ const actions = (program: Program): Any<Array<Action>> => {
       ),
       ...changed.map((op) => several(pick(0, 0, 0, 1), timed(Constant({ kind: "skip", run, step: op.id })))),
       ...ops.filter((op) => op.kind === "wait").map(({ event }) =>
-        several(pick(0, 1, 1, continues + 1), timed(Constant({ kind: "emit", run, event })))
+        several(
+          pick(0, 1, event === "Note" ? 2 : 1, continues + 1),
+          timed(map(flag(20), (isRetried) => ({ kind: "emit", run, event, isRetried })))
+        )
       )
     ]
   })

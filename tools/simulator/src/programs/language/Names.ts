@@ -5,6 +5,9 @@ export const run = (program: number, index: number): string => `p${program}${"ab
 
 export const event = (program: number, name: EventName): string => `${name}P${program}`
 
+/** The keys of the limits on runs. */
+export const limits = (program: number): readonly [wide: string, narrow: string] => [`pair${program}`, `turn${program}`]
+
 export const marker = (id: number): string => `since${id}`
 
 export const former = (program: number, op: Step | Sleep): string =>

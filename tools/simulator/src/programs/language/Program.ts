@@ -35,6 +35,8 @@ export interface Program {
   readonly style: "async" | "effect"
   /** The payload of its first run has a field with a generated default. Only in the async style. */
   readonly hasDefault?: boolean | undefined
+  /** Its runs take turns. A list has a wider limit with priorities before that. */
+  readonly limit?: "one" | "list" | undefined
   /** The first run starts at this time. The others are started by a parent, or by an action. */
   readonly atMillis: number
   /** Each has one run. A run has only later ones as its children. */
@@ -53,6 +55,8 @@ export interface Action {
   readonly kind: "start" | "emit" | "interrupt" | "kill" | "resume" | "restart" | "skip"
   readonly run: number
   readonly event?: EventName | undefined
+  /** The caller sends its event three times, with one idempotency key. */
+  readonly isRetried?: boolean | undefined
   /** The id of the step for `restart` and `skip`. */
   readonly step?: number | undefined
   /** The time counts from the first moment at which a body reaches this operation. Without it, from the start of the scenario. */
@@ -62,10 +66,10 @@ export interface Action {
 
 export type Block = ReadonlyArray<Op>
 
-export type Op = Leaf | Group | Try | Branch | Loop | Detach | Compensated | Since | Plain
+export type Op = Leaf | Group | Try | Branch | Loop | Detach | Compensated | Since | Label | Plain
 
 /** An operation of dkv. */
-export type Leaf = Step | Sleep | Wait | Emit | Message | Child
+export type Leaf = Step | Sleep | Wait | Emit | Message | Child | Simple
 
 interface Numbered {
   /** Unique in its program, and the same in both releases. */
@@ -104,6 +108,12 @@ export interface Step extends Numbered {
   /** It has the same name as other steps. */
   readonly isShared?: boolean | undefined
   readonly isLimited?: boolean | undefined
+  readonly isInterruptible?: boolean | undefined
+  /** What its work does at once when its signal is aborted. By default it goes on. */
+  readonly onAbort?: "returns" | "throws" | undefined
+  /** Each attempt appends to the stream of the run, or sets its label. */
+  readonly appends?: boolean | undefined
+  readonly labels?: boolean | undefined
   /** An `Activity`. */
   readonly isOwn?: boolean | undefined
   readonly change?: Change | undefined
@@ -114,6 +124,8 @@ export interface Step extends Numbered {
 export interface Sleep extends Numbered {
   readonly kind: "sleep"
   readonly millis: number
+  /** It gets the date of its end. */
+  readonly isDate?: boolean | undefined
   /** A `DurableClock.sleep`. */
   readonly isOwn?: boolean | undefined
   /** An `Effect.sleep`, as in `Effect.timeout`. */
@@ -122,7 +134,8 @@ export interface Sleep extends Numbered {
   readonly isRenamed?: boolean | undefined
 }
 
-export type EventName = "Paid" | "Sent"
+/** Only `Note` repeats. */
+export type EventName = "Paid" | "Sent" | "Note"
 
 export interface Wait extends Numbered {
   readonly kind: "wait"
@@ -147,9 +160,19 @@ export interface Child extends Numbered {
   readonly run: number
 }
 
+export interface Simple extends Numbered {
+  readonly kind: "append" | "uuid"
+}
+
+export interface Label extends Numbered {
+  readonly kind: "label"
+}
+
 export interface Group extends Numbered {
   readonly kind: "all" | "race" | "any"
   readonly lanes: ReadonlyArray<Block>
+  /** A `race` of a step and a wait or a sleep, written as the option `until` of that step. */
+  readonly isUntil?: boolean | undefined
   /** An `any` that is a `DurableDeferred.raceAll`. */
   readonly isOwn?: boolean | undefined
 }
@@ -223,4 +246,12 @@ export const allOps = ({ scripts }: Program): Array<Op> => scripts.flatMap(({ bo
 export const changeOf = (op: Op): Change | undefined => "change" in op ? op.change : undefined
 
 export const isLeaf = (op: Op): op is Leaf =>
-  ["step", "sleep", "wait", "emit", "call", "send", "execute", "start"].includes(op.kind)
+  ["step", "sleep", "wait", "emit", "call", "send", "execute", "start", "append", "uuid"].includes(op.kind)
+
+export const appends = (op: Op): boolean => op.kind === "append" || (op.kind === "step" && op.appends === true)
+
+export const labels = (op: Op): boolean => op.kind === "label" || (op.kind === "step" && op.labels === true)
+
+/** The wait of a lane that has nothing else, if its event repeats. A race gets it without an async function around it. */
+export const bareWaitOf = ([op, ...others]: Block): Wait | undefined =>
+  op?.kind === "wait" && op.event === "Note" && others.length === 0 ? op : undefined

@@ -72,6 +72,7 @@ const program = (given: Program): Changes<Program> => {
     ...without(actions, "action").map(within((actions) => ({ ...given, actions }))),
     ...scripts.flatMap(({ body }, at) => block(body).map(within((body) => withScript(at, { body })))),
     ["no default", { ...given, hasDefault: undefined }],
+    ["no limit", { ...given, limit: undefined }],
     ["at once", { ...given, atMillis: 0 }],
     // An action that counts from an operation keeps that operation from being removed.
     ...actions.flatMap((action, at): Changes<Program> =>
@@ -93,6 +94,11 @@ const options = [
   "inner",
   "isShared",
   "isLimited",
+  "isInterruptible",
+  "onAbort",
+  "appends",
+  "labels",
+  "isDate",
   "isOwn",
   "isTimeout",
   "change",

@@ -37,8 +37,10 @@ const time = (millis: number): string => {
 }
 
 const schedule = ({ cacheBytes, faults, hasTwoRunners, programs }: Scenario, program: Program): Lines => {
-  const describe = ({ event, kind, run, step }: Action): string =>
-    `${kind} ${event === undefined ? "" : `${event} to `}${runName(run)}${step === undefined ? "" : ` at step${step}`}`
+  const describe = ({ event, isRetried, kind, run, step }: Action): string =>
+    `${kind} ${event === undefined ? "" : `${event}${isRetried ? " three times with one key" : ""} to `}${
+      runName(run)
+    }${step === undefined ? "" : ` at step${step}`}`
   const timed = [
     { atMillis: program.atMillis, kind: "start A" },
     ...program.actions.filter(({ after }) => after === undefined).map((action) => ({
@@ -48,6 +50,9 @@ const schedule = ({ cacheBytes, faults, hasTwoRunners, programs }: Scenario, pro
     ...faults
   ].sort((one, other) => one.atMillis - other.atMillis)
   return [
+    ...program.limit === undefined
+      ? []
+      : [`the runs take turns${program.limit === "list" ? ", by a list of limits" : ""}`],
     ...hasTwoRunners ? ["two runners"] : [],
     ...cacheBytes === undefined ? [] : [`a cache of ${cacheBytes} bytes`],
     ...programs.length > 1 ? [`beside ${programs.length - 1} other programs`] : [],
@@ -101,6 +106,7 @@ const statement = (op: Op, isAsync: boolean): Lines => {
     case "all":
     case "race":
     case "any": {
+      if (op.isUntil) return [`await ${step(op.lanes[0]![0] as Step, "run", leaf(op.lanes[1]![0] as Leaf, true))}`]
       const name = {
         all: "Effect.all",
         race: "Effect.raceAllFirst",
@@ -130,6 +136,8 @@ const statement = (op: Op, isAsync: boolean): Lines => {
       return isAsync
         ? [...statement(op.work, true), ...around("run.undo(() => ", value(op.compensation, true), ")")]
         : around(`yield* Workflow.withCompensation(${leaf(op.work, false)}, () => `, value(op.compensation, false), ")")
+    case "label":
+      return [`${isAsync ? "run" : "yield* Workflows"}.label({ stage: ${op.id} })`]
     case "busy":
       return [isAsync ? `await delay(${op.millis})` : `yield* Effect.promise(() => delay(${op.millis}))`]
     case "never":
@@ -156,11 +164,16 @@ const leaf = (op: Leaf, isAsync: boolean): string => {
     case "sleep":
       if (op.isTimeout) return `Effect.sleep("${time(op.millis)}") /* ${op.id} */`
       if (op.isOwn) return `DurableClock.sleep({ name: ${nameOf(op)}, duration: "${time(op.millis)}" })`
+      if (op.isDate) return `${owner}.sleep(${nameOf(op)}, dateIn("${time(op.millis)}"))`
       return `${owner}.sleep(${nameOf(op)}, "${time(op.millis)}")`
     case "wait": {
       const options = op.timeoutMillis === undefined ? "" : `, { timeout: "${time(op.timeoutMillis)}" }`
       return `${op.isOwn ? "DurableDeferred.await" : `${owner}.wait`}(${op.event}${options}) /* ${op.id} */`
     }
+    case "append":
+      return `${isAsync ? "run" : "DurableStream"}.append(Output, ${op.id})`
+    case "uuid":
+      return `${isAsync ? "run.uuid()" : "Workflows.uuid"} /* ${op.id} */`
     case "emit":
       return isAsync
         ? `run.emit(${runName(op.run)}, key, ${op.event}, ${op.id})`
@@ -175,10 +188,13 @@ const leaf = (op: Leaf, isAsync: boolean): string => {
   }
 }
 
-const step = (op: Step, owner: string): string => {
+const step = (op: Step, owner: string, until?: string): string => {
   const traits = [
     op.millis > 0 && `takes ${time(op.millis)}`,
     op.inner && (op.inner === "call" ? "calls Tally" : "sends to Tally from a callback"),
+    op.appends && "appends",
+    op.labels && "sets the label",
+    op.onAbort && `${op.onAbort} at an abort`,
     op.trouble,
     op.value !== undefined && `returns ${op.value}`
   ].filter(Boolean)
@@ -189,6 +205,8 @@ const step = (op: Step, owner: string): string => {
     op.trouble === "hangs once" && `timeout: "1 s"`,
     /^breaks|^ends/.test(op.trouble ?? "") &&
     `retry: { attempts: 3${op.trouble === "breaks and fails" ? `, then: "fail"` : ""} }`,
+    until && `until: ${until}`,
+    op.isInterruptible && "interruptible: true",
     op.isLimited && "limit: { key, concurrent: 1 }",
     op.isRenamed && op.change === "renamed with formerly" && `formerly: "step${op.id}"`
   ].filter(Boolean)

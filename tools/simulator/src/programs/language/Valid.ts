@@ -21,13 +21,16 @@ interface Place {
   readonly around: ReadonlyArray<Op["kind"] | "raceAll" | "later lane">
   /** The engine numbers steps with the same name in their order. A deploy, or a wait outside a step, may change it. */
   readonly hasFixedOrder: boolean
+  /** Whether it awaits a promise that takes time. No journal has the order of that and the results of a race's loser. */
+  readonly isBusy: boolean
 }
 
 export const program = (given: Program): Program => {
-  const hasFixedOrder = allOps(given).every((op) => op.kind !== "busy" && changeOf(op) === undefined)
+  const isBusy = allOps(given).some((op) => op.kind === "busy")
+  const hasFixedOrder = !isBusy && allOps(given).every((op) => changeOf(op) === undefined)
   const scripts = given.scripts.map((script, run) => ({
     ...script,
-    body: block(script.body, { program: given, run, around: [], hasFixedOrder })
+    body: block(script.body, { program: given, run, around: [], hasFixedOrder, isBusy })
   }))
   const ops = allOps({ ...given, scripts })
   const actions = given.actions.flatMap((each) => action(each, ops, scripts.length))
@@ -45,6 +48,7 @@ const action = (given: Action, ops: Block, runs: number): Array<Action> => {
   return [{
     ...given,
     event: only(given.kind === "emit", given.event),
+    isRetried: only(given.event === "Note", given.isRetried),
     step: only(given.kind === "restart" || given.kind === "skip", step?.id)
   }]
 }
@@ -54,10 +58,32 @@ const block = (ops: Block, place: Place): Block =>
 
 const isIn = ({ around }: Place, ...kinds: Place["around"]): boolean => kinds.some((kind) => around.includes(kind))
 
+/** "Await only what comes from `run`." Otherwise a replay may swap the labels of the body and those of a branch that it has left. */
+const mayLabel = (place: Place): boolean =>
+  !(place.isBusy && place.program.style === "async" && isIn(place, "all", "race", "any", "detach"))
+
+const inRaceAll: ReadonlyArray<Op["kind"]> = [
+  "step",
+  "sleep",
+  "wait",
+  "never",
+  "call",
+  "send",
+  "emit",
+  "append",
+  "uuid"
+]
+
 const isAllowed = (op: Op, place: Place): boolean => {
-  if (isIn(place, "compensated")) return ["step", "call", "send", "sleep", "fail"].includes(op.kind)
+  // "Guard a new one with `since` if it comes before the others." An added test would lead to a new one.
+  const isNumbered = op.kind === "append" || op.kind === "uuid" || ("event" in op && op.event === "Note")
+  if (isNumbered && !place.hasFixedOrder && isIn(place, "branch", "compensated")) return false
+  if (op.kind === "label" && !mayLabel(place)) return false
+  // "The children that it awaits need other keys."
+  if (op.kind === "execute" && place.program.limit !== undefined) return false
+  if (isIn(place, "compensated")) return ["step", "call", "send", "sleep", "fail", "append", "label"].includes(op.kind)
   // A replay does not enter it again, so its branches can register nothing.
-  if (isIn(place, "raceAll") && !["step", "sleep", "wait", "never"].includes(op.kind)) return false
+  if (isIn(place, "raceAll") && !inRaceAll.includes(op.kind)) return false
   switch (op.kind) {
     case "execute":
     case "start":
@@ -92,6 +118,7 @@ const operation = (op: Op, place: Place): Op => {
         ...op,
         isOwn,
         isTimeout,
+        isDate: only(!isOwn && !isTimeout && change === undefined, op.isDate),
         change,
         millis: Math.min(op.millis, isIn(place, "compensated") ? 2000 : Infinity)
       }
@@ -104,7 +131,9 @@ const operation = (op: Op, place: Place): Op => {
       const isOwn = only(isEffect && op.kind === "any", op.isOwn)
       const first = within(isOwn ? "raceAll" : op.kind)
       const later = op.kind === "all" ? first : within(isOwn ? "raceAll" : op.kind, "later lane")
-      return { ...op, isOwn, lanes: op.lanes.map((lane, at) => block(lane, at === 0 ? first : later)) }
+      const lanes = op.lanes.map((lane, at) => block(lane, at === 0 ? first : later))
+      const shape = lanes.map((lane) => lane.map(({ kind }) => kind).join()).join(" ")
+      return { ...op, isOwn, isUntil: only(!isEffect && /^step (wait|sleep)$/.test(shape), op.isUntil), lanes }
     }
     case "branch": {
       const { change, id, millis, value } = op.test
@@ -131,17 +160,18 @@ const mayChange = (place: Place): boolean =>
 const hasRivalMessages = ({ program }: Place): boolean =>
   allOps(program).some((op) =>
     op.kind === "all" &&
-    ["call", "send", "Paid", "Sent"].some((name) =>
-      op.lanes.filter((lane) => opsOf(lane).some((each) => (each.kind === "wait" ? each.event : each.kind) === name))
+    ["call", "send", "append", "uuid", "Paid", "Sent", "Note"].some((name) =>
+      op.lanes.filter((lane) => opsOf(lane).some((each) => ("event" in each ? each.event : each.kind) === name))
         .length > 1
     )
   )
 
 const step = (op: Step, place: Place): Step => {
   const isAsync = place.program.style === "async"
-  const { id, kind, millis, value } = op
+  const { appends, id, isInterruptible, kind, millis, value } = op
+  const labels = only(mayLabel(place), op.labels)
   if (op.isOwn && !isAsync && value === undefined) {
-    return { kind, id, millis, isOwn: true, trouble: only(op.trouble === "declines", op.trouble) }
+    return { kind, id, millis, appends, labels, isOwn: true, trouble: only(op.trouble === "declines", op.trouble) }
   }
   const change = only(mayChange(place), op.change)
   // An added step that fails would pass the recorded steps by.
@@ -160,6 +190,10 @@ const step = (op: Step, place: Place): Step => {
     inner: only(trouble === undefined && (isAsync || op.inner === "call"), op.inner),
     isShared: only(place.hasFixedOrder && value === undefined, op.isShared),
     isLimited: only(!isDeadly, op.isLimited),
+    isInterruptible,
+    onAbort: only(isAsync && (isInterruptible === true || isIn(place, "race")), op.onAbort),
+    appends,
+    labels,
     change
   }
 }

@@ -1,8 +1,8 @@
 /** The rules for runs that meet other code. Source: `deploys.md`. */
-import type { Inspection, Pass } from "../execution/History.ts"
+import type { Inspection, Pass, Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
 import { changeOf, isLeaf, type Op } from "../language/Program.ts"
-import { commitMillis, type Facts, isInParallel, jumps, titleOf } from "./Facts.ts"
+import { commitMillis, crashes, type Facts, isInParallel, jumps, stops, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 export function* check(run: Facts): Breaches {
@@ -36,9 +36,17 @@ const hasFailedCheck = (run: Facts): boolean =>
   run.visits.some(({ begun, op, pass }) =>
     op.kind === "branch" && op.test.change === "added" && pass.ended?.isOk === false &&
     !pass.visits.some((visit) =>
-      visit.begun.order > begun.order && run.firstVisit(visit).pass.release === "first" && isLeaf(visit.op) &&
+      visit.begun.order > begun.order && isRecorded(run, visit) && isLeaf(visit.op) &&
       !isInParallel(visit)
     )
+  )
+
+/** By the first release. A body may reach an operation while its runner stops, and that operation then never begins. */
+const isRecorded = (run: Facts, { address, begun }: Visit): boolean =>
+  run.visits.some((visit) =>
+    visit.address === address && visit.pass.release === "first" && visit.begun.order < begun.order &&
+    (visit.ended !== undefined || run.works.some((work) => work.visit === visit) ||
+      !run.has([...stops, ...crashes], visit.begun.millis, visit.begun.millis))
   )
 
 /** A step that a move has put before a recorded one counts as added. Only its real result can show that it fails. */

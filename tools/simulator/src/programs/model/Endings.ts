@@ -1,6 +1,7 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
 import { type Inspection, isFinished, type Visit } from "../execution/History.ts"
 import { crashes, type Facts, jumps, titleOf } from "./Facts.ts"
+import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
@@ -34,7 +35,7 @@ function* stops(run: Facts, { at, runs }: Inspection): Breaches {
 
 function* waits(run: Facts, { at, runs }: Inspection): Breaches {
   const details = runs[run.index]
-  if (details === undefined || isFinished(details)) return
+  if (details === undefined || isFinished(details) || isQueued(run, details)) return
   const awaited = run.awaitedAt(at.order)
   const mayWait = ({ op }: Visit): boolean => {
     if (op.kind === "wait") return op.timeoutMillis === undefined

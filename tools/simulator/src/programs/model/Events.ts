@@ -1,4 +1,4 @@
-/** The rules for events. Source: `workflows.md`, "Events". */
+/** The rules for single events. Source: `events.md`. */
 import type { Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
 import type { EventName } from "../language/Program.ts"
@@ -27,10 +27,10 @@ export function* check(run: Facts): Breaches {
   }
 }
 
-const valueOf = ({ ended, path }: Visit): string | undefined =>
+export const valueOf = ({ ended, path }: Visit): string | undefined =>
   ended?.isOk ? ended.text.slice(path.length + 1) : undefined
 
-const isFor = (run: Facts, event: EventName) => ({ op }: Visit): boolean =>
+export const isFor = (run: Facts, event: EventName) => ({ op }: Visit): boolean =>
   op.kind === "emit" && op.run === run.index && op.event === event
 
 const emitted = (run: Facts, event: EventName): Array<Emitted> => [
@@ -81,7 +81,7 @@ function* values(run: Facts, event: EventName, waits: ReadonlyArray<Visit>): Bre
 }
 
 /** Whether a wait has been open long after an event was accepted, and has got no event. */
-const hasMissed = (run: Facts, visits: ReadonlyArray<Visit>, acceptedMillis: number): boolean => {
+export const hasMissed = (run: Facts, visits: ReadonlyArray<Visit>, acceptedMillis: number): boolean => {
   const { address, begun, op } = visits[0]!
   if (op.kind !== "wait" || visits.some((visit) => ![undefined, "timeout"].includes(valueOf(visit)))) return false
   const timeout = run.seen.find((visit) => visit.address === address)

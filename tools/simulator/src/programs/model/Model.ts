@@ -4,10 +4,15 @@ import * as Deploys from "./Deploys.ts"
 import * as Endings from "./Endings.ts"
 import * as Events from "./Events.ts"
 import { familyOf } from "./Facts.ts"
+import * as Labels from "./Labels.ts"
+import * as Limits from "./Limits.ts"
 import * as Plain from "./Plain.ts"
+import * as RepeatedEvents from "./RepeatedEvents.ts"
 import * as Results from "./Results.ts"
 import type { Breach } from "./Rules.ts"
 import * as Steps from "./Steps.ts"
+import * as Stops from "./Stops.ts"
+import * as Streams from "./Streams.ts"
 import * as Undos from "./Undos.ts"
 
 export interface Finding extends Breach {
@@ -15,7 +20,7 @@ export interface Finding extends Breach {
   readonly program: number | undefined
 }
 
-const parts = [Steps, Results, Events, Deploys, Endings, Undos, Plain]
+const parts = [Steps, Results, Events, RepeatedEvents, Streams, Stops, Labels, Limits, Deploys, Endings, Undos, Plain]
 
 /** Returns the first breach of each rule in each program. */
 export const check = (chronicle: Chronicle): Array<Finding> => {

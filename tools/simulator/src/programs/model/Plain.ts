@@ -72,6 +72,7 @@ class Interpreter {
         return op.trouble?.startsWith("declines") || op.trouble === "breaks and fails"
           ? "fails"
           : [`${path}=${valueOfStep(op)}`]
+      case "uuid":
       case "wait":
       case "execute":
         return given === undefined ? "open" : given.isOk ? [given.text] : "fails"
@@ -96,6 +97,7 @@ class Interpreter {
         )
       case "compensated":
         return this.block([op.work], turns)
+      case "label":
       case "busy":
         return []
       case "fail":

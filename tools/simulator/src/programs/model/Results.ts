@@ -32,6 +32,8 @@ const isAllowed = (run: Facts, visit: Seen): boolean => {
   if (op.kind === "step") {
     // A restart from a step numbers the later steps of that name anew.
     if (op.isShared && run.restarts > 0) return true
+    // `Stops.ts` judges that.
+    if (isOk && value === "stopped") return true
     if (op.trouble === "breaks and fails") return !isOk
     return op.trouble?.startsWith("declines") ? text === `failure ${path}` : isOk && value === valueOfStep(op)
   }
@@ -40,7 +42,7 @@ const isAllowed = (run: Facts, visit: Seen): boolean => {
     if (restarts > 0) return true
     return isOk ? value === `(${String(final?.result)})` && final?.status === "completed" : final?.status === "failed"
   }
-  return !isLeaf(op) || (isOk && (op.kind === "wait" || value === "ok"))
+  return !isLeaf(op) || (isOk && (op.kind === "wait" || op.kind === "uuid" || value === "ok"))
 }
 
 /** What a body makes of the result of a step that succeeds. */

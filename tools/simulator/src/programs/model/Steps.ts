@@ -4,6 +4,7 @@ import * as Service from "../execution/Service.ts"
 import * as Names from "../language/Names.ts"
 import { byAddress, commitMillis, crashes, type Facts, isInParallel, stops, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
+import { signalOf } from "./Stops.ts"
 
 /** A stop waits 15 s for a step. */
 const stopMillis = 14_000
@@ -96,7 +97,8 @@ function* begun(run: Facts): Breaches {
     for (const visit of pass.visits.filter(({ begun }) => begun.order < ended.order)) {
       const { address, op } = visit
       const isMissing = op.kind === "step"
-        ? !op.isLimited && !run.works.some((work) => work.visit.address === address)
+        ? !op.isLimited && signalOf(run, visit) === undefined &&
+          !run.works.some((work) => work.visit.address === address)
         : op.kind === "call" || op.kind === "send"
         ? !tally.includes(address)
         : op.kind === "start" && run.family[op.run]!.final === undefined

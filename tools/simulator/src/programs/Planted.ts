@@ -1,0 +1,77 @@
+/** Bugs that the generated programs have to find, and the search for one. `../Planted.ts` explains the form. */
+import { Effect, Stream } from "effect"
+import { ChildProcess, ChildProcessSpawner } from "effect/process"
+import * as Patched from "../Patched.ts"
+import type { Patch } from "../Planted.ts"
+import type { Rule } from "./model/Rules.ts"
+
+export interface Bug extends Patch {
+  readonly breaks: Rule
+}
+
+const workflows = "libs/runtime/src/workflows"
+
+export const planted: ReadonlyArray<Bug> = [
+  {
+    name: "let the loser of a race take an event",
+    breaks: "eventKept",
+    file: "libs/runtime/src/promise/Event.ts",
+    find: "bridge.withdraw(operation)",
+    replace: ""
+  },
+  {
+    name: "resume a reader at the start of its chunk",
+    breaks: "reader",
+    file: "libs/runtime/src/streams/Reader.ts",
+    find: "values.slice(-(last - first + 1))",
+    replace: "values.slice(Math.min(0, first))"
+  },
+  {
+    name: "give all attempts one id",
+    breaks: "attempts",
+    file: "libs/runtime/src/streams/Writing.ts",
+    find: "source.firsts.set(name, old.last + 1)",
+    replace: "source.firsts.set(name, 1)"
+  },
+  {
+    name: "let a stopped step work on",
+    breaks: "stopped",
+    file: `${workflows}/core/Aborts.ts`,
+    find: `if (step.state === "working") state.act({ _tag: "Abort", step })`,
+    replace: "void state"
+  },
+  {
+    name: "set the labels again in a replay",
+    breaks: "labelBack",
+    file: `${workflows}/steps/Reports.ts`,
+    find: "if (!isInStep && position <= stored) return",
+    replace: ""
+  },
+  {
+    name: "keep the place of a finished run",
+    breaks: "place",
+    file: `${workflows}/owner/Stops.ts`,
+    find: "if (ticket !== undefined) yield* run.shared.limiter.release(run.lock, ticket)",
+    replace: ""
+  },
+  {
+    name: "give the place of a run up at continueWith",
+    breaks: "limit",
+    file: `${workflows}/owner/Run.ts`,
+    find: "if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)",
+    replace: "yield* Admission.leave(loaded)"
+  }
+]
+
+/** Runs up to `count` programs with the bug. Returns the line of the first failure of its rule. */
+export const search = Effect.fnUntraced(function*(bug: Bug, seed: number, count: number) {
+  const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+  const command = [yield* Patched.program(bug, "programs/main.ts"), `--seed=${seed}`, `--count=${count}`, "--shrink=0"]
+  const { stdout } = yield* spawner.spawn(ChildProcess.make(process.execPath, command, { stderr: "inherit" }))
+  return yield* stdout.pipe(
+    Stream.decodeText(),
+    Stream.splitLines,
+    Stream.filter((line) => line.includes(`, ${bug.breaks}: `)),
+    Stream.runHead
+  )
+}, Effect.scoped)

@@ -1,0 +1,74 @@
+/** The rules for the event that repeats. Source: `events.md`, "Events that repeat". */
+import { isFinished, type Moment, type Visit } from "../execution/History.ts"
+import * as Names from "../language/Names.ts"
+import { bareWaitOf } from "../language/Program.ts"
+import { hasMissed, isFor, valueOf } from "./Events.ts"
+import { byAddress, type Facts, titleOf } from "./Facts.ts"
+import { breach, type Breaches } from "./Rules.ts"
+
+/** Its commit lies between its two moments. */
+interface Sent {
+  readonly value: string
+  readonly begun: Moment
+  /** Undefined if it may not be stored. */
+  readonly accepted: Moment | undefined
+}
+
+export function* check(run: Facts): Breaches {
+  if (run.final === undefined) return
+  const sent = sentTo(run)
+  const waits = run.visits.filter(({ op }) => op.kind === "wait" && op.event === "Note")
+  const unread = run.final.unread?.first.map(({ value }) => value) ?? []
+  const recorded = run.final.steps.flatMap(({ kind, value }) => kind === "event" ? value ?? [] : [])
+  const takers = waits.filter((wait) => sent.some(({ value }) => value === valueOf(wait)))
+    .sort((one, other) => one.ended!.order - other.ended!.order)
+  // A restart gives the events of its round back. So only the journal shows who has them in the end.
+  const taken = run.restarts > 0 ? recorded : byAddress(takers).map(([first]) => valueOf(first!))
+  const all = [...taken, ...unread]
+  for (const { accepted, value } of sent) {
+    const at = all.indexOf(value)
+    if (at !== all.lastIndexOf(value)) yield breach("eventOnce", `${run.key} has the event ${value} twice`)
+    if (accepted === undefined) continue
+    const isOfEarlierRound = takers.some((wait) => valueOf(wait) === value && wait.pass.round < run.lastRound)
+    const isCutOff = recorded.includes(value) && (run.accepted("kill").length > 0 || !isFinished(run.final))
+    if (at < 0 && !isOfEarlierRound && !isCutOff) {
+      yield breach("eventKept", `no wait of ${run.key} has got ${value}, and it is not unread`)
+    }
+    const before = run.restarts > 0
+      ? unread.slice(0, Math.max(0, unread.indexOf(value)))
+      : all.slice(0, Math.max(0, at))
+    const later = sent.find((other) => other.begun.order > accepted.order && before.includes(other.value))
+    if (later !== undefined) yield breach("eventOrder", `${later.value} has overtaken ${value} at ${run.key}`)
+    if (run.restarts > 0 || !unread.includes(value)) continue
+    const idle = byAddress(waits).find((visits) => hasMissed(run, visits, accepted.millis))
+    if (idle !== undefined) yield breach("eventLost", `${titleOf(idle[0]!)} has not got the event ${value}`)
+  }
+  for (const wait of takers.filter(hasLost)) {
+    yield breach("eventKept", `${titleOf(wait)} has lost its race, and has taken ${valueOf(wait)}`)
+  }
+}
+
+/** A sender that is restarted sends the same value again, so it is left out. */
+const sentTo = (run: Facts): Array<Sent> => {
+  const { chronicle, family, final, history: { program, requests } } = run
+  // "In a handler, a body or a step, a finished run only causes a warning."
+  const mayBeRefused = chronicle.log.some(({ text }) =>
+    Names.isIn(text, Names.event(program.number, "Note")) && text.includes("not stored") && text.includes(final!.id)
+  )
+  return [
+    ...requests.filter(({ action }) => action.run === run.index && action.event === "Note")
+      .map(({ begun, ended, value }) => ({ value, begun, accepted: ended?.isOk ? ended : undefined })),
+    ...family.filter(({ restarts }) => restarts === 0).flatMap(({ seen, visits }) =>
+      byAddress(visits.filter(isFor(run, "Note"))).map(([first]) => ({
+        value: first!.address,
+        begun: first!.begun,
+        accepted: mayBeRefused ? undefined : seen.find(({ address }) => address === first!.address)?.ended
+      }))
+    )
+  ]
+}
+
+const hasLost = ({ ended, op, parent }: Visit): boolean =>
+  (parent?.op.kind === "race" || parent?.op.kind === "any") &&
+  parent.op.lanes.some((lane) => bareWaitOf(lane) === op) &&
+  (parent.ended?.order ?? Infinity) < ended!.order
