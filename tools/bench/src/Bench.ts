@@ -37,6 +37,9 @@ import * as MemoryRow from "./rows/size/MemoryRow.ts"
 import * as PagesRow from "./rows/size/PagesRow.ts"
 import * as SecurityRow from "./rows/throughput/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
+import * as ServeLabelsRow from "./rows/actors/ServeLabelsRow.ts"
+import * as ServeLimitsRow from "./rows/actors/ServeLimitsRow.ts"
+import * as ServeStreamsRow from "./rows/actors/ServeStreamsRow.ts"
 import * as ServeRows from "./rows/actors/ServeRows.ts"
 import * as ServeSpaceRows from "./rows/actors/ServeSpaceRows.ts"
 import * as SkipRow from "./rows/actors/SkipRow.ts"
@@ -78,6 +81,10 @@ const runners: Readonly<Record<RowName, (options: Options) => Effect.Effect<Row,
     "serve-calls": ServeRows.calls,
     "serve-http": ServeRows.http,
     "serve-bytes": ServeSpaceRows.bytes,
+    "serve-streams": ServeStreamsRow.run,
+    "serve-labels": ServeLabelsRow.run,
+    "serve-limits": ServeLimitsRow.run,
+    "serve-baseline": ServeRows.baseline,
     "skip": SkipRow.run,
     "workflow-memory": WorkflowsRow.memory,
     "serve-memory": FootprintRow.underLoad,

@@ -204,3 +204,20 @@ export const storedActors = 1_000_000
 
 /** The runs that sleep or wait for an event in the row workflow-memory. */
 export const waitingRuns = 100_000
+
+/** The row serve-streams: the tokens of an answer, and the history before them. */
+export const streamTokens = 1000
+export const historyKilobytes = 1000
+
+/** The tokens or calls that one measurement times, and the pause before each. */
+export const timedTokens = 100
+export const tokenPauseMillis = 20
+
+/** The row serve-labels: the runs in each store, and those of one customer, which are one page. */
+export const labelledRuns = { few: 1000, many: 1_000_000 }
+export const customerRuns = 100
+
+/** The row serve-limits: the runs that wait in each store, and those that work. */
+export const queuedRuns = { few: 100, many: 100_000 }
+export const queuePlaces = 10
+export const queueFillMillis = 900_000

@@ -22,7 +22,7 @@ export interface Options {
   readonly etcdConnections: number
   /** Directory for the data of the clusters. It must be on the disk that you want to measure. */
   readonly dataDirectory: string
-  /** Another checkout of dkv, which the rows `cluster`, `etcd-api`, `keys` and `footprint` compare with. */
+  /** Another checkout of dkv, which the rows `cluster`, `etcd-api`, `keys`, `serve-baseline` and `footprint` compare with. */
   readonly baseline: string | undefined
   /** Factor for sizes and warm-ups. Below 1 it gives a quick trial of a row. */
   readonly scale: number
@@ -63,6 +63,10 @@ export const rowNames = [
   "serve-calls",
   "serve-http",
   "serve-bytes",
+  "serve-streams",
+  "serve-labels",
+  "serve-limits",
+  "serve-baseline",
   "skip",
   "serve-memory",
   "footprint",

@@ -86,7 +86,7 @@ const bench = Command.make(
       Flag.withDefault(Os.tmpdir())
     ),
     baseline: Flag.String("baseline").pipe(
-      Flag.withDescription("Another installed checkout of dkv, which the rows cluster, etcd-api and keys compare with"),
+      Flag.withDescription("Another installed checkout of dkv, for rows such as cluster, keys and serve-baseline"),
       Flag.optional
     ),
     scale: positive(

@@ -42,3 +42,14 @@ export const ratio = (name: string, of: Series, over: Series): Series => ({
   unit: "times",
   figure: Statistics.ratios(of.figure.values, over.figure.values)
 })
+
+/** Measures two kinds in turns. Returns their series and their ratio. */
+export const pair = <E, R>(
+  options: Pick<Options, "rounds">,
+  unit: string,
+  kinds: Readonly<Record<"first" | "second", Kind<E, R>>>
+): Effect.Effect<Array<Series>, E, R | Progress> =>
+  Effect.map(
+    inTurns(options, unit, kinds),
+    ({ first, second }) => [first, second, ratio("the first over the second", first, second)]
+  )

@@ -7,17 +7,22 @@ import { fileURLToPath } from "node:url"
 import { BenchError } from "../BenchError.ts"
 import * as Http from "../calls/Http.ts"
 import { expectSteps, type Load, rate } from "../calls/Load.ts"
+import * as Checkout from "../Checkout.ts"
 import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
 import type { Options } from "../Options.ts"
 import * as Ports from "../Ports.ts"
 import { Counter, leaseTtl, Steps } from "./Program.ts"
 import type { Settings } from "./replica.ts"
 
-const program = fileURLToPath(new URL("replica.ts", import.meta.url))
-
 /** `flags` are for the Node of each replica. */
 export const start = Effect.fnUntraced(
-  function*(options: Options, count: 1 | 3, retention?: Settings["retention"], flags: ReadonlyArray<string> = []) {
+  function*(
+    options: Options,
+    count: 1 | 3,
+    retention?: Settings["retention"],
+    flags: ReadonlyArray<string> = [],
+    program: string = Checkout.replicaOf(Checkout.own)
+  ) {
     const directory = yield* temporaryDirectory(options.dataDirectory, "serve")
     const [endpoints, addresses] = yield* Effect.all([Ports.freeAddresses(count), Ports.freeAddresses(count)])
     const cluster = endpoints.map((endpoint, at) => `dkv-${at}=${endpoint}`).join()
@@ -51,12 +56,17 @@ export const start = Effect.fnUntraced(
     return {
       app,
       client,
+      endpoints,
       processes,
       measure: (load: Load) => Http.attempt(() => rate(load, operation(load))),
       measureHttp: (load: Load) => Http.attempt(() => rate(load, post))
     }
   }
 )
+
+/** Three replicas of `Features.ts`. */
+export const startWithFeatures = (options: Options): ReturnType<typeof start> =>
+  start(options, 3, undefined, [], fileURLToPath(new URL("featureReplica.ts", import.meta.url)))
 
 /** Fails until all 300 shards are taken, and no replica has much more than its share. */
 const shardsAreSpread = (client: Client.Service, count: number): Effect.Effect<unknown, BenchError> =>

@@ -1,8 +1,9 @@
-/** Measures an `async` program with `serve` beside Restate. */
+/** Measures an `async` program with `serve` beside Restate, or beside the baseline. */
 import { Effect } from "effect"
 import type { BenchError } from "../../BenchError.ts"
 import type { Load } from "../../calls/Load.ts"
 import * as Restate from "../../calls/Restate.ts"
+import * as Checkout from "../../Checkout.ts"
 import type { Member } from "../../clusters/Cluster.ts"
 import * as Limits from "../../Limits.ts"
 import { type Options, type RowName, scaled } from "../../Options.ts"
@@ -22,26 +23,43 @@ export const usual = { kind: "call", actors: Limits.actorEntities, callers: Limi
 
 export const tenSteps = { kind: "workflow", steps: 10 } as const
 
-const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", loads: Loads) =>
+type StartRival = (
+  options: Options,
+  nodes: 1 | 3
+) => Effect.Effect<System & { readonly name: string }, Effect.Error<Started>, Effect.Services<Started>>
+type Started = ReturnType<typeof Restate.startNodes | typeof Replicas.start>
+
+const restate: StartRival = (options, nodes) =>
+  Effect.map(Restate.startNodes(options, nodes), (system) => ({ ...system, name: `Restate ${Restate.version}` }))
+
+/** Without `--baseline`, both sides have the same code, which shows the noise. */
+const otherCheckout: StartRival = (options, nodes) =>
+  Effect.map(
+    Replicas.start(options, nodes, undefined, [], Checkout.replicaOf(options.baseline ?? Checkout.own)),
+    (system) => ({ ...system, name: options.baseline === undefined ? "this checkout again" : "the baseline" })
+  )
+
+const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", loads: Loads, startRival = restate) =>
   Effect.fnUntraced(function*(options: Options) {
-    const [restate, replicas] = [yield* Restate.startNodes(options, nodes), yield* Replicas.start(options, nodes)]
+    const rival = yield* startRival(options, nodes)
+    const replicas = yield* Replicas.start(options, nodes)
     const dkv = { measure: replicas[way], processes: replicas.processes }
     const series: Array<Series> = []
     for (const [name, given] of Object.entries(loads)) {
       const warmupMillis = scaled(options, Limits.actorWarmupMillis / (series.length === 0 ? 1 : 6))
-      for (const { measure } of [restate, dkv]) yield* measure({ ...usual, ...given, millis: warmupMillis })
+      for (const { measure } of [rival, dkv]) yield* measure({ ...usual, ...given, millis: warmupMillis })
       const load = { ...usual, ...given, millis: 1000 * options.seconds }
       const [ourCosts, theirCosts]: [Array<number>, Array<number>] = [[], []]
       const { ours, theirs } = yield* Rounds.inTurns(options, "1/s", {
         ours: { name, measure: withCost(dkv, load, ourCosts) },
-        theirs: { name: `the same with Restate ${Restate.version}`, measure: withCost(restate, load, theirCosts) }
+        theirs: { name: `the same with ${rival.name}`, measure: withCost(rival, load, theirCosts) }
       })
       series.push(
         ours,
         theirs,
         Rounds.ratio("the first over the second", ours, theirs),
         Rounds.series("CPU time for one, dkv", "µs", ourCosts),
-        Rounds.series("CPU time for one, Restate", "µs", theirCosts)
+        Rounds.series(`CPU time for one, ${rival.name}`, "µs", theirCosts)
       )
     }
     return { _tag: "Series", row, series } satisfies Row
@@ -57,10 +75,14 @@ const withCost = Effect.fnUntraced(function*({ measure, processes }: System, loa
   return perSecond
 })
 
-export const workflows = beside("serve-workflows", 3, "measure", {
+const workflowLoads: Loads = {
   "workflows of one step, three nodes": { kind: "workflow", steps: 1 },
   "workflows of ten steps, three nodes": tenSteps
-})
+}
+
+export const workflows = beside("serve-workflows", 3, "measure", workflowLoads)
+
+export const baseline = beside("serve-baseline", 3, "measure", workflowLoads, otherCheckout)
 
 export const oneNode = beside("serve-one-node", 1, "measure", { "workflows of ten steps, one node": tenSteps })
 
