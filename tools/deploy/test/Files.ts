@@ -17,7 +17,8 @@ export const stopSecondsMax: number =
 export const dockerfile: string = read("Dockerfile")
 
 /** The arguments of the first instruction with this name. */
-export const instruction = (name: string): string => new RegExp(`^${name} (.*)$`, "m").exec(dockerfile)![1]!
+export const instruction = (name: string, file: string = dockerfile): string =>
+  new RegExp(`^${name} (.*)$`, "m").exec(file)![1]!
 
 export const kustomization: {
   readonly namespace: string
@@ -26,15 +27,15 @@ export const kustomization: {
 
 const models = { Certificate, Issuer, Namespace, PodDisruptionBudget, Service, StatefulSet }
 
-export const resources = kustomization.resources
-  .flatMap((file) => Yaml.parseAllDocuments(read(`kubernetes/${file}`)))
-  .map((document) => {
-    if (document.errors.length > 0) throw document.errors[0]
-    const data = document.toJS()
-    const Model = models[data.kind as keyof typeof models]
-    if (data.apiVersion !== Model.apiVersion) throw new Error(`a ${data.kind} needs the apiVersion ${Model.apiVersion}`)
-    return new Model(data)
-  })
+export const resourcesOf = (path: string) => Yaml.parseAllDocuments(read(path)).map((document) => {
+  if (document.errors.length > 0) throw document.errors[0]
+  const data = document.toJS()
+  const Model = models[data.kind as keyof typeof models]
+  if (data.apiVersion !== Model.apiVersion) throw new Error(`a ${data.kind} needs the apiVersion ${Model.apiVersion}`)
+  return new Model(data)
+})
+
+export const resources = kustomization.resources.flatMap((file) => resourcesOf(`kubernetes/${file}`))
 
 export const certificates = resources.filter((each) => each instanceof Certificate)
 export const issuers = resources.filter((each) => each instanceof Issuer)
