@@ -2,6 +2,7 @@
 import { nodeListener, serve } from "dkv/actors/promise"
 import { readFile } from "node:fs/promises"
 import { createServer } from "node:http"
+import { followBoard } from "./board.ts"
 import { program } from "./expenses.ts"
 
 const app = await serve({ ...program, dataDirectory: "data" })
@@ -13,9 +14,12 @@ const files = new Map([
 ])
 
 async function handle(request: Request): Promise<Response> {
-  const { pathname } = new URL(request.url)
+  const { pathname, searchParams } = new URL(request.url)
   // A real application checks here who calls, and whether that user may approve.
-  if (pathname.startsWith("/api/")) return app.fetch(request, { basePath: "/api" })
+  if (pathname.startsWith("/api/")) {
+    return app.fetch(request, { basePath: "/api", allowHosts: ["localhost", "127.0.0.1"] })
+  }
+  if (pathname === "/board") return followBoard(app, searchParams.get("team"))
 
   const file = files.get(pathname)
   if (file === undefined) return new Response("Not found", { status: 404 })

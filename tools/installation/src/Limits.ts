@@ -16,5 +16,5 @@ export const checksAtOnceMax = 3
 /** The pause between two writes of a load. Each write starts a process, so a load without pauses takes a whole core. */
 export const loadPauseMillis = 400
 
-/** Longest time for a cluster to answer its first call. */
-export const clusterMillisMax = 60_000
+/** Longest time for a cluster to answer its first call. Three replicas of a release need over a minute on a slow, busy machine. */
+export const clusterMillisMax = 180_000

@@ -5,6 +5,8 @@ import * as Docs from "./docs/Docs.ts"
 import * as EffectVersions from "./installers/EffectVersions.ts"
 import * as Examples from "./docs/Examples.ts"
 import * as Installers from "./installers/Installers.ts"
+import * as Next from "./frameworks/Next.ts"
+import * as Servers from "./frameworks/Servers.ts"
 import * as OldRelease from "./upgrades/OldRelease.ts"
 import * as Project from "./site/Project.ts"
 import * as Snippets from "./docs/Snippets.ts"
@@ -15,6 +17,10 @@ type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
 
 /** The longest checks come first, so that none of them runs alone at the end. */
 export const all: Parts = {
+  frameworks: [
+    { title: "Next.js", run: Next.tryAll },
+    { title: "Hono, Express, Fastify and Vite", run: Servers.tryAll }
+  ],
   installers: [
     { title: "npm install from git", run: Installers.tryGit },
     { title: "npx", run: Installers.tryNpx },

@@ -1,7 +1,8 @@
-// The page needs no library: it follows an actor with EventSource, and posts JSON.
+// The page needs no library: it follows the board with EventSource, and posts JSON.
 const $ = (selector, parent = document) => parent.querySelector(selector)
 const money = (cents) => (cents / 100).toLocaleString("en-US", { style: "currency", currency: "USD" })
 const team = new URLSearchParams(location.search).get("team") || "design"
+const claims = new Map()
 
 // A browser has only six connections to a server, so a hidden tab closes its stream.
 let source
@@ -17,11 +18,15 @@ $("#claim").onsubmit = async (event) => {
   if (await post("start/Expense", { id, team, title, cents: Math.round(dollars * 100) })) event.target.reset()
 }
 
-function show({ budget: { left, limit }, claims }) {
+function showBudget({ left, limit }) {
   $("#left").textContent = money(left)
   $("#limit").textContent = money(limit)
   $("#bar").value = left / limit
-  $("#claims").replaceChildren(...claims.map(rowOf))
+}
+
+function showClaim(claim) {
+  claims.set(claim.id, claim)
+  $("#claims").replaceChildren(...[...claims.values()].sort((a, b) => b.startedMillis - a.startedMillis).map(rowOf))
 }
 
 function rowOf(claim) {
@@ -29,8 +34,8 @@ function rowOf(claim) {
   $(".title", row).textContent = claim.title
   $(".note", row).textContent = claim.note
   $(".amount", row).textContent = money(claim.cents)
-  $(".actions", row).hidden = claim.status !== "waiting"
-  setBadge($(".badge", row), claim.status)
+  $(".actions", row).hidden = claim.stage !== "waiting"
+  setBadge($(".badge", row), claim.stage)
   for (const button of row.querySelectorAll("button")) {
     button.onclick = () =>
       post(`emit/Expense/${encodeURIComponent(claim.id)}/Decision`, { approved: button.value === "yes" })
@@ -46,9 +51,13 @@ function setBadge(badge, status) {
 function follow() {
   source?.close()
   if (document.hidden) return
-  source = new EventSource(`/api/changes/Board/${encodeURIComponent(team)}`)
-  source.onopen = () => setBadge($("#connection"), "live")
-  source.onmessage = ({ data }) => show(JSON.parse(data))
+  source = new EventSource(`/board?team=${encodeURIComponent(team)}`)
+  source.onopen = () => {
+    claims.clear()
+    setBadge($("#connection"), "live")
+  }
+  source.addEventListener("budget", ({ data }) => showBudget(JSON.parse(data)))
+  source.addEventListener("claim", ({ data }) => showClaim(JSON.parse(data)))
   source.onerror = () => {
     // By itself, a browser does not connect again after an error status.
     source.close()

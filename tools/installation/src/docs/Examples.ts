@@ -8,6 +8,7 @@ import { basename, join } from "node:path"
 import * as Check from "../Check.ts"
 import * as Clone from "../site/Clone.ts"
 import { clusterMillisMax } from "../Limits.ts"
+import * as Pages from "./Pages.ts"
 import * as Ports from "../site/Ports.ts"
 import * as Project from "../site/Project.ts"
 import * as Shell from "../site/Shell.ts"
@@ -78,6 +79,12 @@ export const follow = async (name: string, { folder, newest, tarball }: Site): P
       if (missing !== undefined) throw new Error(`"${text}" printed no line "${missing}":\n${printed.join("\n")}`)
       if (text.startsWith("npm install")) await Project.compile(options)
     }
+    await Pages.visit(name, `http://localhost:${http}`, async () => {
+      const { child, ended } = servers.pop()!
+      Shell.signal(child, "SIGKILL")
+      await ended
+      servers.push(serve(["-c", "npm start"], options))
+    })
   } finally {
     for (const { child } of servers) Shell.signal(child, "SIGTERM")
     await Promise.all(servers.map(({ ended }) => ended))

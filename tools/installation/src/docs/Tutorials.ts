@@ -56,7 +56,7 @@ const withShell = async (options: Shell.Options, use: (enter: Enter) => Promise<
       // Shells differ in whether and when they report a killed job.
       if (!/\bKilled\b/.test(line.value)) printed += `${line.value}\n`
     }
-    return printed
+    return Shell.withoutSlowCalls(printed)
   }).finally(() => {
     clearTimeout(timer)
     stop()

@@ -46,10 +46,14 @@ export const run = (
     child.on("error", (error) => fail(error.message))
     child.on("close", (code, endedBy) => {
       clearTimeout(timer)
-      if (code === 0) resolve(output.text())
+      if (code === 0) resolve(withoutSlowCalls(output.text()))
       else fail(endedBy === "SIGKILL" ? `did not end within ${millisMax / 1000} s` : `exit code ${code ?? endedBy}`)
     })
   })
+
+/** A member warns of slow calls. Whether it has any depends on the machine. */
+export const withoutSlowCalls = (output: string): string =>
+  output.replaceAll(/^\[[\d:.]+\] WARN .* took \d+ ms: .*\n/gm, "")
 
 /**
  * Starts a command as a shell does for a terminal, in a process group of its own: `npx` passes no signal on to the program that it runs, so

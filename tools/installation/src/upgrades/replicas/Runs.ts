@@ -75,10 +75,7 @@ export class Runs {
         continue
       }
       const [path, body] = input
-      const { code, json } = await this.ask(path.replace("ID", run.id), {
-        method: "POST",
-        body: JSON.stringify(body)?.replace("ID", run.id) ?? null
-      })
+      const { code, json } = await this.post(path.replace("ID", run.id), JSON.stringify(body)?.replace("ID", run.id))
       assert(code < 300, `${path} of ${run.id} has failed with ${code}: ${JSON.stringify(json)}`)
     }
   }
@@ -101,6 +98,12 @@ export class Runs {
     const answer = `${end.code} ${JSON.stringify(end.json.result ?? end.json.error?.message ?? end.json.error)}`
     assert(answer === kind.answer, `${id} must answer ${kind.answer}, and has answered ${JSON.stringify(end)}`)
     return true
+  }
+
+  /** A busy machine may have no leader for a moment. After the status 503, a request has had no effect. */
+  private async post(path: string, body: string | undefined, repeats = 10): Promise<Answer> {
+    const answer = await this.ask(path, { method: "POST", body: body ?? null })
+    return answer.code === 503 && repeats > 0 ? await this.post(path, body, repeats - 1) : answer
   }
 
   private async ask(path: string, init?: RequestInit): Promise<Answer> {
