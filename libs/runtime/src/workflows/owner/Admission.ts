@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { Definition } from "../body/Body.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
 import type * as Labels from "../journal/Labels.ts"
 import * as Rules from "../journal/Rules.ts"
 import type { Loaded } from "./Stops.ts"
@@ -34,6 +35,9 @@ const key = Format.keyOf(Format.limitStep)
 export const isNeeded = ({ journal }: Loaded, { workflow }: Definition): boolean =>
   (Context.get(workflow.annotations, TermsOf) !== undefined || journal.entries.has(key)) && !journal.isUndoing &&
   (!journal.isInterrupted || journal.entries.values().every(({ exit, kind }) => kind === "limit" && exit === undefined))
+
+/** The limit in whose queue the run is. */
+export const waitsFor = ({ entries }: Journal): string | undefined => entries.get(key)?.waitsFor
 
 export const admit = Effect.fnUntraced(
   function*(run: Loaded, { context, workflow }: Definition): Effect.fn.Return<Verdict> {
@@ -68,7 +72,10 @@ export const leave = Effect.fnUntraced(function*({ journal, lock, rows, shared, 
   yield* writer.commit((changes) => rows.putEntry(changes, { ...entry, exit: undefined }))
   yield* shared.limiter.release(lock, entry.ticket!)
   journal.entries.delete(key)
-  yield* writer.commit((changes) => rows.removeEntry(changes, entry))
+  yield* writer.commit((changes) => {
+    rows.removeEntry(changes, entry)
+    rows.unqueue(changes)
+  })
 })
 
 const queue = Effect.fnUntraced(function*(run: Loaded, rules: ReadonlyArray<Rules.Rule>): Effect.fn.Return<Verdict> {
@@ -95,5 +102,6 @@ const queue = Effect.fnUntraced(function*(run: Loaded, rules: ReadonlyArray<Rule
     return { _tag: "Queued", entry: { ...entry, waitsFor, dueAt: at, turns: isReserved ? turns + 1 : undefined } }
   }
   put({ ...entry, waitsFor: undefined, dueAt: undefined, turns: undefined, endedAt: now, exit: Exits.success() })
+  writer.add({ fill: (changes) => rows.unqueue(changes) })
   return admitted
 })

@@ -15,6 +15,12 @@ import * as Streams from "../../streams/Format.ts"
 import * as Writing from "../../streams/Writing.ts"
 import * as Labels from "../journal/Labels.ts"
 
+interface Waiting {
+  readonly wakeAt?: number | undefined
+  /** The key of the limit that the run waits for. */
+  readonly limit?: string | undefined
+}
+
 /** Mutable, with its journal. */
 export class Rows {
   readonly journal: Journal
@@ -87,6 +93,13 @@ export class Rows {
     this.putHead(changes, { labels: { ...this.relist(changes, status, edits)!, position } })
   }
 
+  /** Takes the run off the list of those that wait for a limit. */
+  unqueue(changes: Changes): void {
+    const { head } = this.journal
+    if (head?.labels?.values[Labels.limit] === undefined) return
+    this.putHead(changes, { labels: this.relist(changes, head.status, { [Labels.limit]: undefined }) })
+  }
+
   append(changes: Changes, entries: ReadonlyArray<Appended>, source?: Writing.Source): void {
     const { address, journal, layout, sender } = this
     const output = journal.output = Writing.append(sender, changes, address, journal.output, entries, source)
@@ -110,7 +123,7 @@ export class Rows {
   }
 
   /** A run without a result has its start in the inbox, where the next owner finds it. */
-  setStatus(changes: Changes, head: Format.Head, result?: Format.Result, wakeAt?: number, limit?: string): void {
+  setStatus(changes: Changes, head: Format.Head, result?: Format.Result, { limit, wakeAt }: Waiting = {}): void {
     const { journal, layout } = this
     const [{ writes }, start] = [changes, journal.start!]
     const [pending, reply] = [layout.pending(start.envelope), layout.replies(start.envelope.requestId)]

@@ -383,10 +383,12 @@ export class Run {
     })
   }
 
-  private markRunning({ rows, writer }: Stops.Loaded): Effect.Effect<void> {
+  /** An event also wakes a run that is in the queue of a limit. It stays listed there. */
+  private markRunning({ journal, rows, writer }: Stops.Loaded): Effect.Effect<void> {
+    const limit = Admission.waitsFor(journal)
     return Effect.flatMap(
       Clock.currentTimeMillis,
-      (since) => writer.commit((changes) => rows.setStatus(changes, { status: "running", since }))
+      (since) => writer.commit((changes) => rows.setStatus(changes, { status: "running", since }, undefined, { limit }))
     )
   }
 

@@ -98,7 +98,7 @@ export const suspend = Effect.fnUntraced(
       const status = { ...head, status: "suspended" } as const
       const limit = waits.entries.find(({ waitsFor }) => waitsFor !== undefined)?.waitsFor
       return yield* writer.commit((changes) =>
-        rows.setStatus(changes, status, { _tag: "Suspended" }, waits.wakeAt, limit)
+        rows.setStatus(changes, status, { _tag: "Suspended" }, { wakeAt: waits.wakeAt, limit })
       )
     }
     const reason = Exits.reasonOf(Cause.die(pause.error))
