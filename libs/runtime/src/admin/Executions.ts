@@ -21,6 +21,7 @@ import { errorOf, type Exit, type Progress, type Status, type Step, type Workflo
 import { type Kept, keptIn } from "../streams/Format.ts"
 import * as Labels from "../workflows/journal/Labels.ts"
 import * as RunLists from "./RunLists.ts"
+import * as Snapshot from "./Snapshot.ts"
 
 export { statuses } from "../workflows/journal/Format.ts"
 export { type Filter, filterOf, type TextFilter } from "./RunFilters.ts"
@@ -84,13 +85,13 @@ export const list = Effect.fnUntraced(
         })
       )
     }
-    const source = RunLists.sourceOf(store, filter, yield* RunLists.groupsOf(store, filter))
-    // A run that changes its status between two reads is in both.
-    const seen = new Set<string>()
-    return yield* Pages.list(source, paging, (key) => {
-      const entity = Listing.entityAt(store, key)
-      return seen.size === seen.add(JSON.stringify(entity)).size ? Effect.undefined : select(store, filter, entity)
-    })
+    return yield* Snapshot.read(
+      store,
+      Effect.fnUntraced(function*(lists) {
+        const source = RunLists.sourceOf(lists, filter, yield* RunLists.groupsOf(lists, filter))
+        return yield* Pages.list(source, paging, (key) => select(store, filter, Listing.entityAt(store, key)))
+      })
+    )
   }
 )
 
@@ -104,11 +105,17 @@ export const count = Effect.fnUntraced(
       if (more > 0) counts.set(key, { name, status, count: (counts.get(key)?.count ?? 0) + more })
     }
     if (yield* Listing.isComplete(store)) {
-      yield* Effect.forEach(
-        yield* RunLists.groupsOf(store, filter),
-        (group) => Effect.map(RunLists.count(store, filter, group), (found) => add(group, found)),
-        { concurrency: Limits.readsMax }
+      const groups = yield* Snapshot.read(
+        store,
+        Effect.fnUntraced(function*(lists) {
+          return yield* Effect.forEach(
+            yield* RunLists.groupsOf(lists, filter),
+            (group) => Effect.map(RunLists.count(lists, filter, group), (count) => ({ ...group, count })),
+            { concurrency: Limits.readsMax }
+          )
+        })
       )
+      for (const group of groups) add(group, group.count)
     } else {
       const all = Stream.mapEffect(Listing.starts(store), ({ envelope }) => select(store, filter, envelope.address), {
         concurrency: Limits.batchMax

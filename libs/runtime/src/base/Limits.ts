@@ -432,6 +432,9 @@ export const listLengthMax: number = 16 * 1024 * 1024
 /** A page of a list ends when so many keys were read for it, however few of them were wanted. */
 export const listKeysMax = 20_000
 
+/** A list of runs is read again so often if its revision is compacted meanwhile. Then it fails. */
+export const snapshotRetriesMax = 3
+
 /** The search for applications looks at so many folders, and lists so many keys and folders to find them. Others need their prefix. */
 export const searchedFoldersMax = 200
 export const searchedEntriesMax = 1000

@@ -67,6 +67,54 @@ const setUp = Effect.gen(function*() {
   }
 })
 
+for (const isCompacted of [false, true]) {
+  test(`a run that changes its status between two reads is listed and counted (compacted: ${isCompacted})`, () =>
+    Effect.gen(function*() {
+      const { client, reaches, repair, start, store } = yield* setUp
+      /** The run finishes just before the suspended ones are read. */
+      const finishing = Effect.fnUntraced(function*(key: string) {
+        yield* start(key)
+        const finish = yield* repair(key, approve).pipe(
+          Effect.andThen(reaches(key, "completed")),
+          Effect.andThen(isCompacted ? client.compact() : Effect.void),
+          Effect.orDie,
+          Effect.cached
+        )
+        const before = (range: unknown) =>
+          String(Buffer.from((range as { from: string }).from)).includes("/suspended/") ? finish : Effect.void
+        const page: typeof client.page = (range) => Effect.andThen(before(range), client.page(range))
+        const count: typeof client.count = (range) => Effect.andThen(before(range), client.count(range))
+        return { ...store, client: { ...client, page, count } }
+      })
+      expect((yield* Executions.list(yield* finishing("a"), { name: "Order" }, {})).items).toMatchObject([{ key: "a" }])
+      const counts = yield* Executions.count(yield* finishing("b"), { name: "Order" })
+      assert.strictEqual(counts.reduce((sum, { count }) => sum + count, 0), 2)
+    }))
+}
+
+test("a run stays in the list of its limit while an event wakes it, and leaves it when it gets its place", () =>
+  Effect.gen(function*() {
+    const { client, process, store } = yield* Observed.make
+    const InTurn = Workflows.configure(Workflow.make("InTurn", options), { limit: { key: "turns", concurrent: 1 } })
+    const { run } = yield* process(InTurn.toLayer(() => Workflows.step("work", Effect.never)))
+    const shows = (key: string, isWanted: (run: Executions.Details) => boolean) =>
+      until(run(Workflows.show(InTurn, key)), isWanted)
+    const works = (key: string) => shows(key, ({ steps }) => steps.some(({ isWorking }) => isWorking))
+    const listed = (revision?: number) => client.page({ prefix: store.layout.labelled("", "turns"), revision })
+    yield* Effect.andThen(run(InTurn.execute({ key: "a" }, { discard: true })), works("a"))
+    yield* run(InTurn.execute({ key: "b" }, { discard: true }))
+    const queued = yield* shows("b", ({ waitsFor }) => waitsFor === "turns")
+    const first = yield* listed()
+    yield* Effect.delay(run(Workflows.repair(InTurn, "b", approve)), "1 second")
+    yield* shows("b", ({ stoppedMillis = 0 }) => stoppedMillis > queued.stoppedMillis!)
+    const last = yield* listed()
+    for (let { revision } = first; revision <= last.revision; revision++) {
+      assert.lengthOf((yield* listed(revision)).kvs, 1)
+    }
+    yield* Effect.andThen(run(Workflows.repair(InTurn, "a", { action: "kill" })), works("b"))
+    assert.isEmpty((yield* listed()).kvs)
+  }))
+
 test("runs are listed newest first and counted, by name, status and time", () =>
   Effect.gen(function*() {
     const { client, count, listed, reaches, repair, run, settles, start, store } = yield* setUp
@@ -131,9 +179,9 @@ test("pages have each run once, and their cost does not grow with the runs", () 
     })
     for (const runs of [10, 60]) {
       yield* Effect.andThen(startMany(runs), settles(`${runs} Order suspended`))
-      expect(yield* costOf((store) => Executions.list(store, {}, { limit: 5 }))).toEqual({ reads: 21, keys: 32 })
-      expect(yield* costOf((store) => Executions.list(store, { status: "failed" }, {}))).toEqual({ reads: 2, keys: 1 })
-      expect(yield* costOf((store) => Executions.count(store, {}))).toEqual({ reads: 9, keys: 3 })
+      expect(yield* costOf((store) => Executions.list(store, {}, { limit: 5 }))).toEqual({ reads: 22, keys: 33 })
+      expect(yield* costOf((store) => Executions.list(store, { status: "failed" }, {}))).toEqual({ reads: 3, keys: 2 })
+      expect(yield* costOf((store) => Executions.count(store, {}))).toEqual({ reads: 10, keys: 4 })
     }
     const pages = [yield* run(Workflows.list({ limit: 20 }))]
     for (const { next } of pages) {
