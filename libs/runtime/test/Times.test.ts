@@ -3,6 +3,7 @@ import { expect, it, vi } from "@effect/vitest"
 import { Cron, DateTime, Result } from "effect"
 import * as Dates from "../src/base/Dates.ts"
 import { millisOf } from "../src/base/Durations.ts"
+import { warned } from "../src/base/Given.ts"
 import * as Schedules from "../src/base/Schedules.ts"
 
 const day = 86_400_000
@@ -101,4 +102,35 @@ it("when the clocks change, */15 keeps its pace, and a daily time comes once", (
   }
   expect(next("30 2 * * *", Date.UTC(2030, 9, 27, 0, 30))).toBe(Date.UTC(2030, 9, 28, 1, 30))
   expect(next("30 2 * * *", Date.UTC(2030, 2, 31))).toBe(Date.UTC(2030, 2, 31, 1, 30))
+})
+
+const warningsOf = (use: () => unknown): string => {
+  warned.clear()
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  use()
+  return warn.mock.calls.join()
+}
+
+it.each<[unknown, RegExp]>([
+  [5000, /counts as milliseconds/],
+  [Date.UTC(2030, 2, 27) / 1000, /counts as milliseconds/],
+  ["203003010900", /counts as milliseconds/],
+  ["20300301090000", /counts as milliseconds/],
+  ["Sat, 30 Feb 2030 09:00:00 GMT", /is read as 2030-03-02/],
+  ["February 29, 2030 09:00 GMT", /is read as 2030-03-01/],
+  ["Sun, 29 Feb 2032 23:00:00 -0500", /^$/],
+  [String(now), /^$/],
+  [0, /^$/]
+])("the date %j gets the warning %s", (input, warning) => {
+  expect(warningsOf(() => Result.getOrThrow(Dates.millisOf("it", input, now)))).toMatch(warning)
+})
+
+it.each([
+  ["BST", /read as Asia\/Dhaka/],
+  ["ART", /read as Africa\/Cairo/],
+  ["Etc/GMT+1", /read as UTC-1/],
+  ["UTC", /^$/],
+  ["CET", /^$/]
+])("the time zone %s gets the warning %s", (zone, warning) => {
+  expect(warningsOf(() => Schedules.read("@daily", zone, now))).toMatch(warning)
 })

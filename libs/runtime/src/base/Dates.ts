@@ -20,7 +20,7 @@ export const millisOf = (name: string, input: unknown, now: number): Result.Resu
   const millis = read(name, input)
   // The clock of a test may begin in 1970.
   const isSeconds = now > 1e11 && millis >= 1e9 && millis < 1e10 && !isRound(millis)
-  if (now > 1e11 && typeof input === "number" && (input >= 1e14 || /^20\d\d[01]\d[0-3]\d$/.test(String(input)))) {
+  if (now > 1e11 && !isSeconds && isDoubtfulCount(input, millis)) {
     Given.warn(
       "milliseconds",
       `${name} ${input} counts as milliseconds since 1970: write a Date, or a text such as ${example}`
@@ -39,6 +39,10 @@ export const isTimestamp = (millis: number, now: number): boolean =>
 
 /** `lastRun + interval` is a date in 1970 too, while `lastRun` is 0. */
 const isRound = (millis: number): boolean => millis % 3_600_000 === 0
+
+/** A count that ends before 2001 or after 2286 is rather a delay, another unit, or digits such as 203003010900. */
+const isDoubtfulCount = (input: unknown, millis: number): boolean =>
+  typeof input !== "object" && millis > 0 && (millis < 1e12 || millis >= 1e13) && Math.trunc(Number(input)) === millis
 
 const example = `"2030-03-01T09:00+01:00"`
 
@@ -69,12 +73,19 @@ const ofText = (name: string, text: string): number => {
   // Temporal writes the name of the zone after its offset.
   const plain = text.replace(/(?<=[+-]\d\d:\d\d)\[.*\]$/, "")
   const isClear = time === "" || (/:\d\d.*(?:Z|GMT|UTC|[+-]\d\d)/i.test(plain) && !/^\d\d?[-/]\d/.test(plain))
-  return isClear ? ofEffect(plain) : guessed(name, text, ofEffect(plain))
+  return isClear && !isBeyondMonth(plain) ? ofEffect(plain) : guessed(name, text, ofEffect(plain))
 }
 
 /** A text without a year, one such as 1.3.2030 that would be in January, and a day beyond the end of its month. */
 const misread =
   /^(?!.*\d{4}|\d+\/\d+\/\d|.*\d[- ][a-z]{3}[- ]\d\d )|^\d\d?\.\s*\d|feb\w* 3[01]\b|^3[01] feb|(?:apr|jun|sep|nov)\w* 31\b|^31 (?:apr|jun|sep|nov)/i
+
+/** For a month with a name, as in "Fri, 29 Feb 2030 09:00 GMT". */
+const isBeyondMonth = (text: string): boolean => {
+  const [date] = /\b(?:(?:29|3[01]) [a-z]{3,}|[a-z]{3,} (?:29|3[01])),? \d{4}/i.exec(text) ?? []
+  return date !== undefined &&
+    Option.exists(DateTime.make(`${date} GMT`), (day) => DateTime.getPartUtc(day, "day") < 29)
+}
 
 const guessed = (name: string, text: string, millis: number): number => {
   if (Number.isNaN(millis)) return NaN

@@ -66,7 +66,8 @@ export const surplusOf = (options: unknown, known: ReadonlyArray<string>): Reado
     ? Object.keys(options).filter((name) => !known.includes(name) && options[name] !== undefined)
     : []
 
-const warned = new Set<string>()
+/** The causes that have had their warning. Tests clear it. */
+export const warned = new Set<string>()
 
 /** Warns once in a process for each cause. It goes through Node, because a definition is read before there is a logger. */
 export const warn = (cause: string, warning: string): void => {

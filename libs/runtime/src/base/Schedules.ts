@@ -95,8 +95,14 @@ const checkZone = (timeZone: string): void => {
   const remedy = `write a name such as "Europe/Berlin"`
   const zone = typeof timeZone === "string" ? DateTime.zoneFromString(timeZone) : Option.none()
   if (Option.isNone(zone)) throw new Error(`the time zone ${Given.shown(timeZone)} is unknown: ${remedy}`)
-  // BST is in Bangladesh, and EST has no summer time.
-  if (/^[a-z]st$/i.test(timeZone)) {
-    Given.warn(timeZone, `the time zone "${timeZone}" is read as ${DateTime.zoneToString(zone.value)}: ${remedy}`)
+  // BST is in Bangladesh, ART in Egypt, ECT in France, and EST has no summer time.
+  if (/^(?:[a-z]st|act|art|ect)$/i.test(timeZone)) {
+    const name = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone
+    Given.warn(timeZone, `the time zone "${timeZone}" is read as ${name}: ${remedy}`)
+  }
+  // These names have the sign of POSIX, which is the opposite of the usual one.
+  const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? []
+  if (sign !== undefined) {
+    Given.warn(timeZone, `the time zone "${timeZone}" is read as UTC${sign === "+" ? "-" : "+"}${hours}: ${remedy}`)
   }
 }
