@@ -1,5 +1,5 @@
 /** The client for browsers, over a connection that breaks. */
-import { expect, expectTypeOf, it } from "vitest"
+import { expect, expectTypeOf, it, vi } from "vitest"
 import { client } from "../../src/browser.ts"
 import { open } from "../promise/Programs.ts"
 import * as Shop from "./Shop.ts"
@@ -67,4 +67,21 @@ it("a reader resumes when its connection ends within an event, and stops at its 
   const stop = new AbortController()
   expect(await Array.fromAsync(api.changes("Cart", "one", { signal: stop.signal }), (state) => (stop.abort(), state)))
     .toEqual([{ total: 0 }])
+})
+
+it("an option that would be dropped or misread is refused, and nothing is sent", async () => {
+  const fetch = vi.fn(async () => Response.json({}))
+  const { add } = client<typeof Shop>("/api", { fetch }).send("Cart", "one")
+  await expect(add(1, { delay: "1h" } as never)).rejects.toThrow("delay is no option")
+  await expect(add(1, "key" as never)).rejects.toThrow("key is no option")
+  await expect(add(1, { idempotencyKey: { id: 1 } as never })).rejects.toThrow(`{"id":1} is no idempotencyKey`)
+  await expect(add(1, { idempotencyKey: "a\nb" })).rejects.toThrow("is no idempotencyKey")
+  expect(() => client("/api", { headers: {} } as never)).toThrow("headers is no option")
+  expect(() => client("/api", { retryMillis: "500" as never })).toThrow("give a number")
+  expect(fetch).not.toHaveBeenCalled()
+})
+
+it("an error has the text that authorize has answered with", async () => {
+  const { api } = await connect(() => new Response("Please log in", { status: 401 }))
+  await expect(api.state("Cart", "one")).rejects.toMatchObject({ status: 401, message: "Please log in" })
 })

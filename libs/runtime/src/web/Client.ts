@@ -78,19 +78,16 @@ export interface Client<All> {
 }
 
 /** `base` is where the server has mounted `app.fetch`, such as `/api`. A request rejects with `RequestError`. */
-export const client = <All>(
-  base: string,
-  { fetch: ask = (url, init) => fetch(url, init), retryMillis = 60_000 }: Options = {}
-): Client<All> => {
+export const client = <All>(base: string, options: Options = {}): Client<All> => {
+  only(options, "fetch", "retryMillis")
+  const { fetch: ask = (url, init) => fetch(url, init), retryMillis = 60_000 } = options
+  if (typeof retryMillis !== "number" || !(retryMillis >= 0)) {
+    throw wrongInput(`retryMillis is "${retryMillis}": give a number from 0`)
+  }
   const urlOf = (path: ReadonlyArray<string>): string => {
     // A URL would resolve the dots, and reach another route.
     const wrong = path.findIndex((part) => typeof part !== "string" || /^\.{0,2}$/.test(part))
-    if (wrong >= 0) {
-      throw new RequestError(0, {
-        code: "invalid_argument",
-        message: `${JSON.stringify(path[wrong])} is no id: give a text that is not empty`
-      })
-    }
+    if (wrong >= 0) throw wrongInput(`${JSON.stringify(path[wrong])} is no id: give a text that is not empty`)
     return [base.replace(/\/$/, ""), ...path.map(encodeURIComponent)].join("/")
   }
   const request = (path: ReadonlyArray<string>, signal: AbortSignal | undefined, init?: object): Promise<never> =>
@@ -112,9 +109,13 @@ export const client = <All>(
   const post = async (
     path: ReadonlyArray<string>,
     payload: unknown,
-    { idempotencyKey, signal }: Once = {}
+    options: Once = {}
   ): Promise<never> => {
+    const { idempotencyKey, signal } = only(options, "idempotencyKey", "signal")
     const key = idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")
+    if (typeof key !== "string" || /\p{Cc}/u.test(key)) {
+      throw wrongInput(`${JSON.stringify(key)} is no idempotencyKey: give a text of one line`)
+    }
     return await request(path, signal, {
       method: "POST",
       headers: {
@@ -166,5 +167,14 @@ export const client = <All>(
     read: (type, id, name, options) => events(["stream", type, id, name], options)
   }
 }
+
+/** A page may have no compiler, and a send with the server's option `delay` must not arrive at once. */
+const only = <A extends object>(options: A, ...known: Array<string>): A => {
+  const other = typeof options === "object" ? Object.keys(options).find((name) => !known.includes(name)) : options
+  if (other !== undefined) throw wrongInput(`${other} is no option: give { ${known.join(", ")} }`)
+  return options
+}
+
+const wrongInput = (message: string): RequestError => new RequestError(0, { code: "invalid_argument", message })
 
 const decode = (json: unknown): never => (Json.decode(json) ?? null) as never

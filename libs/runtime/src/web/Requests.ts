@@ -34,8 +34,15 @@ export class RequestError extends Error {
   }
 }
 
-export const errorOf = async (response: Response): Promise<RequestError> =>
-  new RequestError(response.status, Object(await response.json().catch(() => ({}))))
+export const errorOf = async (response: Response): Promise<RequestError> => {
+  const text = await response.text().catch(() => "")
+  try {
+    return new RequestError(response.status, Object(JSON.parse(text)))
+  } catch {
+    const isPlain = text !== "" && response.headers.get("content-type")?.startsWith("text/plain")
+    return new RequestError(response.status, isPlain ? { message: text } : {})
+  }
+}
 
 /** Any other error comes from the network. */
 export const isFinal = (error: unknown): boolean =>
