@@ -1,6 +1,6 @@
 /** A program decides who may call. */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { expect, it } from "vitest"
+import { expect, it, vi } from "vitest"
 import type { Actors } from "../../src/index.ts"
 import { open } from "../promise/Programs.ts"
 import { Cart, Order, program } from "./Shop.ts"
@@ -107,4 +107,24 @@ it("an answer that varies by cookie varies by origin too", async () => {
     authorize: () => new Response(null, { status: 401, headers: { vary: "cookie" } })
   })
   expect(headers.get("vary")).toBe("cookie, origin")
+})
+
+it("a guard that is not given as authorize gets a warning, and the context of a framework gets none", async () => {
+  const app = await open(program)
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  const deny = () => false
+  for (const options of [{ auth: { user: "ann" } }, deny, { auth: deny }, Promise.resolve({ authorize: deny })]) {
+    await app.fetch(new Request("http://localhost/schemas"), options as never)
+  }
+  expect(warn.mock.calls.map(([text]) => text)).toEqual(
+    ["a function", "the option auth", "a promise"].map((what) => expect.stringContaining(`ignores ${what}`))
+  )
+})
+
+it("one origin needs no list, and an unset variable in allowHosts allows no host", async () => {
+  const { ask } = await start({ allowOrigins: "https://shop.example", allowHosts: [undefined, "localhost"] } as never)
+  const add = (headers: object) => ask("ann", "/call/Cart/one/add", 1, headers)
+  expect(await add({ origin: "https://shop.example" })).toBe(1)
+  expect(await add({ origin: "https://shop.exam" })).toBe(403)
+  expect(await add({ host: "undefined" })).toBe(403)
 })

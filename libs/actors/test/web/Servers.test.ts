@@ -3,10 +3,10 @@ import { once } from "node:events"
 import { connect, createServer } from "node:http2"
 import type { AddressInfo } from "node:net"
 import { json, text } from "node:stream/consumers"
-import { expect, it, onTestFinished } from "vitest"
+import { expect, it, onTestFinished, vi } from "vitest"
 import { nodeListener } from "../../src/promise.ts"
 import { open } from "../promise/Programs.ts"
-import { program } from "./Shop.ts"
+import { Cart, program } from "./Shop.ts"
 
 it.each([["none", undefined], ["JSON", json], ["text", text]])(
   "a payload keeps its type with the parser %s",
@@ -34,3 +34,10 @@ it.each([["none", undefined], ["JSON", json], ["text", text]])(
     expect(String(await once(session.request({ ":path": "/changes/Cart/one" }), "data"))).toBe(`data: {"total":0}\n\n`)
   }
 )
+
+it("changes on the server warns that it takes no signal", async () => {
+  const app = await open(program)
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  Reflect.apply(app.changes, undefined, [Cart, "one", { signal: AbortSignal.abort() }])
+  expect(warn.mock.calls.join()).toContain("changes takes no options")
+})

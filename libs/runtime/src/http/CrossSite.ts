@@ -29,7 +29,7 @@ export const headersOf = ({ headers, method }: Request, allowed: ReadonlyArray<s
   return !isAllowed(origin, allowed) ? {} : {
     "access-control-allow-origin": origin,
     vary: "origin",
-    ...allowed.includes(origin) && { "access-control-allow-credentials": "true" },
+    ...[allowed].flat().includes(origin) && { "access-control-allow-credentials": "true" },
     ...method === "OPTIONS" && {
       "access-control-allow-headers": headers.get("access-control-request-headers") ?? "",
       "access-control-max-age": "600"
@@ -38,7 +38,7 @@ export const headersOf = ({ headers, method }: Request, allowed: ReadonlyArray<s
 }
 
 const isAllowed = (origin: string | null, allowed: ReadonlyArray<string>): origin is string =>
-  origin !== null && allowed.some((one) => one === origin || one === "*")
+  origin !== null && [allowed].flat().some((one) => one === origin || one === "*")
 
 /** By DNS rebinding, a foreign page becomes the same site as a server without TLS. Only its `Host` then shows what it is. */
 export const hostRefusalOf = (
@@ -50,7 +50,7 @@ export const hostRefusalOf = (
   const nameOf = (host: string): string | undefined =>
     URL.parse(host.includes("://") ? host : `http://${host}`)?.hostname
   const name = nameOf(headers.get("host") ?? url.host)
-  return name !== undefined && [allowed].flat().some((host) => nameOf(host) === name)
+  return name !== undefined && [allowed].flat().some((host) => typeof host === "string" && nameOf(host) === name)
     ? undefined
     : Problem.make("permission_denied", `this server does not answer for the host ${name}: add it to allowHosts`)
 }

@@ -1,5 +1,6 @@
 /** The routes for calls from outside as a function from `Request` to `Response` (Fetch Standard §5), for the server of a program. */
-import { Context, Effect, Exit, Scope, Stream } from "effect"
+import { Context, Effect, Exit, Predicate, Scope, Stream } from "effect"
+import { warn } from "../base/Given.ts"
 import * as Limits from "../base/Limits.ts"
 import * as Capacity from "../delivery/relay/Capacity.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
@@ -104,6 +105,7 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
 
   const run = Effect.runPromiseWith(context)
   return (request, options = {}) => {
+    if (options.authorize === undefined) warnOfGuard(options)
     const active = Context.get(context, OpenTelemetry.Current)?.active()
     const traceparent = active === undefined ? request.headers.get("traceparent") ?? undefined : Spans.headerOf(active)
     // A framework keeps the cookies of a request in its asynchronous context.
@@ -133,6 +135,17 @@ const misspelt = (options: object): string | undefined =>
   Object.keys(options).find((name) =>
     /^(authori[sz]er?|allow(ed)?Hosts?)$/i.test(name) && name !== "authorize" && name !== "allowHosts"
   )
+
+/** Each of these may also come from a framework, such as its function `next`. So they are not refused. */
+const warnOfGuard = (options: object): void => {
+  const ignored = (what: string): void =>
+    warn(what, `the handler of HTTP ignores ${what}, and lets everyone in: give { authorize } as its second argument`)
+  if (typeof options === "function") ignored("a function")
+  if (Predicate.isPromise(options)) ignored("a promise")
+  for (const name of Object.keys(options)) {
+    if (/^(?:auth|autor)/i.test(name) && typeof Reflect.get(options, name) === "function") ignored(`the option ${name}`)
+  }
+}
 
 /** `no-transform` keeps a middleware for compression from holding events back, and the last field nginx. */
 const always = {

@@ -5,6 +5,7 @@ import type { Fiber, Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actors/Actor.ts"
 import { ActorError } from "../base/ActorError.ts"
+import * as Given from "../base/Given.ts"
 import * as InProgram from "../admin/InProgram.ts"
 import type { Page, Paging } from "../admin/Pages.ts"
 import * as Exposing from "../http/Exposing.ts"
@@ -187,7 +188,13 @@ export const appOf = (
     ...Caller.make(perform),
     isReady: () => !isClosing() && Context.get(context, Actors).isReady(),
     as: (user) => Caller.make((effect) => perform(Identity.as(user)(effect))),
-    changes: (given: unknown, id: string) => {
+    changes: (given: unknown, id: string, surplus?: unknown) => {
+      if (surplus !== undefined) {
+        Given.warn(
+          "changes",
+          `changes takes no options, so ${Given.shown(surplus)} has no effect: leave the loop to end it`
+        )
+      }
       const owner = Caller.inner(given) as Readable | Workflow.Any
       return iterate("changes" in owner ? owner.changes(id) : Following.changes(owner, id), closed) as AsyncIterable<
         never
