@@ -62,3 +62,14 @@ it.each<[object, string]>([
 it("no store is made where the next build of Next.js would delete it", async () => {
   await expect(serve({ actors, dataDirectory: "/dev/null/.next/standalone/data" })).rejects.toThrow("set DKV_DATA_DIR")
 })
+
+it.each([
+  ["DKV_NAME", "app1", "app1 founds a cluster of its own"],
+  ["DKV_ACTORS_PREFIX", `"shop/"`, "the quotes in DKV_ACTORS_PREFIX"],
+  ["DKV_DATA_DIR", "'/data'", "the quotes in DKV_DATA_DIR"]
+])("%s=%s gets a warning", async (name, value, warning) => {
+  vi.stubEnv(name, value).stubEnv("DKV_LOG_LEVEL", "loud")
+  const warn = vi.fn()
+  await expect(serve({ actors, dataDirectory, logger: { ...console, warn } })).rejects.toThrow("loud")
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(warning), {}]])
+})

@@ -33,17 +33,25 @@ export const checkMember = Effect.fnUntraced(function*(
 })
 
 /** For a member without a list. A cluster that is founded by mistake takes writes, and can never join the right one. */
-export const checkFounding = Effect.fnUntraced(function*(dataDirectory: string): Effect.fn.Return<void, ActorsError> {
-  for (const name of present().filter((name) => /^DKV_/i.test(name))) {
-    const meant = nearest(name, ["DKV_INITIAL_CLUSTER", "DKV_ACTORS_ENDPOINTS"])
-    if (meant === undefined || meant === name) continue
+export const checkFounding = Effect.fnUntraced(
+  function*(dataDirectory: string): Effect.fn.Return<void, ActorsError | Config.ConfigError> {
     const files = yield* Effect.orElseSucceed(Effect.tryPromise(() => Fs.readdir(dataDirectory)), () => [])
     if (files.some((file) => file !== "lost+found")) return
-    return yield* new ActorsError({
-      message: `the variable ${name} is unknown, so this process would found a cluster of its own: write ${meant}`
-    })
+    for (const name of present().filter((name) => /^DKV_/i.test(name))) {
+      const meant = nearest(name, ["DKV_INITIAL_CLUSTER", "DKV_ACTORS_ENDPOINTS"])
+      if (meant === undefined || meant === name) continue
+      return yield* new ActorsError({
+        message: `the variable ${name} is unknown, so this process would found a cluster of its own: write ${meant}`
+      })
+    }
+    const name = yield* Options.variable("DKV_NAME")
+    if (name === undefined) return
+    yield* Effect.logWarning(
+      `${name} founds a cluster of its own, because it has DKV_NAME but no DKV_INITIAL_CLUSTER. ` +
+        `If it is a replica, stop it, set that variable, and remove its new directory "${dataDirectory}"`
+    )
   }
-})
+)
 
 const present = (): ReadonlyArray<string> => Object.keys(process.env).filter((name) => process.env[name] !== "")
 
@@ -58,9 +66,13 @@ const runnerNames: Effect.Effect<ReadonlyArray<string>, Config.ConfigError> = Ef
 
 const warn = (known: ReadonlyArray<string>, names: ReadonlyArray<string>): Effect.Effect<void> => {
   const variables = new Map(names.map((name) => [name, { value: process.env[name]!, file: "" }]))
-  return Effect.forEach(Environment.unknown(variables, "DKV_", known), (line) => Effect.logWarning(line), {
-    discard: true
-  })
+  // `docker run --env-file` keeps the quotes that a shell takes off.
+  const quoted = names.filter((name) => known.includes(name) && /^(["']).*\1\s*$/.test(process.env[name]!))
+  const lines = [
+    ...Environment.unknown(variables, "DKV_", known),
+    ...quoted.map((name) => `the quotes in ${name} count as part of its value: leave them out, unless that is meant`)
+  ]
+  return Effect.forEach(lines, (line) => Effect.logWarning(line), { discard: true })
 }
 
 const warnOfFiles = Effect.fnUntraced(
