@@ -9,6 +9,11 @@ export interface Rule {
   readonly priority?: number | undefined
 }
 
+interface Issued extends Ticket {
+  /** Its last limit has only a rate, so it holds no place there after its turn. */
+  readonly isRateOnly?: true
+}
+
 /** Throws at a mistake. */
 export const of = (given: Rule | ReadonlyArray<Rule> = []): ReadonlyArray<Rule> => {
   const all = [given].flat()
@@ -36,13 +41,20 @@ export const of = (given: Rule | ReadonlyArray<Rule> = []): ReadonlyArray<Rule> 
 }
 
 /** A queue is in the order of its ids. Those begin with a time, so a priority is a prefix that sorts before or after all digits. */
-export const ticketOf = (rules: ReadonlyArray<Rule>, topic: string): Ticket => {
+export const ticketOf = (rules: ReadonlyArray<Rule>, topic: string): Issued => {
   const all = rules.map(({ key, priority = 0 }) => {
     const rank = String(Limits.priorityMax - priority).padStart(7, "0")
     return { key, id: priority === 0 ? topic : `${priority > 0 ? "+" : "_"}${rank}:${topic}` }
   })
-  return { ...all.pop()!, ...all.length > 0 && { before: all } }
+  const isRateOnly = rules.at(-1)!.concurrent === undefined
+  return { ...all.pop()!, ...all.length > 0 && { before: all }, ...isRateOnly && { isRateOnly } }
 }
+
+/** The limits in which a ticket keeps a place until it is released. */
+export const keysHeldBy = ({ before = [], isRateOnly, key }: Issued): Array<string> => [
+  ...before.map(({ key }) => key),
+  ...isRateOnly ? [] : [key]
+]
 
 /** That of the message which tells a ticket that it has a place. */
 export const topicOf = (id: string): string => id.slice(id.indexOf(":") + 1)

@@ -9,7 +9,7 @@ import * as Attempts from "../core/Attempts.ts"
 import type { Policy } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import type * as Rules from "../journal/Rules.ts"
+import * as Rules from "../journal/Rules.ts"
 import { isOn, shown, warn } from "../../base/Given.ts"
 import * as StepOptions from "./StepOptions.ts"
 import { unlessRecorded } from "../body/WrongTime.ts"
@@ -121,14 +121,14 @@ const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasRet
   })
 }
 
-/** Once runs have all places, their steps and their children would wait for ever. */
+/** Once runs have all places, their steps and their children would wait for ever. One with only a rate is in the same queue. */
 export const checkNotHeld = (
   { state: { journal } }: Body,
   step: Pick<Format.Entry, "kind" | "name">,
   rules: ReadonlyArray<Rules.Rule>
 ): void => {
   const held = heldKeys(journal)
-  const rule = rules.find(({ concurrent, key }) => concurrent !== undefined && held.includes(key))
+  const rule = rules.find(({ key }) => held.includes(key))
   if (rule === undefined || journal.entries.get(Format.keyOf(step))?.exit !== undefined) return
   const holder = journal.start!.heldKeys?.includes(rule.key)
     ? "a parent of this run has taken"
@@ -139,7 +139,7 @@ export const checkNotHeld = (
 /** The limits of this run, and those of the runs that have started it and wait for it. */
 export const heldKeys = ({ entries, start }: Body["state"]["journal"]): Array<string> => {
   const ticket = entries.get(Format.keyOf(Format.limitStep))?.ticket
-  return [...start!.heldKeys ?? [], ...(ticket ? [ticket, ...ticket.before ?? []] : []).map(({ key }) => key)]
+  return [...start!.heldKeys ?? [], ...ticket ? Rules.keysHeldBy(ticket) : []]
 }
 
 type Millis = (name: string, input: Duration.Input, least?: number) => number
