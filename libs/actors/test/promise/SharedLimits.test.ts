@@ -1,7 +1,7 @@
 /** One key of a limit with different rules: in a run and in its parts, or before and after a deploy. */
 import { describe, expect, it } from "vitest"
 import { workflow } from "../../src/promise.ts"
-import { open } from "./Programs.ts"
+import { Go, open } from "./Programs.ts"
 
 const key = ({ id }: { id: string }) => id
 const place = { key: "api", concurrent: 1 }
@@ -23,4 +23,20 @@ describe.each(["step", "child"])("a %s with the key of its run", (kind) => {
     await app.skip("1 minute")
     expect((await app.workflows.show(Whole, "a")).status).toBe(status)
   })
+})
+
+it("a run that raises a limit does not overtake a long queue", async () => {
+  const begun = new Set<string>()
+  const jobOf = (concurrent: number) =>
+    workflow("Job", { key, limit: { key: "api", concurrent }, run: (run) => (begun.add(run.key), run.wait(Go)) })
+  const ids = Array.from({ length: 50 }, (_, at) => String(at))
+  const app = await open({ workflows: [jobOf(1)] })
+  for (const id of ids) {
+    await app.start(jobOf(1), { id })
+    await app.skip(1)
+  }
+  await app.deploy({ workflows: [jobOf(40)] })
+  await app.start(jobOf(40), { id: "late" })
+  await app.skip("1 minute")
+  expect(begun).toEqual(new Set(ids.slice(0, 40)))
 })

@@ -194,6 +194,8 @@ const commit = Effect.fnUntraced(function*(
   const { turnless = { ids: [], max: Infinity } } = state
   turnless.ids = turnless.ids.filter((id) => state.holders.includes(id))
   for (const [id, address] of [...new Map([...first, ...edits])].sort(([one], [other]) => one < other ? -1 : 1)) {
+    // Earlier tickets may follow the page. The new holders admit those when they confirm their places.
+    if (read.queue.more && id > first.at(-1)![0]) break
     if (address === undefined || state.holders.length >= state.concurrent || turnless.ids.length >= turnless.max) {
       continue
     }
