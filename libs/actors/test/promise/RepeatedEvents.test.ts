@@ -194,3 +194,16 @@ it("a body waits for a receiver with too many unread events, and then sends the 
   expect(await app.execute(Sink, one)).toEqual(Array.from({ length: count }, (_, at) => at))
   await app.execute(Flow, one)
 })
+
+it("an async drop blocks its run, and loses no event", async () => {
+  const flowWith = (drop: (text: string) => boolean) => flowOf((run) => run.wait(Message, { drop }))
+  const Flow = flowWith((async (text: string) => text === "stale") as never)
+  const app = await open({ workflows: [Flow] })
+  await app.start(Flow, one)
+  for (const text of ["stale", "fresh"]) await app.emit(Flow, "one", Message, text)
+  await app.skip("1 minute")
+  expect(await app.workflows.show(Flow, "one"))
+    .toMatchObject({ status: "blocked", error: expect.stringContaining("has returned a promise") })
+  await app.deploy({ workflows: [flowWith((text) => text === "stale")] })
+  expect(await app.execute(Flow, one)).toBe("fresh")
+})

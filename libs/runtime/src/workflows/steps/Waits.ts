@@ -1,7 +1,8 @@
 /** Sleeps, and waits for events. */
-import { type Duration, Effect, Exit, Option, Result, Schema } from "effect"
+import { type Duration, Effect, Exit, Option, Predicate, Result, Schema } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import { type Body, nothing } from "../body/Body.ts"
+import { Mistake } from "../body/Task.ts"
 import type * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { millisOf } from "../../base/Durations.ts"
@@ -83,6 +84,13 @@ export const next = (
   if (typeof drop !== "function" || !repeats(awaited)) {
     throw new Error(`drop needs a function, and an event that repeats: define ${awaited.name} with { repeats: true }`)
   }
+  const drops = (value: unknown): boolean => {
+    const answer = drop(value as never)
+    if (!Predicate.isPromiseLike(answer) && !Effect.isEffect(answer)) return answer
+    throw new Mistake(
+      `drop of the wait for "${awaited.name}" has returned a promise or an effect: return true or false`
+    )
+  }
   let endAt: number | undefined
   const loop: ReturnType<typeof event> = Effect.flatMap(
     Effect.suspend(() => event(body, awaited, { name, timeoutMillis })),
@@ -90,7 +98,7 @@ export const next = (
       const entry = body.state.journal.entries.get(`event/${name}`)
       // The sample of a trial has no entry.
       const isDropped = entry?.exit !== undefined &&
-        Option.exists(found, (exit) => Exit.isSuccess(exit) && drop(exit.value as never))
+        Option.exists(found, (exit) => Exit.isSuccess(exit) && drops(exit.value))
       if (!isDropped) return Effect.succeed(found)
       endAt ??= entry.dueAt ?? entry.startedAt + timeoutMillis
       timeoutMillis = Math.max(0, endAt - body.state.now)
