@@ -90,3 +90,19 @@ it("seed 43280: a step that fails at its abort does not block a run that has fai
   expect(undone).toEqual(["charge"])
   await expect(app.execute(Flow, one)).rejects.toThrow("declined")
 })
+
+it("an interrupt aborts a step with until, also if interruptible is given as undefined", async () => {
+  const begun = Promise.withResolvers<AbortSignal>()
+  const Flow = flowOf((run) =>
+    run.step("answer", async ({ signal }) => (begun.resolve(signal), void await once(signal, "abort")), {
+      until: run.wait(Go),
+      interruptible: undefined
+    })
+  )
+  const app = await open({ workflows: [Flow], patience: 100 })
+  await app.start(Flow, one)
+  const signal = await begun.promise
+  await app.workflows.repair(Flow, "one", { action: "interrupt" })
+  await app.skip("1 minute")
+  expect(signal.aborted).toBe(true)
+})

@@ -59,12 +59,12 @@ export const ask = <A>(
 ): Promise<A> => {
   const operation = bridge.operate<A>("work", (end) => {
     const { body } = owner
-    const { undo, until } = options
+    const { interruptible = true, undo, until } = options
     const context = bridge.context()
     let hasReturned = false
     Steps.check("step", name, context)
     // The wait of `until` ends with the body, so nothing could stop the step after that.
-    const given = until === undefined || undo !== undefined ? options : { interruptible: true, ...options }
+    const given = until === undefined || undo !== undefined ? options : { ...options, interruptible }
     const task = Steps.plan(body, name, given as Steps.Options, {
       ...schemas,
       context,
