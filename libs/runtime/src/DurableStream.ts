@@ -13,7 +13,7 @@
  * ```
  */
 import type { ClientError } from "@dkv/client"
-import { Effect, type Schema, Stream } from "effect"
+import { Effect, Predicate, type Schema, Stream } from "effect"
 import * as Definitions from "./actors/Definitions.ts"
 import { Actors } from "./actors/Service.ts"
 import type { AdminError } from "./admin/AdminError.ts"
@@ -67,16 +67,22 @@ export const append = <Value extends Schema.Top>(
 export const read = <Value extends Schema.Top>(
   owner: { readonly name: string } | { readonly _tag: string },
   id: string,
-  { name, value: schema }: DurableStream<Value>,
+  stream: DurableStream<Value>,
   options: ReadOptions = {}
 ): Stream.Stream<Entry<Value["Type"]>, AdminError | ClientError, Actors | Value["DecodingServices"]> => {
+  const isOwner = Predicate.isObjectKeyword(owner) && ("_tag" in owner || Definitions.of(owner) !== undefined)
+  if (!isOwner || typeof id !== "string" || stream?.value === undefined) {
+    return Stream.die(
+      new Error(
+        "read needs an actor or a workflow, then its id or key as a text, and then the stream. Give definitions, not their names"
+      )
+    )
+  }
+  const { name, value: schema } = stream
   const { decode } = codecOf(schema)
   const which = "_tag" in owner
     ? { kind: "workflow", type: owner._tag } as const
     : { kind: "actor", type: owner.name } as const
-  if ((which.kind === "actor" && Definitions.of(owner) === undefined) || typeof id !== "string") {
-    return Stream.die(new Error("read needs an actor or a workflow, then its id or key as a text, and then the stream"))
-  }
   return Stream.suspend(() => {
     let { after } = options
     return Actors.use(({ exposed }) => Following.stream(exposed, { ...options, ...which, after, id, name })).pipe(

@@ -147,3 +147,10 @@ it("a wrong or a late append in a listener pauses the run, and throws nothing th
   await app.skip(0)
   expect(await app.workflows.show(Flow, "one")).toMatchObject({ status: "paused", streams: [{ entries: 1 }] })
 })
+
+it("read says what it needs if it gets a name in place of a definition", async () => {
+  const app = await open({ actors: [Room] })
+  for (const [owner, lines] of [["Room", Lines], [Room, "Lines"], [Room, Go], [Room, undefined]]) {
+    await expect(valuesOf(app.read(owner as never, "one", lines as never))).rejects.toThrow("read needs")
+  }
+})
