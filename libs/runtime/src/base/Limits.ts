@@ -139,6 +139,13 @@ export const removedKeysMax = 500
 export const sweepMillisMin = 1000
 export const sweepMillisMax = 3_600_000
 
+/** After the wall clock has jumped ahead by more than the first time, retention pauses for up to the second. */
+export const clockJumpMillisMin = 60_000
+export const clockJumpPauseMillis = 1_200_000
+
+/** With less memory, the young generation of V8's heap keeps its size. It is small in a container of that size too. */
+export const youngGrowthMemoryBytesMin: number = 1024 ** 3
+
 /** For so long after its start, a runner removes no runs of a workflow that its program has not registered. */
 export const registerMillis: number = 5 * 60_000
 

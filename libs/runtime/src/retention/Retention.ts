@@ -15,6 +15,7 @@ import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
 import * as Discarded from "./Discarded.ts"
+import * as SteadyClock from "./SteadyClock.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
 
@@ -22,15 +23,18 @@ export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
 export const run = (store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.Effect<void> =>
-  Effect.forEach(
-    [
-      Discarded.sweep(store),
-      sweepRuns(store, commits, own, times.workflows),
-      ...kinds.filter((kind) => times[kind] < Infinity).map((kind) => sweep(store, commits, own, kind, times[kind]))
-    ],
-    (step: Effect.Effect<void, Error>) => Effect.forever(persistently("remove finished messages")(step)),
-    { concurrency: "unbounded", discard: true }
-  )
+  Effect.flatMap(SteadyClock.make, (clock) =>
+    Effect.forEach(
+      [
+        Discarded.sweep(store),
+        Effect.flatMap(clock.now, (now) => sweepRuns(store, commits, own, times.workflows, now)),
+        ...kinds.filter((kind) => times[kind] < Infinity).map((kind) =>
+          Effect.flatMap(clock.now, (now) => sweep(store, commits, own, kind, times[kind], now))
+        )
+      ],
+      (step: Effect.Effect<void, Error>) => Effect.forever(persistently("remove finished messages")(step)),
+      { concurrency: "unbounded", discard: true }
+    ))
 
 /** Removes all that is due now, and returns its number. It only deletes, so it works on a full store. */
 export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times, ownTimes: OwnTimes) {
@@ -51,22 +55,22 @@ export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times,
 })
 
 /** Removes the runs that are due, and sleeps until there are more, or until a workflow gets another retention. */
-const sweepRuns = Effect.fnUntraced(function*(store: Store, commits: Commits, own: OwnTimes, keptMillis: number) {
-  const { client, layout } = store
-  const now = yield* Clock.currentTimeMillis
-  const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
-  const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, yield* own.read, keptMillis, now)
-  if (dueAt <= now) return
-  yield* Effect.raceFirst(
-    Stream.runHead(client.watch({ prefix: layout.retentions, afterRevision: revision })),
-    pause(store, layout.allEnded, revision, { now, dueAt, keptMillis: keptMillisMin })
-  )
-})
+const sweepRuns = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, own: OwnTimes, keptMillis: number, now: number) {
+    const { client, layout } = store
+    const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
+    const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, yield* own.read, keptMillis, now)
+    if (dueAt <= now) return
+    yield* Effect.raceFirst(
+      Stream.runHead(client.watch({ prefix: layout.retentions, afterRevision: revision })),
+      pause(store, layout.allEnded, revision, { now, dueAt, keptMillis: keptMillisMin })
+    )
+  }
+)
 
 /** Removes a batch, or sleeps until there is one. */
 const sweep = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, own: OwnTimes, kind: Layout.Kind, keptMillis: number) {
-    const now = yield* Clock.currentTimeMillis
+  function*(store: Store, commits: Commits, own: OwnTimes, kind: Layout.Kind, keptMillis: number, now: number) {
     const prefix = store.layout.allFinished(kind)
     const { kvs, more, revision } = yield* store.client.page({
       from: prefix,
