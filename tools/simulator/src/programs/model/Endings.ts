@@ -1,5 +1,6 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
-import { type Inspection, isFinished, type Visit } from "../execution/History.ts"
+import { type Inspection, isFinished, type Visit, type Work } from "../execution/History.ts"
+import { changeOf } from "../language/Program.ts"
 import { crashes, type Facts, jumps, titleOf } from "./Facts.ts"
 import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
@@ -56,7 +57,11 @@ function* pauses(run: Facts): Breaches {
     if (crashCount >= 3) continue
     if (!run.mayPause) yield breach("pause", `${run.key} is paused: ${String(details.error)}`)
     const isStopped = run.accepted("interrupt", "kill").some(({ ended }) => ended.order < at.order)
-    if (isStopped && run.restarts === 0 && !run.works.some(({ visit }) => visit.isUndo)) {
+    // A step that a move has put before recorded ones is the only way to their undos.
+    const isNeeded = ({ step, visit }: Work): boolean =>
+      visit.isUndo || (step.trouble === "breaks and pauses" && visit.pass.release !== run.passes[0]!.release &&
+        run.ops.some((op) => changeOf(op) === "moved"))
+    if (isStopped && run.restarts === 0 && !run.works.some(isNeeded)) {
       yield breach("interrupt", `${run.key} is paused days after its interrupt: ${String(details.error)}`)
     }
   }

@@ -150,7 +150,12 @@ export class Facts {
     const followsFailure = others.some(({ ended }) =>
       ended?.isOk === false && ended.order < pass.begun.order && ended.millis + commitMillis > pass.begun.millis
     )
-    return ended === undefined && isResting && !mayBeBlocked && !followsFailure
+    // A replay that awaits a slow promise lacks its later steps, so it gets a trial although its code is the same.
+    const followsPromise = others.flatMap(({ visits }) => visits).some(({ begun, op }) =>
+      op.kind === "busy" && begun.order < pass.begun.order &&
+      begun.millis + op.millis + commitMillis > pass.begun.millis
+    )
+    return ended === undefined && isResting && !mayBeBlocked && !followsFailure && !followsPromise
   }
 }
 
