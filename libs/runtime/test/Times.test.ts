@@ -120,6 +120,8 @@ it.each<[unknown, RegExp]>([
   ["February 29, 2030 09:00 GMT", /is read as 2030-03-01/],
   ["Sun, 29 Feb 2032 23:00:00 -0500", /^$/],
   [String(now), /^$/],
+  [{ year: 30 }, /is in the year 30/],
+  [{ year: 2030 }, /^$/],
   [0, /^$/]
 ])("the date %j gets the warning %s", (input, warning) => {
   expect(warningsOf(() => Result.getOrThrow(Dates.millisOf("it", input, now)))).toMatch(warning)
@@ -133,4 +135,12 @@ it.each([
   ["CET", /^$/]
 ])("the time zone %s gets the warning %s", (zone, warning) => {
   expect(warningsOf(() => Schedules.read("@daily", zone, now))).toMatch(warning)
+})
+
+it.each<[object, RegExp]>([
+  [{ days: " " }, /counts as 0 days/],
+  [{ hours: true }, /counts as 1 hours/],
+  [{ days: " 2 ", hours: false }, /^$/]
+])("the time %j gets the warning %s", (input, warning) => {
+  expect(warningsOf(() => Result.getOrThrow(millisOf("it", input)))).toMatch(warning)
 })

@@ -87,11 +87,17 @@ it.each<[string, () => unknown]>([
   [`unknown field "repeat"`, () => event("E", { repeat: true } as never)],
   ["attempts of A is NaN", () => open({ actors: [actorWith({ attempts: NaN })] })],
   [`exposed A is "hidden"`, () => open({ expose: [{ actor: actorWith({}), state: "hidden" as never }] })],
+  ["workflow in expose.*Actors.expose", () => open({ expose: [{ workflow: withOptions({}).effect as never }] })],
+  ["workflow in expose", () => open({ expose: [{ workflow: actorWith({}) as never }] })],
+  ["actor in expose", () => open({ expose: [{ actor: actorWith({}).effect as never }] })],
+  ["entry 1 of events of Flow", () => open({ expose: [{ workflow: withOptions({}), events: ["Go" as never] }] })],
+  ["entry 1 of streams of A", () => open({ expose: [{ actor: actorWith({}), streams: [undefined as never] }] })],
+  ["has an empty entry", () => workflow("W", { key: () => "a", limit: [{ key: "a" }, undefined] } as never)],
   ["write workflows", () => open({ workflow: [] } as never)],
   [`retention is "1 day"`, () => open({ retention: "1 day" } as never)]
 ])(
   "a definition or a test is refused: %s",
-  (message, make) => expect(async () => await make()).rejects.toThrow(message)
+  (message, make) => expect(async () => await make()).rejects.toThrow(new RegExp(message))
 )
 
 it.each(["sleep", "wait", "step"])(
@@ -116,3 +122,43 @@ it.each(["sleep", "wait", "step"])(
     expect(await app.workflows.show(Flow, "new")).toMatchObject({ status: "blocked" })
   }
 )
+
+it("an argument that has no effect gets a warning, and the work goes on", async () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  const untyped = <A>(use: (...given: Array<never>) => A) => use as (...given: Array<unknown>) => A
+  const Job = actor("Job", {
+    initial: 0,
+    calls: {
+      async plan(self): Promise<void> {
+        await untyped(self.timer(Job, "a").after)(2, "days").work()
+        await untyped(self.timer(Job, "b").at)("2030-03-01", "Europe/Berlin").work()
+        await untyped(self.timer(Job, "c").every)("1 day", "09:00").work()
+      },
+      work: (self) => ++self.state,
+      echo: (_, payload: { delay: string }) => payload
+    }
+  })
+  const Flow = flowOf((run) => Promise.all([untyped(run.sleep)("s", 2, "days"), untyped(run.random)(6)]))
+  const app = await open({ actors: [Job], workflows: [Flow] })
+  await app.execute(Flow, { id: "a" })
+  await app.call(Job, "a").plan()
+  await untyped(app.send)(Job, "a", { delay: "1h" })
+  await app.send(Job, "a").echo({ delay: "1h" })
+  await app.send(Job, "a").work({ delay: "1h" } as never)
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    `"days" of run.sleep`,
+    "6 of run.random",
+    `"days" of timer.after`,
+    `"Europe/Berlin" of timer.at`,
+    `"09:00" of timer.every`,
+    "of send has no effect",
+    "write work(undefined, { delay: '1h' })"
+  ].map((part) => expect.stringContaining(part)))
+})
+
+it("the stack of a PayloadError has the line of the program", async () => {
+  const Flow = withOptions({})
+  const app = await open({ workflows: [Flow] })
+  const stack = await app.execute(Flow, "a" as never).catch(({ stack }) => stack)
+  expect(stack).toMatch(/^PayloadError: the payload of Flow.*Options\.test\.ts/s)
+})

@@ -54,6 +54,12 @@ const read = (name: string, input: unknown): number => {
   const convert = input.getTime ?? input.toDate ?? input.toJSDate
   if (typeof convert === "function") return Number(convert.call(input))
   if (!exists(input.year, 1, 1) || input.month === 0) return NaN
+  if (Number(input.year) < 1000) {
+    Given.warn(
+      "year",
+      `${name} ${Given.shown(input)} is in the year ${Number(input.year)}: write all four digits of the year`
+    )
+  }
   // Programs compute such fields, as in `{ year, month: month + 1 }`, and rely on the carry.
   if (!exists(input.year, input.month ?? 1, input.day ?? 1)) {
     Given.warn(

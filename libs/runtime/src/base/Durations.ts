@@ -42,6 +42,9 @@ export const retentionMillisOf = (name: string, input: Duration.Input): Result.R
   return millisOf(name, input)
 }
 
+/** The remedy for a unit that is given as a further argument. */
+export const asOneValue = `give the time as one value, such as "2 days". A number alone counts milliseconds`
+
 const example = `write for example "30 seconds"`
 const noMonths = `months and years have no fixed length. Write for example "30 days" or { days: 30 }`
 
@@ -87,6 +90,15 @@ const ofFields = (name: string, input: Readonly<Record<string, unknown>>): Readi
   if (given.length === 0) return `it has no unit with a number. ${remedy}`
   const wrong = given.find((unit) => input[unit] === "" || Number.isNaN(Number(input[unit])))
   if (wrong !== undefined) return `its ${wrong} are no number. ${remedy}`
+  const doubtful = given.find((unit) => input[unit] === true || String(input[unit]).trim() === "")
+  if (doubtful !== undefined) {
+    Given.warn(
+      "no number",
+      `${name} ${Given.shown(input)} has a field that is no number, and counts as ${
+        Number(input[doubtful])
+      } ${doubtful}. ${remedy}`
+    )
+  }
   if (others.length > 0) Given.warnOfSurplus(name, input, units)
   return ofEffect(Object.fromEntries(given.map((unit) => [unit, Number(input[unit])])))
 }

@@ -61,6 +61,12 @@ export const warnOfSurplus = (title: string, options: unknown, known: ReadonlyAr
   }
 }
 
+/** For an argument after the last one that a function takes, as in `sleep("nap", 2, "days")`. */
+export const warnOfArgument = (title: string, surplus: unknown, remedy: string): void => {
+  if (surplus === undefined || warned.has(title)) return
+  warn(title, `the argument ${shown(surplus)} of ${title} has no effect: ${remedy}`)
+}
+
 export const surplusOf = (options: unknown, known: ReadonlyArray<string>): ReadonlyArray<string> =>
   Predicate.isObject(options)
     ? Object.keys(options).filter((name) => !known.includes(name) && options[name] !== undefined)

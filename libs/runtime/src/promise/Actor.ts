@@ -2,7 +2,7 @@
 import { Layer, Record, type Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import * as Actor from "../actors/Actor.ts"
-import type * as Caller from "./Caller.ts"
+import * as Caller from "./Caller.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
 import * as Fields from "./Fields.ts"
 import * as Json from "../base/Json.ts"
@@ -77,13 +77,15 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
   const calls = definition.calls as Record<string, Handler<unknown, unknown>>
   const payloads = new Map<string, Schemas.Standard>(Object.entries(definition.payloads ?? {}))
   Fields.known(...Object.keys(calls))(`the actor ${name}, in its payloads,`, definition.payloads)
+  const schemaOf = (call: string): Schema.Codec<unknown, unknown> =>
+    payloads.has(call) || (calls[call]?.length ?? 0) > 1 ? Schemas.of(payloads.get(call)) : Caller.undeclaredPayload
   const effect = Actor.make(name, {
     state: Schemas.ofState(definition.state),
     initial,
     version,
     migrate: migrate && ((stored, from) => migrate(Json.decode(stored), from)),
     calls: Object.keys(calls).map((call) =>
-      Rpc.make(call, { payload: Schemas.of(payloads.get(call)), success: Schemas.any, error: failureSchema })
+      Rpc.make(call, { payload: schemaOf(call), success: Schemas.any, error: failureSchema })
     )
   })
   const type = { effect, initial: Json.encode(initial) }

@@ -5,6 +5,8 @@ import type { Fiber, Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actors/Actor.ts"
 import { ActorError } from "../base/ActorError.ts"
+import { ActorsError } from "../base/ActorsError.ts"
+import { PayloadError } from "../base/PayloadError.ts"
 import * as Given from "../base/Given.ts"
 import * as InProgram from "../admin/InProgram.ts"
 import type { Page, Paging } from "../admin/Pages.ts"
@@ -118,6 +120,8 @@ export const layerOf = (program: Program): Layer.Layer<never, never, Services> =
 const exposedOf = (given: Exposed): Exposing.Exposed => {
   if ("actor" in given) {
     const { actor, streams = actor.streams } = given
+    if (!Predicate.hasProperty(actor.effect, "send")) throw notExposable("actor")
+    Lists.check(`streams of ${actor.effect.name}`, streams ?? [], "effect")
     return { ...given, actor: actor.effect, streams: streams?.map(({ effect }) => effect) }
   }
   if (!("workflow" in given)) {
@@ -125,6 +129,9 @@ const exposedOf = (given: Exposed): Exposing.Exposed => {
     return given.streams === undefined ? given.effect : exposedOf({ actor: given })
   }
   const { workflow, events = workflow.events, streams = workflow.streams } = given
+  if (!Predicate.hasProperty(workflow.effect, "payloadSchema")) throw notExposable("workflow")
+  Lists.check(`events of ${workflow.effect._tag}`, events, "effect")
+  Lists.check(`streams of ${workflow.effect._tag}`, streams ?? [], "effect")
   return {
     ...given,
     workflow: workflow.effect,
@@ -133,11 +140,17 @@ const exposedOf = (given: Exposed): Exposing.Exposed => {
   }
 }
 
+const notExposable = (field: "actor" | "workflow"): ActorsError =>
+  new ActorsError({
+    message: `the field ${field} in expose must be what ${field}() has returned. ` +
+      "For a definition that is written with Effect, add Actors.expose([…]) to layer"
+  })
+
 const checkReading = Fields.known("after", "last", "follow")
 
 type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
 
-const closedError = (): ActorError =>
+export const closedError = (): ActorError =>
   new ActorError({ message: "the application is closed: a call that had begun may have taken effect" })
 
 const interrupted = "the run was interrupted, so it has no result"
@@ -151,10 +164,14 @@ const performerOf = (
   const open = new Set<Fiber.Fiber<unknown>>()
   const closing = Effect.runForkWith(services)(closed)
   closing.addObserver(() => open.forEach((fiber) => fiber.interruptUnsafe()))
-  return (effect) =>
+  const perform: Perform = (effect) =>
     new Promise((resolve, reject) => {
       if (closing.pollUnsafe() !== undefined) return reject(closedError())
       const fiber = Effect.runForkWith(OpenTelemetry.withActive(withAttempt(services)))(effect as Effect.Effect<never>)
+      const early = fiber.pollUnsafe()
+      // A payload is checked at once, so the line of the program is still on the stack.
+      const error = early?._tag === "Failure" ? Cause.squash(early.cause) : undefined
+      if (error instanceof PayloadError) Error.captureStackTrace(error, perform)
       open.add(fiber)
       fiber.addObserver((exit) => {
         open.delete(fiber)
@@ -163,6 +180,7 @@ const performerOf = (
         else reject(Cause.hasInterruptsOnly(exit.cause) ? new Error(interrupted) : Cause.squash(exit.cause))
       })
     })
+  return perform
 }
 
 const withAttempt = <R>(services: Context.Context<R>): Context.Context<R> => {
@@ -189,12 +207,7 @@ export const appOf = (
     isReady: () => !isClosing() && Context.get(context, Actors).isReady(),
     as: (user) => Caller.make((effect) => perform(Identity.as(user)(effect))),
     changes: (given: unknown, id: string, surplus?: unknown) => {
-      if (surplus !== undefined) {
-        Given.warn(
-          "changes",
-          `changes takes no options, so ${Given.shown(surplus)} has no effect: leave the loop to end it`
-        )
-      }
+      Given.warnOfArgument("changes", surplus, "changes takes no options. Leave the loop to end it")
       const owner = Caller.inner(given) as Readable | Workflow.Any
       return iterate("changes" in owner ? owner.changes(id) : Following.changes(owner, id), closed) as AsyncIterable<
         never

@@ -14,7 +14,8 @@ import * as Events from "../workflows/Events.ts"
 import { repeats } from "../workflows/steps/Waits.ts"
 import type { StreamType } from "./Stream.ts"
 import type { WithTexts } from "../base/Durations.ts"
-import { shown, warn, warnOfSurplus } from "../base/Given.ts"
+import { shown, warn, warnOfArgument, warnOfSurplus } from "../base/Given.ts"
+import * as Schemas from "./Schemas.ts"
 
 type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
 
@@ -97,11 +98,28 @@ const checkOptions = {
   message: Fields.known("idempotencyKey", "delay")
 }
 
+/** The schema of a call whose handler declares no payload. That may still read one, through a parameter with a default. */
+export const undeclaredPayload: Schema.Codec<unknown, unknown> = Schemas.of()
+
+const warnOfOptionsAsPayload = (name: string, payload: unknown): void => {
+  const fields = Predicate.isObject(payload) ? Object.keys(payload) : []
+  if (fields.length === 0 || !fields.every((field) => ["idempotencyKey", "timeout", "delay"].includes(field))) return
+  warn(
+    `payload of ${name}`,
+    `${shown(payload)} counts as the payload of ${name}. For options, write ${name}(undefined, ${shown(payload)}). ` +
+      "For a payload, give the call a schema"
+  )
+}
+
 export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, kind: Exclude<Kind, "wait">): never =>
   Record.map(
     methods as Record<string, (payload: unknown, options: unknown) => Any>,
     (method, name) => (payload: unknown, options: unknown) => {
-      const checked = accepted(name, Definitions.of(actor)!.calls.get(name)!.rpc.payloadSchema, payload)
+      const schema = Definitions.of(actor)!.calls.get(name)!.rpc.payloadSchema
+      if (options === undefined && (schema === undeclaredPayload || schema === Schema.Void)) {
+        warnOfOptionsAsPayload(name, payload)
+      }
+      const checked = accepted(name, schema, payload)
       return perform(
         Effect.flatMap(checked, (copy) => {
           checkOptions[kind](name, options)
@@ -115,10 +133,7 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
 
 const execution = (given: Either<Workflow.Any>, payload: unknown, discard: boolean, surplus: unknown): Any<never> => {
   if (Predicate.isObject(surplus)) {
-    warn(
-      "start",
-      `start and execute take no options, so ${shown(surplus)} has no effect: use the key of the workflow, or run.sleep`
-    )
+    warnOfArgument("start or execute", surplus, "they take no options. Use the key of the workflow, or run.sleep")
   }
   const workflow = inner(given) as Workflow.Workflow<string, Workflow.AnyStructSchema, Schema.Top, Schema.Top>
   return Effect.flatMap(
@@ -140,8 +155,14 @@ const randomKey = (name: string): string =>
 const checkEmit = Fields.known("idempotencyKey")
 
 export const make = (perform: Perform): Caller => ({
-  call: (actor: Either<AnyActor>, id: string) => methodsOf(perform, inner(actor), inner(actor).call(id), "work"),
-  send: (actor: Either<AnyActor>, id: string) => methodsOf(perform, inner(actor), inner(actor).send(id), "message"),
+  call: (actor: Either<AnyActor>, id: string, surplus?: unknown) => {
+    warnOfArgument("call", surplus, "write call(Actor, id).name(payload, options)")
+    return methodsOf(perform, inner(actor), inner(actor).call(id), "work")
+  },
+  send: (actor: Either<AnyActor>, id: string, surplus?: unknown) => {
+    warnOfArgument("send", surplus, "write send(Actor, id).name(payload, options)")
+    return methodsOf(perform, inner(actor), inner(actor).send(id), "message")
+  },
   state: (actor: Either<AnyActor>, id) => perform(inner(actor).state(id) as Any<never>),
   start: (workflow, payload, surplus?: unknown) => perform(execution(workflow, payload, true, surplus), "message"),
   execute: (workflow, payload, surplus?: unknown) => {

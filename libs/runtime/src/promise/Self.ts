@@ -12,6 +12,8 @@ import * as Schemas from "./Schemas.ts"
 import { type Append, appendWith } from "./Stream.ts"
 import * as Changes from "../storage/Changes.ts"
 import type { Instant } from "../base/Dates.ts"
+import { asOneValue } from "../base/Durations.ts"
+import { warnOfArgument } from "../base/Given.ts"
 
 /** The basic part of an `ActorSelf`. Programs implement it in mocks, so it gets no further members. */
 export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
@@ -127,9 +129,18 @@ class Turn implements ActorSelf<unknown> {
     const timer = this.#own.timer(name)
     const calls = (methods: object): never => Caller.methodsOf(perform, effect, methods, "message")
     return {
-      after: (delay) => calls(timer.after(delay as Duration.Input)),
-      at: (time) => calls(timer.at(time)),
-      every: (interval) => calls(timer.every(interval as Duration.Input)),
+      after: (delay, surplus?: unknown) => {
+        warnOfArgument("timer.after", surplus, asOneValue)
+        return calls(timer.after(delay as Duration.Input))
+      },
+      at: (time, surplus?: unknown) => {
+        warnOfArgument("timer.at", surplus, `give the date with its offset, such as "2030-03-01T09:00+01:00"`)
+        return calls(timer.at(time))
+      },
+      every: (interval, surplus?: unknown) => {
+        warnOfArgument("timer.every", surplus, asOneValue)
+        return calls(timer.every(interval as Duration.Input))
+      },
       cron: (expression, timeZone) => calls(timer.cron(expression, timeZone)),
       cancel: () => perform(timer.cancel, "message")
     }

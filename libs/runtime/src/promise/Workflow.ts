@@ -20,7 +20,8 @@ import * as Reports from "../workflows/steps/Reports.ts"
 import type { WorkflowRun } from "./Run.ts"
 import { appendWith, type StreamType } from "./Stream.ts"
 import * as Spans from "../base/Spans.ts"
-import { shown } from "../base/Given.ts"
+import { asOneValue } from "../base/Durations.ts"
+import { shown, warnOfArgument } from "../base/Given.ts"
 import * as Lists from "./Lists.ts"
 
 interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention"> {
@@ -137,7 +138,10 @@ const drive = (
       }
       return Step.ask(owner, caller(), name, work, options)
     },
-    sleep: (name, time) => perform(Workflows.sleep(name, time as Duration.Input), "wait"),
+    sleep: (name, time, surplus?: unknown) => {
+      warnOfArgument("run.sleep", surplus, asOneValue)
+      return perform(Workflows.sleep(name, time as Duration.Input), "wait")
+    },
     wait: (event: Caller.EventType, options?: object) => Event.wait(body, caller(), event, options) as Promise<never>,
     undo: (compensation) => {
       if (caller() !== first) throw new Mistake("run.undo belongs in the body: give a step the option undo")
@@ -146,7 +150,10 @@ const drive = (
     append: appendWith(performAnywhere),
     label: (labels) => void (caller().isOver || Reports.setLabels(body, caller().context(), labels)),
     log: Reports.logOf((line) => void caller().fork(line, () => {})),
-    random: () => perform(Workflows.random),
+    random: (surplus?: unknown) => {
+      warnOfArgument("run.random", surplus, "multiply its result, which is from 0 to below 1")
+      return perform(Workflows.random)
+    },
     uuid: () => perform(Workflows.uuid),
     since: (marker) => perform(Workflows.since(marker)),
     now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),

@@ -40,6 +40,9 @@ export const mistakeOf = ({ limit, retry, undo }: Options): string | undefined =
 
 /** Throws at a mistake, and shows what was given. */
 export const rulesOf = (given: Limits): ReadonlyArray<Rules.Rule> => {
+  if (Array.isArray(given) && given.some((rule) => !rule)) {
+    throw new Error(`the list of limits ${Given.shown(given)} has an empty entry: remove it, as with .filter(Boolean)`)
+  }
   if ([given].flat().some((rule) => rule !== undefined && rule?.key === undefined)) {
     throw new Error(`the limit ${Given.shown(given)} has no key: write for example { key: "mail", concurrent: 5 }`)
   }
