@@ -133,3 +133,35 @@ it("a call during close starts the application again", async () => {
   await closing
   expect(await version()).toBe("first")
 })
+
+it("the definitions may be a Set", async () => {
+  await serve({ ...options, actors: new Set([load("set").Counter]) as never })
+  expect(await version()).toBe("set")
+})
+
+it("in next build, a call after close opens no connection", async ({ onTestFinished }) => {
+  vi.stubEnv("NEXT_PHASE", "phase-production-build")
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const remote = await serve({ actors: [Counter], endpoints })
+  await remote.close()
+  await expect(remote.state(Counter, "a")).rejects.toThrow("is closed")
+})
+
+it("a step that calls serve during close gets its own application, and is not repeated", async () => {
+  const begun = Promise.withResolvers<void>()
+  const isClosing = Promise.withResolvers<void>()
+  const old: typeof options = load("old", async () => {
+    begun.resolve()
+    await isClosing.promise
+    await serve(old)
+  }).options
+  await serve(old)
+  await app.start(Flow, { id: "closing" })
+  await begun.promise
+  const closed = app.close()
+  isClosing.resolve()
+  await closed
+  app = await serve(load("new").options)
+  await app.emit(Flow, "closing", Go)
+  expect(await app.execute(Flow, { id: "closing" })).toEqual(["old", "new"])
+})

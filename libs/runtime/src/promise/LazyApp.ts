@@ -3,21 +3,26 @@
 import { Record } from "effect"
 import * as Identity from "../actors/Identity.ts"
 import * as InProgram from "../admin/InProgram.ts"
-import type { Application, Opened } from "./App.ts"
+import { type Application, closedError, type Opened } from "./App.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 
 export const make = (open: () => Promise<Opened>): Application => {
   let opening: Promise<Opened> | undefined
   let ready: Opened | undefined
-  const opened = (): Promise<Opened> => opening ??= open().then((one) => ready = one)
+  let isClosed = false
+  const opened = (): Promise<Opened> =>
+    opening ??= isClosed ? Promise.reject(closedError()) : open().then((one) => ready = one)
   const perform: Perform = async (effect) => (await opened()).perform(effect)
   const iterating = (name: "changes" | "list" | "read") =>
     async function*(...given: ReadonlyArray<unknown>): AsyncIterable<never> {
       yield* Reflect.apply((await opened()).app[name], undefined, given) as AsyncIterable<never>
     }
-  // The first use has reported a failure to open.
-  const close = async (): Promise<void> => await opening?.then(({ app }) => app.close(), () => {})
+  const close = async (): Promise<void> => {
+    isClosed = true
+    // The first use has reported a failure to open.
+    await opening?.then(({ app }) => app.close(), () => {})
+  }
   return {
     ...Caller.make(perform),
     isReady: () => ready?.app.isReady() === true,

@@ -2,6 +2,7 @@
 // @effect-diagnostics asyncFunction:off
 import { ActorsError } from "../base/ActorsError.ts"
 import type * as App from "../promise/App.ts"
+import * as Bridge from "../promise/Bridge.ts"
 import * as Frameworks from "./Frameworks.ts"
 import type { DurableOptions } from "./Settings.ts"
 import { definitionsOf, Versions } from "./Versions.ts"
@@ -14,6 +15,9 @@ interface Running extends App.Opened {
 /** By their places. Each promise settles after the last call of `serve`, so those calls take effect in their order. */
 const all = new Map<string, Promise<Running | undefined>>()
 
+/** Those that have opened, until they have closed. */
+const living = new Map<string, Running>()
+
 /** @param place what two applications cannot share, such as a directory. */
 export const openOrReload = async (
   place: string,
@@ -21,6 +25,11 @@ export const openOrReload = async (
   options: DurableOptions,
   open: () => Promise<App.Opened>
 ): Promise<App.Application> => {
+  // A close waits for the steps that work. So a step that calls `getApp = () => serve(…)` must not wait for that close.
+  const own = Bridge.current()?.isOver === false ? living.get(place) : undefined
+  if (own !== undefined && (Frameworks.isNextProduction() || own.versions.isRepeat(program))) {
+    return (await reload(own, program, options)).app
+  }
   const before = all.get(place)
   const take = async (): Promise<Running> => {
     const running = await before
@@ -30,7 +39,9 @@ export const openOrReload = async (
     const versions = new Versions()
     versions.add(program)
     void opened.closed.then(() => forget(place, versions))
-    return { ...opened, options, versions }
+    const started = { ...opened, options, versions }
+    living.set(place, started)
+    return started
   }
   const taken = take()
   all.set(place, taken.catch(() => before))
@@ -38,6 +49,7 @@ export const openOrReload = async (
 }
 
 const forget = async (place: string, versions: Versions): Promise<void> => {
+  living.delete(place)
   const last = all.get(place)
   if ((await last)?.versions === versions && all.get(place) === last) all.delete(place)
 }

@@ -52,8 +52,9 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
     })
   }
   const handlesSignals = isOn("handleSignals", handleSignals)
-  const program = { actors, expose, layer, workflows }
-  App.check(program)
+  App.check(options)
+  // A program without a compiler may give any iterable, such as a `Set`.
+  const program = { actors: [...actors], expose: expose && [...expose], layer, workflows: [...workflows] }
   if (Frameworks.isNextBuild()) return LazyApp.make(() => openInBuild(options))
   const store = await storeOf(durable)
   const open = async (): Promise<App.Opened> => {
