@@ -89,6 +89,8 @@ export interface Ticket {
   readonly id: string
   /** Those for the earlier limits of a list. */
   readonly before?: ReadonlyArray<Ticket>
+  /** Its last limit has only a rate, so it holds no place there after its turn. */
+  readonly isRateOnly?: true | undefined
 }
 
 export const statuses = ["running", "suspended", "paused", "blocked", "completed", "failed"] as const

@@ -9,11 +9,6 @@ export interface Rule {
   readonly priority?: number | undefined
 }
 
-interface Issued extends Ticket {
-  /** Its last limit has only a rate, so it holds no place there after its turn. */
-  readonly isRateOnly?: true
-}
-
 /** Throws at a mistake. */
 export const of = (given: Rule | ReadonlyArray<Rule> = []): ReadonlyArray<Rule> => {
   const all = [given].flat()
@@ -41,7 +36,7 @@ export const of = (given: Rule | ReadonlyArray<Rule> = []): ReadonlyArray<Rule> 
 }
 
 /** A queue is in the order of its ids. Those begin with a time, so a priority is a prefix that sorts before or after all digits. */
-export const ticketOf = (rules: ReadonlyArray<Rule>, topic: string): Issued => {
+export const ticketOf = (rules: ReadonlyArray<Rule>, topic: string): Ticket => {
   const all = rules.map(({ key, priority = 0 }) => {
     const rank = String(Limits.priorityMax - priority).padStart(7, "0")
     return { key, id: priority === 0 ? topic : `${priority > 0 ? "+" : "_"}${rank}:${topic}` }
@@ -51,7 +46,7 @@ export const ticketOf = (rules: ReadonlyArray<Rule>, topic: string): Issued => {
 }
 
 /** The limits in which a ticket keeps a place until it is released. */
-export const keysHeldBy = ({ before = [], isRateOnly, key }: Issued): Array<string> => [
+export const keysHeldBy = ({ before = [], isRateOnly, key }: Ticket): Array<string> => [
   ...before.map(({ key }) => key),
   ...isRateOnly ? [] : [key]
 ]
