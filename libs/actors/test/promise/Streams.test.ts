@@ -154,3 +154,18 @@ it("read says what it needs if it gets a name in place of a definition", async (
     await expect(valuesOf(app.read(owner as never, "one", lines as never))).rejects.toThrow("read needs")
   }
 })
+
+it("a start entry shows a retry that appends nothing else", async () => {
+  const Flow = flowOf((run) =>
+    run.step("ask", async ({ append, attempt }) => {
+      await append(Lines, "")
+      if (attempt > 1) return
+      await append(Lines, "half")
+      throw new Error("no answer")
+    })
+  )
+  const app = await open({ workflows: [Flow] })
+  await app.execute(Flow, one)
+  const entries = await Array.fromAsync(app.read(Flow, "one", Lines))
+  expect(entries.filter(({ attempt }) => attempt === entries.at(-1)!.attempt)).toMatchObject([{ value: "" }])
+})
