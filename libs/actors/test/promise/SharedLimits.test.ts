@@ -40,3 +40,51 @@ it("a run that raises a limit does not overtake a long queue", async () => {
   await app.skip("1 minute")
   expect(begun).toEqual(new Set(ids.slice(0, 40)))
 })
+
+it.each([
+  ["a rate", place, rate, "completed"],
+  ["a place", { ...rate, perMinute: 1 }, place, "blocked"]
+])("a queued run follows a deploy that turns its limit into %s", async (_, before, after, status) => {
+  const jobOf = (limit: typeof place | typeof rate) =>
+    workflow("Job", {
+      key,
+      limit,
+      run: (run) => run.key === "a" ? run.sleep("hold", "1 minute") : run.step("part", () => {}, { limit: place })
+    })
+  const app = await open({ workflows: [jobOf(before)] })
+  for (const id of ["a", "b"]) {
+    await app.start(jobOf(before), { id })
+    await app.skip("1 second")
+  }
+  await app.deploy({ workflows: [jobOf(after)] })
+  await app.skip("3 minutes")
+  expect((await app.workflows.show(jobOf(after), "b")).status).toBe(status)
+})
+
+it("a run that is interrupted in a queue does not wait for its limit while it undoes its steps", async () => {
+  const undoing = Promise.withResolvers<void>()
+  const undone = Promise.withResolvers<void>()
+  const jobOf = (limit: Array<typeof place>) =>
+    workflow("Job", {
+      key,
+      limit,
+      async run(run) {
+        await run.step("book", () => {}, { undo: () => (undoing.resolve(), undone.promise) })
+        await run.sleep("pause", "1 minute")
+        await run.wait(Go)
+      }
+    })
+  const Job = jobOf([place])
+  const app = await open({ workflows: [jobOf([])] })
+  await app.start(Job, { id: "a" })
+  await app.skip("10 seconds")
+  await app.deploy({ workflows: [Job] })
+  await app.start(Job, { id: "b" })
+  await app.skip("2 minutes")
+  expect((await app.workflows.show(Job, "a")).waitsFor).toBe("api")
+  await app.workflows.repair(Job, "a", { action: "interrupt" })
+  await undoing.promise
+  const { waitsFor } = await app.workflows.show(Job, "a")
+  undone.resolve()
+  expect(waitsFor).toBeUndefined()
+})

@@ -8,7 +8,7 @@ import type { Definition } from "../body/Body.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import type * as Labels from "../journal/Labels.ts"
+import * as Labels from "../journal/Labels.ts"
 import * as Rules from "../journal/Rules.ts"
 import type { Loaded } from "./Stops.ts"
 
@@ -78,6 +78,11 @@ export const leave = Effect.fnUntraced(function*({ journal, lock, rows, shared, 
   })
 })
 
+/** A run whose body begins waits for no limit. That includes one that is interrupted in a queue, and has steps to undo. */
+export const unqueue = ({ journal, rows, writer }: Loaded): void => {
+  if (journal.head?.labels?.values[Labels.limit] !== undefined) writer.add({ fill: (changes) => rows.unqueue(changes) })
+}
+
 const queue = Effect.fnUntraced(function*(run: Loaded, rules: ReadonlyArray<Rules.Rule>): Effect.fn.Return<Verdict> {
   const { journal, lock, rows, shared, writer } = run
   const { address, requestId } = journal.start!.envelope
@@ -98,10 +103,12 @@ const queue = Effect.fnUntraced(function*(run: Loaded, rules: ReadonlyArray<Rule
   const needsTurn = Rules.needsTurn(rules, entry, startedAt)
   const { at, isReserved, waitsFor } = yield* shared.limiter.enter(lock, entry.ticket!, rules, address, needsTurn)
   const now = yield* Clock.currentTimeMillis
+  // A deploy may have changed the rule. A place that the run has from the old one ends only with a new turn.
+  const isRateOnly = rules.at(-1)!.concurrent === undefined ? needsTurn || entry.ticket!.isRateOnly : undefined
+  const entered = { ...entry, ticket: { ...entry.ticket!, isRateOnly } }
   if (!isReserved || at! > now) {
-    return { _tag: "Queued", entry: { ...entry, waitsFor, dueAt: at, turns: isReserved ? turns + 1 : undefined } }
+    return { _tag: "Queued", entry: { ...entered, waitsFor, dueAt: at, turns: isReserved ? turns + 1 : undefined } }
   }
-  put({ ...entry, waitsFor: undefined, dueAt: undefined, turns: undefined, endedAt: now, exit: Exits.success() })
-  writer.add({ fill: (changes) => rows.unqueue(changes) })
+  put({ ...entered, waitsFor: undefined, dueAt: undefined, turns: undefined, endedAt: now, exit: Exits.success() })
   return admitted
 })

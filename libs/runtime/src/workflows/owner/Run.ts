@@ -375,6 +375,7 @@ export class Run {
             )
           )
         }
+        Admission.unqueue(loaded)
         return yield* Tracing.traced(definition, loaded, this.pass(loaded, definition, topics))
       }
       // At the start of a runner, the type may only be late.
