@@ -154,7 +154,10 @@ const apply = Effect.fnUntraced(
         }
         return (yield* send(action.event, action.value))
           ? undefined
-          : yield* refused(which, `has the event ${action.event} already, and the first one counts`)
+          : yield* refused(
+            which,
+            `has the event ${action.event} already, and the first one counts. If the event repeats, add --repeats, or repeats: true in code`
+          )
       }
       case "skip":
         if (status !== "blocked") return yield* refused(which, `is ${status}: only a blocked one can skip a step`)
@@ -211,9 +214,8 @@ const apply = Effect.fnUntraced(
   }
 )
 
-const repeatsIn = ({ entries, unread }: Journal, given: string): boolean =>
-  unread.first(given) !== undefined ||
-  entries.values().some(({ event, name, repeats }) => repeats && (event ?? name) === given)
+const repeatsIn = (journal: Journal, given: string): boolean =>
+  journal.unread.first(given) !== undefined || Format.repeatedOf(journal.head, journal.inOrder).includes(given)
 
 /** A runner before layout 3 does not see the steps of a folded run. It would do them all again. */
 const hasOlderRunner = Effect.fnUntraced(function*({ client, layout }: Store) {

@@ -110,6 +110,8 @@ export interface Head {
   readonly alarm?: string | undefined
   /** It grows when steps are dropped, so that they get new idempotency keys. */
   readonly generation?: number
+  /** The repeated events that earlier rounds have waited for. An operator sends them without their definitions. */
+  readonly repeated?: ReadonlyArray<string>
   /** An operator has dropped steps of its present round. So it may come to a child again that its journal lacks. */
   readonly isRestarted?: true | undefined
   /** Its finalizers have begun after a failure or an interrupt, so it cannot succeed any more. */
@@ -263,6 +265,17 @@ const memoPrefix = "dkv/"
 /** Whether this is a wait that a single event has ended. */
 export const hasEvent = ({ exit, kind, taken }: Entry): boolean =>
   kind === "event" && taken === undefined && exit?._tag === "Success" && exit.value === true
+
+/** The names of the events that are known to repeat. A deploy may change that, so the last wait for each counts. */
+export const repeatedOf = (head: Head | undefined, entries: ReadonlyArray<Entry>): Array<string> => {
+  const names = new Set(head?.repeated)
+  const waits = entries.filter(({ kind }) => kind === "event").sort((one, other) => one.startedAt - other.startedAt)
+  for (const { event, name, repeats } of waits) {
+    if (repeats) names.add(event ?? name)
+    else names.delete(event ?? name)
+  }
+  return [...names]
+}
 
 export const childNameOf = ({ executionId, workflowName }: Reference, isAwaited = true): string =>
   `${workflowName}/${executionId}${isAwaited ? "" : "/start"}`

@@ -3,6 +3,8 @@
  * what this one has begun.
  */
 import { Effect } from "effect"
+import { isDeepStrictEqual } from "node:util"
+import * as Limits from "../../base/Limits.ts"
 import type { Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import { isNamedSleep } from "../core/Cursor.ts"
@@ -78,6 +80,10 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     const isOwn = entry.kind === "send" && (payload === undefined || entry.name.startsWith(Format.racePrefix))
     if (isOwn && !needed.has(entry.name)) rows.removeEvent(changes, entry.name)
     if (entry.kind === "sleep") rows.removeEvent(changes, Format.clockPrefix + entry.name)
+  }
+  const repeated = Format.repeatedOf(journal.head, all).slice(-Limits.batchMax)
+  if (!isDeepStrictEqual(repeated, journal.head?.repeated ?? [])) {
+    writer.add({ fill: (changes) => rows.putHead(changes, { repeated }) })
   }
   for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
   for (const entry of all.filter((entry, index) => entry.isHeld && (index < at || isKept(entry)))) {
