@@ -10,6 +10,7 @@ import * as Format from "../workflows/journal/Format.ts"
 import type { Journal } from "../workflows/journal/Journal.ts"
 import * as Loading from "../workflows/journal/Loading.ts"
 import * as Listing from "../workflows/journal/Listing.ts"
+import * as OpenSteps from "../workflows/journal/OpenSteps.ts"
 import * as Requests from "../workflows/journal/Requests.ts"
 import { AdminError } from "./AdminError.ts"
 import type { Failure } from "./Application.ts"
@@ -128,11 +129,9 @@ export const count = Effect.fnUntraced(
 
 export const show = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<Details, Failure> {
   const journal = yield* load(store, which)
-  const [view, entries] = [viewOf({ ...journal, start: journal.start! }), journal.inOrder]
-  const isOpen = (entry: Format.Entry): boolean =>
-    entry.exit === undefined && journal.result?._tag !== "Complete" &&
-    (view.status !== "suspended" || (journal.head?.waits?.length ?? Infinity) >= Limits.batchMax ||
-      journal.head!.waits!.includes(Format.keyOf(entry)))
+  const view = viewOf({ ...journal, start: journal.start! })
+  const entries = OpenSteps.entriesOf(journal)
+  const isOpen = (entry: Format.Entry): boolean => OpenSteps.has(journal, entry)
   const events = [...journal.events.values()].filter(({ name }) => !name.startsWith(Format.clockPrefix)).map((
     { exit, name, requestId }
   ): Step => ({

@@ -9,6 +9,7 @@ import type { Store } from "../storage/Store.ts"
 import * as Exits from "../workflows/journal/Exits.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import type { Journal } from "../workflows/journal/Journal.ts"
+import * as OpenSteps from "../workflows/journal/OpenSteps.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
 import * as Requests from "../workflows/journal/Requests.ts"
 import { AdminError } from "./AdminError.ts"
@@ -215,7 +216,8 @@ const apply = Effect.fnUntraced(
 )
 
 const repeatsIn = (journal: Journal, given: string): boolean =>
-  journal.unread.first(given) !== undefined || Format.repeatedOf(journal.head, journal.inOrder).includes(given)
+  journal.unread.first(given) !== undefined ||
+  Format.repeatedOf(journal.head, OpenSteps.entriesOf(journal)).includes(given)
 
 /** A runner before layout 3 does not see the steps of a folded run. It would do them all again. */
 const hasOlderRunner = Effect.fnUntraced(function*({ client, layout }: Store) {

@@ -104,6 +104,8 @@ export interface Head {
   readonly reason?: string | undefined
   /** The keys of the first steps that it waits for. */
   readonly waits?: ReadonlyArray<string> | undefined
+  /** Only for operators, and only while it is running. A replay does not read it. */
+  readonly open?: Open | undefined
   /** It was suspended after a crash, before its replay had come to the steps that may have begun without an entry. */
   readonly isInDoubt?: true | undefined
   /** The key of its only timer, without the prefix of the application. */
@@ -119,6 +121,14 @@ export interface Head {
   readonly labels?: Labels | undefined
   /** That of its first pass in this generation, if a tracer has sampled it. */
   readonly span?: Trace & { readonly generation?: number | undefined }
+}
+
+/** The first steps that were open `at` a time. See `OpenSteps.ts`. */
+export interface Open {
+  readonly at: number
+  readonly keys: ReadonlyArray<string>
+  /** The waits among them that the journal lacks. */
+  readonly unstored: ReadonlyArray<Entry>
 }
 
 export interface Labels {

@@ -1,5 +1,7 @@
 /** Commits what a pass does, in its order. */
 import { Effect } from "effect"
+import type { Changes } from "../../storage/Changes.ts"
+import type { Open } from "../journal/Format.ts"
 import type { Edits } from "../journal/Labels.ts"
 import type { Owner } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
@@ -8,9 +10,14 @@ import type { Loaded } from "./Stops.ts"
 export const of = (
   { journal, rows, shared, writer }: Loaded,
   onResult: () => void
-): Pick<Owner, "put" | "append" | "label" | "onWork" | "markUndoing"> => {
+): Pick<Owner, "put" | "append" | "label" | "showOpen" | "onWork" | "markUndoing"> => {
   /** A step may report its progress faster than the store commits. Then only the newest labels are written. */
   let unstored: { readonly edits: Edits; readonly position: number } | undefined
+  let open: Open | undefined
+  const putOpen = (changes: Changes): void => {
+    if (open !== undefined) rows.putHead(changes, { open })
+    open = undefined
+  }
   return {
     put: (entry, own, done, appended) =>
       writer.add({
@@ -19,6 +26,8 @@ export const of = (
           rows.putEntry(changes, entry)
           if (entry.taken !== undefined) rows.removeUnread(changes, entry.taken)
           if (appended !== undefined) rows.append(changes, [appended])
+          // A commit with the changes of a user may fail.
+          if (own === undefined) putOpen(changes)
         },
         done: (stored) => {
           done(stored)
@@ -36,6 +45,10 @@ export const of = (
           unstored = undefined
         }
       })
+    },
+    showOpen: (correction, isSlow) => {
+      open = correction
+      if (isSlow && open !== undefined) writer.add({ fill: putOpen })
     },
     onWork: (since) => {
       if (journal.head?.status !== "blocked") return

@@ -106,6 +106,7 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
       generation: (journal.head?.generation ?? 0) + 1,
       isRestarted: payload === undefined || undefined,
       undoing: undefined,
+      open: undefined,
       waits: undefined
     })
     if (payload === undefined) return

@@ -140,6 +140,7 @@ export class Rows {
       this.putHead(changes, {
         reason: undefined,
         isInDoubt: undefined,
+        open: undefined,
         ...head,
         labels,
         alarm: this.setAlarm(changes, wakeAt)

@@ -14,6 +14,7 @@ import type { State } from "../core/State.ts"
 import { titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import * as OpenSteps from "../journal/OpenSteps.ts"
 import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
@@ -36,6 +37,8 @@ export interface Owner {
   ) => void
   readonly append: Write
   readonly label: (edits: Edits, position: number) => void
+  /** Only a slow step is worth a commit for this. Otherwise it goes with the next entry. */
+  readonly showOpen: (correction: Format.Open | undefined, isSlow: boolean) => void
   /** Called when a step begins to work, or the body does after its replay. */
   readonly onWork: (now: number) => void
   readonly markUndoing: (body: Body, failure: Exits.Json | undefined) => Effect.Effect<void>
@@ -72,6 +75,8 @@ export class Pass {
   /** A trial or a commit whose answer the core waits for. */
   private question: Fiber.Fiber<unknown> | undefined
   private quietSince = 0
+  /** The last look of `showOpen`, by the monotonic clock. */
+  private shown = { at: 0, isSlow: false }
 
   constructor(dependencies: Dependencies, state: State) {
     const { busyAfter, context } = this.dependencies = dependencies
@@ -104,6 +109,7 @@ export class Pass {
       this.awake = { owner, end: (end) => resume(Effect.succeed(end)) }
       this.onStir = undefined
       this.progress()
+      this.shown = { at: this.quietSince, isSlow: false }
       // The body may have gone on by itself.
       this.body.fibers.poke()
       begin()
@@ -158,7 +164,19 @@ export class Pass {
     for (let at = 0; at < actions.length; at++) this.act(actions[at]!, this.awake.owner)
     actions.length = 0
     this.isActing = false
-    if (this.awake !== undefined) this.alarms.due.set(state.dueAt)
+    if (this.awake === undefined) return
+    this.alarms.due.set(state.dueAt)
+    if (this.isAtRest && state.steps.in.working.size > 0) this.showOpen(this.awake.owner)
+  }
+
+  /** Updates the open steps for operators: once a second, and when the work turns out to be slow. */
+  private showOpen(owner: Owner): void {
+    const { shown, state: { journal, now, steps } } = this
+    const isSlow = this.isQuiet(Limits.tickMillis)
+    const at = Monotonic.millis(this.clock)
+    if (at < shown.at + Limits.tickMillis && (shown.isSlow || !isSlow)) return
+    this.shown = { at, isSlow }
+    owner.showOpen(OpenSteps.correction(journal, steps.open.values().map(({ entry }) => entry), now), isSlow)
   }
 
   private pause(end: End): void {
