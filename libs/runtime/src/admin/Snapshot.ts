@@ -17,7 +17,8 @@ export const read = <A, E>(
       layout,
       client: {
         ...client,
-        page: (range) => client.page({ ...range, revision }),
+        // A member that has just started reads the deleted keys of a folder from its disk.
+        page: (range) => client.page({ timeout: Limits.scanMillis, ...range, revision }),
         count: (range) => client.count({ ...range, revision }),
         getMany: (keys, options) => client.getMany(keys, { ...options, revision })
       }
