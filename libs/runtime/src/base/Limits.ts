@@ -128,6 +128,11 @@ export const retentionMillis = {
 /** One round of removal takes so many messages, or runs of each type. The next one follows at once. */
 export const removedMax = 2048
 
+/** A removal of runs may take this time, and that of so many reads. After a slower one, the next is smaller, down to `removedMin`. */
+export const removalMillis = 500
+export const removalReads = 4
+export const removedMin = 32
+
 /** A finished run whose rows have at most the first size is folded, if its start has at most the second then. Otherwise each step keeps its key. */
 export const foldedJournalBytesMax: number = 4 * 1024 * 1024
 export const foldedBytesMax: number = 256 * 1024

@@ -16,25 +16,27 @@ import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
 import * as Discarded from "./Discarded.ts"
 import * as SteadyClock from "./SteadyClock.ts"
+import { Window } from "./Window.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
 
 export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Kind>
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
-export const run = (store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.Effect<void> =>
-  Effect.flatMap(SteadyClock.make, (clock) =>
-    Effect.forEach(
-      [
-        Discarded.sweep(store),
-        Effect.flatMap(clock.now, (now) => sweepRuns(store, commits, own, times.workflows, now)),
-        ...kinds.filter((kind) => times[kind] < Infinity).map((kind) =>
-          Effect.flatMap(clock.now, (now) => sweep(store, commits, own, kind, times[kind], now))
-        )
-      ],
-      (step: Effect.Effect<void, Error>) => Effect.forever(persistently("remove finished messages")(step)),
-      { concurrency: "unbounded", discard: true }
-    ))
+export const run = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.fn.Return<void> {
+    const clock = yield* SteadyClock.make
+    const window = new Window()
+    const steps: ReadonlyArray<Effect.Effect<void, Error>> = [
+      Discarded.sweep(store),
+      Effect.flatMap(clock.now, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
+      ...kinds.filter((kind) => times[kind] < Infinity).map((kind) =>
+        Effect.flatMap(clock.now, (now) => sweep(store, commits, own, kind, times[kind], now))
+      )
+    ]
+    yield* Effect.forEach(steps, (step) => Effect.forever(persistently("remove finished messages")(step)), together)
+  }
+)
 
 /** Removes all that is due now, and returns its number. It only deletes, so it works on a full store. */
 export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times, ownTimes: OwnTimes) {
@@ -56,10 +58,10 @@ export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times,
 
 /** Removes the runs that are due, and sleeps until there are more, or until a workflow gets another retention. */
 const sweepRuns = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, own: OwnTimes, keptMillis: number, now: number) {
+  function*(store: Store, commits: Commits, window: Window, own: OwnTimes, keptMillis: number, now: number) {
     const { client, layout } = store
     const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
-    const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, yield* own.read, keptMillis, now)
+    const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, window, yield* own.read, keptMillis, now)
     if (dueAt <= now) return
     yield* Effect.raceFirst(
       Stream.runHead(client.watch({ prefix: layout.retentions, afterRevision: revision })),

@@ -3,6 +3,7 @@
  * its own. The record in that list has all that the removal needs, so a batch takes one read and one commit.
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
+import { Monotonic } from "@dkv/protocol"
 import { Array as Arr, Effect, Number as Num, Option, Stream } from "effect"
 import * as Limits from "../base/Limits.ts"
 import { stepsOf } from "../storage/Changes.ts"
@@ -14,6 +15,7 @@ import type { Store } from "../storage/Store.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept } from "./OwnTimes.ts"
+import type { Window } from "./Window.ts"
 import { rangeOf } from "../streams/Format.ts"
 import * as Labels from "../workflows/journal/Labels.ts"
 
@@ -34,22 +36,33 @@ interface Listed {
 
 /** Removes a page of each type. */
 export const round = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, { isAwaited, own }: Kept, defaultMillis: number, now: number) {
+  function*(
+    store: Store,
+    commits: Commits,
+    window: Window,
+    { isAwaited, own }: Kept,
+    defaultMillis: number,
+    now: number
+  ) {
     const { client, layout } = store
+    const elapsed = yield* Monotonic.reader
     const dueAtOf = Effect.fnUntraced(function*(type: string) {
       if (isAwaited(type)) return now + Limits.sweepMillisMin
       const keptMillis = own.get(type) ?? defaultMillis
       const { from, to } = dueRange(store, type, now - keptMillis)
+      const begunAt = elapsed()
       // Times are digits, and ":" follows them.
       const [due, later] = yield* Effect.all([
-        client.page({ from, to, limit: Limits.removedMax }),
+        client.page({ from, to, limit: window.size }),
         client.page({ from: to, to: `${from}:`, limit: 1, keysOnly: true })
       ], { concurrency: 2 })
+      const readAt = elapsed()
       yield* Effect.forEach(
         Arr.chunksOf(due.kvs, Limits.batchMax),
         (some) => remove(store, commits, some, own.get(type), now),
         { concurrency: "unbounded" }
-      )
+      ).pipe(Effect.tapError(() => Effect.sync(() => window.onFailure())))
+      window.onRemoved(due.kvs.length, elapsed() - readAt, readAt - begunAt)
       if (due.more) return now
       const [next] = later.kvs
       return next === undefined ? Infinity : Layout.timeOf(Client.keyText(next.key)) + keptMillis
