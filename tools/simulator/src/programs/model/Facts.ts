@@ -153,7 +153,7 @@ export class Facts {
     // A replay that awaits a slow promise lacks its later steps, so it gets a trial although its code is the same.
     const followsPromise = others.flatMap(({ visits }) => visits).some(({ begun, op }) =>
       op.kind === "busy" && begun.order < pass.begun.order &&
-      begun.millis + op.millis + commitMillis > pass.begun.millis
+      begun.millis + (op.millis ?? 0) + commitMillis > pass.begun.millis
     )
     return ended === undefined && isResting && !mayBeBlocked && !followsFailure && !followsPromise
   }
