@@ -12,7 +12,7 @@ import { getUint64, toText } from "../format/Bytes.ts"
 import * as CurrentRow from "../format/CurrentRow.ts"
 import * as HistoryRecord from "../format/HistoryRecord.ts"
 import { HistoryRows } from "../format/HistoryRow.ts"
-import type { Range } from "../format/KeyRange.ts"
+import { boundsOf, isEmpty, type Range } from "../format/KeyRange.ts"
 import * as Layout from "../format/Layout.ts"
 import type { LeaseId } from "../format/LeaseId.ts"
 import * as Space from "../format/Space.ts"
@@ -20,12 +20,17 @@ import type { StoreMeta } from "../format/StoreMeta.ts"
 import type { IndexPage } from "../keyindex/IndexPage.ts"
 import { LeaseDraft, type LeaseTable } from "../lease/LeaseTable.ts"
 import * as Limits from "../Limits.ts"
+import * as IndexLoader from "../mvcc/IndexLoader.ts"
 import * as RangeScan from "../mvcc/RangeScan.ts"
 import type { Rows, Unpublished, Used, Work } from "../mvcc/Rows.ts"
 import * as Values from "../mvcc/Values.ts"
 import type { KeptHistory } from "../Types.ts"
 import type { Access } from "../users/Access.ts"
 import { AccessDraft } from "../users/AccessDraft.ts"
+
+/** Before a batch runs, the first rows of so many of its ranges are loaded into the index. The others are loaded when needed. */
+const loadedRangesMax = 512
+const loadedRangeRowsMax = 32
 
 /** What is left of a delete in slices (`Removal.ts`). */
 export interface Removal {
@@ -88,6 +93,7 @@ export class Draft implements Unpublished, StoreCommand.Draft {
   /** The rows of `changes` by their keys, once a command has read one. */
   private historyRows: Map<string, Uint8Array> | undefined
   /** What the next `load` has to read. */
+  private readonly ranges: Array<Range> = []
   private missing: Array<DraftKey> = []
   private wanted: Array<DraftKey> = []
   private wantedBytes = 0
@@ -146,15 +152,25 @@ export class Draft implements Unpublished, StoreCommand.Draft {
     this.wanted.push(one)
   }
 
-  get needsLoad(): boolean {
-    return this.missing.length > 0 || this.wanted.length > 0
+  /** A command may need the keys of this range. Without this, each range that is not in memory would wait for a read of its own. */
+  wantRange(bounds: Parameters<typeof boundsOf>[0]): void {
+    const { index } = this.rows
+    if (index.isComplete || this.ranges.length >= loadedRangesMax) return
+    const range = boundsOf(bounds)
+    if (!isEmpty(range) && index.gapAt(range, false) !== undefined) this.ranges.push(range)
   }
 
-  /** Reads what `use` and `want` did not find in memory. None of these keys may be changed before. */
+  get needsLoad(): boolean {
+    return this.missing.length > 0 || this.wanted.length > 0 || this.ranges.length > 1
+  }
+
+  /** Reads what `use`, `want` and `wantRange` did not find in memory. None of these keys may be changed before. */
   *load(): Work<void> {
     const { missing, wanted } = this
     this.missing = []
     this.wanted = []
+    const ranges = this.ranges.splice(0)
+    if (ranges.length > 1) yield* IndexLoader.fillEach(this.rows, ranges, false, loadedRangeRowsMax)
     for (const [at, row] of (yield* this.rows.stored(missing.map(({ key }) => key))).entries()) missing[at]!.row = row
     yield* Values.load(this.rows, wanted)
     for (const one of [...missing, ...wanted]) {

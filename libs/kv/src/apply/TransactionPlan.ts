@@ -38,7 +38,10 @@ export const prepare = (
 ): void => {
   let succeeds = true
   for (const condition of conditions) {
-    if (condition.end.length > 0) continue
+    if (condition.end.length > 0) {
+      draft.wantRange(condition)
+      continue
+    }
     const one = draft.use(nameOf(condition))
     if (condition.target !== "value") succeeds &&= Conditions.meets(one.row, condition)
     else if (isLikely) draft.want(one)
@@ -49,6 +52,7 @@ export const prepare = (
 
 const prepareStep = (draft: Draft, step: Operation.Step, isLikely: boolean): void => {
   if (step._tag === "Transaction") return prepare(draft, step, isLikely)
+  if (step._tag === "Delete" && step.end.length > 0) return draft.wantRange(step)
   if (!("key" in step) || ("end" in step && step.end.length > 0)) return
   const one = draft.use(nameOf(step))
   if (isLikely && (Operation.returnsKeys(step) || (step._tag === "Put" && needsValue(step)))) draft.want(one)

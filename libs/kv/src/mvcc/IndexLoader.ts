@@ -11,28 +11,47 @@ import * as Limits from "../Limits.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
 import type { Rows } from "./Rows.ts"
 
+/** The reads of one call that run at a time. */
+const readsMax = 4
+
 /** Loads up to `rowsMax` rows at the start of the range, or at its end, if the index has a gap there. */
 export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number): Effect.Effect<void, Failure> =>
+  fillEach(rows, [range], reverse, rowsMax)
+
+/** The same for several ranges, whose reads run together. One that overlaps an earlier one may stay a gap. */
+export const fillEach = (
+  rows: Rows,
+  ranges: ReadonlyArray<Range>,
+  reverse: boolean,
+  rowsMax: number
+): Effect.Effect<void, Failure> =>
   rows.filling.withPermit(rows.behind.reading(Effect.gen(function*() {
     const { behind: { confirmed }, index, replacements } = rows
-    const gap = index.gapAt(range, reverse)
-    if (gap === undefined) return
-    const page = yield* Pages.readKeys(rows.storage, gap, reverse, Math.min(rowsMax, Limits.scanRowsMax))
+    const gaps = ranges.flatMap((range) => index.gapAt(range, reverse) ?? [])
+    if (gaps.length === 0) return
+    const pages = yield* Effect.forEach(
+      gaps,
+      (gap) => Pages.readKeys(rows.storage, gap, reverse, Math.min(rowsMax, Limits.scanRowsMax)),
+      { concurrency: Math.min(gaps.length, readsMax) }
+    )
     if (rows.replacements !== replacements) return
-    const from = page.complete || !reverse ? gap.from : page.rest.to
-    const to = page.complete || reverse ? gap.to : page.rest.from
-    const found = new Map<string, CurrentRow.CurrentRow>()
-    for (const { key, value } of page.rows) {
-      const row = CurrentRow.decode(value)
-      if (row === undefined) return yield* corrupt("a current row cannot be read")
-      found.set(toText(key, 1, key.length), row)
-    }
-    AppliedBatches.overlay(confirmed, { from, to }, found)
-    for (const { draft, key } of rows.unpublished?.unindexed ?? []) if (key >= from && key < to) found.set(key, draft)
-    const packed = Array.from(found, ([key, row]) => pack(key, row, CurrentRow.absent))
     // The unpublished changes of a slice have the revision that is published already.
     index.trim(rows.unpublished === undefined ? rows.revision : rows.revision - 1)
-    index.fill({ from, to }, packed.sort(([a], [b]) => a < b ? -1 : 1))
+    for (const [at, page] of pages.entries()) {
+      const from = page.complete || !reverse ? gaps[at]!.from : page.rest.to
+      const to = page.complete || reverse ? gaps[at]!.to : page.rest.from
+      if (index.gapAt({ from, to }, false)?.to !== to) continue
+      const found = new Map<string, CurrentRow.CurrentRow>()
+      for (const { key, value } of page.rows) {
+        const row = CurrentRow.decode(value)
+        if (row === undefined) return yield* corrupt("a current row cannot be read")
+        found.set(toText(key, 1, key.length), row)
+      }
+      AppliedBatches.overlay(confirmed, { from, to }, found)
+      for (const { draft, key } of rows.unpublished?.unindexed ?? []) if (key >= from && key < to) found.set(key, draft)
+      const packed = Array.from(found, ([key, row]) => pack(key, row, CurrentRow.absent))
+      index.fill({ from, to }, packed.sort(([a], [b]) => a < b ? -1 : 1))
+    }
   })))
 
 /** Fills gaps, with pauses, until there is none or the index is nearly full. */

@@ -53,7 +53,7 @@ export class Rows {
    * How often the whole state was replaced. Data that was read before and after a replacement do not belong together.
    */
   replacements = 0
-  /** Gaps are filled one at a time. */
+  /** One caller at a time fills gaps. */
   readonly filling: Semaphore.Semaphore = Semaphore.makeUnsafe(1)
 
   constructor(storage: Storage.Reader, behind: WriteBehind, index: KeyIndex, cache: RowCache) {

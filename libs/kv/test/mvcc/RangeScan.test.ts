@@ -58,6 +58,31 @@ describe("a range", () => {
     )
   }
 
+  it.effect("is read together with the others of its batch, also if they overlap", () =>
+    Effect.gen(function*() {
+      const { service } = new MapStorage()
+      let running = 0
+      let most = 0
+      const scan: typeof service.scan = Effect.fnUntraced(function*(options) {
+        most = Math.max(most, ++running)
+        yield* turns(3)
+        running--
+        return yield* service.scan(options)
+      })
+      const kv = yield* open({ ...service, scan }, { indexBytesMax: 0, level: 3 })
+      yield* kv.apply(puts(200))
+      const removal = (from: number, to: number): Uint8Array =>
+        Command.encodeTransaction({
+          _tag: "Transaction",
+          conditions: [],
+          success: [{ _tag: "Delete", key: bytes(named(from)), end: bytes(named(to)) }],
+          failure: []
+        })
+      yield* kv.applyBytes([removal(10, 20), removal(5, 15), removal(18, 25), removal(10, 20), removal(100, 180)])
+      assert.strictEqual(most, 4)
+      assert.deepInclude((yield* kv.reader.read([all({ countOnly: true })]))[0], { count: 100 })
+    }))
+
   it.effect("is counted with few reads if the index has only a part of it, also after changes", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
