@@ -13,6 +13,7 @@ import { allKeys, type Range } from "../format/KeyRange.ts"
 import * as Limits from "../Limits.ts"
 import { IndexEntry } from "./IndexEntry.ts"
 import { divide, IndexPage, type Packed, split, type Summary } from "./IndexPage.ts"
+import { PageList } from "./PageList.ts"
 
 export interface Visitor {
   /** Whether the entries of a page are not needed. `isWhole` is true if all of them are in the range. */
@@ -41,18 +42,18 @@ const entry = new IndexEntry()
 
 export class KeyIndex {
   readonly bytesMax: number
-  bytes = 0
-  private pages: Array<IndexPage> = []
+  bytes: number
+  private readonly pages = new PageList(new IndexPage(allKeys))
   /** The next page that `trim` looks at. */
   private hand = 0
   /** The pages that are not loaded. */
-  private gaps = 0
+  private gaps = 1
   /** The last result of `pageOf`. The keys of a transaction are often neighbours. */
   private last: IndexPage | undefined
 
   constructor(bytesMax: number = Limits.indexBytesMax) {
     this.bytesMax = bytesMax
-    this.clear()
+    this.bytes = this.pages.at(0)!.size
   }
 
   clear(): void {
@@ -67,7 +68,9 @@ export class KeyIndex {
   /** The page that has the key in its range. */
   pageOf(key: string): IndexPage {
     const { last } = this
-    const page = last?.isLoaded === true && key < last.to && key >= last.from ? last : this.pages[this.positionOf(key)]!
+    const page = last?.isLoaded === true && key < last.to && key >= last.from
+      ? last
+      : this.pages.at(this.pages.positionOf(key))!
     page.isUsed = true
     return this.last = page
   }
@@ -82,14 +85,14 @@ export class KeyIndex {
     page.set(key, row, before)
     this.bytes += page.bytes.length
     if (!page.isLoaded) return false
-    if (page.isOverfull) this.replace(this.positionOf(key), 1, split(page))
+    if (page.isOverfull) this.replace(this.pages.positionOf(key), 1, split(page))
     return true
   }
 
   /** Removes the row of a key if it is the tombstone of this revision. */
   removeTombstone(key: string, main: number): void {
-    const position = this.positionOf(key)
-    const page = this.pages[position]!
+    const position = this.pages.positionOf(key)
+    const page = this.pages.at(position)!
     page.removeTombstone(key, main)
     if (page.length < page.bytes.length / 4) this.replace(position, 1, divide(page, page.rows()))
     this.mergeAround(position, position)
@@ -97,7 +100,7 @@ export class KeyIndex {
 
   /** The part of the range at its start, or at its end, that is a gap. Undefined if the keys there are loaded. */
   gapAt(range: Range, reverse: boolean): Range | undefined {
-    const page = this.pages[this.firstOf(range, reverse)]!
+    const page = this.pages.at(this.firstOf(range, reverse))!
     return page.isLoaded ? undefined : {
       from: page.from > range.from ? page.from : range.from,
       to: page.to < range.to ? page.to : range.to
@@ -106,15 +109,15 @@ export class KeyIndex {
 
   /** The first gap that ends after a key. */
   gapFrom(key: string): Range | undefined {
-    let position = this.positionOf(key)
-    while (this.pages[position]?.isLoaded === true) position++
-    return this.pages[position]
+    let position = this.pages.positionOf(key)
+    while (this.pages.at(position)?.isLoaded === true) position++
+    return this.pages.at(position)
   }
 
   /** Adds all rows of a range, in key order. The range must be part of a gap. */
   fill(range: Range, rows: ReadonlyArray<Packed>): void {
-    const position = this.positionOf(range.from)
-    const gap = this.pages[position]!
+    const position = this.pages.positionOf(range.from)
+    const gap = this.pages.at(position)!
     if (gap.isLoaded || gap.to < range.to) throw new Error("the index has rows of this range already")
     const pages = divide(range, rows)
     if (gap.from < range.from) pages.unshift(new IndexPage({ from: gap.from, to: range.from }))
@@ -127,13 +130,13 @@ export class KeyIndex {
   trim(revision: number): void {
     for (let looks = 2 * this.pages.length; this.bytes > this.bytesMax && looks > 0; looks--) {
       if (++this.hand >= this.pages.length) this.hand = 0
-      const page = this.pages[this.hand]!
+      const page = this.pages.at(this.hand)!
       if (page.isLoaded ? page.newest > revision : !this.losesSummary(this.hand)) continue
       if (page.isUsed) page.isUsed = false
       else {
         this.replace(this.hand, 1, [page.isLoaded ? IndexPage.gapOf(page) : new IndexPage(page)])
         this.mergeAround(this.hand, this.hand)
-        this.hand = this.positionOf(page.from)
+        this.hand = this.pages.positionOf(page.from)
       }
     }
   }
@@ -146,11 +149,11 @@ export class KeyIndex {
     const restFrom = (bound: string): Range => reverse ? { from: range.from, to: bound } : { from: bound, to: range.to }
     let steps = 0
     const stopAt = (position: number, isAtGap: boolean): Stop => {
-      const { from, to } = pages[position]!
+      const { from, to } = pages.at(position)!
       return { rest: position === first ? range : restFrom(reverse ? to : from), isAtGap, steps }
     }
     for (let position = first;; position += reverse ? -1 : 1) {
-      const page = pages[position]!
+      const page = pages.at(position)!
       if (steps >= stepsMax) return stopAt(position, false)
       steps++
       const isWhole = position !== first && position !== last
@@ -174,30 +177,18 @@ export class KeyIndex {
   private losesSummary(position: number): boolean {
     const { pages } = this
     const isCrowded = pages.length * Limits.indexPageOverheadBytes > this.bytesMax / 2
-    return pages[position]!.hasSummary && (isCrowded || (pages[position]!.live < gapKeysMax / 4 &&
-      (pages[position - 1]?.hasSummary === false || pages[position + 1]?.hasSummary === false)))
-  }
-
-  private positionOf(key: string): number {
-    const { pages } = this
-    let low = 0
-    let high = pages.length - 1
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1
-      if (key < pages[middle]!.from) high = middle - 1
-      else low = middle
-    }
-    return low
+    return pages.at(position)!.hasSummary && (isCrowded || (pages.at(position)!.live < gapKeysMax / 4 &&
+      (pages.at(position - 1)?.hasSummary === false || pages.at(position + 1)?.hasSummary === false)))
   }
 
   /** The position of the page with the first keys of a range that is not empty, or with its last keys. */
   private firstOf({ from, to }: Range, reverse: boolean): number {
-    const position = this.positionOf(reverse ? to : from)
-    return reverse && this.pages[position]!.from === to ? position - 1 : position
+    const position = this.pages.positionOf(reverse ? to : from)
+    return reverse && this.pages.at(position)!.from === to ? position - 1 : position
   }
 
   private replace(position: number, count: number, pages: ReadonlyArray<IndexPage>): void {
-    for (const page of this.pages.splice(position, count, ...pages)) {
+    for (const page of this.pages.replace(position, count, pages)) {
       this.bytes -= page.size
       this.gaps -= Number(!page.isLoaded)
       page.isLoaded = false
@@ -211,8 +202,8 @@ export class KeyIndex {
   /** Joins the pages from `first` to `last` with their neighbours, if both are of one kind and small. */
   private mergeAround(first: number, last: number): void {
     for (let position = Math.min(last, this.pages.length - 2); position >= Math.max(0, first - 1); position--) {
-      const low = this.pages[position]!
-      const high = this.pages[position + 1]!
+      const low = this.pages.at(position)!
+      const high = this.pages.at(position + 1)!
       if (low.isLoaded !== high.isLoaded || low.length + high.length > Limits.indexPageBytes / 4) continue
       if (low.hasSummary !== high.hasSummary || (low.hasSummary && low.live + high.live > gapKeysMax)) continue
       const page = low.isLoaded
