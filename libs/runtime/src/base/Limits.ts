@@ -144,7 +144,7 @@ export const removedKeysMax = 500
 export const sweepMillisMin = 1000
 export const sweepMillisMax = 3_600_000
 
-/** After the wall clock has jumped ahead by more than the first time, retention pauses for up to the second. */
+/** If the wall clock jumps by more than the first time, retention believes it only after the second. */
 export const clockJumpMillisMin = 60_000
 export const clockJumpPauseMillis = 1_200_000
 

@@ -6,7 +6,7 @@
  * So the first payload of such a request is stored under its idempotency key, and each repeat starts that one.
  */
 import { Transaction } from "@dkv/client"
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import { hash } from "node:crypto"
 import { Actors } from "../actors/Service.ts"
 import type { Operation } from "../delivery/relay/Operation.ts"
@@ -32,7 +32,7 @@ export const firstPayload = Effect.fnUntraced(
         then: {
           payload: Transaction.put(key, JSON.stringify(generated)),
           listing: Transaction.put(
-            layout.finished("idempotencyKeys", yield* Clock.currentTimeMillis, sender.nextId()),
+            layout.finishedWith("idempotencyKeys", sender.nextId()),
             Records.encode(listed)
           )
         },

@@ -10,6 +10,7 @@ import type { Store } from "../storage/Store.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { OwnTimes } from "./OwnTimes.ts"
 import * as Retention from "./Retention.ts"
+import type { SteadyClock } from "./SteadyClock.ts"
 
 export interface Relief {
   /** The same store. A transaction that it refuses for lack of space starts a removal in the background. */
@@ -22,29 +23,35 @@ export interface Relief {
 export const relieve = Effect.fnUntraced(function*(
   store: Store,
   times: Retention.Times | undefined,
-  own: OwnTimes
+  own: OwnTimes,
+  clock: SteadyClock
 ): Effect.fn.Return<Relief, never, Scope.Scope> {
   if (times === undefined) return { store, idle: Effect.void }
   const idle = Latch.makeUnsafe(true)
   // The removal must not have the fence or the transaction of the handler whose write was refused.
   const fork = yield* FiberHandle.makeRuntime<never>()
-  const removal = Retention.removeDue(store, times, own).pipe(
-    Effect.flatMap((count) =>
-      count === 0 ? Effect.void : Effect.logInfo(
-        `the store is full, so this runner has removed ${count} finished messages and workflows. ` +
-          "Their space is free after the next compaction"
-      )
-    ),
-    // The next refusal starts another attempt.
-    Effect.catch(({ message }) =>
-      Warnings.warn(
-        "a removal in a full store",
-        `the store is full, and finished messages could not be removed: ${message}`
-      )
-    ),
-    Effect.ensuring(idle.open)
+  const removal = (now: number) =>
+    Retention.removeDue(store, times, own, now).pipe(
+      Effect.flatMap((count) =>
+        count === 0 ? Effect.void : Effect.logInfo(
+          `the store is full, so this runner has removed ${count} finished messages and workflows. ` +
+            "Their space is free after the next compaction"
+        )
+      ),
+      // The next refusal starts another attempt.
+      Effect.catch(({ message }) =>
+        Warnings.warn(
+          "a removal in a full store",
+          `the store is full, and finished messages could not be removed: ${message}`
+        )
+      ),
+      Effect.ensuring(idle.open)
+    )
+  const round = clock.now.pipe(
+    Effect.tap(idle.close),
+    Effect.flatMap(removal),
+    Effect.andThen(Effect.sleep(Limits.fullSweepMillis))
   )
-  const round = idle.close.pipe(Effect.andThen(removal), Effect.andThen(Effect.sleep(Limits.fullSweepMillis)))
   const onFailure = ({ detail }: ClientError): Effect.Effect<void> =>
     Effect.sync(() => void (detail === "NoSpace" && fork(round, { onlyIfMissing: true })))
   const { client } = store

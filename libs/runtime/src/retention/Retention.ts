@@ -15,7 +15,7 @@ import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
 import * as Discarded from "./Discarded.ts"
-import * as SteadyClock from "./SteadyClock.ts"
+import type { SteadyClock } from "./SteadyClock.ts"
 import { Window } from "./Window.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
@@ -24,8 +24,7 @@ export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
 export const run = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.fn.Return<void> {
-    const clock = yield* SteadyClock.make
+  function*(store: Store, commits: Commits, times: Times, own: OwnTimes, clock: SteadyClock): Effect.fn.Return<void> {
     const window = new Window()
     const steps: ReadonlyArray<Effect.Effect<void, Error>> = [
       Discarded.sweep(store),
@@ -39,9 +38,8 @@ export const run = Effect.fnUntraced(
 )
 
 /** Removes all that is due now, and returns its number. It only deletes, so it works on a full store. */
-export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times, ownTimes: OwnTimes) {
+export const removeDue = Effect.fnUntraced(function*(store: Store, times: Times, ownTimes: OwnTimes, now: number) {
   const commits = makeCommits(store, ShardLocks.none)
-  const now = yield* Clock.currentTimeMillis
   const kept = yield* ownTimes.read
   let removed = yield* Runs.removeDue(store, commits, kept, times.workflows, now)
   for (const kind of kinds.filter((kind) => times[kind] < now)) {

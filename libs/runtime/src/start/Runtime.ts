@@ -2,7 +2,7 @@
 import * as Starts from "../workflows/journal/Starts.ts"
 import { Client } from "@dkv/client"
 import { Address, Loopback } from "@dkv/protocol"
-import { Context, Effect, Layer, Option, References, type Scope } from "effect"
+import { Clock, Context, Effect, Layer, Option, References, type Scope } from "effect"
 import {
   Entity,
   EntityId,
@@ -28,6 +28,7 @@ import * as Inbox from "../delivery/inbox/Inbox.ts"
 import * as FullStore from "../retention/FullStore.ts"
 import * as OwnTimes from "../retention/OwnTimes.ts"
 import * as Retention from "../retention/Retention.ts"
+import * as SteadyClock from "../retention/SteadyClock.ts"
 import * as Storage from "../entities/Storage.ts"
 import * as Streams from "../delivery/Streams.ts"
 import * as Waiting from "../delivery/Waiting.ts"
@@ -59,10 +60,14 @@ export { Actors, type Services }
 
 /** Effect's two stores, without `Sharding`. */
 export const makeStores = Effect.fnUntraced(
-  function*({ leaseMillis, memoryShare, prefix, runner, sharding }: Checked, addressOf: Host.Parts["addressOf"]) {
+  function*(
+    { leaseMillis, memoryShare, prefix, runner, sharding }: Checked,
+    addressOf: Host.Parts["addressOf"],
+    clock: SteadyClock.SteadyClock
+  ) {
     const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix) }
     const ownTimes = yield* OwnTimes.make(plain)
-    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes)
+    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes, clock)
     const generator = yield* Snowflake.Generator
     const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
     const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
@@ -115,7 +120,9 @@ export const make = Effect.fnUntraced(function*(
   // `Sharding` gets its generator of ids from a layer. With a map of its own, it shares that with this runner and no other.
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
-  const base = Context.add(yield* build(Snowflake.layerGenerator), ShardingConfig.ShardingConfig, options.sharding)
+  const clock = yield* SteadyClock.make
+  const ids = yield* Effect.provideService(build(Snowflake.layerGenerator), Clock.Clock, clock.forIds)
+  const base = Context.add(ids, ShardingConfig.ShardingConfig, options.sharding)
   const addressOf = (run: Format.Reference): Layout.Address => {
     const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
     return { shardId: { group, id }, ...Format.entityOf(run) }
@@ -123,7 +130,7 @@ export const make = Effect.fnUntraced(function*(
   const { commits, fences, host, inbox, messages, ownTimes, ready, runners, secret, sender, session, store } =
     yield* Effect
       .provideContext(
-        makeStores(options, addressOf),
+        makeStores(options, addressOf, clock),
         base
       )
   inbox.share(host)
@@ -161,7 +168,7 @@ export const make = Effect.fnUntraced(function*(
     isReached = yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
-      Retention.run(store, commits, options.runner.retention, ownTimes),
+      Retention.run(store, commits, options.runner.retention, ownTimes, clock),
       Metrics.ofStore(store),
       Metrics.ofUsage(store),
       (yield* Listing.maintain(access, sender.owners)).singleton

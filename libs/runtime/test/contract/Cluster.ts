@@ -16,6 +16,7 @@ import {
 } from "effect/cluster"
 import { Digest } from "effect/crypto"
 import { Options, Runtime } from "../../src/internal.ts"
+import * as SteadyClock from "../../src/retention/SteadyClock.ts"
 import { member, sqlite, type World } from "./Backends.ts"
 
 export interface Process {
@@ -46,7 +47,7 @@ export const backends: Record<"dkv" | "SQLite", Backend> = {
       const { messages, runners } = yield* Runtime.makeStores(options, (run) => ({
         ...entityOf(run),
         shardId: shard(1)
-      })).pipe(
+      }), yield* SteadyClock.make).pipe(
         Effect.provideService(Client.Client, Context.get(context, Client.Client)),
         Effect.provideServiceEffect(Snowflake.Generator, Snowflake.makeGenerator)
       )

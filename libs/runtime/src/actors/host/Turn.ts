@@ -1,6 +1,6 @@
 /** Runs the handler of one job, and collects all that its commit has to write. */
 import { Client } from "@dkv/client"
-import { Clock, Effect, type Exit, Predicate, Result, Tracer } from "effect"
+import { Effect, type Exit, Predicate, Result, Tracer } from "effect"
 import type { Reply } from "effect/cluster"
 import { ActorError } from "../../base/ActorError.ts"
 import { Blocked } from "../../storage/encoding/Blocked.ts"
@@ -94,7 +94,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     const listed: Records.Finished = { keys: [resultKey.slice(layout.prefix.length)], step: job.message.step }
     changes.writes
       .set(resultKey, Buffer.from(answer))
-      .set(layout.finished(kind, yield* Clock.currentTimeMillis, sender.nextId()), Records.encode(listed))
+      .set(layout.finishedWith(kind, sender.nextId()), Records.encode(listed))
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGate + 1, bytes: turn.bytes })

@@ -57,7 +57,7 @@ export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Acce
       const listed: Records.Finished = { keys: [receipt.slice(layout.prefix.length)], step }
       changes.expected.set(receipt, found.receiptRevision)
       changes.writes.set(receipt, Buffer.from(found.runId))
-      changes.writes.set(layout.finished("idempotencyKeys", event.sentAt, event.id), Records.encode(listed))
+      changes.writes.set(layout.finishedWith("idempotencyKeys", event.id), Records.encode(listed))
     }
     if (transaction !== undefined) return fill(transaction)
     if (yield* commits.attempt(fill)) return
