@@ -1,5 +1,8 @@
 /** The programs that the benchmark starts, in this checkout of dkv or in another one. */
+import { Effect } from "effect"
+import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import { fileURLToPath } from "node:url"
+import { BenchError, toBenchError } from "./BenchError.ts"
 
 export const own: string = fileURLToPath(new URL("../../..", import.meta.url))
 
@@ -9,3 +12,14 @@ export const memberOf = (checkout: string): string => `${checkout}/apps/node/bin
 export const generatorOf = (checkout: string): string => `${checkout}/tools/bench/src/load/generate.ts`
 
 export const replicaOf = (checkout: string): string => `${checkout}/tools/bench/src/serve/replica.ts`
+
+/** Builds the package into `dist`. */
+export const build = Effect.fnUntraced(function*(checkout: string) {
+  const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+  const command = ChildProcess.make(process.execPath, ["tools/workspace/src/main.ts", "package"], {
+    cwd: checkout,
+    stdout: "inherit",
+    stderr: "inherit"
+  })
+  if ((yield* spawner.exitCode(command)) !== 0) return yield* new BenchError({ message: `${checkout} does not build` })
+}, Effect.mapError(toBenchError))

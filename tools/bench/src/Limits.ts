@@ -174,6 +174,11 @@ export const soakPausesMin = 12
 export const soakSamplesMax = 360
 export const soakScrapeMillisMin = 1000
 
+/** A long run of an application: its lines of figures, how long a killed replica is down, and the time for the last runs. */
+export const soakLines = 60
+export const soakDownMillis = 30_000
+export const soakDrainMillis = 120_000
+
 /** The size of an object of Kubernetes, in the rows etcd-api and kubernetes. */
 export const objectBytes = 2000
 

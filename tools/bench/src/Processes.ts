@@ -31,6 +31,16 @@ export const usage = (pid: number): Usage => {
   }
 }
 
+/** Returns the present memory of a process, or `NaN` if there is no such process or no /proc. */
+export const mebibytes = (pid: number, field: "Rss" | "Pss" | "Anonymous"): number => {
+  try {
+    const text = Fs.readFileSync(`/proc/${pid}/smaps_rollup`, "latin1")
+    return Number(new RegExp(`^${field}: +(\\d+)`, "m").exec(text)?.[1]) / 1024
+  } catch {
+    return Number.NaN
+  }
+}
+
 /** Returns a process and all that it has started. */
 export const family = (pid: number): ReadonlyArray<number> => {
   try {

@@ -16,6 +16,8 @@ export const Steps = workflow("Steps", {
 
 const names = ["check address", "reserve", "price", "tax", "charge", "invoice", "pack", "label", "ship", "mail"]
 
+export const orderSteps: number = names.length
+
 /** Ten small steps, whose results cannot be guessed from each other. */
 export const Order = workflow("Order", {
   key: ({ id }: { id: string }) => id,

@@ -1,7 +1,7 @@
 /** Replicas of `Program.ts`, each with its member. This process calls them. */
 import { connect } from "@dkv/actors/promise"
 import { Client } from "@dkv/client"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { randomUUID } from "node:crypto"
 import { fileURLToPath } from "node:url"
 import { BenchError } from "../BenchError.ts"
@@ -14,32 +14,42 @@ import * as Ports from "../Ports.ts"
 import { Counter, leaseTtl, Steps } from "./Program.ts"
 import type { Settings } from "./replica.ts"
 
-/** `flags` are for the Node of each replica. */
+export interface Setup {
+  readonly retention?: Settings["retention"]
+  /** Whether the replicas run from the package of `Checkout.build`. */
+  readonly isBuilt?: boolean
+  readonly program?: string
+  /** `DKV_MEMORY` */
+  readonly memory?: string
+}
+
+export type Replicas = Effect.Success<ReturnType<typeof start>>
+
 export const start = Effect.fnUntraced(
-  function*(
-    options: Options,
-    count: 1 | 3,
-    retention?: Settings["retention"],
-    flags: ReadonlyArray<string> = [],
-    program: string = Checkout.replicaOf(Checkout.own)
-  ) {
+  function*(options: Pick<Options, "dataDirectory">, count: 1 | 3, setup: Setup = {}) {
+    const { isBuilt = false, memory, program = Checkout.replicaOf(Checkout.own), retention } = setup
     const directory = yield* temporaryDirectory(options.dataDirectory, "serve")
     const [endpoints, addresses] = yield* Effect.all([Ports.freeAddresses(count), Ports.freeAddresses(count)])
     const cluster = endpoints.map((endpoint, at) => `dkv-${at}=${endpoint}`).join()
-    const processes = yield* Effect.forEach(addresses, (address, at) => {
+    const all = yield* Scope.fork(yield* Effect.scope)
+    const startOne = Effect.fnUntraced(function*(at: number) {
       const name = `dkv-${at}`
-      return spawn({
+      const settings: Settings = { dataDirectory: `${directory}/${name}`, address: addresses[at]!, retention }
+      const scope = yield* Scope.fork(all)
+      const started = yield* spawn({
         name,
         command: process.execPath,
-        args: [
-          ...flags,
-          program,
-          JSON.stringify({ dataDirectory: `${directory}/${name}`, address, retention } satisfies Settings)
-        ],
-        environment: { DKV_INITIAL_CLUSTER: cluster, DKV_NAME: name },
+        args: [...isBuilt ? [fromPackage] : [], program, JSON.stringify(settings)],
+        environment: {
+          DKV_INITIAL_CLUSTER: cluster,
+          DKV_NAME: name,
+          ...memory !== undefined && { DKV_MEMORY: memory }
+        },
         logFile: `${directory}/${name}.log`
-      })
+      }).pipe(Scope.provide(scope))
+      return { ...started, stop: Scope.close(scope, Exit.void) }
     })
+    const processes = yield* Effect.forEach(addresses, (_, at) => startOne(at))
     const client = Context.get(yield* Layer.build(Layer.orDie(Client.layer({ endpoints }))), Client.Client)
     yield* Http.whenUp(shardsAreSpread(client, count), processes)
     const app = yield* Effect.acquireRelease(
@@ -58,6 +68,11 @@ export const start = Effect.fnUntraced(
       client,
       endpoints,
       processes,
+      /** Starts a replica that has ended, and waits until it has its shards. */
+      startAgain: Effect.fnUntraced(function*(at: number) {
+        processes[at] = yield* startOne(at)
+        yield* Http.whenUp(shardsAreSpread(client, count), processes)
+      }),
       measure: (load: Load) => Http.attempt(() => rate(load, operation(load))),
       measureHttp: (load: Load) => Http.attempt(() => rate(load, post))
     }
@@ -66,7 +81,9 @@ export const start = Effect.fnUntraced(
 
 /** Three replicas of `Features.ts`. */
 export const startWithFeatures = (options: Options): ReturnType<typeof start> =>
-  start(options, 3, undefined, [], fileURLToPath(new URL("featureReplica.ts", import.meta.url)))
+  start(options, 3, { program: fileURLToPath(new URL("featureReplica.ts", import.meta.url)) })
+
+const fromPackage = `--import=${new URL("fromPackage.ts", import.meta.url)}`
 
 /** Fails until all 300 shards are taken, and no replica has much more than its share. */
 const shardsAreSpread = (client: Client.Service, count: number): Effect.Effect<unknown, BenchError> =>

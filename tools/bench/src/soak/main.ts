@@ -9,6 +9,7 @@ import { BenchError } from "../BenchError.ts"
 import { outputFile, positive, write } from "../CommandLine.ts"
 import { Progress } from "../Progress.ts"
 import * as Table from "../Table.ts"
+import * as Application from "./Application.ts"
 import * as Samples from "./Samples.ts"
 import * as Soak from "./Soak.ts"
 import * as Timeline from "./Timeline.ts"
@@ -28,13 +29,34 @@ const memoryTable = ({ members, minutes }: Soak.Result): string =>
     })
   )
 
+const minutes = positive(
+  Flag.Finite("minutes").pipe(Flag.withDescription("Length of the run"), Flag.withDefault(60)),
+  "minutes"
+)
+
+const dataDirectory = Flag.Directory("data-dir", { mustExist: true }).pipe(
+  Flag.withDescription("Directory for the data of the members"),
+  Flag.withDefault(Os.tmpdir())
+)
+
+const application = Command.make("application", {
+  minutes,
+  steps: positive(Flag.Int("steps").pipe(Flag.withDescription("Steps per second"), Flag.withDefault(300)), "steps"),
+  retentionMinutes: positive(
+    Flag.Finite("retention").pipe(Flag.withDescription("Minutes for which a finished run stays"), Flag.withDefault(10)),
+    "retention"
+  ),
+  memoryMebibytes: positive(
+    Flag.Int("memory").pipe(Flag.withDescription("MiB for each replica"), Flag.withDefault(512)),
+    "memory"
+  ),
+  dataDirectory
+}, Application.run).pipe(Command.withDescription("Runs workflows on three replicas, with a kill and a deploy"))
+
 const soak = Command.make(
   "soak",
   {
-    minutes: positive(
-      Flag.Finite("minutes").pipe(Flag.withDescription("Length of the run"), Flag.withDefault(60)),
-      "minutes"
-    ),
+    minutes,
     rate: positive(
       Flag.Int("rate").pipe(Flag.withDescription("Puts per second, and as many reads"), Flag.withDefault(500)),
       "rate"
@@ -43,10 +65,7 @@ const soak = Command.make(
       Flag.Int("keys").pipe(Flag.withDescription("Number of keys that are put and read"), Flag.withDefault(20_000)),
       "keys"
     ),
-    dataDirectory: Flag.Directory("data-dir", { mustExist: true }).pipe(
-      Flag.withDescription("Directory for the data of the members"),
-      Flag.withDefault(Os.tmpdir())
-    ),
+    dataDirectory,
     chart: Flag.Path("chart").pipe(
       Flag.withDescription("The SVG file for the chart"),
       Flag.withDefault(join(Os.tmpdir(), "dkv-soak.svg"))
@@ -69,7 +88,10 @@ const soak = Command.make(
         `The watches delivered ${result.watchedChanges} changes, and missed none.`
     )
   })
-).pipe(Command.withDescription("Runs three members under a mixed load and faults, and shows whether they grow"))
+).pipe(
+  Command.withDescription("Runs three members under a mixed load and faults, and shows whether they grow"),
+  Command.withSubcommands([application])
+)
 
 Command.run(soak, { version: createRequire(import.meta.url)("../../package.json").version }).pipe(
   Effect.provide(Layer.mergeAll(Progress.layer, NodeServices.layer)),

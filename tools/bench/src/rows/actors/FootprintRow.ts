@@ -3,7 +3,7 @@
  * it. Each figure is the sum of the program and the process of its member. Source of the figures: proc(5).
  */
 import { Effect, Stream } from "effect"
-import { ChildProcess, ChildProcessSpawner } from "effect/process"
+import { ChildProcess } from "effect/process"
 import * as Fs from "node:fs"
 import { BenchError, Missing, toBenchError } from "../../BenchError.ts"
 import * as Restate from "../../calls/Restate.ts"
@@ -44,7 +44,7 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const progress = yield* Progress
   for (const checkout of [Checkout.own, options.baseline ?? []].flat()) {
     yield* progress.say(`building the package in ${checkout}`)
-    yield* build(checkout)
+    yield* Checkout.build(checkout)
   }
   const all: Record<"node" | "own" | "baseline", Array<Figures>> = { node: [], own: [], baseline: [] }
   for (let round = 0; round < options.rounds; round++) {
@@ -73,15 +73,14 @@ export const run = Effect.fnUntraced(function*(options: Options) {
 /** Three replicas beside three nodes of Restate and its service, each after the loads of the rows `serve-…`. */
 export const underLoad = Effect.fnUntraced(function*(options: Options) {
   yield* onLinux
-  yield* build(Checkout.own)
-  const preload = `--import=${new URL("../../serve/fromPackage.ts", import.meta.url)}`
-  const replicas = yield* Replicas.start(options, 3, undefined, [preload])
+  yield* Checkout.build(Checkout.own)
+  const replicas = yield* Replicas.start(options, 3, { isBuilt: true })
   const restate = yield* Restate.startNodes(options, 3)
   const afterLoads = Effect.fnUntraced(function*({ measure, processes }: typeof restate) {
     for (const load of [tenSteps, { ...tenSteps, steps: 1 }, {}]) {
       yield* measure({ ...usual, ...load, millis: 1000 * options.seconds })
     }
-    return sum(processes.flatMap(({ pid }) => Processes.family(pid)).map((pid) => mebibytes(pid, "Pss")))
+    return sum(processes.flatMap(({ pid }) => Processes.family(pid)).map((pid) => Processes.mebibytes(pid, "Pss")))
   })
   const { ours, theirs } = yield* Rounds.inTurns(options, "MiB", {
     ours: { name: "proportional set size of three replicas", measure: afterLoads(replicas) },
@@ -96,16 +95,6 @@ const onLinux = Effect.suspend(() =>
     ? Effect.void
     : Effect.fail(new Missing({ message: "This row needs the /proc of Linux." }))
 )
-
-const build = Effect.fnUntraced(function*(checkout: string) {
-  const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
-  const command = ChildProcess.make(process.execPath, ["tools/workspace/src/main.ts", "package"], {
-    cwd: checkout,
-    stdout: "inherit",
-    stderr: "inherit"
-  })
-  if ((yield* spawner.exitCode(command)) !== 0) return yield* new BenchError({ message: `${checkout} does not build` })
-}, Effect.mapError(toBenchError))
 
 const measureCounter = Effect.fnUntraced(function*(options: Options, checkout: string) {
   const directory = yield* temporaryDirectory(options.dataDirectory, "footprint")
@@ -132,8 +121,8 @@ const measure = Effect.fnUntraced(
     yield* Effect.sleep(settleMillis)
     const before = cpuMillis(pids)
     yield* Effect.sleep(idleMillis)
-    const resident = pids.map((pid) => mebibytes(pid, "Rss"))
-    const anonymous = pids.map((pid) => mebibytes(pid, "Anonymous"))
+    const resident = pids.map((pid) => Processes.mebibytes(pid, "Rss"))
+    const anonymous = pids.map((pid) => Processes.mebibytes(pid, "Anonymous"))
     return {
       startMillis,
       idleMillisPerSecond: 1000 * (cpuMillis(pids) - before) / idleMillis,
@@ -156,6 +145,3 @@ const cpuMillis = (pids: ReadonlyArray<number>): number =>
       Fs.readdirSync(`/proc/${pid}/task`).map((thread) => parseInt(read(pid, `task/${thread}/schedstat`)) / 1e6)
     )
   )
-
-const mebibytes = (pid: number, field: string): number =>
-  Number(new RegExp(`^${field}: +(\\d+)`, "m").exec(read(pid, "smaps_rollup"))![1]) / 1024

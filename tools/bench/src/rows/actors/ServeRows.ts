@@ -35,7 +35,7 @@ const restate: StartRival = (options, nodes) =>
 /** Without `--baseline`, both sides have the same code, which shows the noise. */
 const otherCheckout: StartRival = (options, nodes) =>
   Effect.map(
-    Replicas.start(options, nodes, undefined, [], Checkout.replicaOf(options.baseline ?? Checkout.own)),
+    Replicas.start(options, nodes, { program: Checkout.replicaOf(options.baseline ?? Checkout.own) }),
     (system) => ({ ...system, name: options.baseline === undefined ? "this checkout again" : "the baseline" })
   )
 

@@ -12,7 +12,7 @@ import * as Rounds from "../Rounds.ts"
 import { tenSteps, usual } from "./ServeRows.ts"
 
 export const retention = Effect.fnUntraced(function*(options: Options) {
-  const removing = yield* Replicas.start(options, 1, { workflows: Limits.shortRetentionMillis })
+  const removing = yield* Replicas.start(options, 1, { retention: { workflows: Limits.shortRetentionMillis } })
   const keeping = yield* Replicas.start(options, 1)
   const load = (millis: number) => ({ ...usual, ...tenSteps, millis })
   const [leadIn, measured] = [load(2 * Limits.shortRetentionMillis), load(1000 * options.seconds)]
