@@ -47,7 +47,7 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   ],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
   "libs/runtime": ["base", "cli", "client", "protocol", "tls", "telemetry"],
-  "libs/actors": ["runtime", "client", "protocol", "http2", "server", "member", "world"],
+  "libs/actors": ["base", "runtime", "client", "protocol", "http2", "server", "member", "world"],
   "libs/testing": [],
   "libs/contracts": ["raft", "storage"],
   "libs/fixtures": ["testing", "raft", "storage", "transport", "kv", "protocol", "server", "client", "member", "world"],

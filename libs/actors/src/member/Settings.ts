@@ -2,10 +2,13 @@
  * The settings of the member within an application. It reads the variables of the program `dkv`, with other defaults: it logs only
  * warnings, and has one port for members and clients, because the application's own server often takes port 3000.
  */
+import { MemoryShare } from "@dkv/base"
 import { Address, MemberConfig, MemberSettings } from "@dkv/member"
 import type { ActorsError } from "@dkv/runtime"
 import { type Directory, Options, Variables } from "@dkv/runtime/internal"
 import { type Config, Effect } from "effect"
+import * as Os from "node:os"
+import * as Process from "node:process"
 
 export interface Settings extends MemberConfig.MemberConfig {
   /** Whether a variable names its cluster. */
@@ -38,8 +41,13 @@ export const read = Effect.fnUntraced(function*(
     : Address.isLoopback(peerAddress)
     ? peerAddress
     : `:${Address.parse(peerAddress)!.port}`
-  return { ...yield* listeningOn(listen), isListed }
+  const config = yield* listeningOn(listen)
+  const whole = config.memoryBytes ?? MemoryShare.available(Process.constrainedMemory(), Os.totalmem())
+  return { ...config, memoryBytes: Math.max(whole - programBytes, MemoryShare.bytesMin), isListed }
 })
+
+/** What a busy runner takes with its program. The member gets only the rest, because over time it fills all its caches. */
+const programBytes = 256 * 1024 ** 2
 
 /** The messages of a member name the flags of `dkv`. An application has only their variables. A command keeps its flags. */
 export const withoutFlags = (message: string): string =>

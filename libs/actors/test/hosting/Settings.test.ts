@@ -54,3 +54,12 @@ it("a message names variables, except in a command", () => {
     "set DKV_NAME, or run dkv recover --name a"
   )
 })
+
+it.effect.each<[number, number]>([[256, 256], [512, 256], [2048, 1792]])(
+  "the member leaves a part of the memory to the program: case %#",
+  ([whole, own]) =>
+    Effect.gen(function*() {
+      const { memoryBytes } = yield* Settings.read({ dataDirectory, port: undefined })
+      assert.strictEqual(memoryBytes, own * 2 ** 20)
+    }).pipe(withVariables({ DKV_MEMORY: `${whole}MiB` }))
+)
