@@ -66,7 +66,7 @@ export const writeStretchRows = 8192
 export const ringBatches = 16_384
 
 /**
- * Scans that a RocksDB store runs at the same time. Others wait. Each scan can use a thread of the pool that also syncs
+ * Long scans that a RocksDB store runs at the same time. Others wait. Each scan can use a thread of the pool that also syncs
  * the log.
  */
 export const scansMax = 4

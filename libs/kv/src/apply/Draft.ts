@@ -161,7 +161,7 @@ export class Draft implements Unpublished, StoreCommand.Draft {
   }
 
   get needsLoad(): boolean {
-    return this.missing.length > 0 || this.wanted.length > 0 || this.ranges.length > 1
+    return this.missing.length > 0 || this.wanted.length > 0 || this.ranges.length > 0
   }
 
   /** Reads what `use`, `want` and `wantRange` did not find in memory. None of these keys may be changed before. */
@@ -170,7 +170,7 @@ export class Draft implements Unpublished, StoreCommand.Draft {
     this.missing = []
     this.wanted = []
     const ranges = this.ranges.splice(0)
-    if (ranges.length > 1) yield* IndexLoader.fillEach(this.rows, ranges, false, loadedRangeRowsMax)
+    if (ranges.length > 0) yield* IndexLoader.fillEach(this.rows, ranges, false, loadedRangeRowsMax)
     for (const [at, row] of (yield* this.rows.stored(missing.map(({ key }) => key))).entries()) missing[at]!.row = row
     yield* Values.load(this.rows, wanted)
     for (const one of [...missing, ...wanted]) {

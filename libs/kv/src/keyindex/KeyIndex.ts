@@ -169,7 +169,7 @@ export class KeyIndex {
           if (visitor.visit(entry.read(page.prefix, page.bytes, offset))) continue
           return { rest: restFrom(reverse ? entry.key() : `${entry.key()}\0`), isAtGap: false, steps }
         }
-      }
+      } else if (!page.isLoaded) page.isUsed = true
       if (position === last) return { rest: nothing, isAtGap: false, steps }
     }
   }
@@ -206,6 +206,8 @@ export class KeyIndex {
       const high = this.pages.at(position + 1)!
       if (low.isLoaded !== high.isLoaded || low.length + high.length > Limits.indexPageBytes / 4) continue
       if (low.hasSummary !== high.hasSummary || (low.hasSummary && low.live + high.live > gapKeysMax)) continue
+      // A queue has many deleted keys before its head. A read passes their gap only while no key in it exists.
+      if (!low.isLoaded && low.hasSummary && (low.live === 0) !== (high.live === 0)) continue
       const page = low.isLoaded
         ? new IndexPage({ from: low.from, to: high.to }, [...low.rows(), ...high.rows()])
         : IndexPage.gapOf(low, high)

@@ -11,21 +11,28 @@ import * as Limits from "../Limits.ts"
 import * as AppliedBatches from "./AppliedBatches.ts"
 import type { Rows } from "./Rows.ts"
 
-/** The reads of one call that run at a time. */
-const readsMax = 4
+/**
+ * The reads of one call that run at a time. Each takes three turns of the event loop, however few rows it finds. On a busy machine,
+ * those turns limit the rate of the applier.
+ */
+const readsMax = 32
 
-/** Loads up to `rowsMax` rows at the start of the range, or at its end, if the index has a gap there. */
+/** Loads up to `rowsMax` rows at the start of the range, or at its end, if the index has a gap there. It waits for a permit. */
 export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number): Effect.Effect<void, Failure> =>
-  fillEach(rows, [range], reverse, rowsMax)
+  rows.filling.withPermit(fillEach(rows, [range], reverse, rowsMax))
 
-/** The same for several ranges, whose reads run together. One that overlaps an earlier one may stay a gap. */
+/**
+ * The same for the applier, which must not wait behind readers. The reads of its ranges run together.
+ *
+ * Another read may load a part of a gap meanwhile. The rows from there on are then dropped.
+ */
 export const fillEach = (
   rows: Rows,
   ranges: ReadonlyArray<Range>,
   reverse: boolean,
   rowsMax: number
 ): Effect.Effect<void, Failure> =>
-  rows.filling.withPermit(rows.behind.reading(Effect.gen(function*() {
+  rows.behind.reading(Effect.gen(function*() {
     const { behind: { confirmed }, index, replacements } = rows
     const gaps = ranges.flatMap((range) => index.gapAt(range, reverse) ?? [])
     if (gaps.length === 0) return
@@ -38,21 +45,26 @@ export const fillEach = (
     // The unpublished changes of a slice have the revision that is published already.
     index.trim(rows.unpublished === undefined ? rows.revision : rows.revision - 1)
     for (const [at, page] of pages.entries()) {
-      const from = page.complete || !reverse ? gaps[at]!.from : page.rest.to
-      const to = page.complete || reverse ? gaps[at]!.to : page.rest.from
-      if (index.gapAt({ from, to }, false)?.to !== to) continue
+      const gap = index.gapAt({
+        from: page.complete || !reverse ? gaps[at]!.from : page.rest.to,
+        to: page.complete || reverse ? gaps[at]!.to : page.rest.from
+      }, reverse)
+      if (gap === undefined) continue
+      const { from, to } = gap
       const found = new Map<string, CurrentRow.CurrentRow>()
       for (const { key, value } of page.rows) {
+        const name = toText(key, 1, key.length)
+        if (name < from || name >= to) continue
         const row = CurrentRow.decode(value)
         if (row === undefined) return yield* corrupt("a current row cannot be read")
-        found.set(toText(key, 1, key.length), row)
+        found.set(name, row)
       }
       AppliedBatches.overlay(confirmed, { from, to }, found)
       for (const { draft, key } of rows.unpublished?.unindexed ?? []) if (key >= from && key < to) found.set(key, draft)
       const packed = Array.from(found, ([key, row]) => pack(key, row, CurrentRow.absent))
       index.fill({ from, to }, packed.sort(([a], [b]) => a < b ? -1 : 1))
     }
-  })))
+  }))
 
 /** Fills gaps, with pauses, until there is none or the index is nearly full. */
 export const fillAll = (rows: Rows): Effect.Effect<void, Failure> =>

@@ -132,7 +132,10 @@ class Walk {
     if (this.stop.isAtGap) {
       // A few more because of tombstones.
       this.loaded = Math.max(2 * this.loaded, wanted + 8)
-      yield* IndexLoader.fill(rows, this.stop.rest, reverse, this.loaded)
+      const isApplier = revision > rows.revision
+      yield* isApplier
+        ? IndexLoader.fillEach(rows, [this.stop.rest], reverse, this.loaded)
+        : IndexLoader.fill(rows, this.stop.rest, reverse, this.loaded)
     } else if (this.steps >= Limits.stretchStepsMax) {
       this.steps = 0
       yield* Effect.yieldNow

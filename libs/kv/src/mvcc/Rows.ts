@@ -53,8 +53,8 @@ export class Rows {
    * How often the whole state was replaced. Data that was read before and after a replacement do not belong together.
    */
   replacements = 0
-  /** One caller at a time fills gaps. */
-  readonly filling: Semaphore.Semaphore = Semaphore.makeUnsafe(1)
+  /** Only a few readers fill gaps at a time. Many may want the same one, and the later ones then find it loaded. */
+  readonly filling: Semaphore.Semaphore = Semaphore.makeUnsafe(3)
 
   constructor(storage: Storage.Reader, behind: WriteBehind, index: KeyIndex, cache: RowCache) {
     this.storage = storage

@@ -79,8 +79,53 @@ describe("a range", () => {
           failure: []
         })
       yield* kv.applyBytes([removal(10, 20), removal(5, 15), removal(18, 25), removal(10, 20), removal(100, 180)])
-      assert.strictEqual(most, 4)
+      assert.strictEqual(most, 5)
       assert.deepInclude((yield* kv.reader.read([all({ countOnly: true })]))[0], { count: 100 })
+    }))
+
+  for (const reverse of [false, true]) {
+    it.effect(`of a command does not wait for readers of the same gap, reverse: ${reverse}`, () =>
+      Effect.gen(function*() {
+        const storage = new MapStorage()
+        const released = Latch.makeUnsafe()
+        let isHeld = false
+        const scan: typeof storage.service.scan = (options) =>
+          Effect.tap(storage.service.scan(options), isHeld ? released.await : Effect.void)
+        const kv = yield* open({ ...storage.service, scan }, { indexBytesMax: 4000, level: 3 })
+        yield* kv.apply(puts(600))
+        isHeld = true
+        const readers = yield* Effect.forEach(
+          Array.from({ length: 8 }),
+          () => Effect.forkChild(kv.reader.read([{ ...all({ keysOnly: true }), reverse }]))
+        )
+        yield* turns(20)
+        isHeld = false
+        const removal = yield* Effect.forkChild(kv.apply([del(named(300), named(305))]))
+        yield* turns(200)
+        assert.isDefined(removal.pollUnsafe())
+        yield* released.open
+        for (const [result] of yield* Fiber.joinAll(readers)) {
+          assert.lengthOf(result?._tag === "Range" ? result.kvs : [], 600)
+        }
+        assert.deepInclude((yield* kv.reader.read([all({ countOnly: true })]))[0], { count: 595 })
+      }))
+  }
+
+  it.effect("finds the head of a queue without reading its deleted keys again and again", () =>
+    Effect.gen(function*() {
+      const storage = new MapStorage()
+      let scanned = 0
+      const scan: typeof storage.service.scan = (options) =>
+        Effect.map(storage.service.scan(options), (rows) => (scanned += rows.length, rows))
+      const kv = yield* open({ ...storage.service, scan }, { indexBytesMax: 100_000 })
+      yield* kv.apply([put(".before", ""), ...puts(5000), del(named(0), named(4990))])
+      for (let round = 0; round < 300; round++) {
+        if (round === 50) scanned = 0
+        yield* kv.apply(Array.from({ length: 50 }, (_, at) => put(`other${named(50 * round + at)}`, "")))
+        yield* kv.reader.read([range(`other${named(50 * round)}`, "p")])
+        assert.include(yield* kv.show(range("/", "0", { limit: 1 })), named(4990))
+      }
+      assert.isBelow(scanned, 2000)
     }))
 
   it.effect("is counted with few reads if the index has only a part of it, also after changes", () =>

@@ -23,7 +23,7 @@ import * as Guard from "./RocksDbGuard.ts"
 import * as Handle from "./RocksDbHandle.ts"
 import * as RocksDbMetrics from "./RocksDbMetrics.ts"
 import * as RocksDbTextLog from "./RocksDbTextLog.ts"
-import { type Reader, type Replacement, type Row, Storage, StorageError } from "../ordered/Storage.ts"
+import { type Reader, type Replacement, type Row, type ScanOptions, Storage, StorageError } from "../ordered/Storage.ts"
 
 export interface Options {
   /**
@@ -41,6 +41,10 @@ export interface Options {
   /** Called if another program has removed or replaced its files. From then on, writes fail with this error. */
   readonly onLoss?: ((error: StorageError) => void) | undefined
 }
+
+/** A scan of a few small rows holds a thread about as long as one `get`. So more of those run at a time than `Limits.scansMax`. */
+const shortScansMax = 32
+const isShort = ({ limit, rowBytesMax = Infinity }: ScanOptions): boolean => limit <= 32 && rowBytesMax <= 128 * 1024
 
 const pointerName = "current"
 const nameOf = (number: number): string => String(number).padStart(6, "0")
@@ -146,6 +150,7 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   yield* Effect.mapError(disk.lock(`${directory}/LOCK`), ofFile)
   const memoryShare = yield* MemoryShare.Current
   const scans = yield* Semaphore.make(Limits.scansMax)
+  const shortScans = yield* Semaphore.make(shortScansMax)
   const writes = yield* Semaphore.make(1)
   let current!: Handle.RocksDbHandle
   let lastNumber!: number
@@ -193,7 +198,10 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
     return {
       get: (key) => Effect.map(getMany([key]), ([value]) => Option.fromNullishOr(value)),
       getMany,
-      scan: (options) => scans.withPermit(view(({ db, handle }) => Handle.scanRows(handle, db, options)))
+      scan: (options) =>
+        (isShort(options) ? shortScans : scans).withPermit(
+          view(({ db, handle }) => Handle.scanRows(handle, db, options))
+        )
     }
   }
 
