@@ -1,13 +1,13 @@
 /** Retention while the wall clock jumps. */
 import { Transaction } from "@dkv/client"
 import { assert, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, Layer, Logger, Schema } from "effect"
+import { Clock, Effect, Exit, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { TestClock } from "effect/testing"
 import { Workflow } from "effect/workflow"
 import * as Limits from "../src/base/Limits.ts"
-import { Actor } from "../src/index.ts"
-import * as SteadyClock from "../src/retention/SteadyClock.ts"
+import { Actor, Workflows } from "../src/index.ts"
+import * as SteadyClock from "../src/base/SteadyClock.ts"
 import { withWallClock } from "./contract/Backends.ts"
 import * as Observed from "./Observed.ts"
 import { test } from "./Virtual.ts"
@@ -93,17 +93,65 @@ test("what ends while the clock is behind stays for its whole time", () =>
     assert.deepStrictEqual(done, ["payment", "order"])
   })))
 
-it.effect("a new time counts once it has lasted", () =>
-  Effect.gen(function*() {
-    const { adjust } = yield* TestClock.testClockWith(Effect.succeed)
-    yield* withWallClock(Effect.fnUntraced(function*(advance) {
-      const clock = yield* SteadyClock.make
-      advance(week)
-      const reading = yield* Effect.forkChild(clock.now, { startImmediately: true })
-      yield* adjust(Limits.clockJumpPauseMillis - 1)
-      assert.isUndefined(reading.pollUnsafe())
-      yield* adjust(1)
-      assert.strictEqual(yield* Fiber.join(reading), yield* Clock.currentTimeMillis)
-      assert.strictEqual(yield* clock.now, week)
-    }))
-  }).pipe(Effect.provide(Logger.layer([]))))
+test("a round that begins during a jump does not run the child of the last round again", () =>
+  withWallClock(Effect.fnUntraced(function*(advance) {
+    const Rounds = Workflow.make("Rounds", { payload: { round: Schema.Int }, idempotencyKey: () => "one" })
+    const { process } = yield* Observed.make
+    const jump = yield* Effect.cached(Effect.sync(() => advance(2 * week)))
+    let orders = 0
+    const { run } = yield* process(Layer.mergeAll(
+      Order.toLayer(() => Effect.sync(() => void orders++)),
+      Rounds.toLayer(({ round }) =>
+        round === 1
+          ? Effect.andThen(Order.execute({}), Workflows.continueWith(Rounds, { round: 2 }))
+          : Effect.andThen(jump, Order.execute({}))
+      )
+    ))
+    yield* Effect.andThen(run(Rounds.execute({ round: 1 }, { discard: true })), Effect.sleep("5 seconds"))
+    advance(-2 * week)
+    yield* run(Rounds.execute({ round: 1 }))
+    assert.strictEqual(orders, 1)
+  })))
+
+const withJumps = (
+  name: string,
+  body: (
+    clock: SteadyClock.SteadyClock,
+    advance: (millis: number) => void,
+    pass: (millis: number) => Effect.Effect<void>
+  ) => Effect.Effect<void>
+): void =>
+  it.effect(name, () =>
+    Effect.gen(function*() {
+      const { adjust } = yield* TestClock.testClockWith(Effect.succeed)
+      yield* withWallClock((advance) =>
+        Effect.flatMap(SteadyClock.make, (clock) => body(clock, advance, (millis) => (advance(millis), adjust(millis))))
+      )
+    }).pipe(Effect.provide(Logger.layer([]))))
+
+withJumps(
+  "a new time counts once it has lasted, also on a laptop that sleeps again",
+  Effect.fnUntraced(function*(clock, advance, pass) {
+    advance(week)
+    const reading = yield* Effect.forkChild(clock.forRemovals, { startImmediately: true })
+    yield* pass(Limits.clockJumpPauseMillis - 1)
+    assert.isUndefined(reading.pollUnsafe())
+    advance(week)
+    yield* pass(1)
+    assert.deepStrictEqual(reading.pollUnsafe(), Exit.succeed(yield* Clock.currentTimeMillis))
+  })
+)
+
+withJumps(
+  "two short jumps do not count as one that lasts",
+  Effect.fnUntraced(function*(clock, advance, pass) {
+    advance(week)
+    clock.forRecords()
+    advance(-week)
+    yield* pass(3_600_000)
+    advance(week)
+    assert.isUndefined((yield* Effect.forkChild(clock.forRemovals, { startImmediately: true })).pollUnsafe())
+    advance(-week)
+    assert.strictEqual(clock.forRecords(), yield* Clock.currentTimeMillis)
+  })
+)

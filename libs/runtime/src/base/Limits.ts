@@ -128,9 +128,11 @@ export const retentionMillis = {
 /** One round of removal takes so many messages, or runs of each type. The next one follows at once. */
 export const removedMax = 2048
 
-/** A removal of runs may take this time, and that of so many reads. After a slower one, the next is smaller, down to `removedMin`. */
+/** A removal of runs is slow if it takes longer than `removalMillis + removalReads * readMillis`. */
 export const removalMillis = 500
 export const removalReads = 4
+
+/** After a slow removal, the next one has fewer runs, down to this number. */
 export const removedMin = 32
 
 /** A finished run whose rows have at most the first size is folded, if its start has at most the second then. Otherwise each step keeps its key. */
@@ -144,9 +146,14 @@ export const removedKeysMax = 500
 export const sweepMillisMin = 1000
 export const sweepMillisMax = 3_600_000
 
-/** If the wall clock jumps by more than the first time, retention believes it only after the second. */
+/** A larger change of the wall clock is a jump. */
 export const clockJumpMillisMin = 60_000
+
+/** Retention follows a jump once it has lasted this long. */
 export const clockJumpPauseMillis = 1_200_000
+
+/** Until then, it reads the clock at this interval. */
+export const clockCheckMillis = 10_000
 
 /** With less memory, the young generation of V8's heap keeps its size. It is small in a container of that size too. */
 export const youngGrowthMemoryBytesMin: number = 1024 ** 3

@@ -9,6 +9,7 @@ import { Transaction } from "@dkv/client"
 import { Effect, Option } from "effect"
 import { hash } from "node:crypto"
 import { Actors } from "../actors/Service.ts"
+import { clockOf } from "../storage/Store.ts"
 import type { Operation } from "../delivery/relay/Operation.ts"
 import * as Problem from "../delivery/relay/Problem.ts"
 import * as Records from "../storage/Records.ts"
@@ -32,7 +33,7 @@ export const firstPayload = Effect.fnUntraced(
         then: {
           payload: Transaction.put(key, JSON.stringify(generated)),
           listing: Transaction.put(
-            layout.finishedWith("idempotencyKeys", sender.nextId()),
+            layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
             Records.encode(listed)
           )
         },

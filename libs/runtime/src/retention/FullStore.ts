@@ -6,11 +6,10 @@ import type { ClientError } from "@dkv/client"
 import { Effect, FiberHandle, Latch } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../base/Limits.ts"
-import type { Store } from "../storage/Store.ts"
+import { clockOf, type Store } from "../storage/Store.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { OwnTimes } from "./OwnTimes.ts"
 import * as Retention from "./Retention.ts"
-import type { SteadyClock } from "./SteadyClock.ts"
 
 export interface Relief {
   /** The same store. A transaction that it refuses for lack of space starts a removal in the background. */
@@ -23,8 +22,7 @@ export interface Relief {
 export const relieve = Effect.fnUntraced(function*(
   store: Store,
   times: Retention.Times | undefined,
-  own: OwnTimes,
-  clock: SteadyClock
+  own: OwnTimes
 ): Effect.fn.Return<Relief, never, Scope.Scope> {
   if (times === undefined) return { store, idle: Effect.void }
   const idle = Latch.makeUnsafe(true)
@@ -47,7 +45,7 @@ export const relieve = Effect.fnUntraced(function*(
       ),
       Effect.ensuring(idle.open)
     )
-  const round = clock.now.pipe(
+  const round = (yield* clockOf(store)).forRemovals.pipe(
     Effect.tap(idle.close),
     Effect.flatMap(removal),
     Effect.andThen(Effect.sleep(Limits.fullSweepMillis))

@@ -1,6 +1,6 @@
 /** Removes finished messages and workflows when their time is over. They are listed by kind in the order of their ends. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Clock, Effect, Option, Stream } from "effect"
+import { Array as Arr, Effect, Option, Stream } from "effect"
 import * as Limits from "../base/Limits.ts"
 import { persistently } from "../base/Retries.ts"
 import * as ShardLocks from "../placement/ShardLocks.ts"
@@ -8,14 +8,13 @@ import { stepsOf } from "../storage/Changes.ts"
 import { type Commits, make as makeCommits, orPersistenceError } from "../storage/Commits.ts"
 import * as Layout from "../storage/Layout.ts"
 import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
+import { clockOf, type Store } from "../storage/Store.ts"
 import * as Time from "../base/Time.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
 import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import * as Runs from "./Runs.ts"
 import * as Discarded from "./Discarded.ts"
-import type { SteadyClock } from "./SteadyClock.ts"
 import { Window } from "./Window.ts"
 
 export type Times = Readonly<Record<Layout.Kind, number>>
@@ -24,13 +23,14 @@ export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
 export const run = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, times: Times, own: OwnTimes, clock: SteadyClock): Effect.fn.Return<void> {
+  function*(store: Store, commits: Commits, times: Times, own: OwnTimes): Effect.fn.Return<void> {
+    const clock = yield* clockOf(store)
     const window = new Window()
     const steps: ReadonlyArray<Effect.Effect<void, Error>> = [
       Discarded.sweep(store),
-      Effect.flatMap(clock.now, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
+      Effect.flatMap(clock.forRemovals, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
       ...kinds.filter((kind) => times[kind] < Infinity).map((kind) =>
-        Effect.flatMap(clock.now, (now) => sweep(store, commits, own, kind, times[kind], now))
+        Effect.flatMap(clock.forRemovals, (now) => sweep(store, commits, own, kind, times[kind], now))
       )
     ]
     yield* Effect.forEach(steps, (step) => Effect.forever(persistently("remove finished messages")(step)), together)
@@ -171,7 +171,7 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const keptMillis = relistAt !== undefined && isAwaited(type)
     ? Infinity
     : Math.max(own.get(type) ?? 0, leastMillis(type))
-  const isKept = run !== undefined && keptMillis > 0 && (yield* Clock.currentTimeMillis) <
+  const isKept = run !== undefined && keptMillis > 0 && (yield* (yield* clockOf(store)).forRemovals) <
       Format.timeOf(Records.exitOf(Records.decode(Option.getOrThrow(replies!)))!.id) + keptMillis
   const isNeeded = run !== undefined && (isKept || (yield* Removal.hasParentInNeed(store, run)))
   if (isNeeded && relistAt === undefined) return 0

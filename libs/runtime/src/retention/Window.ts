@@ -1,5 +1,5 @@
 /**
- * How many runs retention removes at once. All other writes wait behind those, and their cost varies a lot:
+ * How many runs of each type retention removes at once. All other writes wait behind those, and their cost varies a lot:
  *
  *     After a restart, a member has no keys in memory, and reads its disk for each run. 2048 removals then take longer than a lease.
  *

@@ -28,7 +28,7 @@ import * as Inbox from "../delivery/inbox/Inbox.ts"
 import * as FullStore from "../retention/FullStore.ts"
 import * as OwnTimes from "../retention/OwnTimes.ts"
 import * as Retention from "../retention/Retention.ts"
-import * as SteadyClock from "../retention/SteadyClock.ts"
+import * as SteadyClock from "../base/SteadyClock.ts"
 import * as Storage from "../entities/Storage.ts"
 import * as Streams from "../delivery/Streams.ts"
 import * as Waiting from "../delivery/Waiting.ts"
@@ -63,11 +63,11 @@ export const makeStores = Effect.fnUntraced(
   function*(
     { leaseMillis, memoryShare, prefix, runner, sharding }: Checked,
     addressOf: Host.Parts["addressOf"],
-    clock: SteadyClock.SteadyClock
+    clock?: SteadyClock.SteadyClock
   ) {
-    const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix) }
+    const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix), clock }
     const ownTimes = yield* OwnTimes.make(plain)
-    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes, clock)
+    const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes)
     const generator = yield* Snowflake.Generator
     const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
     const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
@@ -121,7 +121,11 @@ export const make = Effect.fnUntraced(function*(
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
   const clock = yield* SteadyClock.make
-  const ids = yield* Effect.provideService(build(Snowflake.layerGenerator), Clock.Clock, clock.forIds)
+  const ids = yield* Effect.provideServiceEffect(
+    build(Snowflake.layerGenerator),
+    Clock.Clock,
+    SteadyClock.forIds(clock)
+  )
   const base = Context.add(ids, ShardingConfig.ShardingConfig, options.sharding)
   const addressOf = (run: Format.Reference): Layout.Address => {
     const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
@@ -168,7 +172,7 @@ export const make = Effect.fnUntraced(function*(
     isReached = yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
-      Retention.run(store, commits, options.runner.retention, ownTimes, clock),
+      Retention.run(store, commits, options.runner.retention, ownTimes),
       Metrics.ofStore(store),
       Metrics.ofUsage(store),
       (yield* Listing.maintain(access, sender.owners)).singleton

@@ -1,5 +1,4 @@
 /** The keys of actors below their prefix. `docs/reference/formats.md` describes them. */
-import { Snowflake } from "effect/cluster"
 import { createHash } from "node:crypto"
 import * as Limits from "../base/Limits.ts"
 
@@ -132,11 +131,6 @@ export class Layout {
 
   finished(kind: Kind, millis: number, id: string): string {
     return `${this.allFinished(kind)}${timePart(millis)}/${idPart(id)}`
-  }
-
-  /** The same with the time of a new id, which does not follow a clock that jumps back. */
-  finishedWith(kind: Kind, id: string): string {
-    return this.finished(kind, Snowflake.timestamp(Snowflake.Snowflake(id)), id)
   }
 
   /** Lists a finished run for its removal, by the name of its workflow. */

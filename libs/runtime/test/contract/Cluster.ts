@@ -16,7 +16,6 @@ import {
 } from "effect/cluster"
 import { Digest } from "effect/crypto"
 import { Options, Runtime } from "../../src/internal.ts"
-import * as SteadyClock from "../../src/retention/SteadyClock.ts"
 import { member, sqlite, type World } from "./Backends.ts"
 
 export interface Process {
@@ -47,7 +46,7 @@ export const backends: Record<"dkv" | "SQLite", Backend> = {
       const { messages, runners } = yield* Runtime.makeStores(options, (run) => ({
         ...entityOf(run),
         shardId: shard(1)
-      }), yield* SteadyClock.make).pipe(
+      })).pipe(
         Effect.provideService(Client.Client, Context.get(context, Client.Client)),
         Effect.provideServiceEffect(Snowflake.Generator, Snowflake.makeGenerator)
       )

@@ -3,6 +3,7 @@ import { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result, Tracer } from "effect"
 import type { Reply } from "effect/cluster"
 import { ActorError } from "../../base/ActorError.ts"
+import { clockOf } from "../../storage/Store.ts"
 import { Blocked } from "../../storage/encoding/Blocked.ts"
 import * as Codecs from "../../storage/encoding/Codecs.ts"
 import { type Outcome, titleOf } from "../../storage/encoding/Message.ts"
@@ -94,7 +95,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     const listed: Records.Finished = { keys: [resultKey.slice(layout.prefix.length)], step: job.message.step }
     changes.writes
       .set(resultKey, Buffer.from(answer))
-      .set(layout.finishedWith(kind, sender.nextId()), Records.encode(listed))
+      .set(layout.finished(kind, (yield* clockOf(sender.store)).forRecords(), sender.nextId()), Records.encode(listed))
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGate + 1, bytes: turn.bytes })

@@ -6,6 +6,9 @@
  * Read `Phase.ts` first. `Following.ts` has the replay, `Attempts.ts` and `Waits.ts` the work of a step, and `Ending.ts`
  * the way to the end. `journal/Format.ts` explains the fields of an entry. `test/workflows/core` has transcripts.
  *
+ * Three parts surround the core. A _driver_ runs the body, and reports `Rest` when that cannot go on without a result. The
+ * _runtime_ (`pass/`) carries out the actions. The _owner_ (`owner/`) loads the journal, and commits its entries.
+ *
  * A step can end early in three ways. The body _drops_ one that it no longer waits for, such as the loser of a race. The core
  * _cuts_ one off, and it then has no result. It _aborts_ one that may still return something, as after the input `Stop`.
  */

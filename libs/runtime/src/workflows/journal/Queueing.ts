@@ -7,7 +7,7 @@ import * as Changes from "../../storage/Changes.ts"
 import { orPersistenceError } from "../../storage/Commits.ts"
 import type { Address, Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
-import type { Store } from "../../storage/Store.ts"
+import { clockOf, type Store } from "../../storage/Store.ts"
 import * as Format from "./Format.ts"
 import { type Access, startsInCommit } from "./Requests.ts"
 
@@ -38,6 +38,7 @@ export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Acce
   const limit = Limits.unreadEvents[classOf(event)]
   if (limit === undefined) return yield* refuse("TooLarge", tooLarge(bytes))
   const receipt = layout.result(address, JSON.stringify([name, idempotencyKey]))
+  const clock = yield* clockOf(store)
   const transaction = yield* Changes.current
   if (transaction?.handler !== undefined) {
     transaction.handler.hasSent = true
@@ -57,7 +58,7 @@ export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Acce
       const listed: Records.Finished = { keys: [receipt.slice(layout.prefix.length)], step }
       changes.expected.set(receipt, found.receiptRevision)
       changes.writes.set(receipt, Buffer.from(found.runId))
-      changes.writes.set(layout.finishedWith("idempotencyKeys", event.id), Records.encode(listed))
+      changes.writes.set(layout.finished("idempotencyKeys", clock.forRecords(), event.id), Records.encode(listed))
     }
     if (transaction !== undefined) return fill(transaction)
     if (yield* commits.attempt(fill)) return

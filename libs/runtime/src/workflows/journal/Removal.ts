@@ -1,14 +1,14 @@
 /** Removes a finished run. */
 import * as Records from "../../storage/Records.ts"
 import { type ClientError, Transaction } from "@dkv/client"
-import { Clock, Effect, Option, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Stored from "../../storage/Stored.ts"
 import { isFull } from "../../base/Retries.ts"
 import { type Commits, orPersistenceError } from "../../storage/Commits.ts"
 import { stepsOf } from "../../storage/Changes.ts"
 import type { Entity } from "../../storage/Layout.ts"
-import type { Store } from "../../storage/Store.ts"
+import { clockOf, type Store } from "../../storage/Store.ts"
 import * as Folded from "./Folded.ts"
 import * as Format from "./Format.ts"
 import * as Requests from "./Requests.ts"
@@ -112,12 +112,13 @@ export const removeSteps = Effect.fnUntraced(
  */
 export const mark = Effect.fnUntraced(
   function*(
-    { client, layout }: Store,
+    store: Store,
     runs: ReadonlyArray<{ readonly entity: Entity; readonly requestId: string }>,
     millis: number
   ) {
     if (runs.length === 0) return
-    const end = (yield* Clock.currentTimeMillis) + millis
+    const { client, layout } = store
+    const end = (yield* clockOf(store)).forRecords() + millis
     // A key may be listed twice, if its run was restarted or replaced.
     const distinct = new Map(runs.map(({ entity, requestId }) => [layout.removed(entity), requestId]))
     const steps = [...distinct].flatMap(([key, requestId]) => [

@@ -5,6 +5,7 @@
 import type { ClientError } from "@dkv/client"
 import { Clock, Context, Effect, Exit, Option, Stream } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import { clockOf } from "../../storage/Store.ts"
 import type { Entity } from "../../storage/Layout.ts"
 import * as Stored from "../../storage/Stored.ts"
 import { persistently } from "../../base/Retries.ts"
@@ -142,7 +143,9 @@ const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }
   const found = yield* Requests.find(store, child)
   if (found?.result?._tag !== "Complete") return
   const endedAt = Format.timeOf(found.replyId!)
-  if ((yield* Clock.currentTimeMillis) < endedAt + (yield* keptMillisOf(Format.nameOf(child)))) return
+  const dueAt = endedAt + (yield* keptMillisOf(Format.nameOf(child)))
+  // Only a child that seems due waits after a jump of the clock.
+  if ((yield* Clock.currentTimeMillis) < dueAt || (yield* (yield* clockOf(store)).forRemovals) < dueAt) return
   if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
   yield* Removal.remove(store, commits, found.start, found.replied)
 })
