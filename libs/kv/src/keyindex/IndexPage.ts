@@ -82,6 +82,14 @@ export class IndexPage implements Range, Summary {
     return gap
   }
 
+  /** A part of this gap. Its number of keys is known only if the whole has none. */
+  part(range: Range): IndexPage {
+    const gap = new IndexPage(range)
+    gap.hasSummary = this.hasSummary && this.live === 0
+    if (gap.hasSummary) gap.count(0, this.newest, this.resized, this.largest)
+    return gap
+  }
+
   /** Its memory. */
   get size(): number {
     return Limits.indexPageOverheadBytes + this.from.length + this.bytes.length

@@ -120,8 +120,8 @@ export class KeyIndex {
     const gap = this.pages.at(position)!
     if (gap.isLoaded || gap.to < range.to) throw new Error("the index has rows of this range already")
     const pages = divide(range, rows)
-    if (gap.from < range.from) pages.unshift(new IndexPage({ from: gap.from, to: range.from }))
-    if (range.to < gap.to) pages.push(new IndexPage({ from: range.to, to: gap.to }))
+    if (gap.from < range.from) pages.unshift(gap.part({ from: gap.from, to: range.from }))
+    if (range.to < gap.to) pages.push(gap.part({ from: range.to, to: gap.to }))
     this.replace(position, 1, pages)
     this.mergeAround(position, position + pages.length - 1)
   }
@@ -169,7 +169,10 @@ export class KeyIndex {
           if (visitor.visit(entry.read(page.prefix, page.bytes, offset))) continue
           return { rest: restFrom(reverse ? entry.key() : `${entry.key()}\0`), isAtGap: false, steps }
         }
-      } else if (!page.isLoaded) page.isUsed = true
+      } else if (!page.isLoaded) {
+        // Its summary has saved a read, so `trim` should keep it.
+        page.isUsed = true
+      }
       if (position === last) return { rest: nothing, isAtGap: false, steps }
     }
   }
@@ -206,7 +209,7 @@ export class KeyIndex {
       const high = this.pages.at(position + 1)!
       if (low.isLoaded !== high.isLoaded || low.length + high.length > Limits.indexPageBytes / 4) continue
       if (low.hasSummary !== high.hasSummary || (low.hasSummary && low.live + high.live > gapKeysMax)) continue
-      // A queue has many deleted keys before its head. A read passes their gap only while no key in it exists.
+      // A queue has many deleted keys before its head. A read can skip their gap, unless it is joined with one that has keys.
       if (!low.isLoaded && low.hasSummary && (low.live === 0) !== (high.live === 0)) continue
       const page = low.isLoaded
         ? new IndexPage({ from: low.from, to: high.to }, [...low.rows(), ...high.rows()])

@@ -22,9 +22,9 @@ export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number
   rows.filling.withPermit(fillEach(rows, [range], reverse, rowsMax))
 
 /**
- * The same for the applier, which must not wait behind readers. The reads of its ranges run together.
+ * The same for several ranges together, and without a permit: the applier must not wait behind readers.
  *
- * Another read may load a part of a gap meanwhile. The rows from there on are then dropped.
+ * Another read may load a part of a gap meanwhile. Then only the part before that one is filled.
  */
 export const fillEach = (
   rows: Rows,

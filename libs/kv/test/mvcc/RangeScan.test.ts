@@ -117,12 +117,18 @@ describe("a range", () => {
       let scanned = 0
       const scan: typeof storage.service.scan = (options) =>
         Effect.map(storage.service.scan(options), (rows) => (scanned += rows.length, rows))
-      const kv = yield* open({ ...storage.service, scan }, { indexBytesMax: 100_000 })
+      const kv = yield* open({ ...storage.service, scan }, { indexBytesMax: 100_000, level: 3 })
       yield* kv.apply([put(".before", ""), ...puts(5000), del(named(0), named(4990))])
       for (let round = 0; round < 300; round++) {
         if (round === 50) scanned = 0
         yield* kv.apply(Array.from({ length: 50 }, (_, at) => put(`other${named(50 * round + at)}`, "")))
         yield* kv.reader.read([range(`other${named(50 * round)}`, "p")])
+        if (round === 250) {
+          const success = [{ _tag: "Delete", key: bytes(named(100)), end: bytes(named(4000)) }] as const
+          yield* kv.applyBytes([
+            Command.encodeTransaction({ _tag: "Transaction", conditions: [], success, failure: [] })
+          ])
+        }
         assert.include(yield* kv.show(range("/", "0", { limit: 1 })), named(4990))
       }
       assert.isBelow(scanned, 2000)
