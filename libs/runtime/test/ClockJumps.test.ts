@@ -113,6 +113,32 @@ test("a round that begins during a jump does not run the child of the last round
     assert.strictEqual(orders, 1)
   })))
 
+for (const repeats of [false, true]) {
+  for (const direction of ["ahead", "behind"]) {
+    test(
+      `an early event${repeats ? " that repeats" : ""} outlasts a clock that is far ${direction}`,
+      () =>
+        withWallClock(Effect.fnUntraced(function*(advance) {
+          const Paid = Workflows.event("Paid", { repeats })
+          const { process } = yield* Observed.make
+          let isPaid = false
+          const { run } = yield* process(
+            Order.toLayer(() => Effect.map(Workflows.wait(Paid), () => void (isPaid = true)))
+          )
+          const jump = (millis: number) =>
+            Effect.andThen(Effect.sync(() => advance(millis)), Effect.sleep("70 seconds"))
+          if (direction === "behind") yield* jump(-10 * week)
+          yield* run(Workflows.emit(Order, "one", Paid, undefined))
+          yield* Effect.andThen(Effect.sleep("5 seconds"), jump(10 * week))
+          if (direction === "ahead") yield* jump(-10 * week)
+          yield* Effect.andThen(run(Order.execute({}, { discard: true })), Effect.sleep("5 seconds"))
+          assert.isTrue(isPaid)
+        })),
+      200_000
+    )
+  }
+}
+
 const withJumps = (
   name: string,
   body: (
@@ -130,15 +156,18 @@ const withJumps = (
     }).pipe(Effect.provide(Logger.layer([]))))
 
 withJumps(
-  "a new time counts once it has lasted, also on a laptop that sleeps again",
+  "a jump counts once it has lasted, and a second one within that time has to last by itself",
   Effect.fnUntraced(function*(clock, advance, pass) {
     advance(week)
-    const reading = yield* Effect.forkChild(clock.forRemovals, { startImmediately: true })
+    const reading = yield* Effect.forkChild(clock.afterJump, { startImmediately: true })
     yield* pass(Limits.clockJumpPauseMillis - 1)
     assert.isUndefined(reading.pollUnsafe())
     advance(week)
     yield* pass(1)
-    assert.deepStrictEqual(reading.pollUnsafe(), Exit.succeed(yield* Clock.currentTimeMillis))
+    assert.deepStrictEqual(reading.pollUnsafe(), Exit.succeed((yield* Clock.currentTimeMillis) - week))
+    const second = yield* Effect.forkChild(clock.afterJump, { startImmediately: true })
+    yield* pass(Limits.clockJumpPauseMillis)
+    assert.deepStrictEqual(second.pollUnsafe(), Exit.succeed(yield* Clock.currentTimeMillis))
   })
 )
 
@@ -150,7 +179,7 @@ withJumps(
     advance(-week)
     yield* pass(3_600_000)
     advance(week)
-    assert.isUndefined((yield* Effect.forkChild(clock.forRemovals, { startImmediately: true })).pollUnsafe())
+    assert.isUndefined((yield* Effect.forkChild(clock.afterJump, { startImmediately: true })).pollUnsafe())
     advance(-week)
     assert.strictEqual(clock.forRecords(), yield* Clock.currentTimeMillis)
   })

@@ -92,3 +92,14 @@ it.for([["pro", true], ["trial", false]] as const)(
     expect(log().includes("keeps its first key")).toBe(warns)
   }
 )
+
+it("an event whose run never starts is dropped with a warning", async () => {
+  const log = spyOnLog()
+  const Flow = flowOf((run) => run.wait(Note))
+  const app = await open({ workflows: [Flow] })
+  await app.emit(Flow, "mistyped", Note, "first")
+  await app.skip("29 days")
+  expect(log()).not.toContain("dropped")
+  await app.skip("2 days")
+  expect(log()).toContain("are dropped (Note): that run has not started within 30 days")
+})

@@ -11,11 +11,13 @@ import { Clock, Effect } from "effect"
 import * as Limits from "./Limits.ts"
 import * as Time from "./Time.ts"
 
-/** Times are in milliseconds since 1970. */
+/** Times are in milliseconds since 1970. A jump is in doubt until it has lasted for `Limits.clockJumpPauseMillis`. */
 export interface SteadyClock {
-  /** The time of the wall clock. After a jump ahead, it waits until the clock is back, or until the jump has lasted. */
-  readonly forRemovals: Effect.Effect<number>
-  /** The time from which the age of a new record counts. It ignores a jump back until that has lasted. */
+  /** What is due at this time can be removed. It ignores a jump ahead that is in doubt. */
+  readonly forRemovals: () => number
+  /** The same, but it first waits until such a jump is over or has lasted. */
+  readonly afterJump: Effect.Effect<number>
+  /** The time from which the age of a new record counts. It ignores a jump back that is in doubt. */
   readonly forRecords: () => number
 }
 
@@ -27,27 +29,39 @@ export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
   let readAt = Monotonic.millis(clock)
   /** The wall clock less the monotonic one. Only a jump changes that quickly. */
   let offset = clock.currentTimeMillisUnsafe() - readAt
-  /** The size of a jump that has not lasted yet, or 0. */
+  /** The size of the jump that is in doubt, or 0. */
   let jump = 0
+  /** The least size that it has had. If the clock jumps again meanwhile, only this part has lasted. */
+  let least = 0
   let lasted = 0
   let isLogged = false
 
   const readWall = (): number => {
     const wall = clock.currentTimeMillisUnsafe()
     const elapsed = Monotonic.millis(clock)
-    const found = wall - elapsed - offset
-    // The clock may have been right between two reads that are far apart.
-    lasted = Math.sign(found) === Math.sign(jump) ? lasted + Math.min(elapsed - readAt, Limits.clockCheckMillis) : 0
+    let found = wall - elapsed - offset
+    const goesOn = Math.sign(found) === Math.sign(jump)
+    // The clock may have been right between two reads that are far apart. So only a part of a long interval counts.
+    lasted = goesOn ? lasted + Math.min(elapsed - readAt, Limits.clockCheckMillis) : 0
     readAt = elapsed
-    jump = Math.abs(found) > Limits.clockJumpMillisMin && lasted < Limits.clockJumpPauseMillis ? found : 0
+    if (!goesOn || Math.abs(found) < Math.abs(least)) least = found
+    if (lasted >= Limits.clockJumpPauseMillis) {
+      offset += least
+      found -= least
+      least = found
+      lasted = 0
+    }
+    jump = Math.abs(found) > Limits.clockJumpMillisMin ? found : 0
     offset += found - jump
     return wall
   }
 
-  const isAhead = (): boolean => jump > 0
-  const forRemovals = Effect.gen(function*() {
-    let wall = readWall()
-    for (; isAhead(); wall = readWall()) {
+  const forRemovals = (): number => Math.floor(readWall() - Math.max(jump, 0))
+  const afterJump = Effect.gen(function*() {
+    let now = forRemovals()
+    const before = offset
+    const isInDoubt = (): boolean => jump > 0 && offset === before
+    for (; isInDoubt(); now = forRemovals()) {
       if (!isLogged) {
         isLogged = true
         yield* Effect.logInfo(
@@ -58,18 +72,18 @@ export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
       yield* Effect.sleep(Limits.clockCheckMillis)
     }
     isLogged = false
-    return Math.floor(wall)
+    return now
   })
-  return { forRemovals, forRecords: () => Math.floor(readWall() - Math.min(jump, 0)) }
+  return { forRemovals, afterJump, forRecords: () => Math.floor(readWall() - Math.min(jump, 0)) }
 })
 
 /** Follows each jump at once. */
 export const following = (clock: Clock.Clock): SteadyClock => {
   const now = (): number => Math.floor(clock.currentTimeMillisUnsafe())
-  return { forRemovals: Effect.sync(now), forRecords: now }
+  return { forRemovals: now, afterJump: Effect.sync(now), forRecords: now }
 }
 
-/** For Effect's generator of ids, which reads only this. The age of a run or a reply counts from the time in its id. */
+/** For Effect's generator of ids, which calls only `currentTimeMillisUnsafe`. The age of a run or a reply counts from the time in its id. */
 export const forIds = ({ forRecords }: SteadyClock): Effect.Effect<Clock.Clock> =>
   Effect.map(Clock.Clock, (clock) => Object.assign(Object.create(clock), { currentTimeMillisUnsafe: forRecords }))
 

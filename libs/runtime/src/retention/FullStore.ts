@@ -45,7 +45,7 @@ export const relieve = Effect.fnUntraced(function*(
       ),
       Effect.ensuring(idle.open)
     )
-  const round = (yield* clockOf(store)).forRemovals.pipe(
+  const round = Effect.sync((yield* clockOf(store)).forRemovals).pipe(
     Effect.tap(idle.close),
     Effect.flatMap(removal),
     Effect.andThen(Effect.sleep(Limits.fullSweepMillis))

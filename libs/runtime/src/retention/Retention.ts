@@ -28,9 +28,9 @@ export const run = Effect.fnUntraced(
     const window = new Window()
     const steps: ReadonlyArray<Effect.Effect<void, Error>> = [
       Discarded.sweep(store),
-      Effect.flatMap(clock.forRemovals, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
+      Effect.flatMap(clock.afterJump, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
       ...kinds.filter((kind) => times[kind] < Infinity).map((kind) =>
-        Effect.flatMap(clock.forRemovals, (now) => sweep(store, commits, own, kind, times[kind], now))
+        Effect.flatMap(clock.afterJump, (now) => sweep(store, commits, own, kind, times[kind], now))
       )
     ]
     yield* Effect.forEach(steps, (step) => Effect.forever(persistently("remove finished messages")(step)), together)
@@ -171,7 +171,7 @@ const removeWorkflow = Effect.fnUntraced(function*(
   const keptMillis = relistAt !== undefined && isAwaited(type)
     ? Infinity
     : Math.max(own.get(type) ?? 0, leastMillis(type))
-  const isKept = run !== undefined && keptMillis > 0 && (yield* (yield* clockOf(store)).forRemovals) <
+  const isKept = run !== undefined && keptMillis > 0 && (yield* clockOf(store)).forRemovals() <
       Format.timeOf(Records.exitOf(Records.decode(Option.getOrThrow(replies!)))!.id) + keptMillis
   const isNeeded = run !== undefined && (isKept || (yield* Removal.hasParentInNeed(store, run)))
   if (isNeeded && relistAt === undefined) return 0

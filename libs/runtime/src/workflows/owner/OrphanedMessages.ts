@@ -5,6 +5,7 @@ import * as Limits from "../../base/Limits.ts"
 import { persistently } from "../../base/Retries.ts"
 import type { Address } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
+import { clockOf } from "../../storage/Store.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as Requests from "../journal/Requests.ts"
@@ -16,20 +17,42 @@ export const keepEvents = Effect.fnUntraced(function*({ journal, rows, shared, w
   const { client, layout } = shared.store
   if (journal.events.size + journal.unread.size === 0 && journal.head === undefined) return
   const isLate = Option.isSome(yield* persistently("read a workflow")(client.get(layout.removed(address))))
-  const now = yield* Clock.currentTimeMillis
+  const wall = yield* Clock.currentTimeMillis
+  const now = (yield* clockOf(shared.store)).forRemovals()
+  const dropped: Array<string> = []
   let wakeAt: number | undefined
   for (const event of [...journal.events.values(), ...journal.unread.all]) {
-    const end = event.sentAt + Limits.earlyEventMillis
-    if (!isLate && end > now) wakeAt = Math.min(wakeAt ?? end, end)
-    else if ("id" in event) writer.add({ fill: (changes) => rows.removeUnread(changes, event) })
+    // The time in an id ignores a jump back.
+    const sentAt = Math.max(event.sentAt, Format.timeOf("id" in event ? event.id : event.requestId))
+    const end = sentAt + Limits.earlyEventMillis
+    if (!isLate && end > now) {
+      // Alarms follow the wall clock. During a jump ahead, one at `end` would ring again and again.
+      wakeAt = Math.min(wakeAt ?? Infinity, end > wall ? end : wall + Limits.clockJumpPauseMillis)
+      continue
+    }
+    if ("id" in event) writer.add({ fill: (changes) => rows.removeUnread(changes, event) })
     else writer.add({ fill: (changes) => rows.removeEvent(changes, event.name) })
+    if (!Format.isControl(event.name) && !event.name.startsWith(Format.clockPrefix)) dropped.push(event.name)
   }
   yield* writer.commit((changes) => {
     const alarm = rows.setAlarm(changes, wakeAt)
     if (alarm !== undefined) rows.putHead(changes, { alarm })
     else changes.writes.set(layout.keyed(address, "head", ""), undefined)
   })
+  if (dropped.length > 0) yield* warnOfDropped(address, dropped, isLate)
 })
+
+const warnOfDropped = (address: Address, events: ReadonlyArray<string>, isLate: boolean): Effect.Effect<void> => {
+  const names = [...new Set(events)].slice(0, Limits.largestTypesShown).join(", ")
+  const reason = isLate
+    ? "that run has finished and was removed"
+    : `that run has not started within ${Limits.earlyEventMillis / 86_400_000} days. Check the key that the sender uses`
+  return Effect.logWarning(
+    `events for the workflow ${
+      Format.nameOf(address)
+    } with the id ${address.entityId} are dropped (${names}): ${reason}`
+  )
+}
 
 /** A sleep of layout 1 is a message of its own. It becomes an event for its run. */
 export const endClock = Effect.fnUntraced(function*(shared: Shared, message: InboxEntry) {

@@ -144,8 +144,12 @@ const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }
   if (found?.result?._tag !== "Complete") return
   const endedAt = Format.timeOf(found.replyId!)
   const dueAt = endedAt + (yield* keptMillisOf(Format.nameOf(child)))
-  // Only a child that seems due waits after a jump of the clock.
-  if ((yield* Clock.currentTimeMillis) < dueAt || (yield* (yield* clockOf(store)).forRemovals) < dueAt) return
+  const clock = yield* clockOf(store)
+  if (clock.forRemovals() < dueAt) {
+    if ((yield* Clock.currentTimeMillis) < dueAt) return
+    // Only a jump of the clock has made the child due. The parent waits to see whether the jump lasts.
+    if ((yield* clock.afterJump) < dueAt) return
+  }
   if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
   yield* Removal.remove(store, commits, found.start, found.replied)
 })
