@@ -8,6 +8,7 @@ import { Workflow } from "effect/workflow"
 import * as Limits from "../src/base/Limits.ts"
 import { Actor, Workflows } from "../src/index.ts"
 import * as SteadyClock from "../src/base/SteadyClock.ts"
+import * as Time from "../src/base/Time.ts"
 import { withWallClock } from "./contract/Backends.ts"
 import * as Observed from "./Observed.ts"
 import { test } from "./Virtual.ts"
@@ -184,3 +185,12 @@ withJumps(
     assert.strictEqual(clock.forRecords(), yield* Clock.currentTimeMillis)
   })
 )
+
+it.effect("a simulation that skips time also ignores a jump (programs, seed 40438)", () =>
+  withWallClock(Effect.fnUntraced(function*(advance) {
+    const program = yield* Clock.Clock
+    const clock = yield* Effect.provideService(SteadyClock.make, Time.Skipping, { program, unskipped: (one) => one })
+    const before = clock.forRemovals()
+    advance(week)
+    assert.strictEqual(clock.forRemovals(), before)
+  })))

@@ -7,7 +7,7 @@
  * A process has one such clock from its start, because it may take retention over during a jump.
  */
 import { Monotonic } from "@dkv/protocol"
-import { Clock, Effect } from "effect"
+import { Clock, Duration, Effect } from "effect"
 import * as Limits from "./Limits.ts"
 import * as Time from "./Time.ts"
 
@@ -22,10 +22,9 @@ export interface SteadyClock {
 }
 
 export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
-  const skipping = yield* Time.Skipping
-  const clock = skipping?.program ?? (yield* Clock.Clock)
+  const clock = (yield* Time.Skipping)?.program ?? (yield* Clock.Clock)
   // A test sets its clock on purpose.
-  if (skipping !== undefined || Time.isTestClock(clock)) return following(clock)
+  if (Time.isTestClock(clock)) return following(clock)
   let readAt = Monotonic.millis(clock)
   /** The wall clock less the monotonic one. Only a jump changes that quickly. */
   let offset = clock.currentTimeMillisUnsafe() - readAt
@@ -69,7 +68,7 @@ export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
             "If the time is wrong, correct it before then"
         )
       }
-      yield* Effect.sleep(Limits.clockCheckMillis)
+      yield* clock.sleep(Duration.millis(Limits.clockCheckMillis))
     }
     isLogged = false
     return now
