@@ -30,7 +30,6 @@ import { AccessDraft } from "../users/AccessDraft.ts"
 
 /** Before a batch runs, the first rows of so many of its ranges are loaded into the index. The others are loaded when needed. */
 const loadedRangesMax = 512
-const loadedRangeRowsMax = 32
 
 /** What is left of a delete in slices (`Removal.ts`). */
 export interface Removal {
@@ -170,7 +169,7 @@ export class Draft implements Unpublished, StoreCommand.Draft {
     this.missing = []
     this.wanted = []
     const ranges = this.ranges.splice(0)
-    if (ranges.length > 0) yield* IndexLoader.fillEach(this.rows, ranges, false, loadedRangeRowsMax)
+    if (ranges.length > 0) yield* IndexLoader.fillEach(this.rows, ranges, false, IndexLoader.shortRowsMax)
     for (const [at, row] of (yield* this.rows.stored(missing.map(({ key }) => key))).entries()) missing[at]!.row = row
     yield* Values.load(this.rows, wanted)
     for (const one of [...missing, ...wanted]) {

@@ -17,9 +17,12 @@ import type { Rows } from "./Rows.ts"
  */
 const readsMax = 32
 
+/** The first read of a range asks for at most so many rows. Most ranges have fewer, and many short reads can run at a time. */
+export const shortRowsMax = 32
+
 /** Loads up to `rowsMax` rows at the start of the range, or at its end, if the index has a gap there. It waits for a permit. */
 export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number): Effect.Effect<void, Failure> =>
-  rows.filling.withPermit(fillEach(rows, [range], reverse, rowsMax))
+  rows.filling[rowsMax <= shortRowsMax ? "short" : "long"].withPermit(fillEach(rows, [range], reverse, rowsMax))
 
 /**
  * The same for several ranges together, and without a permit: the applier must not wait behind readers.

@@ -131,7 +131,9 @@ class Walk {
     const { reverse, revision, rows } = this
     if (this.stop.isAtGap) {
       // A few more because of tombstones.
-      this.loaded = Math.max(2 * this.loaded, wanted + 8)
+      this.loaded = this.loaded === 0
+        ? Math.min(IndexLoader.shortRowsMax, wanted + 8)
+        : Math.max(2 * this.loaded, wanted + 8)
       const isApplier = revision > rows.revision
       yield* isApplier
         ? IndexLoader.fillEach(rows, [this.stop.rest], reverse, this.loaded)

@@ -54,7 +54,10 @@ export class Rows {
    */
   replacements = 0
   /** Only a few readers fill gaps at a time. Many may want the same one, and the later ones then find it loaded. */
-  readonly filling: Semaphore.Semaphore = Semaphore.makeUnsafe(3)
+  readonly filling: Record<"short" | "long", Semaphore.Semaphore> = {
+    short: Semaphore.makeUnsafe(16),
+    long: Semaphore.makeUnsafe(3)
+  }
 
   constructor(storage: Storage.Reader, behind: WriteBehind, index: KeyIndex, cache: RowCache) {
     this.storage = storage

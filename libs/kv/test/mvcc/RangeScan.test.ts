@@ -111,6 +111,20 @@ describe("a range", () => {
       }))
   }
 
+  it.effect("with few keys is read together with many others, as when a runner takes its shards", () =>
+    Effect.gen(function*() {
+      const { service } = new MapStorage()
+      let begun = 0
+      let isHeld = false
+      const scan: typeof service.scan = (options) => isHeld ? (begun++, Effect.never) : service.scan(options)
+      const kv = yield* open({ ...service, scan }, { indexBytesMax: 0 })
+      yield* kv.apply(puts(200))
+      isHeld = true
+      for (let at = 0; at < 200; at += 2) yield* Effect.forkChild(kv.reader.read([range(named(at), named(at + 2))]))
+      yield* turns(200)
+      assert.strictEqual(begun, 16)
+    }))
+
   it.effect("finds the head of a queue without reading its deleted keys again and again", () =>
     Effect.gen(function*() {
       const storage = new MapStorage()
