@@ -82,3 +82,22 @@ it.each([
 it("a deploy that removes an event blocks the run, because a later one would take its record", async () => {
   expect((await deployed(inTurn(emit, 5, 7), inTurn(emit, 7))).status).toBe("blocked")
 })
+
+const payAndShip: Code = async (run) => (await call(run, 5), run.step("ship", () => {}))
+
+it("an added step that may pass a call by blocks the run, although a later call fits its record (programs, seed 40550)", async () => {
+  const next: Code = async (run) => {
+    if (!await run.step("is free", () => true)) await call(run, 5)
+    await run.step("ship", () => {})
+    await call(run, 9)
+  }
+  expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "blocked" })
+})
+
+it("an added step may change the payload of a recorded call", async () => {
+  const next: Code = async (run) => {
+    await call(run, await run.step("has a discount", () => true) ? 4 : 5)
+    await run.step("ship", () => {})
+  }
+  expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "completed" })
+})

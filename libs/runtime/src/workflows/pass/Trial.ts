@@ -27,11 +27,20 @@ import { Samples } from "./Samples.ts"
  *
  * It counts as added only if the body takes all recorded steps with each sample. A sample that the body refuses with an error,
  * before any later recorded step, shows nothing. So a check such as `if (!await step("screen")) throw …` can be added.
+ *
+ * Calls with one target share a name. So a later call may take the record of one that the body has passed by:
+ *
+ *     journal:  add(5), step "ship"
+ *     code:     if (!await step("is free")) add(5); step("ship"); add(9)
+ *
+ * That shows in its payload, if another sample gives the recorded one. A payload with the time in it never matches, and shows nothing.
  */
 export const check = Effect.fnUntraced(
   function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Report> {
     const samples = new Samples()
     const added = new Set<string>()
+    const matched = new Set<string>()
+    const replaced = new Set<string>()
     let isReordered = false
     let shifted: Report["shifted"]
     let fits = false
@@ -42,6 +51,9 @@ export const check = Effect.fnUntraced(
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
+      for (const key of round.matched) matched.add(key)
+      for (const key of round.replaced) replaced.add(key)
+      if (!replaced.isDisjointFrom(matched)) return unfit(round.mismatch!)
       fits = true
       isReordered ||= round.isReordered
       shifted ??= round.state.payloads.shifted
@@ -167,6 +179,10 @@ class Round<A> {
   blocked: string | undefined
   /** The step that was missing when a sample last led the body to a later recorded one. */
   passed: Format.Entry | undefined
+  /** The recorded steps that the body has taken after a sample, with their payloads. */
+  readonly matched = new Set<string>()
+  /** Those that it has passed by, and then taken with other payloads. */
+  readonly replaced = new Set<string>()
   private readonly context: Context.Context<never>
   /** The mismatch before the first sample. What follows a sample would mislead. */
   private first: string | undefined
@@ -238,16 +254,20 @@ class Round<A> {
 
   private input(input: Input): void {
     if (input._tag === "Rest") return this.onRest()
-    if (input._tag === "Ask" && this.pretended.size > 0) this.notePassing(Format.keyOf(input.request))
+    if (input._tag === "Ask" && this.pretended.size > 0) this.notePassing(input.request)
     if (input._tag === "Ask" || input._tag === "Drop") Core.step(this.state, input, 0, 0)
     else if (input._tag === "BodyEnded") this.end = input.end
     else if (input._tag === "Drain" && input.outcome._tag === "Blocked") this.blocked ??= input.outcome.reason
     this.body.fibers.poke()
   }
 
-  private notePassing(key: string): void {
+  private notePassing(request: Step["request"]): void {
+    const key = Format.keyOf(request)
     const entry = this.state.journal.entries.get(key)
     const missing = this.state.cursor.missing(false)
     if (entry !== undefined && (entry.position ?? Infinity) > (missing?.position ?? Infinity)) this.passed = missing
+    if (entry?.digest === undefined) return
+    if (entry.digest === request.digest) this.matched.add(key)
+    else if (entry === this.passed) this.replaced.add(key)
   }
 }
