@@ -70,6 +70,24 @@ it("each emit of a run is an event of its own, and one that is dropped is logged
   expect(logged()).toContain("is dropped")
 })
 
+it.for([["one run", [["a", "b"]]], ["two runs", [["a"], ["b"]]]] as const)(
+  "an event that is dropped is logged, if two come at once from %s (programs, seed 40520)",
+  async ([, senders]) => {
+    const logged = logOf()
+    const Named = event<string>("Named")
+    const Other = otherOf((run) => run.wait(Named))
+    const Flow = flowOf(async (run) => {
+      await run.sleep("pause", "1 hour")
+      await Promise.all(senders[Number(run.key)]!.map((name) => run.emit(Other, "a", Named, name)))
+    })
+    const app = await open({ workflows: [Flow, Other] })
+    for (const at of senders.keys()) await app.start(Flow, { id: String(at) })
+    await app.skip("2 hours")
+    expect(await app.execute(Other, { id: "a", round: 1 })).toMatch(/^[ab]$/)
+    expect(logged()).toContain("is dropped")
+  }
+)
+
 it("a step that only a stray branch awaits does not begin, and is logged for each run", async () => {
   const logged = logOf()
   let mails = 0

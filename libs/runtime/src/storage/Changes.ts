@@ -12,6 +12,8 @@ export interface Keyed {
   readonly requestId: string
   readonly keys: ReadonlyArray<string>
   readonly value: Uint8Array
+  /** Runs after the commit, if another request has taken the key first. */
+  readonly onDropped?: Effect.Effect<void> | undefined
 }
 
 /** The handler of an actor. Mutable. */
@@ -72,6 +74,8 @@ export class Changes {
   /** They become writes when the handler has ended. */
   appended: Array<Appended> | undefined
   isOpen = true
+  /** Requests whose key an earlier one of this commit has. */
+  private duplicates: Array<Keyed> | undefined
   private ranges: Array<Range & { readonly keysMax: number }> | undefined
 
   constructor(parent?: Changes, handler?: Handler) {
@@ -122,6 +126,18 @@ export class Changes {
     })
   }
 
+  /** The first request with a key counts. */
+  addKeyed(key: string, request: Keyed): void {
+    if (this.chain.some(({ keyed }) => keyed.has(key))) (this.duplicates ??= []).push(request)
+    else this.keyed.set(key, request)
+  }
+
+  /** The requests that the commit has not written. `results` are those of `toTransaction`, whose last steps are the requests. */
+  dropped(results: Readonly<Record<string, unknown>>): ReadonlyArray<Keyed> {
+    const outcomes = Object.values(results).slice(-this.keyed.size) as Array<{ readonly succeeded: boolean }>
+    return [...this.keyed.values()].filter((_, at) => !outcomes[at]!.succeeded).concat(this.duplicates ?? [])
+  }
+
   /** No later write of the commit may lie in this range. */
   removeRange({ from, to }: Range, keysMax: number): void {
     for (const key of this.writes.keys()) if (key >= from && key < to) this.writes.delete(key)
@@ -156,7 +172,8 @@ export class Changes {
 
   moveTo(parent: Changes): void {
     for (const [key, value] of this.writes) parent.writes.set(key, value)
-    for (const [key, keyed] of this.keyed) parent.keyed.set(key, keyed)
+    for (const [key, keyed] of this.keyed) parent.addKeyed(key, keyed)
+    if (this.duplicates !== undefined) (parent.duplicates ??= []).push(...this.duplicates)
     if (this.appended !== undefined) parent.appended = [...parent.appended ?? [], ...this.appended]
     if (this.ranges !== undefined) (parent.ranges ??= []).push(...this.ranges)
     parent.removals.push(...this.removals)

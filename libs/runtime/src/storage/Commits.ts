@@ -65,10 +65,11 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
     const excess = Changes.excessOf(changes.size)
     if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
     const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
-    return Effect.flatMap(client.transact(changes.toTransaction(fence)), ({ revision, succeeded }) => {
+    return Effect.flatMap(client.transact(changes.toTransaction(fence)), ({ results, revision, succeeded }) => {
       if (!succeeded) return lock === undefined ? Effect.fail(conflict) : explain(lock)
       for (const committed of changes.onCommit) committed(revision)
-      return Effect.void
+      if (changes.keyed.size === 0) return Effect.void
+      return Effect.forEach(changes.dropped(results), ({ onDropped }) => onDropped ?? Effect.void, { discard: true })
     })
   }
 

@@ -76,19 +76,22 @@ export const start = (access: Access, row: Format.Row): Written<boolean> =>
 /**
  * Stores an event, unless the run has one with its name. An event may come before its run, and then goes to `early`. One for a run that
  * was removed is dropped.
+ *
+ * Within a transaction, another sender may still come first. The result is then true, and `onDropped` runs after the commit.
  */
 export const signal = Effect.fnUntraced(
-  function*(access: Access, entity: Entity, event: Format.Event, early?: Address) {
+  function*(access: Access, entity: Entity, event: Format.Event, early?: Address, onDropped?: Effect.Effect<void>) {
     const { client, layout } = access.store
     const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
     while (true) {
       const [run, earlier, removed] = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
       const isLate = removed !== undefined && !(yield* startsInCommit(layout, entity))
       const address = run === undefined ? isLate ? undefined : early : addressIn(run)
-      if (earlier !== undefined || address === undefined) return false
+      if (earlier !== undefined || address === undefined) return yield* Effect.as(onDropped ?? Effect.void, false)
       const sentAt = yield* Clock.currentTimeMillis
       const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
-      if (yield* send(access, row, ({ created }) => created.set(keys[0]!, run?.createRevision ?? 0))) return true
+      const expectRun = ({ created }: Changes.Changes): void => void created.set(keys[0]!, run?.createRevision ?? 0)
+      if (yield* send(access, row, expectRun, onDropped)) return true
     }
   },
   orPersistenceError
@@ -141,11 +144,12 @@ export const wake = (
   writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
 }
 
-/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. */
+/** Stores a request unless its key exists. Within a transaction it joins that, without `more`, and only `onDropped` shows a duplicate. */
 export const send = (
   { commits, store: { layout } }: Access,
   row: Format.Row,
-  more?: (changes: Changes.Changes) => void
+  more?: (changes: Changes.Changes) => void,
+  onDropped?: Effect.Effect<void>
 ): Written<boolean> =>
   Effect.flatMap(Changes.current, (transaction) => {
     const [name, value] = [Records.nameOf(row), Records.encode(row)]
@@ -155,8 +159,7 @@ export const send = (
       : 0
     if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
     if (transaction !== undefined) {
-      const isFirst = !transaction.chain.some(({ keyed }) => keyed.has(keys[0]))
-      if (isFirst) transaction.keyed.set(keys[0], { requestId: name.requestId, keys, value })
+      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, onDropped })
       return Effect.succeed(true)
     }
     return commits.attempt((changes) => {
