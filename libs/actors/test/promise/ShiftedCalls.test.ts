@@ -101,3 +101,9 @@ it("an added step may change the payload of a recorded call", async () => {
   }
   expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "completed" })
 })
+
+it("an added step may change the payload of a call that has ended before its neighbour", async () => {
+  const both = (run: WorkflowRun, amount: number) => Promise.all([run.sleep("ship", "10 minutes"), call(run, amount)])
+  const next: Code = async (run) => both(run, await run.step("has a discount", () => true) ? 4 : 5)
+  expect(await deployed((run) => both(run, 5), next)).toMatchObject({ amounts: [5], status: "completed" })
+})

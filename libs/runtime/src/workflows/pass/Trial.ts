@@ -33,7 +33,8 @@ import { Samples } from "./Samples.ts"
  *     journal:  add(5), step "ship"
  *     code:     if (!await step("is free")) add(5); step("ship"); add(9)
  *
- * That shows in its payload, if another sample gives the recorded one. A payload with the time in it never matches, and shows nothing.
+ * The code does not fit if one sample takes that record in its turn with the recorded payload, and another takes it late with another
+ * payload. Without "ship", this looks like a changed payload, which is allowed.
  */
 export const check = Effect.fnUntraced(
   function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Report> {
@@ -179,10 +180,12 @@ class Round<A> {
   blocked: string | undefined
   /** The step that was missing when a sample last led the body to a later recorded one. */
   passed: Format.Entry | undefined
-  /** The recorded steps that the body has taken after a sample, with their payloads. */
+  /** The recorded steps that the body has taken in their turn, and with the recorded payload. */
   readonly matched = new Set<string>()
-  /** Those that it has passed by, and then taken with other payloads. */
+  /** Those that it has taken late, and with another payload. */
   readonly replaced = new Set<string>()
+  /** The steps that were missing when the body got the result of a later one. */
+  private readonly late = new Set<Format.Entry | undefined>()
   private readonly context: Context.Context<never>
   /** The mismatch before the first sample. What follows a sample would mislead. */
   private first: string | undefined
@@ -236,6 +239,7 @@ class Round<A> {
     this.isReordered ||= !cursor.isNext(step.entry, false)
     cursor.delivered = step.entry.position ?? cursor.delivered
     this.state.last = step
+    this.late.add(this.missingBefore(step.key))
     steps.move(step, "done")
     this.body.deliver(step.key, step.entry.exit)
     return true
@@ -246,6 +250,7 @@ class Round<A> {
     if (isNamedSleep(step.request) && !this.state.journal.entries.has(step.key)) this.state.cursor.requireNextSleep()
     this.first = this.mismatch
     this.pretended.add(step.key)
+    this.late.add(this.missingBefore(step.key))
     this.state.last = undefined
     this.state.steps.move(step, "done")
     this.body.deliver(step.key, undefined)
@@ -264,10 +269,18 @@ class Round<A> {
   private notePassing(request: Step["request"]): void {
     const key = Format.keyOf(request)
     const entry = this.state.journal.entries.get(key)
-    const missing = this.state.cursor.missing(false)
-    if (entry !== undefined && (entry.position ?? Infinity) > (missing?.position ?? Infinity)) this.passed = missing
+    this.passed = this.missingBefore(key) ?? this.passed
     if (entry?.digest === undefined) return
-    if (entry.digest === request.digest) this.matched.add(key)
-    else if (entry === this.passed) this.replaced.add(key)
+    const isSame = entry.digest === request.digest
+    if (isSame && !this.late.has(entry)) this.matched.add(key)
+    if (!isSame && this.late.has(entry)) this.replaced.add(key)
+  }
+
+  /** The first step that the body has not asked for, if the journal has it before this one. */
+  private missingBefore(key: string): Format.Entry | undefined {
+    const entry = this.state.journal.entries.get(key)
+    if (entry === undefined || this.pretended.size === 0) return undefined
+    const missing = this.state.cursor.missing(false)
+    return (entry.position ?? Infinity) > (missing?.position ?? Infinity) ? missing : undefined
   }
 }
