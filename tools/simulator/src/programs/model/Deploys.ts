@@ -30,16 +30,24 @@ const isSafe = (op: Op): boolean => {
   return [undefined, "added with since", "removed with since", "renamed with formerly"].includes(changeOf(op))
 }
 
-/** An added check may work, although one of its results makes the body throw before any recorded step. */
+/** An added check may work, although one of its results makes the body throw before it has passed a recorded step by. */
 const hasFailedCheck = (run: Facts): boolean =>
   hasFailedEarly(run) ||
   run.visits.some(({ begun, op, pass }) =>
     op.kind === "branch" && op.test.change === "added" && pass.ended?.isOk === false &&
     !pass.visits.some((visit) =>
       visit.begun.order > begun.order && isRecorded(run, visit) && isLeaf(visit.op) &&
-      !isInParallel(visit)
+      !isInParallel(visit) && hasOvertaken(run, visit)
     )
   )
+
+/** Whether the first release had an operation before this one, which its pass leaves out. */
+const hasOvertaken = (run: Facts, visit: Visit): boolean => {
+  const first = run.firstVisit(visit)
+  return first.pass.visits.some(({ address, begun, op }) =>
+    isLeaf(op) && begun.order < first.begun.order && !visit.pass.visits.some((own) => own.address === address)
+  )
+}
 
 /** By the first release. A body may reach an operation while its runner stops, and that operation then never begins. */
 const isRecorded = (run: Facts, { address, begun }: Visit): boolean =>
