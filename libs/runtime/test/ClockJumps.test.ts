@@ -194,3 +194,18 @@ it.effect("a simulation that skips time also ignores a jump (programs, seed 4043
     advance(week)
     assert.strictEqual(clock.forRemovals(), before)
   })))
+
+withJumps(
+  "a time that only a second jump has reached passes once that has lasted",
+  Effect.fnUntraced(function*(clock, advance, pass) {
+    const begunAt = clock.forRemovals()
+    advance(300_000)
+    assert.deepStrictEqual([yield* clock.hasPassed(begunAt), yield* clock.hasPassed(begunAt + week)], [true, false])
+    advance(week)
+    const asking = yield* Effect.forkChild(clock.hasPassed(begunAt + week), { startImmediately: true })
+    yield* pass(Limits.clockJumpPauseMillis)
+    assert.isUndefined(asking.pollUnsafe())
+    yield* pass(Limits.clockJumpPauseMillis)
+    assert.deepStrictEqual(asking.pollUnsafe(), Exit.succeed(true))
+  })
+)

@@ -15,8 +15,10 @@ import * as Time from "./Time.ts"
 export interface SteadyClock {
   /** What is due at this time can be removed. It ignores a jump ahead that is in doubt. */
   readonly forRemovals: () => number
-  /** The same, but it first waits until such a jump is over or has lasted. */
+  /** The same, but it first waits until such a jump is over or has lasted. A second jump may then still be in doubt. */
   readonly afterJump: Effect.Effect<number>
+  /** Whether a time has passed. It waits while the answer depends on a jump ahead. */
+  readonly hasPassed: (at: number) => Effect.Effect<boolean>
   /** The time from which the age of a new record counts. It ignores a jump back that is in doubt. */
   readonly forRecords: () => number
 }
@@ -58,6 +60,7 @@ export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
   const forRemovals = (): number => Math.floor(readWall() - Math.max(jump, 0))
   const afterJump = Effect.gen(function*() {
     let now = forRemovals()
+    // The offset changes once the jump has lasted.
     const before = offset
     const isInDoubt = (): boolean => jump > 0 && offset === before
     for (; isInDoubt(); now = forRemovals()) {
@@ -73,13 +76,22 @@ export const make: Effect.Effect<SteadyClock> = Effect.gen(function*() {
     isLogged = false
     return now
   })
-  return { forRemovals, afterJump, forRecords: () => Math.floor(readWall() - Math.min(jump, 0)) }
+  const hasPassed = Effect.fnUntraced(function*(at: number) {
+    for (let now = forRemovals(); now < at; now = yield* afterJump) if (now + jump < at) return false
+    return true
+  })
+  return { forRemovals, afterJump, hasPassed, forRecords: () => Math.floor(readWall() - Math.min(jump, 0)) }
 })
 
 /** Follows each jump at once. */
 export const following = (clock: Clock.Clock): SteadyClock => {
   const now = (): number => Math.floor(clock.currentTimeMillisUnsafe())
-  return { forRemovals: now, afterJump: Effect.sync(now), forRecords: now }
+  return {
+    forRemovals: now,
+    afterJump: Effect.sync(now),
+    hasPassed: (at) => Effect.sync(() => now() >= at),
+    forRecords: now
+  }
 }
 
 /** For Effect's generator of ids, which calls only `currentTimeMillisUnsafe`. The age of a run or a reply counts from the time in its id. */

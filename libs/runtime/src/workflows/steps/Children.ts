@@ -144,12 +144,7 @@ const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }
   if (found?.result?._tag !== "Complete") return
   const endedAt = Format.timeOf(found.replyId!)
   const dueAt = endedAt + (yield* keptMillisOf(Format.nameOf(child)))
-  const clock = yield* clockOf(store)
-  if (clock.forRemovals() < dueAt) {
-    if ((yield* Clock.currentTimeMillis) < dueAt) return
-    // Only a jump of the clock has made the child due. The parent waits to see whether the jump lasts.
-    if ((yield* clock.afterJump) < dueAt) return
-  }
+  if (!(yield* (yield* clockOf(store)).hasPassed(dueAt))) return
   if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
   yield* Removal.remove(store, commits, found.start, found.replied)
 })
