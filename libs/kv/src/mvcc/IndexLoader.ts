@@ -27,7 +27,7 @@ export const fill = (rows: Rows, range: Range, reverse: boolean, rowsMax: number
 /**
  * The same for several ranges together, and without a permit: the applier must not wait behind readers.
  *
- * Another read may load a part of a gap meanwhile. Then only the part before that one is filled.
+ * Another read may load a part of a gap meanwhile. This one then fills the gap only up to that part.
  */
 export const fillEach = (
   rows: Rows,

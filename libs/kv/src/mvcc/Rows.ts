@@ -53,7 +53,7 @@ export class Rows {
    * How often the whole state was replaced. Data that was read before and after a replacement do not belong together.
    */
   replacements = 0
-  /** Only a few readers fill gaps at a time. Many may want the same one, and the later ones then find it loaded. */
+  /** Limits the readers that fill gaps, by the size of their reads. Many may want the same gap, and the later ones then find it loaded. */
   readonly filling: Record<"short" | "long", Semaphore.Semaphore> = {
     short: Semaphore.makeUnsafe(16),
     long: Semaphore.makeUnsafe(3)
