@@ -43,9 +43,13 @@ export const make = ({ client, layout }: Store, commits: Commits): MessageStorag
       return saved
     }
     if (transaction !== undefined) {
-      const earlier = transaction.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
-      const found = earlier === undefined ? yield* patiently(findDuplicate(key)) : duplicate(earlier.requestId)
-      if (found === undefined) transaction.keyed.set(key, { requestId: name.requestId, keys, value })
+      const earlier = () => {
+        const request = transaction.findKeyed(key)
+        return request && duplicate(request.requestId)
+      }
+      // Another fiber of the transaction may take the key during the read.
+      const found = earlier() ?? (yield* patiently(findDuplicate(key))) ?? earlier()
+      if (found === undefined) transaction.addKeyed(key, { requestId: name.requestId, keys, value })
       return found ?? saved
     }
     // The first request may be removed between the two steps.

@@ -38,7 +38,7 @@ export const make = Effect.fnUntraced(function*(
     // Effect joins the parts with slashes, and they may have slashes of their own.
     requestIdForPrimaryKey: Effect.fnUntraced(function*({ address, id, tag }) {
       const key = store.layout.keyed(address, tag, id)
-      const own = (yield* Changes.current)?.chain.find(({ keyed }) => keyed.has(key))?.keyed.get(key)
+      const own = (yield* Changes.current)?.findKeyed(key)
       if (own !== undefined) return Option.some(Snowflake.Snowflake(own.requestId))
       const stored = yield* orPersistenceError(Stored.request(store, address, tag, id))
       return Option.map(stored, ({ envelope }) => Snowflake.Snowflake(envelope.requestId))

@@ -74,7 +74,7 @@ export class Changes {
   /** They become writes when the handler has ended. */
   appended: Array<Appended> | undefined
   isOpen = true
-  /** Requests whose key an earlier one of this commit has. */
+  /** Requests that repeat the key of an earlier request in this commit. */
   private duplicates: Array<Keyed> | undefined
   private ranges: Array<Range & { readonly keysMax: number }> | undefined
 
@@ -126,9 +126,13 @@ export class Changes {
     })
   }
 
+  findKeyed(key: string): Keyed | undefined {
+    return this.keyed.get(key) ?? this.parent?.findKeyed(key)
+  }
+
   /** The first request with a key counts. */
   addKeyed(key: string, request: Keyed): void {
-    if (this.chain.some(({ keyed }) => keyed.has(key))) (this.duplicates ??= []).push(request)
+    if (this.findKeyed(key) !== undefined) (this.duplicates ??= []).push(request)
     else this.keyed.set(key, request)
   }
 

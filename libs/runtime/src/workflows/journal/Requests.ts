@@ -75,7 +75,7 @@ export const start = (access: Access, row: Format.Row): Written<boolean> =>
 
 /**
  * Stores an event, unless the run has one with its name. An event may come before its run, and then goes to `early`. One for a run that
- * was removed is dropped.
+ * was removed is dropped. `onDropped` runs for each event that is not stored.
  *
  * Within a transaction, another sender may still come first. The result is then true, and `onDropped` runs after the commit.
  */
@@ -101,7 +101,7 @@ export const signal = Effect.fnUntraced(
 export const startsInCommit = (layout: Layout, entity: Entity): Effect.Effect<boolean> =>
   Effect.map(
     Changes.current,
-    (transaction) => transaction?.chain.some(({ keyed }) => keyed.has(layout.keyed(entity, "run", ""))) === true
+    (transaction) => transaction?.findKeyed(layout.keyed(entity, "run", "")) !== undefined
   )
 
 const addressIn = (stored: Client.KeyValue): Address => Records.decode<Format.Row>(stored).envelope.address
@@ -144,7 +144,7 @@ export const wake = (
   writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
 }
 
-/** Stores a request unless its key exists. Within a transaction it joins that, without `more`, and only `onDropped` shows a duplicate. */
+/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then runs `onDropped`. */
 export const send = (
   { commits, store: { layout } }: Access,
   row: Format.Row,
