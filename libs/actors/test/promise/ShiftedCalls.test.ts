@@ -19,8 +19,8 @@ const inTurn = (way: typeof send | typeof call, ...amounts: Array<number>): Code
   for (const amount of amounts) await way(run, amount)
 }
 
-/** A run waits after `first`, and is then replayed with `next`. */
-const deployed = async (first: Code, next: Code) => {
+/** A run waits after `first`, and is then replayed with `next`. Before that, it may be replayed with the code `between`. */
+const deployed = async (first: Code, next: Code, between?: Code) => {
   const spy = vi.spyOn(console, "log").mockImplementation(() => {})
   onTestFinished(() => spy.mockRestore())
   const programOf = (code: Code) => ({
@@ -31,13 +31,21 @@ const deployed = async (first: Code, next: Code) => {
   const app = await open(programOf(first))
   await app.start(Flow, { id: "a" })
   await app.skip("1 hour")
+  if (between !== undefined) {
+    await app.deploy(programOf(between))
+    await app.workflows.repair(Flow, "a", { action: "resume" })
+    await app.skip("1 hour")
+    expect((await app.workflows.show(Flow, "a")).steps).toHaveLength(3)
+  }
   await app.deploy(programOf(next))
   await app.emit(Flow, "a", Go)
   await app.skip("1 hour")
   return {
     amounts: await app.state(Ledger, "a"),
     status: (await app.workflows.show(Flow, "a")).status,
-    isReported: /"a".* has the payload of another recorded one/.test(spy.mock.calls.join("\n"))
+    isReported: /"a".* has (the payload of another recorded one|another payload than its record)/.test(
+      spy.mock.calls.join("\n")
+    )
   }
 }
 
@@ -106,4 +114,24 @@ it("an added step may change the payload of a call that has ended before its nei
   const both = (run: WorkflowRun, amount: number) => Promise.all([run.sleep("ship", "10 minutes"), call(run, amount)])
   const next: Code = async (run) => both(run, await run.step("has a discount", () => true) ? 4 : 5)
   expect(await deployed((run) => both(run, 5), next)).toMatchObject({ amounts: [5], status: "completed" })
+})
+
+it.each<[string, Code]>([
+  ["an added branch", async (run) => await run.step("is member", () => true) ? call(run, 4) : call(run, 5)],
+  ["a branch that no sample shows", async (run) => call(run, await run.step("plan", () => "gold") === "gold" ? 4 : 5)],
+  ["the next call", async (run) => (await run.step("is free", () => true) || await call(run, 5), call(run, 9))]
+])("a recorded call that is replaced by %s is reported (programs, seed 40957)", async (_, next) => {
+  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", isReported: true })
+})
+
+it.each<[string, Code]>([
+  ["leads to the recorded payload", async (run) => call(run, await run.step("is member", () => false) ? 4 : 5)],
+  ["is guarded", async (run) => (await run.since("log") && await run.step("log", () => {}), call(run, 4))]
+])("an added step that %s is not reported", async (_, next) => {
+  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", isReported: false })
+})
+
+it("a replaced call is reported also by a later pass than the one that has added the step", async () => {
+  const after = (amount: number): Code => async (run) => (await run.step("is member", () => true), call(run, amount))
+  expect((await deployed(inTurn(call, 5), after(4), after(5))).isReported).toBe(true)
 })

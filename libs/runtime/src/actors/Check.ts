@@ -145,8 +145,7 @@ const checkRun = Effect.fnUntraced(
       (yield* Trial.check({ definition, context: definition.context, pacing }, journal, Limits.tickMillis))
     const reason = finding === undefined
       ? `the program has no actor, entity or workflow ${run.entityType}`
-      : finding.mismatch ??
-        (finding.shifted && `the ${finding.shifted.kind} "${finding.shifted.name}" ${Payloads.warning}`)
+      : finding.mismatch ?? (finding.suspect && Payloads.textOf(finding.suspect))
     const unrecorded = [...finding?.added ?? []].filter((key) => !journal.entries.has(key))
     for (const key of new Set(unrecorded.map((key) => key.replace(/#\d+$/, "")))) {
       const step = `${key.replace("/", " \"")}" of the workflow ${Format.nameOf(run)}`

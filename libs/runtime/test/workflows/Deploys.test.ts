@@ -160,6 +160,21 @@ test("the check finds an event that new code puts before a recorded one", functi
   assert.isEmpty(yield* check(5, 7))
 })
 
+test("the check finds an event that an added branch puts in the place of a recorded one", function*(flows) {
+  const { deploy, queues, run, suspend } = flows
+  const Amount = Workflows.event("Amount", { success: Schema.Int, repeats: true })
+  const emit = (amount: number) => Effect.orDie(Workflows.emit(Child, "other", Amount, amount))
+  yield* Effect.andThen(deploy(program(inOrder(emit(5), go))), suspend())
+  const isMember = Workflows.step("is member", Effect.succeed(true), { success: Schema.Boolean })
+  const check = (ofMember: number, ofGuest: number) => {
+    const branch = Effect.flatMap(isMember, (is) => emit(is ? ofMember : ofGuest))
+    return run(checkStored(Layer.provide(program(inOrder(branch, go)), queues)))
+  }
+  assert.match((yield* check(4, 5)).map(({ reason }) => reason).join(), /^the send .*Amount.* follows an added step/)
+  assert.isEmpty(yield* check(5, 5))
+  assert.isEmpty(yield* check(4, 4))
+})
+
 test("the reason of a blocked run names the renamed step, and not a wait beside it", function*(flows) {
   yield* Effect.andThen(flows.deploy(program(atOnce(go, step("model")))), flows.suspend())
   yield* Effect.andThen(flows.deploy(program(atOnce(go, step("llm")))), flows.signal())

@@ -7,11 +7,18 @@
  * `add(7)` gets the recorded result and is never sent, and `add(5)` is sent twice. The sign of that is a recorded payload under another
  * number. It is no proof: a deploy that makes a countdown begin at 7 gives the same. So the run goes on, with an error in the log. Before a
  * deploy, `checkStored` returns it, because the receiver would get one payload twice in both cases.
+ *
+ * A new call can also _replace_ a recorded one:
+ *
+ *     journal:  add(5)
+ *     code:     if (await step("is member")) add(4); else add(5)
+ *
+ * `add(4)` is never sent. The sign of that is another payload after a result that is newer than the record. It is reported alike.
  */
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import type * as Format from "../journal/Format.ts"
-import type { Request } from "./Step.ts"
+import type { Request, Step } from "./Step.ts"
 
 /** What two passes have done differently with one payload for one target. */
 interface Difference {
@@ -21,17 +28,38 @@ interface Difference {
   moves: number
 }
 
+/** A step whose payload shows that a call may be lost. */
+export interface Suspect {
+  readonly step: Pick<Request, "kind" | "name">
+  readonly sign: keyof typeof warnings
+}
+
 /** Mutable. */
 export class Payloads {
-  /** The first step that shows a shift. */
-  shifted: Pick<Request, "kind" | "name"> | undefined
+  /** The first one. A shift is reported also after a replacement, because it repeats a call. */
+  suspect: Suspect | undefined
   private readonly differences = new Map<string, Difference>()
+  /** When the newest result that the body has got was stored. */
+  private newestAt = 0
 
-  /** The body asks for a step, whose entry may be `recorded`. Returns true if that is the first to show a shift. */
-  compare(request: Request, recorded: Format.Entry | undefined): boolean {
-    const { digest, kind, name } = request
-    if (digest === undefined || this.shifted !== undefined) return false
-    if (recorded !== undefined && (recorded.digest ?? digest) === digest) return false
+  /** The body gets a stored result. One that this pass has added is newer than all records, whatever the clocks say. */
+  onResult({ entry, isAdded }: Step): void {
+    this.newestAt = Math.max(this.newestAt, isAdded ? Infinity : entry.endedAt ?? 0)
+  }
+
+  /** The body asks for a step, whose entry may be `recorded`. Returns a warning if that is a new suspect. */
+  compare(request: Request, recorded: Format.Entry | undefined): string | undefined {
+    const { digest } = request
+    if (digest === undefined || this.suspect?.sign === "shifted") return undefined
+    if (recorded !== undefined && (recorded.digest ?? digest) === digest) return undefined
+    const isShifted = this.isShifted(request, recorded)
+    const isReplaced = this.suspect === undefined && recorded !== undefined && recorded.startedAt < this.newestAt
+    if (!isShifted && !isReplaced) return undefined
+    this.suspect = { step: request, sign: isShifted ? "shifted" : "replaced" }
+    return warnings[this.suspect.sign]
+  }
+
+  private isShifted({ digest, kind, name }: Request, recorded: Format.Entry | undefined): boolean {
     const target = `${kind} "${name.replace(/#\d+$/, "")}"`
     const original = this.differences.get(`${digest} ${target}`)?.displaced.shift()
     if (recorded !== undefined) {
@@ -41,11 +69,7 @@ export class Payloads {
       else difference.displaced.push(recorded)
     }
     // Two steps that have both ended alike may change places.
-    if (original === undefined || (recorded?.exit !== undefined && isDeepStrictEqual(original.exit, recorded.exit))) {
-      return false
-    }
-    this.shifted = request
-    return true
+    return original !== undefined && (recorded?.exit === undefined || !isDeepStrictEqual(original.exit, recorded.exit))
   }
 
   private differenceOf(key: string): Difference {
@@ -54,9 +78,15 @@ export class Payloads {
   }
 }
 
-export const warning =
-  "has the payload of another recorded one. If new code has added or moved one, then one is lost and another repeated, " +
-  "or they get each other's results: guard such a change with since()"
+export const textOf = ({ sign, step: { kind, name } }: Suspect): string => `the ${kind} "${name}" ${warnings[sign]}`
+
+const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
+  shifted:
+    "has the payload of another recorded one. If new code has added or moved one, then one is lost and another repeated, " +
+    "or they get each other's results: guard such a change with since()",
+  replaced: "follows an added step, and has another payload than its record. " +
+    "The new payload is not sent, and the body gets the recorded result: guard the added step with since()"
+}
 
 /** Undefined for a payload that has no JSON. Equal digests of different payloads only hide a shift. */
 export const digestOf = (payload: unknown): string | undefined => {

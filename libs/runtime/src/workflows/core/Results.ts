@@ -55,6 +55,7 @@ export const deliver = (state: State, step: Step): void => {
   if (step.parent === undefined) {
     state.last = step
     state.cursor.advance(step.entry)
+    if (step.entry.position !== undefined) state.payloads.onResult(step)
     if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) {
       if (step.key !== state.newest?.key) state.losers.length = 0
       state.newest = step

@@ -4,7 +4,6 @@ import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
 import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
-import * as Payloads from "./Payloads.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { Step } from "./Step.ts"
@@ -34,9 +33,8 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
   if (step.state !== "done") return
-  if (state.payloads.compare(request, journal.entries.get(key))) {
-    state.act({ _tag: "Warn", step, text: Payloads.warning, isLoss: true })
-  }
+  const warning = state.payloads.compare(request, journal.entries.get(key))
+  if (warning !== undefined) state.act({ _tag: "Warn", step, text: warning, isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {

@@ -11,6 +11,7 @@ import * as Core from "../core/Core.ts"
 import { isNamedSleep } from "../core/Cursor.ts"
 import { mismatchOf } from "../core/Ending.ts"
 import type { Finding, Input, Judgement } from "../core/Input.ts"
+import type { Suspect } from "../core/Payloads.ts"
 import type { BodyEnd } from "../core/Phase.ts"
 import { isUnsaved } from "../core/Results.ts"
 import { State } from "../core/State.ts"
@@ -34,16 +35,17 @@ import { Samples } from "./Samples.ts"
  *     code:     if (!await step("is free")) add(5); step("ship"); add(9)
  *
  * The code does not fit if one sample takes that record in its turn with the recorded payload, and another takes it late with another
- * payload. Without "ship", this looks like a changed payload, which is allowed.
+ * payload. Without "ship", this looks like a changed payload. That is only reported.
  */
 export const check = Effect.fnUntraced(
   function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Report> {
     const samples = new Samples()
     const added = new Set<string>()
     const matched = new Set<string>()
-    const replaced = new Set<string>()
+    const changed = new Set<string>()
+    const changedLate = new Set<string>()
     let isReordered = false
-    let shifted: Report["shifted"]
+    let suspect: Suspect | undefined
     let fits = false
     let refusal: string | undefined
     do {
@@ -53,14 +55,17 @@ export const check = Effect.fnUntraced(
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
       for (const key of round.matched) matched.add(key)
-      for (const key of round.replaced) replaced.add(key)
-      if (!replaced.isDisjointFrom(matched)) return unfit(round.mismatch!)
+      for (const key of round.changed) changed.add(key)
+      for (const key of round.changedLate) changedLate.add(key)
+      if (!changedLate.isDisjointFrom(matched)) return unfit(round.mismatch!)
       fits = true
       isReordered ||= round.isReordered
-      shifted ??= round.state.payloads.shifted
+      suspect ??= round.state.payloads.suspect
       for (const key of round.pretended) added.add(key)
     } while (samples.next(refusal !== undefined))
-    return fits ? { mismatch: undefined, added, isReordered, shifted } : unfit(refusal!)
+    const [replaced] = changed.intersection(matched)
+    if (replaced !== undefined) suspect ??= { step: journal.entries.get(replaced)!, sign: "replaced" }
+    return fits ? { mismatch: undefined, added, isReordered, suspect } : unfit(refusal!)
   },
   Effect.timeoutOrElse({
     duration: Limits.briefMillis,
@@ -69,8 +74,7 @@ export const check = Effect.fnUntraced(
 )
 
 export interface Report extends Finding {
-  /** See `Payloads.ts`. */
-  readonly shifted?: State["payloads"]["shifted"]
+  readonly suspect?: Suspect | undefined
 }
 
 const unfit = (mismatch: string): Report => ({ mismatch, added: new Set(), isReordered: false })
@@ -182,8 +186,9 @@ class Round<A> {
   passed: Format.Entry | undefined
   /** The recorded steps that the body has taken in their turn, and with the recorded payload. */
   readonly matched = new Set<string>()
-  /** Those that it has taken late, and with another payload. */
-  readonly replaced = new Set<string>()
+  /** Those that it has taken with another payload: in their turn, and late. */
+  readonly changed = new Set<string>()
+  readonly changedLate = new Set<string>()
   /** The steps that were missing when the body got the result of a later one. */
   private readonly late = new Set<Format.Entry | undefined>()
   private readonly context: Context.Context<never>
@@ -273,7 +278,7 @@ class Round<A> {
     if (entry?.digest === undefined) return
     const isSame = entry.digest === request.digest
     if (isSame && !this.late.has(entry)) this.matched.add(key)
-    if (!isSame && this.late.has(entry)) this.replaced.add(key)
+    if (!isSame) this[this.late.has(entry) ? "changedLate" : "changed"].add(key)
   }
 
   /** The first step that the body has not asked for, if the journal has it before this one. */

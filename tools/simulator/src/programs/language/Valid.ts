@@ -18,7 +18,7 @@ interface Place {
   readonly program: Program
   readonly run: number
   /** The kinds of the operations around it, from the outermost. */
-  readonly around: ReadonlyArray<Op["kind"] | "raceAll" | "later lane" | "new code">
+  readonly around: ReadonlyArray<Op["kind"] | "raceAll" | "later lane">
   /** The engine numbers steps with the same name in their order. A deploy, or a wait outside a step, may change it. */
   readonly hasFixedOrder: boolean
   /** Whether it awaits a promise that takes time. No journal has the order of that and the results of a race's loser. */
@@ -78,7 +78,6 @@ const isAllowed = (op: Op, place: Place): boolean => {
   // "Guard a new one with `since` if it comes before the others." An added test would lead to a new one.
   const isNumbered = op.kind === "append" || op.kind === "uuid" || ("event" in op && op.event === "Note")
   if (isNumbered && !place.hasFixedOrder && isIn(place, "branch", "compensated")) return false
-  if ((op.kind === "call" || op.kind === "send") && isIn(place, "new code")) return false
   if (op.kind === "label" && !mayLabel(place)) return false
   // "The children that it awaits need other keys."
   if (op.kind === "execute" && place.program.limit !== undefined) return false
@@ -142,8 +141,7 @@ const operation = (op: Op, place: Place): Op => {
         { kind: "step", id, millis, value: value === true, change: only(change === "added", change) },
         place
       )
-      const body = block(op.body, test.change === "added" ? within("new code", op.kind) : within(op.kind))
-      return { ...op, test, body, otherwise: block(op.otherwise, within(op.kind)) }
+      return mapBlocks({ ...op, test }, (inner) => block(inner, within(op.kind)))
     }
     case "compensated": {
       const work = op.work.kind === "step" ? step({ ...op.work, change: undefined, value: undefined }, place) : op.work

@@ -117,6 +117,13 @@ export class Facts {
     return this.chronicle.log.some(({ text }) => names.some((name) => name !== undefined && Names.isIn(text, name)))
   }
 
+  /** An added branch may give a call the record of another one, if the log reports that. See "Steps that share a name". */
+  mayHaveOtherRecord({ op }: Visit): boolean {
+    return (op.kind === "call" || op.kind === "send") &&
+      this.ops.some((one) => one.kind === "branch" && one.test.change === "added") &&
+      this.chronicle.log.some(({ text }) => text.includes("payload") && Names.isIn(text, this.key))
+  }
+
   firstVisit({ address }: Visit): Visit {
     return this.visits.find((visit) => visit.address === address)!
   }

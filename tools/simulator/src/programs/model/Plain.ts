@@ -18,6 +18,7 @@ export function* check(run: Facts): Breaches {
   if (
     pass === undefined || isStopped || run.restarts > 0 || (final?.status !== "completed" && final?.status !== "failed")
   ) return
+  if (pass.visits.some((visit) => run.mayHaveOtherRecord(visit))) return
   const interpreter = new Interpreter(pass)
   const outcome = interpreter.block(Releases.of(run.script.body, pass.release), "")
   if (outcome === "open") return

@@ -78,11 +78,15 @@ function* messages(run: Facts): Breaches {
   const { tally } = run.history
   for (const visit of byAddress(run.visits).map(([first]) => first!)) {
     const count = tally.filter((address) => address === visit.address).length
-    if (count > 1 + run.restarts) yield breach("message", `${titleOf(visit)} has taken effect ${count} times`)
+    if (count > 1 + run.restarts && !run.mayHaveOtherRecord(visit)) {
+      yield breach("message", `${titleOf(visit)} has taken effect ${count} times`)
+    }
   }
   for (const visit of run.seen) {
     const isConfirmed = (visit.op.kind === "call" || visit.op.kind === "send") && visit.ended.isOk
-    if (isConfirmed && !tally.includes(visit.address)) yield breach("message", `${titleOf(visit)} has had no effect`)
+    if (isConfirmed && !tally.includes(visit.address) && !run.mayHaveOtherRecord(visit)) {
+      yield breach("message", `${titleOf(visit)} has had no effect`)
+    }
   }
 }
 
