@@ -125,8 +125,11 @@ export const retentionMillis = {
   failed: 30 * 24 * 3_600_000
 } as const
 
-/** One round of removal takes so many messages, or runs of each type. The next one follows at once. */
+/** One page of a removal has so many messages, or runs of one type. The next one follows at once. */
 export const removedMax = 2048
+
+/** After so many pages of a backlog, the other types get their turn. */
+export const removalPagesMax = 16
 
 /** A removal of runs is slow if it takes longer than `removalMillis + removalReads * readMillis`. */
 export const removalMillis = 500

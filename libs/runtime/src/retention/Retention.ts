@@ -59,7 +59,7 @@ const sweepRuns = Effect.fnUntraced(
   function*(store: Store, commits: Commits, window: Window, own: OwnTimes, keptMillis: number, now: number) {
     const { client, layout } = store
     const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
-    const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, window, yield* own.read, keptMillis, now)
+    const { dueAt, keptMillisMin } = yield* Runs.round(store, commits, window, own, keptMillis, now)
     if (dueAt <= now) return
     yield* Effect.raceFirst(
       Stream.runHead(client.watch({ prefix: layout.retentions, afterRevision: revision })),

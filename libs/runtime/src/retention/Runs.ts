@@ -14,7 +14,7 @@ import * as Records from "../storage/Records.ts"
 import type { Store } from "../storage/Store.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Removal from "../workflows/journal/Removal.ts"
-import type { Kept } from "./OwnTimes.ts"
+import type { Kept, OwnTimes } from "./OwnTimes.ts"
 import type { Window } from "./Window.ts"
 import { rangeOf } from "../streams/Format.ts"
 import * as Labels from "../workflows/journal/Labels.ts"
@@ -34,19 +34,24 @@ interface Listed {
   readonly record: Format.Ended & { readonly revision: number }
 }
 
-/** Removes a page of each type. */
+/**
+ * Removes some pages of each type. One page would not keep pace, because each round first lists the types:
+ *
+ *     A read takes 200 ms on a busy runner. With 50 types, a round then takes 10 s, in which more than a page of runs ends.
+ */
 export const round = Effect.fnUntraced(
   function*(
     store: Store,
     commits: Commits,
     window: Window,
-    { isAwaited, own }: Kept,
+    times: Pick<OwnTimes, "read">,
     defaultMillis: number,
     now: number
   ) {
     const { client, layout } = store
     const elapsed = yield* Monotonic.reader
-    const dueAtOf = Effect.fnUntraced(function*(type: string) {
+    /** Returns when the next run of the type is due. */
+    const removePage = Effect.fnUntraced(function*(type: string, { isAwaited, own }: Kept) {
       if (isAwaited(type)) return now + Limits.sweepMillisMin
       const keptMillis = own.get(type) ?? defaultMillis
       const { from, to } = dueRange(store, type, now - keptMillis)
@@ -67,8 +72,18 @@ export const round = Effect.fnUntraced(
       const [next] = later.kvs
       return next === undefined ? Infinity : Layout.timeOf(Client.keyText(next.key)) + keptMillis
     })
-    const all = yield* Effect.forEach(yield* folders(store, layout.allEnded), dueAtOf, { concurrency: Limits.readsMax })
-    return { dueAt: Math.min(...all), keptMillisMin: Math.min(defaultMillis, ...own.values()) } satisfies Round
+    let types = yield* folders(store, layout.allEnded)
+    let dueAt = Infinity
+    for (let pages = 1;; pages++) {
+      // A deploy may have made a retention longer since the last page.
+      const kept = yield* times.read
+      const next = yield* Effect.forEach(types, (type) => removePage(type, kept), { concurrency: Limits.readsMax })
+      types = types.filter((_, at) => next[at]! <= now)
+      dueAt = Math.min(dueAt, ...next.filter((at) => at > now))
+      if (types.length > 0 && pages < Limits.removalPagesMax) continue
+      const keptMillisMin = Math.min(defaultMillis, ...kept.own.values())
+      return { dueAt: types.length > 0 ? now : dueAt, keptMillisMin } satisfies Round
+    }
   }
 )
 
