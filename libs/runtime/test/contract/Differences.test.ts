@@ -49,6 +49,16 @@ compare(
 )
 
 compare(
+  "a transaction saves two requests with one primary key at once",
+  { sql: ["Success", "Duplicate"] },
+  ({ owner: { messages }, request }) =>
+    Effect.forEach(["a", "b"], (text) => messages.saveRequest(request(text, { key: "k" })), { concurrency: 2 }).pipe(
+      Effect.map((results) => results.map(({ _tag }) => _tag)),
+      messages.withTransaction
+    )
+)
+
+compare(
   "a transaction looks for a primary key that it has saved",
   { sql: true },
   ({ owner: { messages }, request }) =>
