@@ -4,6 +4,8 @@ import { Clock, Duration, Effect, Layer, RcMap } from "effect"
 import type { Scope } from "effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../base/Limits.ts"
+import * as Backlogs from "../delivery/outbox/Backlogs.ts"
+import type { Admit } from "../delivery/outbox/Headroom.ts"
 import { part } from "../storage/Layout.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
 import * as Entries from "./Entries.ts"
@@ -21,19 +23,34 @@ export interface Options {
 
 /** The store alone. `take` waits while the cluster does not answer. An `offer` that fails may still have added its element. */
 export const layerStore = (options: Options): Layer.Layer<PersistedQueue.PersistedQueueStore, never, Client.Client> =>
-  Layer.effect(PersistedQueue.PersistedQueueStore, make(options))
+  Layer.effect(PersistedQueue.PersistedQueueStore, make(options, () => Effect.succeed(true)))
 
 /** What `PersistedQueue.make`, `DurableQueue` and `PersistedQueue.layerCleanup` need. */
 export const layer = (
   options: Options
 ): Layer.Layer<PersistedQueue.PersistedQueueFactory | PersistedQueue.PersistedQueueStore, never, Client.Client> =>
   Layer.provideMerge(
-    Layer.effect(PersistedQueue.PersistedQueueFactory, PersistedQueue.makeFactory),
-    layerStore(options)
+    Layer.effect(PersistedQueue.PersistedQueueFactory, Effect.map(PersistedQueue.makeFactory, markingWorkers)),
+    Layer.effect(
+      PersistedQueue.PersistedQueueStore,
+      Effect.flatMap(Client.Client.use((client) => Backlogs.make({ client })), (admit) => make(options, admit))
+    )
   )
 
+type Factory = PersistedQueue.PersistedQueueFactory["Service"]
+
+/** Only the factory sees the handlers. So the store alone cannot tell new work from theirs, and keeps no room free. */
+const markingWorkers = (factory: Factory): Factory => ({
+  make: (options) =>
+    Effect.map(factory.make(options), (queue) => ({
+      ...queue,
+      take: (handle) => Effect.provideService(queue.take(handle), Backlogs.InWorker, true)
+    }))
+})
+
 const make = Effect.fnUntraced(function*(
-  options: Options
+  options: Options,
+  admit: Admit
 ): Effect.fn.Return<PersistedQueue.PersistedQueueStore["Service"], never, Client.Client | Scope.Scope> {
   const client = yield* Client.Client
   const prefix = Entries.withSlash(options.prefix)
@@ -61,7 +78,8 @@ const make = Effect.fnUntraced(function*(
               queueOf(name),
               place,
               { id, isCustomId, value: element },
-              reopens || deduplicate === "untilExecuted"
+              reopens || deduplicate === "untilExecuted",
+              admit
             )
         )
       }).pipe(failed(`offer to the queue ${name}`)),

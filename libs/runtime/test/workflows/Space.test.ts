@@ -10,6 +10,7 @@ import * as Exits from "../../src/workflows/journal/Exits.ts"
 import * as Folded from "../../src/workflows/journal/Folded.ts"
 import * as Format from "../../src/workflows/journal/Format.ts"
 import { until } from "../Runners.ts"
+import { failureOf } from "../Virtual.ts"
 import { act, Counter, Flow, go, inOrder, interrupt, no, note, ok, options, program, step, test } from "./Flows.ts"
 
 const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
@@ -191,6 +192,19 @@ test("calls that fill the store leave room to end a run", function*(flows) {
   const before = filled
   yield* client.clusterSettings({ spaceBytesMax: 0 })
   yield* until(Effect.sync(() => filled), (count) => count > before)
+})
+
+test("a store that plain puts have filled refuses a kill at once, and takes it with 2 % more room", function*(flows) {
+  const { client, deploy, reaches, repair, seen, suspend } = flows
+  yield* deploy(program(ok(Workflows.sleep("morning", 20_000), step("pack"), step("ship"))))
+  yield* Effect.all([suspend("a"), suspend("b"), client.put("filler", "x".repeat(1_000_000))])
+  yield* client.compact()
+  const { spaceBytes } = yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
+  yield* client.clusterSettings({ spaceBytesMax: spaceBytes! })
+  assert.match(yield* failureOf(repair({ action: "kill" }, "a")), /the store is full.*--space-limit/)
+  yield* client.clusterSettings({ spaceBytesMax: Math.round(1.02 * spaceBytes!) })
+  yield* Effect.all([Effect.sleep(25_000), repair({ action: "kill" }, "a"), reaches("failed", "a")])
+  assert.notInclude(seen, "ship")
 })
 
 it.each([{ years: 1 }, { day: 1 }, { days: 1, months: 1 }, {}])("the retention %j is refused", (given) => {

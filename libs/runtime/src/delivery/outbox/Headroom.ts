@@ -74,8 +74,9 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
   return { forNewWork: whole.admit, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain }
 })
 
-const leaving = Effect.fnUntraced(
-  function*({ client }: Store, share: number): Effect.fn.Return<Room, never, Scope.Scope> {
+/** The room of a writer that must leave this share of the reserve free. */
+export const leaving = Effect.fnUntraced(
+  function*({ client }: Pick<Store, "client">, share: number): Effect.fn.Return<Room, never, Scope.Scope> {
     const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
     /** What this process may write before it looks again. Other processes write too, so it is a part of the room. */
     let credit = 0
