@@ -51,7 +51,8 @@ export const steps = (ledger: Ledger): Record<Kind, Step> => {
       const [id, count] = [journalOf(lane), 1 + (yield* below(8))]
       for (let number = 1; number <= count; number++) {
         if ((yield* below(4)) > 0) {
-          yield* Journal.send(id)[(yield* below(8)) === 0 ? "Extend" : "Append"]({ lane, number })
+          const choice = yield* below(64)
+          yield* Journal.send(id)[choice < 8 ? "Extend" : choice === 8 ? "Flaky" : "Append"]({ lane, number })
         } else yield* expect(yield* Journal.call(id).Append({ lane, number }), `${lane}=${number}`)
         yield* promise(lane, number)
       }

@@ -18,6 +18,7 @@ const entry = { payload: { lane, number: Schema.Int }, success: Schema.String }
 
 const firstCalls = [
   Rpc.make("Append", entry),
+  Rpc.make("Flaky", entry),
   Rpc.make("Count", { payload: { lane } }),
   Rpc.make("Try", { payload: { lane }, error: Refused }),
   Rpc.make("Later", { payload: { lane, millis: Schema.Int } }),
@@ -123,12 +124,19 @@ const count = Effect.gen(function*() {
 })
 
 const journal = (self: Parameters<Parameters<typeof FirstJournal.toLayer>[0]>[0]) => {
+  let flakyAttempts = 0
   const add = (entry: string) => Effect.suspend(() => Effect.as(self.set(`${self.state} ${entry}`), entry))
   return {
     Append: Effect.fnUntraced(function*({ lane, number }) {
       // Other handlers change this key, so some commits conflict.
       if ((yield* Random.next) < 0.2) yield* Commit.get(signatureKey("default:1"))
       return yield* Effect.tap(add(`${lane}=${number}`), act)
+    }),
+    // After a few defects, the pause is so long that the later messages leave the memory.
+    Flaky: Effect.fnUntraced(function*({ lane, number }) {
+      const entry = yield* add(`${lane}=${number}`)
+      if (++flakyAttempts % 5 !== 0) return yield* Effect.die("a service is down")
+      return entry
     }),
     Count: ({ lane }) => Effect.andThen(add(`${lane}=1`), count),
     Try: Effect.fnUntraced(function*({ lane }) {
