@@ -102,6 +102,14 @@ it("an added step that may pass a call by blocks the run, although a later call 
   expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "blocked" })
 })
 
+it("the same holds if the later call is beside the recorded step", async () => {
+  const next: Code = async (run) => {
+    if (!await run.step("is free", () => true)) await call(run, 5)
+    await Promise.all([run.step("ship", () => {}), call(run, 9)])
+  }
+  expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "blocked" })
+})
+
 it("an added step may change the payload of a recorded call", async () => {
   const next: Code = async (run) => {
     await call(run, await run.step("has a discount", () => true) ? 4 : 5)
@@ -119,6 +127,7 @@ it("an added step may change the payload of a call that has ended before its nei
 it.each<[string, Code]>([
   ["an added branch", async (run) => await run.step("is member", () => true) ? call(run, 4) : call(run, 5)],
   ["a branch that no sample shows", async (run) => call(run, await run.step("plan", () => "gold") === "gold" ? 4 : 5)],
+  ["the branch for a missing result", async (run) => call(run, await run.step("fee", (): unknown => null) ? 5 : 4)],
   ["the next call", async (run) => (await run.step("is free", () => true) || await call(run, 5), call(run, 9))]
 ])("a recorded call that is replaced by %s is reported (programs, seed 40957)", async (_, next) => {
   expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", isReported: true })

@@ -13,7 +13,7 @@
  *     journal:  add(5)
  *     code:     if (await step("is member")) add(4); else add(5)
  *
- * `add(4)` is never sent. The sign of that is another payload after a result that is newer than the record. It is reported alike.
+ * `add(4)` is never sent. The sign of that is another payload after a step that was added since the record. It is reported alike.
  */
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
@@ -39,12 +39,12 @@ export class Payloads {
   /** The first one. A shift is reported also after a replacement, because it repeats a call. */
   suspect: Suspect | undefined
   private readonly differences = new Map<string, Difference>()
-  /** When the newest result that the body has got was stored. */
-  private newestAt = 0
+  /** The end of the newest added step that the body has got. An empty result counts too, because a body may branch on it. */
+  private addedAt = 0
 
-  /** The body gets a stored result. One that this pass has added is newer than all records, whatever the clocks say. */
+  /** The body gets a result. One that this pass has added is newer than all records, whatever the clocks say. */
   onResult({ entry, isAdded }: Step): void {
-    this.newestAt = Math.max(this.newestAt, isAdded ? Infinity : entry.endedAt ?? 0)
+    if (entry.isAdded === true) this.addedAt = Math.max(this.addedAt, isAdded ? Infinity : entry.endedAt!)
   }
 
   /** The body asks for a step, whose entry may be `recorded`. Returns a warning if that is a new suspect. */
@@ -53,7 +53,7 @@ export class Payloads {
     if (digest === undefined || this.suspect?.sign === "shifted") return undefined
     if (recorded !== undefined && (recorded.digest ?? digest) === digest) return undefined
     const isShifted = this.isShifted(request, recorded)
-    const isReplaced = this.suspect === undefined && recorded !== undefined && recorded.startedAt < this.newestAt
+    const isReplaced = this.suspect === undefined && recorded !== undefined && recorded.startedAt < this.addedAt
     if (!isShifted && !isReplaced) return undefined
     this.suspect = { step: request, sign: isShifted ? "shifted" : "replaced" }
     return warnings[this.suspect.sign]
@@ -85,7 +85,7 @@ const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
     "has the payload of another recorded one. If new code has added or moved one, then one is lost and another repeated, " +
     "or they get each other's results: guard such a change with since()",
   replaced: "follows an added step, and has another payload than its record. " +
-    "The new payload is not sent, and the body gets the recorded result: guard the added step with since()"
+    "The new payload is not sent, and the body gets the recorded result. If that step has caused the change, guard it with since()"
 }
 
 /** Undefined for a payload that has no JSON. Equal digests of different payloads only hide a shift. */

@@ -23,6 +23,7 @@ export const store = (state: State, step: Step, exit: Exits.Json): void => {
     // The code before can go on without an added step that has failed.
     isOptional: (step.isAdded && hasFailed) || isOptional,
     isLate: (!step.isAwaited && !dropped.has(step)) || isLate,
+    isAdded: step.isAdded || undefined,
     isAddedLate: (step.isAdded && journal.isUndoing) || undefined,
     // It would end the body before the steps beside it have registered their compensations.
     isHeld: (hasFailed && isEnding(state) && state.isUnwanted(step)) || undefined
@@ -55,7 +56,7 @@ export const deliver = (state: State, step: Step): void => {
   if (step.parent === undefined) {
     state.last = step
     state.cursor.advance(step.entry)
-    if (step.entry.position !== undefined) state.payloads.onResult(step)
+    state.payloads.onResult(step)
     if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) {
       if (step.key !== state.newest?.key) state.losers.length = 0
       state.newest = step

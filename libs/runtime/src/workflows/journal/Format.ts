@@ -32,6 +32,8 @@ export interface Entry {
   readonly isUndo?: true | undefined
   /** New code has added it after the undoing had begun. So its compensation may come before recorded ones. */
   readonly isAddedLate?: true | undefined
+  /** New code has put it before recorded steps. */
+  readonly isAdded?: true | undefined
   /** The body had stopped waiting for it, so a replay does not get its result either. */
   readonly isLate?: true | undefined
   /** The body has stopped it, and its work has returned nothing. */

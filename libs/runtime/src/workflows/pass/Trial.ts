@@ -189,7 +189,7 @@ class Round<A> {
   /** Those that it has taken with another payload: in their turn, and late. */
   readonly changed = new Set<string>()
   readonly changedLate = new Set<string>()
-  /** The steps that were missing when the body got the result of a later one. */
+  /** The steps that were missing when the body got the result of a later one, or asked for one that had followed them. */
   private readonly late = new Set<Format.Entry | undefined>()
   private readonly context: Context.Context<never>
   /** The mismatch before the first sample. What follows a sample would mislead. */
@@ -274,7 +274,9 @@ class Round<A> {
   private notePassing(request: Step["request"]): void {
     const key = Format.keyOf(request)
     const entry = this.state.journal.entries.get(key)
-    this.passed = this.missingBefore(key) ?? this.passed
+    const missing = this.missingBefore(key)
+    this.passed = missing ?? this.passed
+    if (missing !== undefined && hasFollowed(entry!, missing)) this.late.add(missing)
     if (entry?.digest === undefined) return
     const isSame = entry.digest === request.digest
     if (isSame && !this.late.has(entry)) this.matched.add(key)
@@ -289,3 +291,7 @@ class Round<A> {
     return (entry.position ?? Infinity) > (missing?.position ?? Infinity) ? missing : undefined
   }
 }
+
+/** False for steps that have worked side by side. A body may ask for those in any order. */
+const hasFollowed = ({ startedAt }: Format.Entry, earlier: Format.Entry): boolean =>
+  startedAt >= (earlier.endedAt ?? Infinity)

@@ -118,10 +118,14 @@ export class Facts {
   }
 
   /** An added branch may give a call the record of another one, if the log reports that. See "Steps that share a name". */
-  mayHaveOtherRecord({ op }: Visit): boolean {
+  mayHaveOtherRecord({ address, op }: Visit, report = /the payload of another|another payload than/): boolean {
+    const followsBranch = ({ begun, pass }: Visit): boolean =>
+      pass.visits.some((one) =>
+        one.op.kind === "branch" && one.op.test.change === "added" && one.begun.order < begun.order
+      )
     return (op.kind === "call" || op.kind === "send") &&
-      this.ops.some((one) => one.kind === "branch" && one.test.change === "added") &&
-      this.chronicle.log.some(({ text }) => text.includes("payload") && Names.isIn(text, this.key))
+      this.chronicle.log.some(({ text }) => report.test(text) && Names.isIn(text, this.key)) &&
+      this.visits.some((visit) => visit.address === address && followsBranch(visit))
   }
 
   firstVisit({ address }: Visit): Visit {

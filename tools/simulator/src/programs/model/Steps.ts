@@ -78,7 +78,7 @@ function* messages(run: Facts): Breaches {
   const { tally } = run.history
   for (const visit of byAddress(run.visits).map(([first]) => first!)) {
     const count = tally.filter((address) => address === visit.address).length
-    if (count > 1 + run.restarts && !run.mayHaveOtherRecord(visit)) {
+    if (count > 1 + run.restarts + Number(run.mayHaveOtherRecord(visit, /the payload of another/))) {
       yield breach("message", `${titleOf(visit)} has taken effect ${count} times`)
     }
   }
