@@ -5,6 +5,7 @@ import { Effect, Layer, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
+import { Workflow } from "effect/workflow"
 import { DkvPersistedQueue } from "../src/persistence.ts"
 import * as Observed from "./Observed.ts"
 import * as Runners from "./Runners.ts"
@@ -40,7 +41,7 @@ test("a backlog of an entity drains, and its handlers can still send", () =>
     const handled = new Set<string>()
     yield* process(Sink.toLayer({
       Take: Effect.fnUntraced(function*({ payload: { id } }) {
-        if (id === "0") yield* Effect.orDie(send("more", ""))
+        if (id === "0") yield* Effect.result(send("more", ""))
         handled.add(id)
       })
     }))
@@ -48,15 +49,25 @@ test("a backlog of an entity drains, and its handlers can still send", () =>
     assert.strictEqual(handled.size, count + 1)
   }))
 
-test("a backlog of a queue drains, and its workers can still offer", () =>
+const mails = PersistedQueue.make({ name: "mails", schema: Schema.String })
+const queues = (client: Client.Client["Service"]) =>
+  Layer.provide(DkvPersistedQueue.layer({ prefix: "jobs/" }), Layer.succeed(Client.Client, client))
+
+test("a backlog of a queue drains, and its workers can still offer and start runs", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* small
+    const Job = Workflow.make("Job", { payload: {}, idempotencyKey: () => "one" })
+    const { run } = yield* process()
+    const queue = yield* Effect.provide(mails, yield* Layer.build(queues(client)))
+    const count = yield* fill((id) => queue.offer(text, { id }))
+    yield* run(queue.take(() => Effect.andThen(queue.offer("more"), Job.execute({}, { discard: true }))))
+    assert.strictEqual((yield* Effect.replicateEffect(queue.take(Effect.succeed), count)).at(-1), "more")
+  }))
+
+test("a queue takes offers after the scope of its layer has closed", () =>
   Effect.gen(function*() {
     const { client } = yield* small
-    const layer = Layer.provide(DkvPersistedQueue.layer({ prefix: "jobs/" }), Layer.succeed(Client.Client, client))
-    const queue = yield* Effect.provide(
-      PersistedQueue.make({ name: "mails", schema: Schema.String }),
-      yield* Layer.build(layer)
-    )
-    const count = yield* fill((id) => queue.offer(text, { id }))
-    yield* queue.take(() => queue.offer("more"))
-    assert.strictEqual((yield* Effect.replicateEffect(queue.take(Effect.succeed), count)).at(-1), "more")
+    yield* (yield* Effect.provide(mails, queues(client))).offer("late")
+    const taken = Effect.flatMap(mails, (queue) => queue.take(Effect.succeed))
+    assert.strictEqual(yield* Effect.provide(taken, queues(client)), "late")
   }))

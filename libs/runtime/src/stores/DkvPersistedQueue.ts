@@ -5,7 +5,7 @@ import type { Scope } from "effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../base/Limits.ts"
 import * as Backlogs from "../delivery/outbox/Backlogs.ts"
-import type { Admit } from "../delivery/outbox/Headroom.ts"
+import { type Admit, InWorker } from "../delivery/outbox/Headroom.ts"
 import { part } from "../storage/Layout.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
 import * as Entries from "./Entries.ts"
@@ -44,7 +44,7 @@ const markingWorkers = (factory: Factory): Factory => ({
   make: (options) =>
     Effect.map(factory.make(options), (queue) => ({
       ...queue,
-      take: (handle) => Effect.provideService(queue.take(handle), Backlogs.InWorker, true)
+      take: (handle) => Effect.provideService(queue.take(handle), InWorker, true)
     }))
 })
 

@@ -11,11 +11,6 @@ import { Entity } from "effect/cluster"
 import type { Store } from "../../storage/Store.ts"
 import * as Headroom from "./Headroom.ts"
 
-/** True in the handler of a queue. Actors, entities and workflows have an address instead. */
-export const InWorker: Context.Reference<boolean> = Context.Reference<boolean>("@dkv/actors/InWorker", {
-  defaultValue: () => false
-})
-
 export const refusal = (): Headroom.NoRoom =>
   new Headroom.NoRoom({
     message: "the store is full, but for the room that is needed to work off a backlog: " +
@@ -28,7 +23,7 @@ export const make = (store: Pick<Store, "client">): Effect.Effect<Headroom.Admit
     Headroom.leaving(store, 1 / 4),
     ({ admit }) => (bytes) =>
       Effect.withFiber((fiber) =>
-        fiber.getRef(InWorker) || Option.isSome(Context.getOption(fiber.context, Entity.CurrentAddress))
+        fiber.getRef(Headroom.InWorker) || Option.isSome(Context.getOption(fiber.context, Entity.CurrentAddress))
           ? Effect.succeed(true)
           : admit(bytes)
       )

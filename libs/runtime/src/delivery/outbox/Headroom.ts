@@ -3,7 +3,7 @@
  * messages and runs are refused a little earlier, and the runs that have begun wait when half of that _reserve_ is gone.
  */
 import { Monotonic } from "@dkv/protocol"
-import { Data, Effect, Fiber, FiberSet } from "effect"
+import { Context, Data, Effect, Exit, Fiber, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Warnings from "../../base/Warnings.ts"
@@ -20,7 +20,13 @@ export const refusal = "the store is full, but for the room that actors need to 
 /** New work was refused, and nothing was stored. */
 export class NoRoom extends Data.TaggedError("NoRoom")<{ readonly message: string }> {}
 
+/** True in the handler of a queue. Actors, entities and workflows have an address instead. */
+export const InWorker: Context.Reference<boolean> = Context.Reference<boolean>("@dkv/actors/InWorker", {
+  defaultValue: () => false
+})
+
 export interface Headroom {
+  /** The handler of a queue waits for room instead, because refusals would use up the attempts of its element. */
   readonly forNewWork: Admit
   /** For a handler that sends more than its own message frees. It may use half of the reserve. */
   readonly forBacklog: Admit
@@ -71,7 +77,9 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
   )
   const forState: Headroom["forState"] = (bytes) =>
     Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : Effect.andThen(pause, forState(bytes)))
-  return { forNewWork: whole.admit, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain }
+  const forNewWork: Admit = (bytes) =>
+    Effect.withFiber((fiber) => fiber.getRef(InWorker) ? Effect.as(forState(bytes), true) : whole.admit(bytes))
+  return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain }
 })
 
 /** The room of a writer that must leave this share of the reserve free. */
@@ -109,7 +117,12 @@ export const leaving = Effect.fnUntraced(
     const admit: Admit = (bytes) =>
       Effect.suspend(() => {
         if (credit <= 0) {
-          return isFull && !isStale() ? Effect.succeed(false) : Effect.andThen(Fiber.join(lookOnce()), admit(bytes))
+          if (isFull && !isStale()) return Effect.succeed(false)
+          // A queue may outlast the scope of its layer. Then only the store refuses.
+          return Effect.flatMap(
+            Fiber.await(lookOnce()),
+            (exit) => Exit.hasInterrupts(exit) ? Effect.succeed(true) : Effect.andThen(exit, admit(bytes))
+          )
         }
         spend(bytes)
         return Effect.succeed(true)
