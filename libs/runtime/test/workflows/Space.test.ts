@@ -194,6 +194,20 @@ test("calls that fill the store leave room to end a run", function*(flows) {
   yield* until(Effect.sync(() => filled), (count) => count > before)
 })
 
+test("large states that grow at the same time leave room to end a run", function*(flows) {
+  const { client, deploy, logged, reaches, repair, run, suspend } = flows
+  const Box = Actor.make("Box", { state: Schema.String, initial: "", calls: [Rpc.make("Fill")] })
+  const boxes = Box.toLayer((self) => ({ Fill: () => self.set("x".repeat(100_000)) }))
+  yield* client.clusterSettings({ spaceBytesMax: 2 * 1024 * 1024 })
+  yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
+  yield* Effect.andThen(deploy(Layer.merge(program(go), boxes)), suspend())
+  for (let id = 0; id < 32; id++) yield* Effect.forkScoped(run(Box.call(String(id)).Fill()))
+  yield* until(Effect.sync(() => logged("actors wait")), ({ length }) => length > 0)
+  yield* Effect.andThen(repair({ action: "kill" }), reaches("failed"))
+  assert.include(yield* failureOf(run(Box.call("late").Fill(undefined, { timeout: 3000 }))), "the store is full")
+  yield* client.clusterSettings({ spaceBytesMax: 0 })
+})
+
 test("a store that plain puts have filled refuses a kill at once, and takes it with 2 % more room", function*(flows) {
   const { client, deploy, reaches, repair, seen, suspend } = flows
   yield* deploy(program(ok(Workflows.sleep("morning", 20_000), step("pack"), step("ship"))))

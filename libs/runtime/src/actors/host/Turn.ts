@@ -115,8 +115,9 @@ const hasRoom = (
   for (const value of writes.values()) growth += value?.length ?? 0
   if (job._tag === "Sent") growth -= job.entry.bytes - Limits.messageOverheadBytes
   if (growth <= 0) return Effect.succeed(true)
-  if (!handler!.hasSent) return Effect.as(headroom.forState(growth), true)
-  return job._tag === "Sent" ? headroom.forBacklog(growth) : headroom.forNewWork(growth)
+  const bytes = growth + writes.size * Limits.keyOverheadBytes
+  if (!handler!.hasSent) return Effect.as(headroom.forState(bytes), true)
+  return job._tag === "Sent" ? headroom.forBacklog(bytes) : headroom.forNewWork(bytes)
 }
 
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */

@@ -10,6 +10,7 @@ import type { Scope } from "effect"
 import { Entity } from "effect/cluster"
 import type { Store } from "../../storage/Store.ts"
 import * as Headroom from "./Headroom.ts"
+import * as Room from "./Room.ts"
 
 export const refusal = (): Headroom.NoRoom =>
   new Headroom.NoRoom({
@@ -18,9 +19,9 @@ export const refusal = (): Headroom.NoRoom =>
   })
 
 /** New work may use three quarters of the reserve. */
-export const make = (store: Pick<Store, "client">): Effect.Effect<Headroom.Admit, never, Scope.Scope> =>
+export const make = (store: Pick<Store, "client">): Effect.Effect<Room.Admit, never, Scope.Scope> =>
   Effect.map(
-    Headroom.leaving(store, 1 / 4),
+    Room.leaving(store, 1 / 4),
     ({ admit }) => (bytes) =>
       Effect.withFiber((fiber) =>
         fiber.getRef(Headroom.InWorker) || Option.isSome(Context.getOption(fiber.context, Entity.CurrentAddress))

@@ -3,15 +3,13 @@
  * messages and runs are refused a little earlier, and the runs that have begun wait when half of that _reserve_ is gone.
  */
 import { Monotonic } from "@dkv/protocol"
-import { Context, Data, Effect, Exit, Fiber, FiberSet } from "effect"
+import { Context, Data, Effect, Fiber, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Warnings from "../../base/Warnings.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Usage from "../../storage/Usage.ts"
-
-/** Whether a message of this size may be stored. */
-export type Admit = (bytes: number) => Effect.Effect<boolean>
+import { type Admit, leaving, type Room } from "./Room.ts"
 
 export const refusal = "the store is full, but for the room that actors need to handle their messages: " +
   "wait for them, shorten a retention, run dkvctl workflows purge, or raise the limit with dkvctl cluster-settings --space-limit. " +
@@ -40,13 +38,8 @@ export interface Headroom {
   readonly forState: (bytes: number) => Effect.Effect<void>
   /** `refusal`, with the types that take the most room. */
   readonly explain: Effect.Effect<string>
-}
-
-export interface Room {
-  /** False also while it has to look at the store again. */
-  readonly isFree: () => boolean
-  readonly spend: (bytes: number) => void
-  readonly admit: Admit
+  /** `refusal` while a handler waits for room. A caller gets it at its timeout. */
+  readonly trouble: () => string | undefined
 }
 
 export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Headroom, never, Scope.Scope> {
@@ -75,60 +68,17 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     Effect.flatMap(explain, (text) => Warnings.warn("no room for states", `actors wait: ${text}`)),
     Effect.sleep(Limits.fullRetryMillis)
   )
+  let waiting = 0
+  const waitFor = (bytes: number): Effect.Effect<void> =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => waiting++),
+      () => Effect.repeat(Effect.andThen(pause, most.admit(bytes)), { until: (isFree) => isFree }),
+      () => Effect.sync(() => waiting--)
+    )
   const forState: Headroom["forState"] = (bytes) =>
-    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : Effect.andThen(pause, forState(bytes)))
+    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : waitFor(bytes))
+  const trouble: Headroom["trouble"] = () => waiting > 0 ? refusal : undefined
   const forNewWork: Admit = (bytes) =>
     Effect.withFiber((fiber) => fiber.getRef(InWorker) ? Effect.as(forState(bytes), true) : whole.admit(bytes))
-  return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain }
+  return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain, trouble }
 })
-
-/** The room of a writer that must leave this share of the reserve free. */
-export const leaving = Effect.fnUntraced(
-  function*({ client }: Pick<Store, "client">, share: number): Effect.fn.Return<Room, never, Scope.Scope> {
-    const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
-    /** What this process may write before it looks again. Other processes write too, so it is a part of the room. */
-    let credit = 0
-    let [isFull, lookedAt] = [false, -Infinity]
-    let looking: Fiber.Fiber<void> | undefined
-
-    const look = client.status.pipe(
-      Effect.timeout(Limits.tickMillis),
-      Effect.match({
-        onSuccess: ({ spaceBytes = 0, spaceBytesMax: max = 0 }) =>
-          max === 0 ? Infinity : max - share * reserveOf(max) - spaceBytes,
-        // The write itself reports an outage.
-        onFailure: () => Infinity
-      }),
-      Effect.map((room) => {
-        isFull = room <= 0
-        credit = room / 8
-        lookedAt = now()
-      })
-    )
-    const lookOnce = (): Fiber.Fiber<void> =>
-      looking = looking === undefined || looking.pollUnsafe() !== undefined ? fork(look) : looking
-
-    const isStale = (): boolean => now() - lookedAt > Limits.tickMillis
-    const spend = (bytes: number): void => {
-      if (isStale()) lookOnce()
-      // The store counts a value twice until it is compacted.
-      credit -= 2 * bytes
-    }
-    const admit: Admit = (bytes) =>
-      Effect.suspend(() => {
-        if (credit <= 0) {
-          if (isFull && !isStale()) return Effect.succeed(false)
-          // A queue may outlast the scope of its layer. Then only the store refuses.
-          return Effect.flatMap(
-            Fiber.await(lookOnce()),
-            (exit) => Exit.hasInterrupts(exit) ? Effect.succeed(true) : Effect.andThen(exit, admit(bytes))
-          )
-        }
-        spend(bytes)
-        return Effect.succeed(true)
-      })
-    return { admit, isFree: () => credit > 0, spend }
-  }
-)
-
-const reserveOf = (bytesMax: number): number => Math.min(bytesMax / 8, Limits.reserveBytesMax)
