@@ -68,16 +68,9 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
     Effect.flatMap(explain, (text) => Warnings.warn("no room for states", `actors wait: ${text}`)),
     Effect.sleep(Limits.fullRetryMillis)
   )
-  let waiting = 0
-  const waitFor = (bytes: number): Effect.Effect<void> =>
-    Effect.acquireUseRelease(
-      Effect.sync(() => waiting++),
-      () => Effect.repeat(Effect.andThen(pause, most.admit(bytes)), { until: (isFree) => isFree }),
-      () => Effect.sync(() => waiting--)
-    )
   const forState: Headroom["forState"] = (bytes) =>
-    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : waitFor(bytes))
-  const trouble: Headroom["trouble"] = () => waiting > 0 ? refusal : undefined
+    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : Effect.andThen(pause, forState(bytes)))
+  const trouble: Headroom["trouble"] = () => most.isShort() ? refusal : undefined
   const forNewWork: Admit = (bytes) =>
     Effect.withFiber((fiber) => fiber.getRef(InWorker) ? Effect.as(forState(bytes), true) : whole.admit(bytes))
   return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain, trouble }

@@ -18,6 +18,8 @@ export type Admit = (bytes: number) => Effect.Effect<boolean>
 export interface Room {
   /** False also while it has to look at the store again. */
   readonly isFree: () => boolean
+  /** Whether a write has just had to wait, or was refused. */
+  readonly isShort: () => boolean
   readonly spend: (bytes: number) => void
   readonly admit: Admit
 }
@@ -34,6 +36,7 @@ export const leaving = Effect.fnUntraced(
     let seen = { free: 0, reserve: 0, at: -Infinity }
     /** What this process may write before it looks again. Other processes write too, so it is a part of the room. */
     let credit = 0
+    let shortAt = -Infinity
     let looking: Fiber.Fiber<void> | undefined
 
     const look = client.status.pipe(
@@ -64,15 +67,17 @@ export const leaving = Effect.fnUntraced(
           spend(bytes)
           return Effect.succeed(true)
         }
-        if (!isStale() && !fits(bytes, seen.free)) return Effect.succeed(false)
-        const next = isStale() || fitsBesideRecent ? look : Effect.delay(look, Limits.tickMillis / 10)
+        const isShort = !isStale() && !fitsBesideRecent
+        if (isShort) shortAt = now()
+        if (isShort && !fits(bytes, seen.free)) return Effect.succeed(false)
+        const next = isShort ? Effect.delay(look, Limits.tickMillis / 10) : look
         // A queue may outlast the scope of its layer. Then only the store refuses.
         return Effect.flatMap(
           Fiber.await(lookOnce(next)),
           (exit) => Exit.hasInterrupts(exit) ? Effect.succeed(true) : Effect.andThen(exit, admit(bytes))
         )
       })
-    return { admit, isFree: () => credit > 0, spend }
+    return { admit, isFree: () => credit > 0, isShort: () => now() - shortAt < 2 * Limits.fullRetryMillis, spend }
   }
 )
 
