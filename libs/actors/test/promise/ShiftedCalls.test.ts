@@ -102,7 +102,19 @@ it("an added step that may pass a call by blocks the run, although a later call 
   expect(await deployed(payAndShip, next)).toMatchObject({ amounts: [5], status: "blocked" })
 })
 
-it("the same holds if the later call is beside the recorded step", async () => {
+it("an added step that may skip the first of two messages does not work, although the body then throws (seed 41458)", async () => {
+  const isFree = vi.fn(() => true)
+  const next: Code = async (run) => {
+    if (!await run.step("is free", isFree)) await send(run, 5)
+    await send(run, 7)
+    await run.wait(Go)
+    throw new Error("sold out")
+  }
+  expect((await deployed(inTurn(send, 5, 7), next)).status).toBe("blocked")
+  expect(isFree).not.toHaveBeenCalled()
+})
+
+it("a skipped call blocks the run also if the later call is beside the recorded step", async () => {
   const next: Code = async (run) => {
     if (!await run.step("is free", () => true)) await call(run, 5)
     await Promise.all([run.step("ship", () => {}), call(run, 9)])

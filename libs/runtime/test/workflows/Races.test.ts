@@ -76,6 +76,23 @@ test(
   }
 )
 
+const buses = (count: number) => Array.from({ length: count }, (_, at) => step(`bus ${at}`, 500 + at))
+
+for (
+  const [name, losers] of Object.entries({
+    "two steps together": [atOnce(...buses(2))],
+    "40 steps together": [atOnce(...buses(40))],
+    "40 single steps": buses(40)
+  })
+) {
+  test(`seed 41313: the winner of a race against ${name} is compensated if the body fails at once`, function*(flows) {
+    const taxi = Effect.flatMap(step("taxi", 100), book)
+    yield* flows.deploy(program(inOrder(Effect.raceAll([taxi, ...losers]), no)))
+    assert.strictEqual(yield* flows.outcome(), "failed: no")
+    assert.includeMembers(flows.seen, ["cancel taxi", "undo taxi", "undo bus 0", "undo bus 1"])
+  })
+}
+
 test("seed 20026: a step that has lost its race before it began does not block a run that fails", function*(flows) {
   const first = Effect.raceAllFirst([inOrder(step("taxi"), child), inOrder(child, step("bus"))])
   yield* flows.deploy(program(inOrder(first, Effect.raceAllFirst([child, step("hotel")]), no)))

@@ -92,7 +92,7 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
   const isSample = pretended.size > 0 && state.last === undefined
   if (blocked !== undefined) return { mismatch: isSample ? round.mismatch : blocked, isRefusal: isSample }
   if (end !== undefined) {
-    const isRefusal = pretended.size > 0 && end._tag === "Failure" && round.passed !== cursor.missing(false)
+    const isRefusal = pretended.size > 0 && end._tag === "Failure" && !round.hasPassed(cursor.missing(false))
     const mismatch = mismatchOf(state, end)
     return { mismatch: mismatch && (pretended.size > 0 ? round.mismatch : mismatch), isRefusal }
   }
@@ -110,6 +110,10 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
  * wait for the cause is its _rival_. It may still win if that only adds a compensation:
  *
  *     In `raceFirst(withCompensation(pay, refund), cancel)`, `cancel` fails while `pay` works. The result of `pay` leads to the refund.
+ *
+ * Several steps may end that wait only together. If the cause has added a compensation, the last of them counts as the rival:
+ *
+ *     In `race(withCompensation(taxi, cancel), all(bus, train))`, `taxi` wins. A replay without the result of `train` has the same winner.
  */
 export const judge = Effect.fnUntraced(
   function*(
@@ -150,7 +154,16 @@ export const judge = Effect.fnUntraced(
     for (const key of mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : []) {
       if (yield* replay(new Samples(), [key], isRival)) rivals.add(key)
     }
-    const others = [...beside].filter((key) => !rivals.has(key))
+    const addsRival = ({ pretended, state }: Round<boolean>, before: number): boolean => {
+      if (failed.finalizers.compensations <= before || state.steps.open.get(cause)?.isAwaited !== false) return false
+      rivals.add([...pretended].findLast((key) => beside.has(key))!)
+      return true
+    }
+    let mayHaveMore = mayHaveRivals && beside.size > 1 && failed.finalizers.compensations > 0
+    while (mayHaveMore && rivals.size < Math.min(beside.size, Limits.jointRivalsMax)) {
+      mayHaveMore = yield* replay(new Samples(), [...beside.difference(rivals)], addsRival)
+    }
+    const others = [...beside.difference(rivals)]
     if (!mayCutOff || others.length === 0) return { rivals, mayCompensate: true }
     const samples = new Samples()
     // If the body refuses a sample, the real result may still lead to a compensation.
@@ -183,7 +196,9 @@ class Round<A> {
   end: BodyEnd | undefined
   blocked: string | undefined
   /** The step that was missing when a sample last led the body to a later recorded one. */
-  passed: Format.Entry | undefined
+  private passed: Format.Entry | undefined
+  /** The digests of the payloads that the body has given to the records of others. */
+  private readonly moved = new Set<string | undefined>()
   /** The recorded steps that the body has taken in their turn, and with the recorded payload. */
   readonly matched = new Set<string>()
   /** Those that it has taken with another payload: in their turn, and late. */
@@ -211,6 +226,11 @@ class Round<A> {
 
   get mismatch(): string | undefined {
     return this.first ?? this.state.cursor.mismatch(false, this.state.steps.in.new)
+  }
+
+  /** If the body skips the first of `add(5), add(7)`, the second record is missing, and the first has got its payload. */
+  hasPassed(missing: Format.Entry | undefined): boolean {
+    return this.passed === missing || (missing?.digest !== undefined && this.moved.has(missing.digest))
   }
 
   /** Calls `decide` at each rest, until that has an answer, or the body waits for what it cannot have. */
@@ -280,7 +300,9 @@ class Round<A> {
     if (entry?.digest === undefined) return
     const isSame = entry.digest === request.digest
     if (isSame && !this.late.has(entry)) this.matched.add(key)
-    if (!isSame) this[this.late.has(entry) ? "changedLate" : "changed"].add(key)
+    if (isSame) return
+    this[this.late.has(entry) ? "changedLate" : "changed"].add(key)
+    this.moved.add(request.digest)
   }
 
   /** The first step that the body has not asked for, if the journal has it before this one. */
