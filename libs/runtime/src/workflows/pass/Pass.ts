@@ -18,6 +18,7 @@ import * as OpenSteps from "../journal/OpenSteps.ts"
 import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
+import * as Rivals from "./Rivals.ts"
 import * as Trial from "./Trial.ts"
 import * as Task from "../body/Task.ts"
 import type { Edits } from "../journal/Labels.ts"
@@ -238,7 +239,7 @@ export class Pass {
         )
       case "Judge":
         return this.ask(
-          Trial.judge(dependencies, body, owner.patienceMillis, action),
+          Rivals.judge(dependencies, body, owner.patienceMillis, action),
           (judgement) => ({ _tag: "Judged", judgement })
         )
       case "MarkUndoing":

@@ -1,0 +1,145 @@
+/** One replay of a trial. It uses the core only to note what the body asks for. */
+import { Context, Effect, type Fiber, References } from "effect"
+import * as Changes from "../../storage/Changes.ts"
+import { Body, type Dependencies } from "../body/Body.ts"
+import * as Core from "../core/Core.ts"
+import { isNamedSleep } from "../core/Cursor.ts"
+import type { Input } from "../core/Input.ts"
+import type { BodyEnd } from "../core/Phase.ts"
+import { isUnsaved } from "../core/Results.ts"
+import { State } from "../core/State.ts"
+import type { Step } from "../core/Step.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import type { Samples } from "./Samples.ts"
+
+/** Mutable. */
+export class Round<A> {
+  readonly state: State
+  readonly body: Body
+  readonly pretended: Set<string> = new Set()
+  isReordered = false
+  end: BodyEnd | undefined
+  blocked: string | undefined
+  /** The step that was missing when a sample last led the body to a later recorded one. */
+  private passed: Format.Entry | undefined
+  /** The digests of the payloads that the body has given to the records of others. */
+  private readonly moved = new Set<string | undefined>()
+  /** The recorded steps that the body has taken in their turn, and with the recorded payload. */
+  readonly matched: Set<string> = new Set()
+  /** Those that it has taken with another payload: in their turn, and late. */
+  readonly changed: Set<string> = new Set()
+  readonly changedLate: Set<string> = new Set()
+  /** The steps that were missing when the body got the result of a later one, or asked for one that had followed them. */
+  private readonly late = new Set<Format.Entry | undefined>()
+  private readonly context: Context.Context<never>
+  /** The mismatch before the first sample. What follows a sample would mislead. */
+  private first: string | undefined
+  private onRest: () => void = () => {}
+
+  constructor(dependencies: Dependencies, journal: Journal, samples: Samples) {
+    // Writes and messages go to a transaction that never commits.
+    const context = this.context = dependencies.context.pipe(
+      Context.add(Changes.Current, new Changes.Changes()),
+      Context.add(References.MinimumLogLevel, "None")
+    )
+    const state = this.state = new State(journal, false)
+    this.body = new Body(
+      { ...dependencies, context },
+      { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }
+    )
+  }
+
+  get mismatch(): string | undefined {
+    return this.first ?? this.state.cursor.mismatch(false, this.state.steps.in.new)
+  }
+
+  /** If the body skips the first of `add(5), add(7)`, the second record is missing, and the first has got its payload. */
+  hasPassed(missing: Format.Entry | undefined): boolean {
+    return this.passed === missing || (missing?.digest !== undefined && this.moved.has(missing.digest))
+  }
+
+  /** Calls `decide` at each rest, until that has an answer, or the body waits for what it cannot have. */
+  run(patienceMillis: number, decide: () => A | undefined, whenStuck: () => A): Effect.Effect<A> {
+    const { body, context, state } = this
+    let stuck: Fiber.Fiber<void> | undefined
+    return Effect.callback<A>((resume) => {
+      this.onRest = () => {
+        const { results } = body
+        const answer = decide()
+        stuck?.interruptUnsafe()
+        if (answer !== undefined) return resume(Effect.succeed(answer))
+        if (body.results > results || body.timers > 0 || !state.steps.isAwaited) return
+        stuck = Effect.runForkWith(context)(
+          Effect.delay(Effect.sync(() => resume(Effect.sync(whenStuck))), patienceMillis)
+        )
+      }
+      body.fibers.poke()
+    }).pipe(Effect.ensuring(Effect.sync(() => {
+      stuck?.interruptUnsafe()
+      body.abandon({ _tag: "Again" })
+    })))
+  }
+
+  /** Gives the body a recorded result, if possible the next one of the journal. */
+  deliverNext(isAllowed: (step: Step) => boolean): boolean {
+    const { cursor, steps } = this.state
+    const first = steps.ready.find(isAllowed)
+    if (first === undefined) return false
+    const step = cursor.isNext(first.entry, false) ? first : steps.ready.find(isUnsaved) ?? first
+    this.isReordered ||= !cursor.isNext(step.entry, false)
+    cursor.delivered = step.entry.position ?? cursor.delivered
+    this.state.last = step
+    this.late.add(this.missingBefore(step.key))
+    steps.move(step, "done")
+    this.body.deliver(step.key, step.entry.exit)
+    return true
+  }
+
+  pretend(step: Step): undefined {
+    // When the body asked for this sleep, the results of another branch may still have come before the recorded one.
+    if (isNamedSleep(step.request) && !this.state.journal.entries.has(step.key)) this.state.cursor.requireNextSleep()
+    this.first = this.mismatch
+    this.pretended.add(step.key)
+    this.late.add(this.missingBefore(step.key))
+    this.state.last = undefined
+    this.state.steps.move(step, "done")
+    this.body.deliver(step.key, undefined)
+    return undefined
+  }
+
+  private input(input: Input): void {
+    if (input._tag === "Rest") return this.onRest()
+    if (input._tag === "Ask" && this.pretended.size > 0) this.notePassing(input.request)
+    if (input._tag === "Ask" || input._tag === "Drop") Core.step(this.state, input, 0, 0)
+    else if (input._tag === "BodyEnded") this.end = input.end
+    else if (input._tag === "Drain" && input.outcome._tag === "Blocked") this.blocked ??= input.outcome.reason
+    this.body.fibers.poke()
+  }
+
+  private notePassing(request: Step["request"]): void {
+    const key = Format.keyOf(request)
+    const entry = this.state.journal.entries.get(key)
+    const missing = this.missingBefore(key)
+    this.passed = missing ?? this.passed
+    if (missing !== undefined && hasFollowed(entry!, missing)) this.late.add(missing)
+    if (entry?.digest === undefined) return
+    const isSame = entry.digest === request.digest
+    if (isSame && !this.late.has(entry)) this.matched.add(key)
+    if (isSame) return
+    this[this.late.has(entry) ? "changedLate" : "changed"].add(key)
+    this.moved.add(request.digest)
+  }
+
+  /** The first step that the body has not asked for, if the journal has it before this one. */
+  private missingBefore(key: string): Format.Entry | undefined {
+    const entry = this.state.journal.entries.get(key)
+    if (entry === undefined || this.pretended.size === 0) return undefined
+    const missing = this.state.cursor.missing(false)
+    return (entry.position ?? Infinity) > (missing?.position ?? Infinity) ? missing : undefined
+  }
+}
+
+/** False for steps that have worked side by side. A body may ask for those in any order. */
+const hasFollowed = ({ startedAt }: Format.Entry, earlier: Format.Entry): boolean =>
+  startedAt >= (earlier.endedAt ?? Infinity)
