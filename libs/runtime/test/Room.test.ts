@@ -40,3 +40,21 @@ test("no write waits while all of them fit", () =>
   Effect.gen(function*() {
     assert.isBelow(yield* millisOf((yield* writerIn(0)).burst), 400)
   }))
+
+test("small writes do not keep a large one waiting", () =>
+  Effect.gen(function*() {
+    const { write } = yield* writerIn(4000, 0)
+    yield* Effect.forkChild(Effect.forever(write(200)))
+    yield* Effect.sleep(3000)
+    assert.isTrue(yield* Effect.timeout(write(1800), 5000))
+  }))
+
+test("20 000 writers that wait for a look keep their order", () =>
+  Effect.gen(function*() {
+    const client = { status: Effect.delay(Effect.succeed({}), 10) } as unknown as Client.Client["Service"]
+    const { admit } = yield* Room.leaving({ client }, 1)
+    const all = Array.from({ length: 20_000 }, (_, at) => at)
+    const order: Array<number> = []
+    yield* Effect.forEach(all, (at) => Effect.map(admit(1), () => order.push(at)), { concurrency: "unbounded" })
+    assert.deepStrictEqual(order, all)
+  }))

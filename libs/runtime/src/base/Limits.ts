@@ -391,9 +391,6 @@ export const ancestorsMax = 1000
 /** Of so many steps beside a failure, a trial finds out whether they have lost a race. */
 export const rivalsMax = 16
 
-/** It finds so many losers if the winner has a compensation. Each takes a replay. */
-export const jointRivalsMax = 256
-
 /** The result of a `DurableDeferred.raceAll` is stored with the numbers of so many names of its steps. Further names must not repeat. */
 export const raceNamesMax = 1000
 

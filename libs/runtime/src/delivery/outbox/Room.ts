@@ -37,6 +37,8 @@ export const leaving = Effect.fnUntraced(
     /** What this process may write before it looks again. Other processes write too, so it is a part of the room. */
     let credit = 0
     let shortAt = -Infinity
+    /** The largest write that waits for the next look, and for the last one. Smaller ones wait too, or it might never fit. */
+    let largest = { next: 0, last: 0 }
     let looking: Fiber.Fiber<void> | undefined
 
     const look = client.status.pipe(
@@ -46,6 +48,7 @@ export const leaving = Effect.fnUntraced(
       Effect.map(({ spaceBytes = 0, spaceBytesMax: max = 0 }) => {
         seen = { free: max === 0 ? Infinity : max - spaceBytes, reserve: reserveOf(max), at: now() }
         recent.onLook(seen.at)
+        largest = { next: 0, last: largest.next }
         credit = (seen.free - recent.bytes - share * seen.reserve) / 8
       })
     )
@@ -62,7 +65,7 @@ export const leaving = Effect.fnUntraced(
     }
     const admit: Admit = (bytes) =>
       Effect.suspend(() => {
-        const fitsBesideRecent = fits(bytes, seen.free - recent.bytes)
+        const fitsBesideRecent = fits(Math.max(bytes, largest.next, largest.last), seen.free - recent.bytes)
         if (credit > 0 && fitsBesideRecent) {
           spend(bytes)
           return Effect.succeed(true)
@@ -70,6 +73,7 @@ export const leaving = Effect.fnUntraced(
         const isShort = !isStale() && !fitsBesideRecent
         if (isShort) shortAt = now()
         if (isShort && !fits(bytes, seen.free)) return Effect.succeed(false)
+        if (isShort) largest.next = Math.max(largest.next, bytes)
         const next = isShort ? Effect.delay(look, Limits.tickMillis / 10) : look
         // A queue may outlast the scope of its layer. Then only the store refuses.
         return Effect.flatMap(
