@@ -76,12 +76,25 @@ test(
   }
 )
 
+/** It fails with the samples of a trial. */
+const checked = <E, R>(effect: Effect.Effect<unknown, E, R>, wanted: string) =>
+  Effect.flatMap(effect, (result) => String(result) === wanted ? Effect.void : no)
+
+test("steps beside a failure are compensated although their results are checked", function*(flows) {
+  const booked = (name: string, millis: number) => Effect.tap(step(name, millis), book)
+  const rooms = checked(atOnce(booked("hotel", 500), booked("hall", 600)), "hotel,hall")
+  yield* flows.deploy(program(atOnce(inOrder(booked("taxi", 100), no), rooms)))
+  assert.strictEqual(yield* flows.outcome(), "failed: no")
+  assert.includeMembers(flows.seen, ["cancel taxi", "cancel hotel", "cancel hall"])
+})
+
 const buses = (count: number) => Array.from({ length: count }, (_, at) => step(`bus ${at}`, 500 + at))
 
 for (
   const [name, losers] of Object.entries({
     "two steps together": [atOnce(...buses(2))],
     "40 steps together": [atOnce(...buses(40))],
+    "steps whose results are checked": [checked(atOnce(...buses(2)), "bus 0,bus 1")],
     "40 single steps": buses(40)
   })
 ) {

@@ -48,6 +48,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Ask":
       return Starting.onAsk(state, input)
     case "Drop":
+      Ending.keepWinner(state, input.key)
       return Starting.onDrop(state, input.key)
     case "TimerLost":
       return Waits.onTimerLost(state, input.key, input.readings)

@@ -102,14 +102,20 @@ const fail = (state: State, end: Failure): void => {
 export const onJudged = (
   state: State,
   { beside, cause, end }: In<"Failing">,
-  { mayCompensate, rivals }: Judgement
+  { isCompensated, mayCompensate, rivals }: Judgement
 ): void => {
   if (!mayCompensate || beside.every(({ key }) => rivals.has(key))) return stop(state, end)
   const position = cause.entry.position ?? state.cursor.nextPosition()
   const followsCause = ({ after }: Step): boolean => after === cause.key
   const isInOrder = end.style === "async" || beside.some((step) => followsCause(step) && step.state !== "new") ||
     state.losers.some((step) => followsCause(step) && state.journal.entries.has(step.key))
-  state.save(cause, { position, isHeld: true, isInOrder: isInOrder || undefined, failure: end.exit })
+  state.save(cause, {
+    position,
+    isHeld: true,
+    isInOrder: isInOrder || undefined,
+    isCompensated: isCompensated || undefined,
+    failure: end.exit
+  })
   // The body has gone on without these, and has then asked for an earlier result again. One that follows the cause gets no entry,
   // because the next pass does not come to it.
   for (const step of isInOrder ? [] : state.losers.filter((step) => !followsCause(step))) {
@@ -122,6 +128,28 @@ export const onJudged = (
     else if (step.entry.exit?._tag === "Failure") state.save(step, { isHeld: true })
   }
   Aborts.abortInterruptible(state)
+  state.drain({ _tag: "Again" })
+}
+
+/**
+ * A trial misses some rivals, because it has only samples, and tries each step alone. The real results show the others:
+ *
+ *     In `race(withCompensation(taxi, cancel), all(bus, train))`, `taxi` has won and is held. Now `train` ends the wait for it.
+ *
+ * `cancel` would never run. So that result becomes late, and the body begins again.
+ */
+export const keepWinner = (state: State, dropped: string): void => {
+  const { journal, last, phase, steps } = state
+  const held = steps.open.get(dropped)
+  if (phase._tag !== "Stopping" || journal.isUndoing || held?.state !== "parked" || !held.entry.isCompensated) return
+  if (last === undefined || (last.entry.position ?? 0) <= held.entry.position!) return
+  state.save(last, { isLate: true })
+  state.act({
+    _tag: "Warn",
+    step: last,
+    text: "has ended after the run had failed, and gets no compensation. The option undo still applies",
+    isLoss: false
+  })
   state.drain({ _tag: "Again" })
 }
 

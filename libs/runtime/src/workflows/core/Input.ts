@@ -70,6 +70,8 @@ export interface Judgement {
   readonly rivals: ReadonlySet<string>
   /** Whether the success of another one would register a compensation. */
   readonly mayCompensate: boolean
+  /** Whether the cause has registered one. */
+  readonly isCompensated?: boolean
 }
 
 /** What a trial has found out about code that does not follow its journal. */

@@ -42,6 +42,8 @@ export interface Entry {
   readonly isHeld?: true | undefined
   /** Although it is held, the body gets it in its order. Runners of layout 2 ignore this, and still undo all. */
   readonly isInOrder?: true | undefined
+  /** It is held, and leads to a compensation. So the body must get it. */
+  readonly isCompensated?: true | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */

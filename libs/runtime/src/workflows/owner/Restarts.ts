@@ -89,7 +89,13 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
   for (const entry of all.filter((entry, index) => entry.isHeld && (index < at || isKept(entry)))) {
     writer.add({
       fill: (changes) =>
-        rows.putEntry(changes, { ...entry, isHeld: undefined, isInOrder: undefined, failure: undefined })
+        rows.putEntry(changes, {
+          ...entry,
+          isHeld: undefined,
+          isInOrder: undefined,
+          isCompensated: undefined,
+          failure: undefined
+        })
     })
   }
   return writer.commit((changes) => {

@@ -13,10 +13,6 @@ import { Samples } from "./Samples.ts"
  * wait for the cause is its _rival_. It may still win if that only adds a compensation:
  *
  *     In `raceFirst(withCompensation(pay, refund), cancel)`, `cancel` fails while `pay` works. The result of `pay` leads to the refund.
- *
- * Several steps may end that wait only together. If the cause has added a compensation, the last of them counts as the rival:
- *
- *     In `race(withCompensation(taxi, cancel), all(bus, train))`, `taxi` wins. A replay without the result of `train` has the same winner.
  */
 export const judge = Effect.fnUntraced(
   function*(
@@ -57,22 +53,16 @@ export const judge = Effect.fnUntraced(
     for (const key of mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : []) {
       if (yield* replay(new Samples(), [key], isRival)) rivals.add(key)
     }
-    const addsRival = ({ pretended, state }: Round<boolean>, before: number): boolean => {
-      if (failed.finalizers.compensations <= before || state.steps.open.get(cause)?.isAwaited !== false) return false
-      rivals.add([...pretended].findLast((key) => beside.has(key))!)
-      return true
-    }
-    let mayHaveMore = mayHaveRivals && beside.size > 1 && failed.finalizers.compensations > 0
-    while (mayHaveMore && rivals.size < Math.min(beside.size, Limits.jointRivalsMax)) {
-      mayHaveMore = yield* replay(new Samples(), [...beside.difference(rivals)], addsRival)
-    }
+    const { compensations } = failed.finalizers
+    const isCompensated = mayHaveRivals && compensations > 0 && rivals.size < beside.size &&
+      (yield* replay(new Samples(), [...beside], (_, before) => compensations > before))
     const others = [...beside.difference(rivals)]
-    if (!mayCutOff || others.length === 0) return { rivals, mayCompensate: true }
+    if (!mayCutOff || others.length === 0) return { rivals, isCompensated, mayCompensate: true }
     const samples = new Samples()
     // If the body refuses a sample, the real result may still lead to a compensation.
     const compensates = ({ blocked, body, end }: Round<boolean>, before: number): boolean =>
       blocked !== undefined || body.finalizers.compensations > before || (samples.hasChosen && end?._tag === "Failure")
-    do if (yield* replay(samples, others, compensates)) return { rivals, mayCompensate: true }
+    do if (yield* replay(samples, others, compensates)) return { rivals, isCompensated, mayCompensate: true }
     while (samples.next(false))
     return { rivals, mayCompensate: false }
   },
