@@ -123,8 +123,10 @@ function* sleeps(run: Facts): Breaches {
     const [first, second] = (one?.startedMillis ?? 0) < (other?.startedMillis ?? 0) ? [one, other] : [other, one]
     if (first?.status !== "completed" || second?.dueMillis === undefined) continue
     const isLastRecord = !run.final!.steps.some((step) =>
-      step !== first && step.startedMillis < second.startedMillis &&
-      (step.stoppedMillis ?? Infinity) >= first.stoppedMillis!
+      step !== first &&
+      [step.startedMillis, step.stoppedMillis ?? Infinity].some((at) =>
+        at >= first.stoppedMillis! && at < second.startedMillis
+      )
     )
     if (isLastRecord) continue
     if (first.stoppedMillis! < second.startedMillis && second.dueMillis > second.startedMillis + commitMillis) {

@@ -19,7 +19,7 @@ export function* check(run: Facts): Breaches {
   if (stages.at(-1) !== last) yield breach("labelLast", `${run.key} has ${last}, and its follower ${stages.at(-1)}`)
   // An added step sets its label late, and the body then repeats those that follow it.
   const isAddedLate = run.works.some(({ step }) => step.labels === true && step.change === "added")
-  if (!isAddedLate && new Set([undefined, ...stages]).size <= stages.length) {
+  if (!isAddedLate && !hasStepBeforeLabels(run) && new Set([undefined, ...stages]).size <= stages.length) {
     yield breach("labelBack", `${run.key} has had the labels ${stages.join(", ")}`)
   }
   // Other code may set them in another order.
@@ -32,6 +32,14 @@ export function* check(run: Facts): Breaches {
   const isAllowed = settings.some((each) => each.value === last && (each === sure || !each.isSure))
   if (!isAllowed && last !== sure?.value) yield breach("labelLast", `${run.key} has ${last}, and not ${sure?.value}`)
 }
+
+/** A label is no record. So an added step may work before labels that the old code has set after its last result. */
+const hasStepBeforeLabels = (run: Facts): boolean =>
+  run.works.some(({ step }) => step.change?.startsWith("added") === true) &&
+  run.visits.some(({ begun, op, pass }) =>
+    op.kind === "label" && pass.release === "first" &&
+    !pass.visits.some((later) => later.op.kind === "step" && later.begun.order > begun.order && later.ended)
+  )
 
 /** Without those that a replay repeats. The earliest comes first. */
 const settingsOf = (run: Facts): Array<Setting> => {
@@ -50,9 +58,11 @@ const settingsOf = (run: Facts): Array<Setting> => {
 }
 
 function* lists(run: Facts): Breaches {
+  // The first step does not wait for the commit of the first labels.
+  const hasWorked = run.works.some(({ begun: { millis } }) => !run.has(crashes, millis, millis + commitMillis))
   for (const { lists, runs } of Object.values(run.history.inspections)) {
     const details = runs[run.index]
-    if (lists.length > 0 && run.works.length > 0 && details === run.final && details?.labels?.program === undefined) {
+    if (lists.length > 0 && hasWorked && details === run.final && details?.labels?.program === undefined) {
       yield breach("labelLast", `${run.key} lacks its first labels`)
     }
     for (const { items, labels } of lists) {
