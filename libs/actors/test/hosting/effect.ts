@@ -8,4 +8,6 @@ const Counter = Actor.make("Counter", { state: Schema.Int, initial: 0, calls })
 const Live = Counter.toLayer((self) => ({ Add: () => Effect.map(self.set(self.state + 1), () => self.state) }))
 const app = Layer.provideMerge(Live, Actors.layerDurable({ dataDirectory: "data" }))
 
-process.stdout.write(`${await Effect.runPromise(Effect.provide(Counter.call("starts").Add(), app))}\n`)
+const add = Counter.call("starts").Add(undefined, { timeout: 300_000 })
+
+process.stdout.write(`${await Effect.runPromise(Effect.provide(add, app))}\n`)

@@ -24,10 +24,13 @@ const Counter = actor("Counter", {
   }
 })
 
+/** A dozen of these processes start at once. On a busy machine, the first call can take longer than the default. */
+const patient = { timeout: 300_000 }
+
 const app = await serve({ actors: [Counter], dataDirectory: "data", ...JSON.parse(process.argv[2]!) as object })
 print("ready")
 for await (const line of createInterface({ input: process.stdin })) {
   if (line === "addAfterSignal") void app.send(Counter, "a").addAfterSignal().catch(() => {})
-  else print(await app.call(Counter, "a")[line as "add" | "block"]())
+  else print(await app.call(Counter, "a")[line as "add" | "block"](undefined, patient))
 }
 await app.close()

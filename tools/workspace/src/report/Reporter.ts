@@ -1,6 +1,7 @@
 /** A vitest reporter that writes what the end of `npm test` lists. nx caches its file with the task. */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
+import { stripVTControlCharacters } from "node:util"
 import type { Reporter as VitestReporter, TestCase, TestModule } from "vitest/node"
 
 export interface Report {
@@ -63,10 +64,13 @@ const failuresOf = (module: TestModule): ReadonlyArray<string> => {
 }
 
 const describe = (where: string, error: Failure | undefined): string => {
-  const message = shorten(String(error?.message ?? error).replaceAll(/\s+/g, " "))
+  const message = shorten(withoutStacks(String(error?.message ?? error)).replaceAll(/\s+/g, " "))
   const frame = error?.stacks?.[0]
   return `${where}\n    ${message}${frame === undefined ? "" : `\n    at ${relative(root, frame.file)}:${frame.line}`}`
 }
+
+/** The stack of a process that has died would take the place of its error. */
+const withoutStacks = (message: string): string => stripVTControlCharacters(message).replaceAll(/^ {4,}at .*$/gm, "")
 
 /** A message often has the output of a program, whose cause stands at the end. */
 const shorten = (message: string): string =>
