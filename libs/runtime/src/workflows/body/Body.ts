@@ -8,8 +8,10 @@ import * as Limits from "../../base/Limits.ts"
 import type { Input } from "../core/Input.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
+import type { Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import { Branch } from "./Branch.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
 import type { Races } from "./Races.ts"
@@ -141,7 +143,7 @@ export class Body {
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)
-      this.host.input({ _tag: "Drop", key })
+      this.host.input({ _tag: "Drop", key, by: this.fibers.branch?.progress })
     }
   }
 
@@ -162,7 +164,10 @@ export class Body {
     )
   }
 
-  deliver(key: string, exit: Exits.Json | undefined): void {
+  deliver({ entry, key, parent }: Step, exit: Exits.Json | undefined): void {
+    if (parent === undefined && (this.isTrial || this.state.phase._tag === "Stopping")) {
+      this.fibers.branch = new Branch(this.finalizers, entry.stopsAfter)
+    }
     const waiters = this.waiters.get(key) ?? []
     this.waiters.delete(key)
     this.results++
@@ -255,6 +260,7 @@ export class Body {
 
   private interrupt(): void {
     const waiters = this.takeWaiters()
+    this.fibers.branch = undefined
     this.fiber?.interruptUnsafe()
     for (const { end } of waiters) end(halt)
   }

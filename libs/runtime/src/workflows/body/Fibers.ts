@@ -2,12 +2,15 @@
  * The scheduler of one body. It shows when its fibers have gone as far as they can. Only then does the body get its next
  * result, so its fibers take the same turns in every replay.
  */
-import { type Clock, Duration, Effect, type Scheduler } from "effect"
+import { type Clock, Duration, Effect, type Fiber, type Scheduler } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import type { Branch } from "./Branch.ts"
 
 /** Mutable. */
 export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
   readonly executionMode = "async"
+  /** That of the last result. Only a trial and a run that stops have one. */
+  branch: Branch | undefined
   private readonly tasks: Array<() => void> = []
   private readonly base: Scheduler.Scheduler
   private readonly turns: Scheduler.SchedulerDispatcher
@@ -15,6 +18,8 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   private isPlanned = false
   private isPoked = false
   private hasPromise = false
+  /** The fiber that its branch has just stopped. The next task would resume it. */
+  private stopped: Fiber.Fiber<unknown, unknown> | undefined
 
   /** @param onRest is called after each change, when no fiber can run. */
   constructor(base: Scheduler.Scheduler, turns: Scheduler.SchedulerDispatcher, onRest: () => void) {
@@ -23,14 +28,20 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     this.onRest = onRest
   }
 
-  readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => this.base.shouldYield(fiber)
+  readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => {
+    if (this.branch?.stops(fiber) !== true) return this.base.shouldYield(fiber)
+    this.stopped = fiber
+    return true
+  }
 
   makeDispatcher(): Scheduler.SchedulerDispatcher {
     return this
   }
 
   scheduleTask(task: () => void): void {
-    this.tasks.push(task)
+    if (this.stopped === undefined) this.tasks.push(task)
+    else afterInterrupt(this.stopped, () => this.scheduleTask(task))
+    this.stopped = undefined
     this.poke()
   }
 
@@ -63,6 +74,17 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     }
     if (this.isPoked) this.pokeLater()
   }
+}
+
+/** `withCompensation` is uninterruptible, so a fiber that has stopped in there must go on to take its interrupt. */
+const afterInterrupt = (fiber: Fiber.Fiber<unknown, unknown>, resume: () => void): void => {
+  const interruptUnsafe = fiber.interruptUnsafe.bind(fiber)
+  const once: typeof interruptUnsafe = (...all) => {
+    Object.assign(fiber, { interruptUnsafe })
+    interruptUnsafe(...all)
+    resume()
+  }
+  Object.assign(fiber, { interruptUnsafe: once })
 }
 
 /** The same clock with another sleep. */

@@ -18,12 +18,19 @@ export class Finalizers {
   }
 
   get isEmpty(): boolean {
-    return this.all.every((one) => typeof one === "object" && one.state._tag !== "Open")
+    return this.all.every((one) => typeof one === "object" && !isOpen(one))
   }
 
   /** The number of scopes with a finalizer. */
   get compensations(): number {
-    return this.all.filter((one) => typeof one === "object" && one.state._tag === "Open").length
+    return this.all.filter(isOpen).length
+  }
+
+  /** Returns how to count those that are added after this call. */
+  countFromNow(): () => number {
+    // The last scope may still be empty.
+    const from = Math.max(0, this.all.length - (isOpen(this.all.at(-1)) ? 0 : 1))
+    return () => this.all.slice(from).filter(isOpen).length
   }
 
   addUndo(undo: Undo): void {
@@ -44,3 +51,6 @@ export class Finalizers {
     })
   }
 }
+
+const isOpen = (one: Scope.Closeable | Undo | undefined): boolean =>
+  typeof one === "object" && one.state._tag === "Open"

@@ -48,7 +48,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Ask":
       return Starting.onAsk(state, input)
     case "Drop":
-      Ending.keepWinner(state, input.key)
+      if (input.by !== undefined) Ending.keepBranches(state, input.key, input.by)
       return Starting.onDrop(state, input.key)
     case "TimerLost":
       return Waits.onTimerLost(state, input.key, input.readings)

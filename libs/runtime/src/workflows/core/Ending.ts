@@ -2,7 +2,7 @@
 import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Following from "./Following.ts"
-import type { Judgement } from "./Input.ts"
+import type { Judgement, Progress } from "./Input.ts"
 import type { BodyEnd, Ending, Failure, Phase } from "./Phase.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
@@ -132,26 +132,29 @@ export const onJudged = (
 }
 
 /**
- * A trial misses some rivals, because it has only samples, and tries each step alone. The real results show the others:
+ * While the cause is held, no other result may end a branch that has yet to register its compensation:
  *
- *     In `race(withCompensation(taxi, cancel), all(bus, train))`, `taxi` has won and is held. Now `train` ends the wait for it.
+ *     In `all(taxi, hotel)`, each branch registers a compensation and then fails. `taxi` is held, and `hotel` would interrupt it.
  *
- * `cancel` would never run. So that result becomes late, and the body begins again.
+ * So the body begins again, and the branch of `hotel` then stops after its compensation. The same mends the rivals that a trial
+ * has missed. A race between the other steps goes as usual.
  */
-export const keepWinner = (state: State, dropped: string): void => {
+export const keepBranches = (state: State, key: string, { compensations, hasFailed }: Progress): void => {
   const { journal, last, phase, steps } = state
-  const held = steps.open.get(dropped)
-  if (phase._tag !== "Stopping" || journal.isUndoing || held?.state !== "parked" || !held.entry.isCompensated) return
-  if (last === undefined || (last.entry.position ?? 0) <= held.entry.position!) return
-  state.save(last, { isLate: true })
-  state.act({
-    _tag: "Warn",
-    step: last,
-    text: "has ended after the run had failed, and gets no compensation. The option undo still applies",
-    isLoss: false
-  })
+  const dropped = steps.open.get(key)
+  if (phase._tag !== "Stopping" || journal.isUndoing || dropped === undefined || last === undefined) return
+  const isLoss = dropped.entry.isHeld ? dropped.entry.isCompensated : hasFailed && mayStillSucceed(dropped)
+  if (!isLoss || last.entry.isHeld) return
+  const cause = journal.heldCause
+  if (cause === undefined || cause.isInOrder || (last.entry.position ?? 0) <= cause.position!) return
+  // The number falls with each further pass, so the run comes to an end.
+  state.save(last, { stopsAfter: Math.min(compensations, (last.entry.stopsAfter ?? Infinity) - 1) })
   state.drain({ _tag: "Again" })
 }
+
+const mayStillSucceed = (step: Step): boolean =>
+  step.parent === undefined && step.state !== "parked" && step.entry.isLate !== true &&
+  (step.entry.exit === undefined ? mustEnd(step) : step.entry.exit._tag === "Success")
 
 /** A run that stops has all results, and no step works. */
 export const settle = (state: State, { end }: In<"Stopping">): void => {

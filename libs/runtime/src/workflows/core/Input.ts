@@ -15,7 +15,7 @@ export type Input =
     readonly isProtected: boolean
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
-  | { readonly _tag: "Drop"; readonly key: string }
+  | { readonly _tag: "Drop"; readonly key: string; readonly by?: Progress | undefined }
   /** A plain timer with readings was interrupted. A short one has not been asked for. */
   | { readonly _tag: "TimerLost"; readonly key: string; readonly readings: Format.Readings }
   /** It wants a step to end now, and still waits for its outcome. */
@@ -63,6 +63,13 @@ export type Attempted =
   | { readonly _tag: "Wait"; readonly until?: number | undefined }
   /** It has no result in this pass. */
   | { readonly _tag: "Parked"; readonly pause?: Pause | undefined }
+
+/** What the body of a run that stops has done since its last result. */
+export interface Progress {
+  readonly compensations: number
+  /** Whether one of its fibers has failed. Otherwise, a step that it drops has lost a race. */
+  readonly hasFailed: boolean
+}
 
 /** What a trial has found out about the steps beside a failure. */
 export interface Judgement {

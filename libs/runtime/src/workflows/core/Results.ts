@@ -44,9 +44,10 @@ export const onCommitted = (state: State, step: Step): void => {
 
 /** A step has a committed result. One within another step goes to that at once, because a replay skips both. */
 export const offer = (state: State, step: Step): void => {
-  const { isHeld, isInOrder, isLate } = step.entry
+  const { isHeld, isInOrder, isLate, stopsAfter } = step.entry
+  const isParked = isLate === true || stopsAfter === 0 || (isHeld === true && isInOrder !== true)
   if (step.parent !== undefined) deliver(state, step)
-  else state.steps.move(step, isLate === true || (isHeld === true && isInOrder !== true) ? "parked" : "ready")
+  else state.steps.move(step, isParked ? "parked" : "ready")
 }
 
 export const deliver = (state: State, step: Step): void => {

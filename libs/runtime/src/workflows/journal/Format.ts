@@ -44,6 +44,8 @@ export interface Entry {
   readonly isInOrder?: true | undefined
   /** It is held, and leads to a compensation. So the body must get it. */
   readonly isCompensated?: true | undefined
+  /** It has ended beside a held result. Its branch stops after so many compensations. With 0, the body never gets it. */
+  readonly stopsAfter?: number | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */

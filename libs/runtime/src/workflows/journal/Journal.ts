@@ -70,7 +70,12 @@ export class Journal {
 
   /** How the body has failed in a pass that has left steps beside the failure. It is the result of the run. */
   get heldFailure(): Exits.Json | undefined {
-    return this.entries.values().find(({ failure }) => failure !== undefined)?.failure
+    return this.heldCause?.failure
+  }
+
+  /** The step whose result has led to that failure. */
+  get heldCause(): Format.Entry | undefined {
+    return this.entries.values().find(({ failure }) => failure !== undefined)
   }
 
   get isFull(): boolean {

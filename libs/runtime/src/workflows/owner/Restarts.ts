@@ -86,7 +86,8 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     writer.add({ fill: (changes) => rows.putHead(changes, { repeated }) })
   }
   for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
-  for (const entry of all.filter((entry, index) => entry.isHeld && (index < at || isKept(entry)))) {
+  const showsFailure = ({ isHeld, stopsAfter }: Format.Entry): boolean => isHeld === true || stopsAfter !== undefined
+  for (const entry of all.filter((entry, index) => showsFailure(entry) && (index < at || isKept(entry)))) {
     writer.add({
       fill: (changes) =>
         rows.putEntry(changes, {
@@ -94,6 +95,7 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
           isHeld: undefined,
           isInOrder: undefined,
           isCompensated: undefined,
+          stopsAfter: undefined,
           failure: undefined
         })
     })

@@ -192,12 +192,12 @@ export class Pass {
     const { body, dependencies, jobs, state } = this
     switch (action._tag) {
       case "Deliver": {
-        const { entry, key, request } = action.step
+        const { entry, request } = action.step
         if (request.wait?.isElapsed !== true) {
           if (this.leaving.isSuspended) return this.input(again)
           this.progress()
         }
-        return body.deliver(key, entry.exit)
+        return body.deliver(action.step, entry.exit)
       }
       case "Note": {
         const waiting = this.afterNote = [] as Array<() => void>

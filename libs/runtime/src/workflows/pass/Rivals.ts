@@ -46,22 +46,34 @@ export const judge = Effect.fnUntraced(
       }
       return round.run(patienceMillis, decide, () => false)
     }
-    const isRival = ({ body, pretended, state }: Round<boolean>, before: number): boolean =>
-      pretended.size > 0 && state.steps.open.get(cause)?.isAwaited === false &&
-      (body.finalizers.compensations <= before || failed.finalizers.compensations > before)
-    const rivals = new Set<string>()
-    for (const key of mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : []) {
-      if (yield* replay(new Samples(), [key], isRival)) rivals.add(key)
-    }
     const { compensations } = failed.finalizers
+    const isRival = Effect.fnUntraced(function*(key: string) {
+      const samples = new Samples()
+      let hasFailed = false
+      const wins = yield* replay(samples, [key], (round, before) => {
+        hasFailed = round.dropped.get(cause)?.hasFailed === true
+        return round.pretended.size > 0 && round.state.steps.open.get(cause)?.isAwaited === false &&
+          (!adds(round, before) || compensations > before)
+      })
+      if (!wins || !hasFailed) return wins
+      // Its branch has failed, perhaps only for this sample. A body that has compensations waits for the real result.
+      if (samples.hasChosen && compensations > 0) return false
+      const others = new Samples()
+      do if (yield* replay(others, [key], adds)) return false
+      while (others.next(true))
+      return true
+    })
+    const rivals = new Set(
+      yield* Effect.filter(mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : [], isRival)
+    )
     const isCompensated = mayHaveRivals && compensations > 0 && rivals.size < beside.size &&
       (yield* replay(new Samples(), [...beside], (_, before) => compensations > before))
     const others = [...beside.difference(rivals)]
     if (!mayCutOff || others.length === 0) return { rivals, isCompensated, mayCompensate: true }
     const samples = new Samples()
     // If the body refuses a sample, the real result may still lead to a compensation.
-    const compensates = ({ blocked, body, end }: Round<boolean>, before: number): boolean =>
-      blocked !== undefined || body.finalizers.compensations > before || (samples.hasChosen && end?._tag === "Failure")
+    const compensates = (round: Round<boolean>, before: number): boolean =>
+      round.blocked !== undefined || adds(round, before) || (samples.hasChosen && round.end?._tag === "Failure")
     do if (yield* replay(samples, others, compensates)) return { rivals, isCompensated, mayCompensate: true }
     while (samples.next(false))
     return { rivals, mayCompensate: false }
@@ -71,6 +83,8 @@ export const judge = Effect.fnUntraced(
     orElse: () => Effect.succeed<Judgement>({ rivals: new Set(), mayCompensate: true })
   })
 )
+
+const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before
 
 /**
  * A read, and an event of a run for itself, take place also after a failure. So they do not keep a branch from winning:

@@ -4,7 +4,7 @@ import * as Changes from "../../storage/Changes.ts"
 import { Body, type Dependencies } from "../body/Body.ts"
 import * as Core from "../core/Core.ts"
 import { isNamedSleep } from "../core/Cursor.ts"
-import type { Input } from "../core/Input.ts"
+import type { Input, Progress } from "../core/Input.ts"
 import type { BodyEnd } from "../core/Phase.ts"
 import { isUnsaved } from "../core/Results.ts"
 import { State } from "../core/State.ts"
@@ -18,6 +18,8 @@ export class Round<A> {
   readonly state: State
   readonly body: Body
   readonly pretended: Set<string> = new Set()
+  /** The steps that the body has stopped waiting for, and how far the branch of its last result had come then. */
+  readonly dropped: Map<string, Progress | undefined> = new Map()
   isReordered = false
   end: BodyEnd | undefined
   blocked: string | undefined
@@ -92,7 +94,7 @@ export class Round<A> {
     this.state.last = step
     this.late.add(this.missingBefore(step.key))
     steps.move(step, "done")
-    this.body.deliver(step.key, step.entry.exit)
+    this.body.deliver(step, step.entry.exit)
     return true
   }
 
@@ -104,14 +106,17 @@ export class Round<A> {
     this.late.add(this.missingBefore(step.key))
     this.state.last = undefined
     this.state.steps.move(step, "done")
-    this.body.deliver(step.key, undefined)
+    this.body.deliver(step, undefined)
     return undefined
   }
 
   private input(input: Input): void {
     if (input._tag === "Rest") return this.onRest()
     if (input._tag === "Ask" && this.pretended.size > 0) this.notePassing(input.request)
-    if (input._tag === "Ask" || input._tag === "Drop") Core.step(this.state, input, 0, 0)
+    if (input._tag === "Drop") this.dropped.set(input.key, input.by)
+    if (input._tag === "Ask") Core.step(this.state, input, 0, 0)
+    // Without `by`, the core changes no entry.
+    else if (input._tag === "Drop") Core.step(this.state, { _tag: "Drop", key: input.key }, 0, 0)
     else if (input._tag === "BodyEnded") this.end = input.end
     else if (input._tag === "Drain" && input.outcome._tag === "Blocked") this.blocked ??= input.outcome.reason
     this.body.fibers.poke()
