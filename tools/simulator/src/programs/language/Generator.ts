@@ -76,7 +76,7 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   return map(programs, (programs) => ({ hasTwoRunners, cacheBytes, faults, programs }))
 }
 
-type Kind = Op["kind"] | "until"
+type Kind = Op["kind"] | "until" | "failures"
 
 /** A feature is a list of kinds of operations. */
 const features: ReadonlyArray<ReadonlyArray<Kind>> = [
@@ -137,6 +137,7 @@ interface Palette {
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
+  { kinds: ["failures", "failures", "compensated"], stepMillis: [0, 40, 100, 300] },
   { kinds: ["label", "label", "label", "step", "step", "sleep", "busy", "loop", "all", "compensated"] },
   { kinds: ["race", "any", "all", "loop", "wait", "wait", "wait", "wait", "sleep", "step"], events: ["Note"] },
   { kinds: ["race", "wait", "wait", "emit", "until"], events: ["Note"], continues: [0, 1, 2] },
@@ -239,6 +240,15 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
       const work = step({ ...palette, stepMillis: [...palette.stepMillis, 100, 2500, 2500] })
       const signal = flatMap(pick("wait", "sleep"), (kind) => operation(kind, palette, 0))
       return map(all([work, signal]), (ops) => ({ kind: "race", id: 0, isUntil: true, lanes: ops.map((op) => [op]) }))
+    }
+    // Several branches fail, each right after its compensation.
+    case "failures": {
+      const work = operation("compensated", palette, 0)
+      const group = (kind: Any<"all" | "race">, lane: Any<Block>): Any<Op> =>
+        all({ kind, id, lanes: several(pick(2, 2, 3), lane) })
+      const first = flatMap(below(3), (at) => at > 0 ? work : group(pick("all", "all", "race"), all([work])))
+      const lane = map(all([first, below(3)]), ([op, at]): Block => at > 0 ? [op, { kind: "fail", id: 0 }] : [op])
+      return group(pick("all", "all", "all", "race"), lane)
     }
     case "sleep":
       return all({
