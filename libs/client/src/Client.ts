@@ -80,6 +80,7 @@ export {
   type Service,
   type SettingsChanges
 } from "./ClientService.ts"
+import * as OverdraftField from "./keys/OverdraftField.ts"
 export type {
   TlsFiles,
   Bytes,
@@ -183,13 +184,17 @@ const make = Effect.fnUntraced(function*(options: Options) {
     Effect.flatMap(
       Transaction.encode(transaction),
       (operation) =>
-        (Operation.onlyReads(operation) ? askAny : write)(operation, options, (result) =>
-          result._tag !== "Transaction"
-            ? unexpected(result)
-            : Option.match(Transaction.decode(transaction, result), {
-              onNone: () => SingleKey.isCut(result) ? cutInTransaction(operation) : unexpected(result),
-              onSome: Exit.succeed
-            }))
+        (Operation.onlyReads(operation) ? askAny : write)(
+          OverdraftField.copy(transaction, operation),
+          options,
+          (result) =>
+            result._tag !== "Transaction"
+              ? unexpected(result)
+              : Option.match(Transaction.decode(transaction, result), {
+                onNone: () => SingleKey.isCut(result) ? cutInTransaction(operation) : unexpected(result),
+                onSome: Exit.succeed
+              })
+        )
     )
   const readKey: ManyKeys.Needs["readKey"] = (key, options) =>
     ask(SingleKey.read(key, options.revision), options, readWhole)

@@ -2,4 +2,5 @@
 export * as ClientConfig from "./ClientConfig.ts"
 export * as Tunnels from "./connection/Tunnels.ts"
 export { only } from "./promise/Strictness.ts"
+export * as Overdraft from "./recipes/Overdraft.ts"
 export * as Renewal from "./recipes/Renewal.ts"

@@ -1,4 +1,4 @@
-/** Retention on a full store, where no runner gets a lock. */
+/** Retention on a full store of level 3, where no runner gets a lock. */
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Logger, Option, Schema } from "effect"
@@ -33,7 +33,9 @@ const messages = 10
 /** The finished messages fill the store. One finished workflow is still needed by its parent. */
 const filled = Effect.gen(function*() {
   const cluster = yield* Runners.make
-  const { client, keys, process } = cluster
+  const { client, keys } = cluster
+  const process: typeof cluster.process = (code, options, faulty) =>
+    cluster.process(code, options, { ...faulty, level: 3 })
   const runner = yield* process(program, { retention })
   yield* runner.run(Parent.execute({ id: "one" }, { discard: true }))
   yield* Runners.until(keys("ended/"), (all) => all.length === 1)
@@ -45,7 +47,7 @@ const filled = Effect.gen(function*() {
   yield* client.clusterSettings({ spaceBytesMax: 150_000 })
   yield* Runners.until(Effect.isFailure(client.put("key", "")), Boolean)
   const compact = Effect.flatMap(client.getMany(["key"]), ({ revision }) => client.compact(revision))
-  return { ...cluster, runner, compact }
+  return { ...cluster, process, runner, compact }
 })
 
 const take = Sink.call("one").Take({ text: "" })

@@ -116,11 +116,14 @@ test(
 )
 
 test(
-  "a process does not start on a full store, and names the cause",
+  "below level 4, a process does not start on a full store, and names the cause",
   Effect.fnUntraced(function*() {
     const cluster = yield* Runners.make
     yield* fill(cluster)
-    assert.match(yield* failureOf(cluster.process(program())), /actors cannot start on this cluster: the store is full/)
+    assert.match(
+      yield* failureOf(cluster.process(program(), {}, { level: 3 })),
+      /actors cannot start on this cluster: the store is full/
+    )
   })
 )
 

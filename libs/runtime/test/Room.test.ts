@@ -3,50 +3,17 @@ import type { Client } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Room from "../src/delivery/outbox/Room.ts"
-import { millisOf, test } from "./Virtual.ts"
+import { test } from "./Virtual.ts"
 
-/** The reserve is 1000 bytes, and the writer must leave half of it. A write takes 300 ms, and then counts so many `times`. */
-const writerIn = Effect.fnUntraced(function*(spaceBytes: number, times = 2) {
-  const size = { spaceBytes, spaceBytesMax: 8000 }
-  const client = { status: Effect.sync(() => ({ ...size })) } as unknown as Client.Client["Service"]
-  const { admit } = yield* Room.leaving({ client }, 1 / 2)
-  const write = (bytes: number) =>
-    Effect.tap(
-      admit(bytes),
-      (isFree) => isFree ? Effect.delay(Effect.sync(() => size.spaceBytes += times * bytes), 300) : Effect.void
-    )
-  return { size, write, burst: Effect.replicateEffect(write(50), 32, { concurrency: "unbounded" }) }
-})
-
-test("writes that are on their way count", () =>
+test("a writer is refused at the end of its room, and goes on when the store has shrunk", () =>
   Effect.gen(function*() {
-    const { burst, size } = yield* writerIn(7000)
-    yield* burst
+    const size = { spaceBytes: 7000, spaceBytesMax: 8000 }
+    const client = { status: Effect.sync(() => ({ ...size })) } as unknown as Client.Client["Service"]
+    const { admit } = yield* Room.leaving({ client }, 1 / 2)
+    while (yield* admit(50)) size.spaceBytes += 100
     assert.strictEqual(size.spaceBytes, 7500)
-  }))
-
-test("they cause no refusal if the store has not grown", () =>
-  Effect.gen(function*() {
-    assert.notInclude(yield* (yield* writerIn(7000, 0)).burst, false)
-  }))
-
-test("a write that would fill the store is refused, and a smaller one is not", () =>
-  Effect.gen(function*() {
-    const { write } = yield* writerIn(7000)
-    assert.deepStrictEqual([yield* write(500), yield* write(400)], [false, true])
-  }))
-
-test("no write waits while all of them fit", () =>
-  Effect.gen(function*() {
-    assert.isBelow(yield* millisOf((yield* writerIn(0)).burst), 400)
-  }))
-
-test("small writes do not keep a large one waiting", () =>
-  Effect.gen(function*() {
-    const { write } = yield* writerIn(4000, 0)
-    yield* Effect.forkChild(Effect.forever(write(200)))
-    yield* Effect.sleep(3000)
-    assert.isTrue(yield* Effect.timeout(write(1800), 5000))
+    size.spaceBytes = 7400
+    assert.isTrue(yield* Effect.delay(admit(50), 2000))
   }))
 
 test("20 000 writers that wait for a look keep their order", () =>

@@ -13,6 +13,8 @@ export interface Faulty {
   readonly client?: Client.Options
   /** It opens no links, as a runner of an earlier release. */
   readonly hasNoTunnels?: boolean
+  /** The level that its cluster seems to have. */
+  readonly level?: number
   /** Wraps each transaction. */
   readonly around?: <A>(commit: Effect.Effect<A, ClientError>) => Effect.Effect<A, ClientError>
   /** Holds up each delivery of a watch. */
@@ -45,13 +47,14 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit, deleteDelay, followDelay, watchDelay } = faulty
+    const { around = (commit) => commit, deleteDelay, followDelay, level, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...faulty.hasNoTunnels === true
           ? Object.fromEntries(Object.entries(connected.client)) as unknown as Client.Service
           : connected.client,
         transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
+        ...level && { status: Effect.map(connected.client.status, (status) => ({ ...status, level })) },
         ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
         ...followDelay && { follow: (range) => Stream.tap(connected.client.follow(range), () => followDelay) },
         ...watchDelay && { watch: (watched) => Stream.tap(connected.client.watch(watched), () => watchDelay) }

@@ -85,6 +85,7 @@ export class Call {
     if (operation._tag === "Transaction" && Operation.isExtended(operation)) {
       this.version = Hello.since.extendedTransactions
     }
+    if (operation._tag === "Transaction" && operation.overdraft !== undefined) this.version = Hello.since.overdrafts
     this.timeoutMillis = timeoutMillis
     this.deadline = deadline
     this.trace = CallSpan.begin(operation)

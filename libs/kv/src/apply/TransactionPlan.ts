@@ -16,6 +16,7 @@ import * as RangeScan from "../mvcc/RangeScan.ts"
 import type { Work } from "../mvcc/Rows.ts"
 import * as Selection from "../mvcc/Selection.ts"
 import type { Draft, DraftKey } from "./Draft.ts"
+import * as Space from "../format/Space.ts"
 
 export type Put = Extract<Operation.Step, { readonly _tag: "Put" }>
 export type Delete = Extract<Operation.Step, { readonly _tag: "Delete" }>
@@ -86,6 +87,7 @@ export class Plan {
   /** In the order of the operations. */
   readonly puts: Array<PlannedPut> = []
   private readonly draft: Draft
+  private readonly overdraft: number | undefined
   /** The reads whose results have no room yet. */
   private reads: Array<Operation.Range> | undefined
   /** Its ranges that are not part of an earlier one. */
@@ -99,8 +101,9 @@ export class Plan {
   private revoked: Set<LeaseId> | undefined
   private deletedFrom: string = endOfKeys
 
-  constructor(draft: Draft) {
+  constructor(draft: Draft, overdraft: number | undefined) {
     this.draft = draft
+    this.overdraft = overdraft
   }
 
   /** Checks all conditions, before the first change. */
@@ -228,7 +231,7 @@ export class Plan {
     const one = this.keyOf(step)
     const needsKey = step.keepValue === true || (step.keepLease === true && step.increment === undefined)
     if (needsKey && !this.exists(one)) this.refusal ??= Outcome.keyNotFound
-    if (draft.isFull) this.refusal ??= Outcome.refusedPut(draft.space)
+    if (Space.isFull(draft.space, this.overdraft)) this.refusal ??= Outcome.refusedPut(draft.space)
     this.changes++
     if (step.previous === true) this.reserve(one.key, one.draft)
     this.puts.push(derived ?? { one, value: step.value, sum: undefined })

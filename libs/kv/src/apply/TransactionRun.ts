@@ -21,7 +21,7 @@ export function* run(
   index: number,
   isLast: boolean
 ): Work<Uint8Array> {
-  const plan = new Plan(draft)
+  const plan = new Plan(draft, transaction.overdraft)
   const chosen = yield* plan.choose(transaction)
   yield* plan.check(chosen)
   if (plan.refusal !== undefined) return plan.refusal

@@ -4,6 +4,7 @@ import { levels } from "./Features.ts"
 
 export const of = (transaction: Operation.Transaction): number =>
   Math.max(
+    transaction.overdraft === undefined ? levels.transactions : levels.overdrafts,
     transaction.answerBytesMax === undefined ? levels.transactions : levels.answerLimits,
     Operation.isExtended(transaction) ? levels.extendedTransactions : levels.transactions
   )

@@ -38,7 +38,7 @@ export const layoutVersion = 3
 /** The layout of a store whose cluster is at the lowest level. */
 export const firstVersion = 1
 
-/** The layout that all members of a cluster at this level can read (`ClusterLevel` of @dkv/raft): each level has one. */
+/** The layout that all members of a cluster at this level can read (`ClusterLevel` of @dkv/raft): levels 1 to 3 each have one. */
 export const versionAt = (level: number): number => Math.min(Math.max(level, firstVersion), layoutVersion)
 
 export const prefix = {

@@ -52,7 +52,8 @@ export const count = (space: Draft, keyBytes: number, before: CurrentRow, after:
 export const used = ({ compacted, isCounted, live, written }: Space): number =>
   isCounted ? live + written - compacted : 0
 
-export const isAtLimit = (space: Space): boolean => SpaceLimit.isReached(used(space), space.bytesMax)
+export const isAtLimit = (space: Space, overdraft = 0): boolean =>
+  SpaceLimit.isReached(used(space), SpaceLimit.withOverdraft(space.bytesMax, overdraft))
 
 export const alarmsOf = ({ alarms = [] }: Space): ReadonlyArray<Alarm> => alarms
 
@@ -60,7 +61,8 @@ export const hasAlarm = (space: Space, kind: Alarm["kind"]): boolean =>
   alarmsOf(space).some((alarm) => alarm.kind === kind)
 
 /** Whether puts are refused: at the limit, and while any alarm is raised. */
-export const isFull = (space: Space): boolean => space.alarms !== undefined || isAtLimit(space)
+export const isFull = (space: Space, overdraft = 0): boolean =>
+  space.alarms !== undefined || isAtLimit(space, overdraft)
 
 /** The part of `written` up to a revision between the compacted and the newest one, as if all changes had one size. */
 export const estimate = (

@@ -6,7 +6,7 @@
  */
 import { Periodic } from "@dkv/base"
 import { Monotonic } from "@dkv/protocol"
-import { Phrases } from "@dkv/protocol/internal"
+import { Phrases, SpaceLimit } from "@dkv/protocol/internal"
 import type { RaftNode } from "@dkv/raft"
 import { Effect } from "effect"
 import * as Space from "../format/Space.ts"
@@ -25,7 +25,8 @@ export const allowance = ({ bytesMax, live }: Pick<Space.Space, "bytesMax" | "li
   Math.max(
     Limits.historyFillShare * bytesMax - live,
     Limits.historyRoomShare * (bytesMax - live),
-    Limits.historyLeastShare * bytesMax
+    // History must not take the overdraft of a full store.
+    Math.min(Limits.historyLeastShare * bytesMax, SpaceLimit.withOverdraft(bytesMax, 1 / 8) - bytesMax)
   )
 
 export const run = (

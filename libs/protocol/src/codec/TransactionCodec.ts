@@ -1,7 +1,7 @@
 /**
  * Layout of a transaction, in a batch and in the log, big-endian: number of conditions u16, conditions, number of
  * operations u16 and operations for success, the same for failure. With `answerBytesMax`, 65535 as u16 and that
- * limit as u32 come first.
+ * limit as u32 come first. With `overdraft`, 65534 as u16 and its parts as u8 come before that.
  *
  * A condition: position in `conditionTargets` u8, position in `relations` u8, key length u32, end length u32, key, end,
  * then the expected number u64, or length u32 and bytes of the expected value. A comparison with a wide id of a lease has 128
@@ -29,6 +29,7 @@ import * as Limits from "../Limits.ts"
 import type { Condition, Step, Transaction } from "../keys/Operation.ts"
 import { conditionTargets, relations } from "../keys/Operation.ts"
 import * as RangeCodec from "./RangeCodec.ts"
+import { overdraftPartsMax } from "../admin/SpaceLimit.ts"
 
 const tag = {
   put: 1,
@@ -55,7 +56,8 @@ type Put = Extract<Step, { readonly _tag: "Put" }>
 const targetWideLease = 128
 
 export const bytesOf = (transaction: Transaction): number =>
-  (transaction.answerBytesMax === undefined ? 0 : 6) + partsBytes(transaction)
+  (transaction.overdraft === undefined ? 0 : 3) + (transaction.answerBytesMax === undefined ? 0 : 6) +
+  partsBytes(transaction)
 
 const partsBytes = ({ conditions, failure, success }: Transaction): number => {
   let bytes = 6
@@ -94,8 +96,13 @@ const flagsOf = ({ increment, keepLease, keepValue }: Put): number =>
 
 /** In place of the number of conditions. No valid transaction has so many. */
 const withAnswerLimit = 0xffff
+const withOverdraft = 0xfffe
 
 export const write = (writer: Bytes.Writer, transaction: Transaction): void => {
+  if (transaction.overdraft !== undefined) {
+    writer.uint16(withOverdraft)
+    writer.uint8(transaction.overdraft)
+  }
   if (transaction.answerBytesMax !== undefined) {
     writer.uint16(withAnswerLimit)
     writer.uint32(transaction.answerBytesMax)
@@ -177,6 +184,13 @@ const writePair = (writer: Bytes.Writer, a: Uint8Array, b: Uint8Array): void => 
 export const read = (reader: Bytes.Reader, level = 1): Transaction | undefined => {
   if (level > Limits.transactionLevelsMax) return undefined
   const first = reader.uint16()
+  if (level > 1 || first !== withOverdraft) return readAfter(first, reader, level)
+  const overdraft = reader.uint8()
+  const transaction = readAfter(reader.uint16(), reader, level)
+  return overdraft >= 1 && overdraft <= overdraftPartsMax ? transaction && { ...transaction, overdraft } : undefined
+}
+
+const readAfter = (first: number, reader: Bytes.Reader, level: number): Transaction | undefined => {
   const answerBytesMax = level === 1 && first === withAnswerLimit ? reader.uint32() : undefined
   const conditions = readAll(reader, readCondition, answerBytesMax === undefined ? first : reader.uint16())
   const success = conditions && readAll(reader, (reader) => readStep(reader, level))

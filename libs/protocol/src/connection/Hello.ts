@@ -24,9 +24,10 @@ export type Kind = "batch" | "rpc" | "watch"
  * - 2: ranges with details (`Operation.RangeDetails`), transactions, and logins.
  * - 3: a refusal that asks the client to try again, logins with a ticket, `rpc` connections that outlast a login,
  *   traces in batches, wide ids of leases (`LeaseId`), extended transactions (`Operation.isExtended`), alarms and hashes.
+ * - 4: transactions with an overdraft (`SpaceLimit`).
  */
 export const versionMin = 1
-export const versionMax = 3
+export const versionMax = 4
 
 /** The first version with each feature. */
 export const since = {
@@ -38,7 +39,8 @@ export const since = {
   traces: 3,
   answerBounds: 3,
   wideLeases: 3,
-  extendedTransactions: 3
+  extendedTransactions: 3,
+  overdrafts: 4
 } as const
 
 export const magicBytes = 4

@@ -190,6 +190,8 @@ export interface Transaction {
    * Only for the outermost transaction.
    */
   readonly answerBytesMax?: number | undefined
+  /** The parts of the overdraft that it may use in a full store: 1, 2 or 3. Only for the outermost transaction, from level 4 on. */
+  readonly overdraft?: number | undefined
 }
 
 export type Operation = Write | Range | Transaction

@@ -9,6 +9,7 @@
  * - 2: configurations of versions 3 and 4, and raft heads of version 2.
  * - 3: raft heads of version 3, which differ only in that number. The state machine has new commands. Places
  *   can be reserved and claimed.
+ * - 4: raft heads of version 4, which differ only in that number. The state machine has a new field in a command.
  */
 import type { Configuration } from "./Configuration.ts"
 import type { CoreState } from "./CoreState.ts"
@@ -18,7 +19,7 @@ import type { Announced } from "./Input.ts"
 export const lowest = 1
 
 /** The highest level that this program knows. */
-export const known = 3
+export const known = 4
 
 /** The lowest level with reserved places. */
 export const ofReservations = 3

@@ -18,6 +18,7 @@ import { type Execution, type Filter, find, list, load } from "./Executions.ts"
 import * as Keys from "./Keys.ts"
 import * as Queueing from "../workflows/journal/Queueing.ts"
 import { labelsOf } from "./RunFilters.ts"
+import { ranks, withRank } from "../storage/Overdraft.ts"
 
 export type Action =
   | { readonly action: "resume" | "interrupt" | "kill" | "purge" }
@@ -89,7 +90,7 @@ export const many = (operator: Operator, filter: Filter, action: Action): Effect
       AdminError.of("Invalid", "a restart of many runs needs a status, because it would also repeat the completed ones")
     )
   }
-  // A full store refuses the lease for ids, and still takes a purge.
+  // A purge needs no ids, so it also works while an alarm stops all puts.
   return action.action === "purge"
     ? all((which) => purge(operator, which))
     : withIds(operator, (nextId) => all((which) => apply(operator, nextId, which, action)))
@@ -101,7 +102,7 @@ const withIds = Effect.fnUntraced(
     if (operator.nextId !== undefined) return yield* use(operator.nextId)
     const generator = yield* Snowflake.makeGenerator
     yield* Effect.catchTag(
-      Session.make(operator, Limits.leaseMillis, generator),
+      Session.make(withRank(operator, ranks.control), Limits.leaseMillis, generator),
       "ActorsError",
       ({ message }) => AdminError.of("Refused", message)
     )

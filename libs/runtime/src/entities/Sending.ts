@@ -3,10 +3,9 @@ import { Clock, Effect, Option } from "effect"
 import { type Envelope, MessageStorage, Snowflake } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
-import * as Backlogs from "../delivery/outbox/Backlogs.ts"
-import type { Admit } from "../delivery/outbox/Room.ts"
 import * as Changes from "../storage/Changes.ts"
-import { type Commits, orPersistenceError, persistenceError } from "../storage/Commits.ts"
+import { type Commits, orPersistenceError } from "../storage/Commits.ts"
+import { ranks } from "../storage/Overdraft.ts"
 import * as Records from "../storage/Records.ts"
 import type { Store } from "../storage/Store.ts"
 
@@ -18,11 +17,7 @@ const duplicate = (requestId: string, replies?: Records.Replies): MessageStorage
     lastReceivedReply: Option.fromUndefinedOr(replies?.replies.at(-1))
   })
 
-export const make = (
-  { client, layout }: Store,
-  commits: Commits,
-  admit: Admit
-): MessageStorage.Encoded["saveEnvelope"] => {
+export const make = ({ client, layout }: Store, commits: Commits): MessageStorage.Encoded["saveEnvelope"] => {
   const findDuplicate = Effect.fnUntraced(function*(key: string) {
     const first = yield* client.get(key)
     if (Option.isNone(first)) return undefined
@@ -39,10 +34,6 @@ export const make = (
     const keys = [key, record.deliverAt === undefined ? layout.pending(name) : layout.timer(name, record.deliverAt)]
     const write = (changes: Changes.Changes): void => keys.forEach((each) => changes.writes.set(each, value))
     const transaction = yield* Changes.current
-    if (transaction === undefined && !(yield* admit(keys.length * (key.length + value.length)))) {
-      const found = record.key === undefined ? undefined : yield* findDuplicate(key)
-      return found ?? (yield* persistenceError(Backlogs.refusal()))
-    }
     const writeFirst = (changes: Changes.Changes): void => {
       changes.expected.set(key, 0)
       write(changes)
@@ -78,9 +69,11 @@ export const make = (
     while (true) {
       const stored = yield* client.get(key)
       if (Option.isNone(stored)) return saved
-      const isWritten = yield* commits.attempt(({ expected, writes }) => {
-        expected.set(key, stored.value.modRevision)
-        writes.set(key, Records.encode({ ...Records.decode<Records.Pending>(stored.value), ...fields }))
+      const isWritten = yield* commits.attempt((changes) => {
+        // The handler cannot end without it.
+        changes.rank = ranks.backlog
+        changes.expected.set(key, stored.value.modRevision)
+        changes.writes.set(key, Records.encode({ ...Records.decode<Records.Pending>(stored.value), ...fields }))
       })
       if (isWritten) return saved
     }

@@ -1,8 +1,7 @@
 /** Effect's `MessageStorage`, put together from its parts. */
-import { Effect, Option, type Scope, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
 import type { Inbox } from "../delivery/inbox/Inbox.ts"
-import * as Backlogs from "../delivery/outbox/Backlogs.ts"
 import * as Changes from "../storage/Changes.ts"
 import { type Commits, orPersistenceError } from "../storage/Commits.ts"
 import type { Store } from "../storage/Store.ts"
@@ -15,11 +14,11 @@ export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
   inbox: Inbox
-): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator | Scope.Scope> {
+): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator> {
   const storage = yield* MessageStorage.makeEncoded({
     ...inbox.claims,
     ...Replying.make(store, commits, inbox),
-    saveEnvelope: Sending.make(store, commits, yield* Backlogs.make(store)),
+    saveEnvelope: Sending.make(store, commits),
     repliesFor: (ids) => orPersistenceError(Stored.unacknowledged(store, ids)),
     repliesForUnfiltered: (ids) =>
       Effect.map(orPersistenceError(Stored.replies(store, ids)), (all) => all.flatMap(({ replies }) => replies)),

@@ -1,6 +1,6 @@
 /**
- * Keeps retention going on a full store. Retention is a singleton, which needs a lease and the lock of a shard, and a full store
- * refuses both. It still takes deletes. So each runner whose write is refused removes what is due, also while it starts.
+ * Keeps retention going on a full store. Retention is a singleton, which needs a lease and the lock of a shard. A store without
+ * an overdraft refuses both, but still takes deletes. So each runner whose write is refused removes what is due, also while it starts.
  */
 import type { ClientError } from "@dkv/client"
 import { Effect, FiberHandle, Latch } from "effect"

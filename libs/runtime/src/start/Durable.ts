@@ -87,7 +87,7 @@ export const runner = (given: Settings.DurableOptions, openMember: OpenMember): 
     return Layer.provideMerge(whenRoom({ ...full, leaseTtl }, ofCluster), Layer.succeed(Client.Client, client))
   }))
 
-/** A runner cannot start on a full store. Its process must stay up, because only a running member can make room. */
+/** A runner cannot start on a store that refuses all puts. Its process must stay up, because only a running member can make room. */
 const whenRoom = (options: Options.Options, ofCluster: Member["ofCluster"]): ReturnType<typeof overTcp> => {
   const start = Effect.suspend(() => Layer.build(overTcp(options, true, ofCluster)))
   const lacksRoom = ({ cause }: ActorsError): boolean => isFull(cause)

@@ -49,6 +49,7 @@ import * as Sender from "../delivery/outbox/Sender.ts"
 import { Actors, type Parts, type Services } from "../actors/Service.ts"
 import * as Commits from "../storage/Commits.ts"
 import * as Layout from "../storage/Layout.ts"
+import { ranks, withRank } from "../storage/Overdraft.ts"
 import * as Settings from "../storage/Settings.ts"
 import type { Store } from "../storage/Store.ts"
 import * as Warnings from "../base/Warnings.ts"
@@ -66,20 +67,23 @@ export const makeStores = Effect.fnUntraced(
     clock?: SteadyClock.SteadyClock
   ) {
     const plain: Store = { client: yield* Client.Client, layout: new Layout.Layout(prefix), clock }
-    const ownTimes = yield* OwnTimes.make(plain)
+    const ownTimes = yield* OwnTimes.make(withRank(plain, ranks.control))
     const { idle, store } = yield* FullStore.relieve(plain, runner?.retention, ownTimes)
+    // For the small keys of the runtime itself. The data of users goes through `commits`, which gives each commit its rank.
+    const control = withRank(store, ranks.control)
     const generator = yield* Snowflake.Generator
-    const { secret } = yield* starting(Settings.agree(store, sharding.shardsPerGroup))
-    const session = yield* Effect.tapError(starting(Session.make(store, leaseMillis, generator)), () => idle)
+    const { secret } = yield* starting(Settings.agree(control, sharding.shardsPerGroup))
+    const session = yield* Effect.tapError(starting(Session.make(control, leaseMillis, generator)), () => idle)
     const owners = yield* Owners.make(store)
-    const locks = runner && (yield* ShardLocks.make(store, session, owners.views.locks, Address.format(runner.address)))
+    const locks = runner &&
+      (yield* ShardLocks.make(control, session, owners.views.locks, Address.format(runner.address)))
     const fences = locks ?? ShardLocks.none
     const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
     const budget = scaled(yield* Budget, memoryShare)
     const inbox = yield* Effect.provideService(Inbox.make(store, commits, fences), Budget, budget)
     yield* Metrics.ofSession(session)
     yield* Metrics.ofMailboxes(inbox.mailboxes)
-    const sender = Sender.make(store, owners, yield* Headroom.make(store), generator)
+    const sender = Sender.make(control, owners, yield* Headroom.make(store), generator)
     const host = yield* Host.make({
       sender,
       commits,
@@ -92,7 +96,7 @@ export const makeStores = Effect.fnUntraced(
       workingRunsMax: runner?.workingRunsMax ?? Infinity
     })
     yield* Metrics.ofHost(host)
-    const runners = Registry.make(store, session, owners.views.runners, locks, {
+    const runners = Registry.make(control, session, owners.views.runners, locks, {
       open: (lock) => Effect.andThen(host.open(lock), inbox.open(lock)),
       close: host.close
     })
@@ -139,7 +143,7 @@ export const make = Effect.fnUntraced(function*(
       )
   inbox.share(host)
   const access = { store, commits, nextId: sender.nextId }
-  const calls = Serving.make(store, host, options.leaseMillis, inbox.mailboxes.budget.heldCallBytesMax)
+  const calls = Serving.make(sender.store, host, options.leaseMillis, inbox.mailboxes.budget.heldCallBytesMax)
   const subscribe = yield* Waiting.make(store)
   // The port must close after `Sharding` has stopped. Otherwise a runner that stops in order would be evicted.
   const server = options.runner && (yield* Rpc.listen(transport, options.runner.listen, secret, calls))
@@ -169,10 +173,10 @@ export const make = Effect.fnUntraced(function*(
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(inbox.arrived.wait, sharding.pollStorage)))
     yield* Effect.forkScoped(Streams.endAbandoned(inbox, session, messages, sharding))
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
-    isReached = yield* Evictions.start(store, session, { transport, secret, own: options.runner.address })
+    isReached = yield* Evictions.start(sender.store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
     const tasks = [
-      Retention.run(store, commits, options.runner.retention, ownTimes),
+      Retention.run(sender.store, commits, options.runner.retention, ownTimes),
       Metrics.ofStore(store),
       Metrics.ofUsage(store),
       (yield* Listing.maintain(access, sender.owners)).singleton

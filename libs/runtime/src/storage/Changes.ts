@@ -6,6 +6,7 @@ import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
 import type { Entity } from "./Layout.ts"
 import type { Range } from "./Records.ts"
+import { ranks } from "./Overdraft.ts"
 
 /** A request that is written unless its primary key exists at the commit. */
 export interface Keyed {
@@ -74,6 +75,8 @@ export class Changes {
   /** They become writes when the handler has ended. */
   appended: Array<Appended> | undefined
   isOpen = true
+  /** How far the commit may go beyond the limit of a full store. */
+  rank: number = ranks.newWork
   /** Requests that repeat the key of an earlier request in this commit. */
   private duplicates: Array<Keyed> | undefined
   private ranges: Array<Range & { readonly keysMax: number }> | undefined

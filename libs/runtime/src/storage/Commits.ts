@@ -11,6 +11,7 @@ import * as Abandon from "./Abandon.ts"
 import * as Changes from "./Changes.ts"
 import * as Layout from "./Layout.ts"
 import type { Store } from "./Store.ts"
+import { InWorker, ranks, withRank } from "./Overdraft.ts"
 
 /** Nothing was written. */
 export class NotCommitted extends Data.TaggedError("NotCommitted")<{
@@ -54,6 +55,7 @@ export interface Commits {
 }
 
 export const make = ({ client, layout }: Store, fences: Fences): Commits => {
+  const byRank = Object.values(ranks).map((rank) => withRank({ client }, rank).client)
   const fenceOf = (address: Layout.Address): string => {
     const shard = Layout.shardOf(address)
     return (fences.held(shard) ?? fences.held(layout.runLock(address)))?.shard ?? shard
@@ -65,7 +67,8 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
     const excess = Changes.excessOf(changes.size)
     if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
     const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
-    return Effect.flatMap(client.transact(changes.toTransaction(fence)), ({ results, revision, succeeded }) => {
+    const written = byRank[changes.rank]!.transact(changes.toTransaction(fence))
+    return Effect.flatMap(written, ({ results, revision, succeeded }) => {
       if (!succeeded) return lock === undefined ? Effect.fail(conflict) : explain(lock)
       for (const committed of changes.onCommit) committed(revision)
       if (changes.keyed.size === 0) return Effect.void
@@ -85,7 +88,9 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
   const commit: Commits["commit"] = (changes, shard) =>
     Effect.withFiber(({ context }) => {
       const address = Context.getOrUndefined(context, Entity.CurrentAddress)
-      return commitFenced(changes, shard ?? (address && fenceOf(address)))
+      const fence = shard ?? (address && fenceOf(address))
+      if (fence !== undefined || Context.get(context, InWorker)) changes.rank ||= ranks.backlog
+      return commitFenced(changes, fence)
     })
 
   const attempt: Commits["attempt"] = (fill) =>

@@ -22,6 +22,7 @@ import type { Store } from "./Store.ts"
 import * as Time from "../base/Time.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { Receipts } from "./Receipts.ts"
+import { ranks } from "./Overdraft.ts"
 
 /** The finished handlers of one actor. If it writes, it makes one of its conditions false, or it has a receipt. */
 export interface Unit extends Size {
@@ -104,7 +105,9 @@ export const make = Effect.fnUntraced(function*(
           [lock.key, ...created.keys(), ...expected.keys()].some((key) => broken.has(key)) ||
           results.some(([receipts]) => sealed.includes(receipts))
       )
-    } else rest = settle(units, outcome, (unit) => !isFull(outcome) || hasPuts(unit))
+    } else {
+      rest = settle(units, outcome, (unit) => !isFull(outcome) || (hasPuts(unit) && unit.changes.rank === changes.rank))
+    }
     free()
     return rest
   })
@@ -166,7 +169,10 @@ export const shareMax: Size = { parts: Limits.commitWritesMax / 2, bytes: 512 * 
 const combine = (units: ReadonlyArray<Unit>) => {
   const changes = new Changes()
   const results = new Map<Receipts, Array<string>>()
+  // In a full store, the units of the lowest rank are refused first, and the others try again.
+  changes.rank = ranks.control
   for (const unit of units) {
+    if (unit.changes.rank < changes.rank && hasPuts(unit)) changes.rank = unit.changes.rank
     changes.created.set(unit.lock.key, unit.lock.revision)
     changes.absorb(unit.changes)
     for (const [receipts, json] of unit.results) {

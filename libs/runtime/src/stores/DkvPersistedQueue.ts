@@ -1,13 +1,12 @@
 /** Effect's `PersistedQueue` over a dkv cluster, and so `DurableQueue`. `docs/guides/actors/effect-stores.md` has an example. */
 import { Client } from "@dkv/client"
-import { Clock, Duration, Effect, Layer, RcMap } from "effect"
+import { Clock, Context, Duration, Effect, Layer, RcMap } from "effect"
 import type { Scope } from "effect"
+import { Entity } from "effect/cluster"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../base/Limits.ts"
-import * as Backlogs from "../delivery/outbox/Backlogs.ts"
-import { InWorker } from "../delivery/outbox/Headroom.ts"
-import type { Admit } from "../delivery/outbox/Room.ts"
 import { part } from "../storage/Layout.ts"
+import { InWorker, ranks, withRank } from "../storage/Overdraft.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
 import * as Entries from "./Entries.ts"
 import * as Elements from "./queue/Elements.ts"
@@ -24,7 +23,7 @@ export interface Options {
 
 /** The store alone. `take` waits while the cluster does not answer. An `offer` that fails may still have added its element. */
 export const layerStore = (options: Options): Layer.Layer<PersistedQueue.PersistedQueueStore, never, Client.Client> =>
-  Layer.effect(PersistedQueue.PersistedQueueStore, make(options, () => Effect.succeed(true)))
+  Layer.effect(PersistedQueue.PersistedQueueStore, make(options))
 
 /** What `PersistedQueue.make`, `DurableQueue` and `PersistedQueue.layerCleanup` need. */
 export const layer = (
@@ -32,15 +31,12 @@ export const layer = (
 ): Layer.Layer<PersistedQueue.PersistedQueueFactory | PersistedQueue.PersistedQueueStore, never, Client.Client> =>
   Layer.provideMerge(
     Layer.effect(PersistedQueue.PersistedQueueFactory, Effect.map(PersistedQueue.makeFactory, markingWorkers)),
-    Layer.effect(
-      PersistedQueue.PersistedQueueStore,
-      Effect.flatMap(Client.Client.use((client) => Backlogs.make({ client })), (admit) => make(options, admit))
-    )
+    layerStore(options)
   )
 
 type Factory = PersistedQueue.PersistedQueueFactory["Service"]
 
-/** Only the factory sees the handlers. So the store alone cannot tell new work from theirs, and keeps no room free. */
+/** Only the factory sees the handlers. So for the store alone, what they write is new work. */
 const markingWorkers = (factory: Factory): Factory => ({
   make: (options) =>
     Effect.map(factory.make(options), (queue) => ({
@@ -50,12 +46,15 @@ const markingWorkers = (factory: Factory): Factory => ({
 })
 
 const make = Effect.fnUntraced(function*(
-  options: Options,
-  admit: Admit
+  options: Options
 ): Effect.fn.Return<PersistedQueue.PersistedQueueStore["Service"], never, Client.Client | Scope.Scope> {
   const client = yield* Client.Client
   const prefix = Entries.withSlash(options.prefix)
-  const queueOf = (name: string): Keys.Queue => ({ client, keys: new Keys.Keys(prefix, name) })
+  const ofWorkers = withRank({ client }, ranks.backlog).client
+  const queueOf = (name: string, isNew = false): Keys.Queue => ({
+    client: isNew ? client : ofWorkers,
+    keys: new Keys.Keys(prefix, name)
+  })
   const workers: RcMap.RcMap<string, Worker.Worker> = yield* RcMap.make({
     lookup: (name: string) =>
       Worker.make(
@@ -69,18 +68,17 @@ const make = Effect.fnUntraced(function*(
 
   return {
     offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
-      Effect.flatMap(Clock.currentTimeMillis, (now) => {
+      Effect.flatMap(Effect.all([Clock.currentTimeMillis, isNewWork]), ([now, isNew]) => {
         const place = { dueAt: now + Duration.toMillis(delay), sequence: sequence++, attempts: 0, id: part(id) }
         return InBody.offer(
           name,
           id,
           (reopens) =>
             Elements.add(
-              queueOf(name),
+              queueOf(name, isNew),
               place,
               { id, isCustomId, value: element },
-              reopens || deduplicate === "untilExecuted",
-              admit
+              reopens || deduplicate === "untilExecuted"
             )
         )
       }).pipe(failed(`offer to the queue ${name}`)),
@@ -95,6 +93,12 @@ const make = Effect.fnUntraced(function*(
     }, failed(`clean up the queues of ${prefix}`))
   }
 })
+
+const isNewWork: Effect.Effect<boolean> = Effect.withFiber(({ context }) =>
+  Effect.succeed(
+    !Context.get(context, InWorker) && Context.getOrUndefined(context, Entity.CurrentAddress) === undefined
+  )
+)
 
 const failed = (action: string) =>
   Effect.mapError((cause: { readonly message: string }) =>

@@ -28,6 +28,7 @@ import * as Steps from "./steps/Steps.ts"
 import { inRun } from "./steps/InBody.ts"
 import * as Waits from "./steps/Waits.ts"
 import { OnBehalf } from "../base/OnBehalf.ts"
+import { InWorker } from "../storage/Overdraft.ts"
 
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
@@ -226,8 +227,8 @@ const deferredResult = (
 /** Starts a run. Returns the one that was there before, if any. */
 const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {
   const hasRoom = yield* parts.headroom.forNewWork(2 * JSON.stringify(start).length)
-  // The commit of a handler needs the fence of its shard.
-  const isInHandler = Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
+  // The commit of a handler needs the fence of its shard, and its rank in a full store.
+  const isInHandler = (yield* InWorker) || Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
   if (hasRoom && !isInHandler) {
     if (yield* parts.start(start)) return undefined
     const found = yield* Requests.find(parts.store, start.envelope.address)

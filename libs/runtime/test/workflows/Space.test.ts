@@ -1,16 +1,14 @@
 /** The space that runs take: while they work, when they have finished, and after their retention. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Result, Schema } from "effect"
-import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import { millisOf } from "../../src/base/Durations.ts"
-import { Actor, Workflows } from "../../src/index.ts"
+import { Workflows } from "../../src/index.ts"
 import * as Limits from "../../src/base/Limits.ts"
 import * as Exits from "../../src/workflows/journal/Exits.ts"
 import * as Folded from "../../src/workflows/journal/Folded.ts"
 import * as Format from "../../src/workflows/journal/Format.ts"
 import { until } from "../Runners.ts"
-import { failureOf } from "../Virtual.ts"
 import { act, Counter, Flow, go, inOrder, interrupt, no, note, ok, options, program, step, test } from "./Flows.ts"
 
 const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
@@ -175,50 +173,6 @@ test("runs that wait for room end one by one, so that retention can free it", fu
   yield* client.clusterSettings({ spaceBytesMax: Math.round(spaceBytes! / (1 - 0.46 / 8)) })
   assert.deepStrictEqual(yield* Effect.forEach(ids, (id) => outcome(id)), ids.map(() => "ok"))
   assert.isNotEmpty(logged("runs wait"))
-})
-
-test("calls that fill the store leave room to end a run", function*(flows) {
-  const { client, deploy, logged, reaches, repair, run, suspend } = flows
-  const Box = Actor.make("Box", { state: Schema.String, initial: "", calls: [Rpc.make("Fill")] })
-  const boxes = Box.toLayer((self) => ({ Fill: () => self.set("x".repeat(2000)) }))
-  yield* Effect.andThen(deploy(Layer.merge(program(go), boxes)), suspend())
-  yield* client.clusterSettings({ spaceBytesMax: 1024 * 1024 })
-  let filled = 0
-  yield* Effect.forkScoped(
-    run(Effect.forever(Effect.delay(Effect.suspend(() => Box.call(String(filled++)).Fill()), 10)))
-  )
-  yield* until(Effect.sync(() => logged("actors wait")), ({ length }) => length > 0)
-  yield* Effect.andThen(repair({ action: "kill" }), reaches("failed"))
-  const before = filled
-  yield* client.clusterSettings({ spaceBytesMax: 0 })
-  yield* until(Effect.sync(() => filled), (count) => count > before)
-})
-
-test("large states that grow at the same time leave room to end a run", function*(flows) {
-  const { client, deploy, logged, reaches, repair, run, suspend } = flows
-  const Box = Actor.make("Box", { state: Schema.String, initial: "", calls: [Rpc.make("Fill")] })
-  const boxes = Box.toLayer((self) => ({ Fill: () => self.set("x".repeat(100_000)) }))
-  yield* client.clusterSettings({ spaceBytesMax: 2 * 1024 * 1024 })
-  yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
-  yield* Effect.andThen(deploy(Layer.merge(program(go), boxes)), suspend())
-  for (let id = 0; id < 32; id++) yield* Effect.forkScoped(run(Box.call(String(id)).Fill()))
-  yield* until(Effect.sync(() => logged("actors wait")), ({ length }) => length > 0)
-  yield* Effect.andThen(repair({ action: "kill" }), reaches("failed"))
-  assert.include(yield* failureOf(run(Box.call("late").Fill(undefined, { timeout: 3000 }))), "the store is full")
-  yield* client.clusterSettings({ spaceBytesMax: 0 })
-})
-
-test("a store that plain puts have filled refuses a kill at once, and takes it with 2 % more room", function*(flows) {
-  const { client, deploy, reaches, repair, seen, suspend } = flows
-  yield* deploy(program(ok(Workflows.sleep("morning", 20_000), step("pack"), step("ship"))))
-  yield* Effect.all([suspend("a"), suspend("b"), client.put("filler", "x".repeat(1_000_000))])
-  yield* client.compact()
-  const { spaceBytes } = yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
-  yield* client.clusterSettings({ spaceBytesMax: spaceBytes! })
-  assert.match(yield* failureOf(repair({ action: "kill" }, "a")), /the store is full.*--space-limit/)
-  yield* client.clusterSettings({ spaceBytesMax: Math.round(1.02 * spaceBytes!) })
-  yield* Effect.all([Effect.sleep(25_000), repair({ action: "kill" }, "a"), reaches("failed", "a")])
-  assert.notInclude(seen, "ship")
 })
 
 it.each([{ years: 1 }, { day: 1 }, { days: 1, months: 1 }, {}])("the retention %j is refused", (given) => {

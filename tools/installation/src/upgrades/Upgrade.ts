@@ -31,7 +31,7 @@ interface Status {
 }
 
 /** The level that today's programs reach. */
-const levelOfToday = 3
+const levelOfToday = 4
 
 /** Upgrades a cluster of a release, and then its runners. */
 export const tryRelease = async (release: OldRelease.Release, site: Site): Promise<void> => {

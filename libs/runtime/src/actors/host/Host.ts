@@ -291,7 +291,7 @@ export const make = Effect.fnUntraced(function*(
     open,
     close,
     admit,
-    trouble: () => gate.trouble() ?? sender.headroom.trouble(),
+    trouble: gate.trouble,
     residents: () => residents.all.size,
     count: (status) => notices.count(status)
   }

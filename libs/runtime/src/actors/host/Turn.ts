@@ -19,6 +19,7 @@ import type { Instance } from "./Instance.ts"
 import { type Call, type Job, resultNameOf, type Sent } from "./Job.ts"
 import * as Writing from "../../streams/Writing.ts"
 import * as Spans from "../../base/Spans.ts"
+import * as Format from "../../workflows/journal/Format.ts"
 
 export interface Turn extends Changes.Size {
   readonly job: Job
@@ -100,23 +101,25 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGate + 1, bytes: turn.bytes })
   if (excess !== undefined) return yield* Effect.die(new Error(excess))
-  if (!changes.hasWrites || (yield* hasRoom(setting, turn))) return turn
+  if (!changes.handler!.hasSent || isUndo(job) || (yield* hasRoom(setting, turn))) return turn
   return job._tag === "Sent"
     ? yield* new Blocked({ message: Headroom.refusal })
     : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Headroom.refusal }))
 })
 
-/** A turn that frees as much as it writes always has room. One that sends nothing waits for it. */
+/** A run that is interrupted to make room needs its compensations. */
+const isUndo = ({ message: { step } }: Job): boolean => step !== undefined && Format.isUndoKey(step[2])
+
+/** A turn that frees as much as it writes always has room. */
 const hasRoom = (
   { instance, sender: { headroom }, stateKey }: Setting,
-  { changes: { handler, writes }, job }: Turn
+  { changes: { writes }, job }: Turn
 ): Effect.Effect<boolean> => {
   let growth = writes.has(stateKey) ? -instance.bytes : 0
   for (const value of writes.values()) growth += value?.length ?? 0
   if (job._tag === "Sent") growth -= job.entry.bytes - Limits.messageOverheadBytes
   if (growth <= 0) return Effect.succeed(true)
   const bytes = growth + writes.size * Limits.keyOverheadBytes
-  if (!handler!.hasSent) return Effect.as(headroom.forState(bytes), true)
   return job._tag === "Sent" ? headroom.forBacklog(bytes) : headroom.forNewWork(bytes)
 }
 

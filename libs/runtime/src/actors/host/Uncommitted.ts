@@ -6,6 +6,7 @@ import { Deferred, Effect, Exit } from "effect"
 import { Changes } from "../../storage/Changes.ts"
 import type { Lock } from "../../storage/Commits.ts"
 import { type Gate, shareMax, type Unit, type Verdict } from "../../storage/Gate.ts"
+import { ranks } from "../../storage/Overdraft.ts"
 import type { Turn } from "./Turn.ts"
 
 export interface Owner {
@@ -73,6 +74,7 @@ export class Uncommitted {
       bytes += turn.bytes
       changes.absorb(turn.changes)
       const { answer, job, needsReceipt } = turn
+      changes.rank = Math.max(changes.rank, rankOf(turn))
       if (needsReceipt && job._tag === "Call") results.push([job.receipts!, `[${job.number},${answer}]`])
     }
     const { lock, stateKey } = owner
@@ -83,3 +85,7 @@ export class Uncommitted {
     return { lock, changes, results, isAlone, parts, bytes, settle: (verdict) => owner.judge(count, verdict) }
   }
 }
+
+/** An interrupted run waits for its calls, also for one that began before the interrupt. */
+const rankOf = ({ job }: Turn): number =>
+  job._tag === "Sent" ? ranks.backlog : job.message.step === undefined ? ranks.newWork : ranks.undo

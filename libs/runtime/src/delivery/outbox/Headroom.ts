@@ -1,15 +1,17 @@
 /**
- * Keeps a backlog from filling the store. A full store refuses the commits that would work it off, and the locks of runners. So new
- * messages and runs are refused a little earlier, and the runs that have begun wait when half of that _reserve_ is gone.
+ * Keeps a backlog from filling the store, where all other puts would be refused. So new messages and runs are refused a little
+ * earlier, and the runs that have begun wait when half of that _reserve_ is gone. `storage/Overdraft.ts` covers a full store.
  */
 import { Monotonic } from "@dkv/protocol"
-import { Context, Data, Effect, Fiber, FiberSet } from "effect"
+import { SpaceLimit } from "@dkv/protocol/internal"
+import { Data, Effect, Fiber, FiberSet } from "effect"
 import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Warnings from "../../base/Warnings.ts"
+import { InWorker, ranks } from "../../storage/Overdraft.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Usage from "../../storage/Usage.ts"
-import { type Admit, leaving, type Room } from "./Room.ts"
+import { type Admit, leaving, type Room, upTo } from "./Room.ts"
 
 export const refusal = "the store is full, but for the room that actors need to handle their messages: " +
   "wait for them, shorten a retention, run dkvctl workflows purge, or raise the limit with dkvctl cluster-settings --space-limit. " +
@@ -17,11 +19,6 @@ export const refusal = "the store is full, but for the room that actors need to 
 
 /** New work was refused, and nothing was stored. */
 export class NoRoom extends Data.TaggedError("NoRoom")<{ readonly message: string }> {}
-
-/** True in the handler of a queue. Actors, entities and workflows have an address instead. */
-export const InWorker: Context.Reference<boolean> = Context.Reference<boolean>("@dkv/actors/InWorker", {
-  defaultValue: () => false
-})
 
 export interface Headroom {
   /** The handler of a queue waits for room instead, because refusals would use up the attempts of its element. */
@@ -34,12 +31,8 @@ export interface Headroom {
   readonly forFirstRun: Room
   /** For the results of the steps that were working when their runner began to stop. It may use three quarters. */
   readonly forStop: Room
-  /** Waits until a handler may add so many bytes to its state and its result. The last eighth is for operators and for locks. */
-  readonly forState: (bytes: number) => Effect.Effect<void>
   /** `refusal`, with the types that take the most room. */
   readonly explain: Effect.Effect<string>
-  /** `refusal` while a handler waits for room. A caller gets it at its timeout. */
-  readonly trouble: () => string | undefined
 }
 
 export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<Headroom, never, Scope.Scope> {
@@ -47,7 +40,8 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
   const half = yield* leaving(store, 1 / 2)
   const forFirstRun = yield* leaving(store, 3 / 8)
   const forStop = yield* leaving(store, 1 / 4)
-  const most = yield* leaving(store, 1 / 8)
+  // The other half is for the claims of its queue.
+  const ofWorkers = yield* upTo(store, (bytesMax) => SpaceLimit.withOverdraft(bytesMax, ranks.backlog / 2))
   const now = yield* Monotonic.reader
   const fork = yield* FiberSet.makeRuntime<never>()
   const measure = Effect.match(Usage.byType(store), {
@@ -65,13 +59,12 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
       Effect.timeoutOrElse(Fiber.join(measured.text), { duration, orElse: () => Effect.succeed(refusal) })
   })
   const pause = Effect.andThen(
-    Effect.flatMap(explain, (text) => Warnings.warn("no room for states", `actors wait: ${text}`)),
+    Effect.flatMap(explain, (text) => Warnings.warn("no room for queues", `queues wait: ${text}`)),
     Effect.sleep(Limits.fullRetryMillis)
   )
-  const forState: Headroom["forState"] = (bytes) =>
-    Effect.flatMap(most.admit(bytes), (isFree) => isFree ? Effect.void : Effect.andThen(pause, forState(bytes)))
-  const trouble: Headroom["trouble"] = () => most.isShort() ? refusal : undefined
+  const forWorker: Admit = (bytes) =>
+    Effect.filterOrElse(ofWorkers.admit(bytes), Boolean, () => Effect.andThen(pause, forWorker(bytes)))
   const forNewWork: Admit = (bytes) =>
-    Effect.withFiber((fiber) => fiber.getRef(InWorker) ? Effect.as(forState(bytes), true) : whole.admit(bytes))
-  return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, forState, explain, trouble }
+    Effect.withFiber((fiber) => fiber.getRef(InWorker) ? forWorker(bytes) : whole.admit(bytes))
+  return { forNewWork, forBacklog: half.admit, forRuns: half, forFirstRun, forStop, explain }
 })

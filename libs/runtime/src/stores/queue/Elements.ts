@@ -2,9 +2,6 @@
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Context, Effect, Option, Stream } from "effect"
 import * as Limits from "../../base/Limits.ts"
-import * as Backlogs from "../../delivery/outbox/Backlogs.ts"
-import type { NoRoom } from "../../delivery/outbox/Headroom.ts"
-import type { Admit } from "../../delivery/outbox/Room.ts"
 import type { Changes } from "../../storage/Changes.ts"
 import { timePart } from "../../storage/Layout.ts"
 import * as Entries from "../Entries.ts"
@@ -27,9 +24,8 @@ export const add = Effect.fnUntraced(function*(
   { client, keys }: Keys.Queue,
   place: Keys.Place,
   element: Keys.Element,
-  reopens: boolean,
-  admit: Admit
-): Effect.fn.Return<void, ClientError | Entries.InvalidValue | NoRoom> {
+  reopens: boolean
+): Effect.fn.Return<void, ClientError | Entries.InvalidValue> {
   const key = keys.element(place.id)
   const value = yield* Entries.encode(element)
   const offering = yield* Offering
@@ -41,11 +37,6 @@ export const add = Effect.fnUntraced(function*(
     if (Option.isSome(old) && end === undefined) return
     if (end !== undefined) changes.writes.set(keys.ended(place.id, end), undefined)
     return void changes.writes.set(key, value).set(keys.waiting(place), new Uint8Array())
-  }
-  if (!(yield* admit(2 * key.length + value.length))) {
-    const old = element.isCustomId ? Option.getOrUndefined(yield* client.get(key)) : undefined
-    const isInUse = old !== undefined && (!reopens || (yield* Keys.decodeElement(key, old.value)).end === undefined)
-    return isInUse ? undefined : yield* Backlogs.refusal()
   }
   const puts = {
     element: Transaction.put(key, value),

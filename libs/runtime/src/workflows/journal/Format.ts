@@ -225,6 +225,9 @@ export const control = {
   compensating: "dkv/Compensating"
 } as const
 
+/** Whether a step with this key undoes another one, or is part of a compensation. */
+export const isUndoKey = (key: string): boolean => /^\w+\/undo:? /.test(key)
+
 export const isControl = (name: string): boolean => Object.values<string>(control).includes(name)
 
 /** The value of the event `restart`. Without `from`, all steps go. With a payload, the run itself has asked to continue. */

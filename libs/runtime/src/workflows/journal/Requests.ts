@@ -7,6 +7,7 @@ import * as Stored from "../../storage/Stored.ts"
 import * as Changes from "../../storage/Changes.ts"
 import { type Commits, orPersistenceError } from "../../storage/Commits.ts"
 import type { Address, Entity, Layout } from "../../storage/Layout.ts"
+import { ranks } from "../../storage/Overdraft.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Format from "./Format.ts"
@@ -90,12 +91,22 @@ export const signal = Effect.fnUntraced(
       if (earlier !== undefined || address === undefined) return yield* Effect.as(onDropped ?? Effect.void, false)
       const sentAt = yield* Clock.currentTimeMillis
       const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
-      const expectRun = ({ created }: Changes.Changes): void => void created.set(keys[0]!, run?.createRevision ?? 0)
+      const expectRun = (changes: Changes.Changes): void => {
+        changes.created.set(keys[0]!, run?.createRevision ?? 0)
+        // A run that is killed must be able to interrupt its children.
+        if (rankOf(event.name) > ranks.newWork) changes.rank = ranks.control
+      }
       if (yield* send(access, row, expectRun, onDropped)) return true
     }
   },
   orPersistenceError
 )
+
+/** The rank in a full store of a run that has this event. */
+export const rankOf = (event: string | undefined): number => {
+  const { interrupt, interruptNow, kill } = Format.control
+  return event === kill ? ranks.control : event === interrupt || event === interruptNow ? ranks.undo : ranks.newWork
+}
 
 /** Whether the transaction of this fiber starts the run. Its events are then not late, although an earlier run has been removed. */
 export const startsInCommit = (layout: Layout, entity: Entity): Effect.Effect<boolean> =>

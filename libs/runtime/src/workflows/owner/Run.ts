@@ -36,6 +36,7 @@ import { Writer } from "./Writer.ts"
 import type { Unread } from "../journal/Unread.ts"
 import * as Admission from "./Admission.ts"
 import * as Recording from "./Recording.ts"
+import { ranks } from "../../storage/Overdraft.ts"
 
 /** The place of a run among those of its type. */
 export interface Place {
@@ -225,6 +226,7 @@ export class Run {
         isGuarded,
         revisions: journal.revisions,
         room: () => this.roomFor(journal),
+        rank: () => this.rankOf(journal),
         hasNewRoom: shared.precedence.released,
         explain: shared.sender.headroom.explain,
         onStale: () => fiber.interruptUnsafe()
@@ -271,14 +273,19 @@ export class Run {
   }
 
   /** An operator can end a run at any time, and so make room. */
-  private roomFor({ events, result }: Journal): Room | undefined {
+  private roomFor(journal: Journal): Room | undefined {
     const { forFirstRun, forRuns, forStop } = this.shared.sender.headroom
     if (forRuns.isFree()) return forRuns
-    const isEnded = (name: string | undefined): boolean => name === control.kill || name === control.interrupt
-    const isEnding = result?._tag === "Complete" || events.keys().some(isEnded) ||
-      this.messages.some(({ record }) => isEnded(record.key))
-    if (isEnding) return undefined
+    if (this.rankOf(journal) > ranks.backlog) return undefined
     return this.isClosing ? forStop : this.shared.precedence.take(this) ? forFirstRun : forRuns
+  }
+
+  private rankOf({ events, result }: Journal): number {
+    const names = [...events.keys(), ...this.messages.map(({ record }) => record.key)]
+    return names.map(Requests.rankOf).reduce(
+      (highest, rank) => Math.max(highest, rank),
+      result?._tag === "Complete" ? ranks.undo : ranks.backlog
+    )
   }
 
   private dropAsleep(): void {

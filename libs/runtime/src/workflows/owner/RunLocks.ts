@@ -20,6 +20,7 @@ import type { Journal } from "../journal/Journal.ts"
 import * as Requests from "../journal/Requests.ts"
 import type { Shared } from "./Shared.ts"
 import type { Write } from "./Writer.ts"
+import { ranks } from "../../storage/Overdraft.ts"
 
 export interface Holder {
   readonly address: Address
@@ -80,6 +81,7 @@ export const hold = Effect.fnUntraced(function*(shared: Shared, holder: Holder) 
       ? revision === undefined
       : Records.decode<Format.Row>(found).envelope.requestId === row.envelope.requestId
     return !isOwn || (yield* commits.attempt((changes) => {
+      changes.rank = ranks.control
       changes.expected.set(key, found?.modRevision ?? 0)
       changes.writes.set(key, left)
       Requests.wake(layout, changes, nextId(), address)

@@ -32,6 +32,8 @@ export interface Setting {
   readonly isGuarded: (key: string) => boolean
   /** The room that its next commit may use. Without one, it may use the whole reserve. */
   readonly room: () => Room | undefined
+  /** Its present rank in a full store. */
+  readonly rank: () => number
   /** Returns when `room` may have another answer. */
   readonly hasNewRoom: Effect.Effect<void>
   /** Why there is no room. */
@@ -136,6 +138,12 @@ export class Writer {
       Effect.map(Effect.sleep(millis), () => this.isClosed ? undefined : gate.add(() => unit))
     if (verdict === "committed" || (verdict !== "again" && unit.isAlone && !isFull(verdict) && !isOutage(verdict))) {
       return end(verdict)
+    }
+    // Only a full store makes it worth looking for an interrupt.
+    const rank = isFull(verdict) ? this.setting.rank() : unit.changes.rank
+    if (rank > unit.changes.rank) {
+      unit.changes.rank = rank
+      return gate.add(() => unit)
     }
     if (verdict !== "again") {
       return fork(

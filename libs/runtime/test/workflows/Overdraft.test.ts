@@ -1,0 +1,79 @@
+/** How runs are ended in a store that other writers have filled. */
+import type { Client } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Effect, Layer, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { Workflow } from "effect/workflow"
+import * as RunRepairs from "../../src/admin/RunRepairs.ts"
+import { Actor, Workflows } from "../../src/index.ts"
+import { Layout } from "../../src/storage/Layout.ts"
+import { ranks, withRank } from "../../src/storage/Overdraft.ts"
+import { until } from "../Runners.ts"
+import { failureOf } from "../Virtual.ts"
+import { Child, child, Counter, go, interrupt, ok, program, step, test } from "./Flows.ts"
+
+/** Afterwards, the store refuses the writes of this rank, also after a compaction. */
+const fill = Effect.fnUntraced(function*(client: Client.Client["Service"], rank: number) {
+  yield* until(client.status, ({ spaceBytes }) => spaceBytes !== undefined)
+  for (let at = 0; at <= 10 * rank; at++) yield* client.put(`filler/${at}`, new Uint8Array(2 ** 20))
+  yield* client.compact()
+  yield* client.clusterSettings({ spaceBytesMax: 2 ** 20 })
+  assert.include(yield* failureOf(withRank({ client }, rank).client.put("one more", "")), "the store is full")
+  // The runners look at the size again.
+  yield* Effect.sleep(2000)
+})
+
+const kill = { action: "kill" } as const
+
+test("a runner starts, and an operator kills and purges a run, when all other ranks have no room", function*(flows) {
+  const { client, deploy, keys, reaches, suspend } = flows
+  const operator = { client, layout: new Layout("actors/") }
+  yield* Effect.all([deploy(program(go)), suspend(), fill(client, ranks.undo), deploy(program(go))])
+  assert.deepStrictEqual(yield* RunRepairs.many(operator, { name: "Flow" }, kill), { runs: 1, refused: 0 })
+  yield* reaches("failed")
+  yield* RunRepairs.many(operator, { name: "Flow" }, { action: "purge" })
+  assert.isEmpty(yield* keys("request/"))
+})
+
+test("a kill ends a run whose result a full store has refused", function*(flows) {
+  const { client, deploy, reaches, repair, seen, start } = flows
+  yield* Effect.all([deploy(program(ok(step("pack", 20_000), step("ship"), go))), start(), fill(client, ranks.undo)])
+  yield* Effect.all([Effect.sleep(25_000), repair(kill), reaches("failed")])
+  assert.deepStrictEqual(seen, ["pack"])
+})
+
+const Bank = Actor.make("Bank", { state: Schema.Int, initial: 0, calls: [Rpc.make("Refund")] })
+const bank = Bank.toLayer((self) => ({
+  Refund: () => Effect.andThen(self.set(self.state + 1), Effect.orDie(Counter.send("mails").Add()))
+}))
+
+test("an interrupt undoes steps, calls and children when backlogs have no room", function*(flows) {
+  const { client, deploy, reaches, repair, run, seen, suspend } = flows
+  const paid = Workflow.withCompensation(step("pay"), () => Effect.orDie(Bank.call("one").Refund()))
+  yield* deploy(Layer.merge(program(ok(paid, child), ok(step("book"), go)), bank))
+  yield* Effect.all([suspend(), fill(client, ranks.backlog), repair(interrupt), reaches("failed")])
+  yield* run(until(Workflows.show(Child, "one"), ({ status }) => status === "failed"))
+  assert.sameMembers(seen, ["pay", "book", "undo book", "undo pay"])
+  assert.strictEqual(yield* run(Bank.state("one")), 1)
+})
+
+test("calls get no overdraft, and do not hold up a kill that shares their commit", function*(flows) {
+  const { client, deploy, keys, reaches, repair, run, suspend } = flows
+  yield* Effect.all([deploy(program(go)), suspend(), fill(client, ranks.newWork)])
+  const call = (at: number) =>
+    Effect.delay(failureOf(run(Counter.call(String(at)).Add(undefined, { timeout: 5000 }))), at)
+  const [failures] = yield* Effect.all([
+    Effect.all(Array.from({ length: 100 }, (_, at) => call(at)), { concurrency: "unbounded" }),
+    Effect.timeout(Effect.andThen(repair(kill), reaches("failed")), 4000)
+  ], { concurrency: 2 })
+  assert.include(failures[0], "the store is full")
+  assert.isEmpty(yield* keys("state/"))
+})
+
+test("below level 4, a full store refuses a kill at once, and names the limit", function*(flows) {
+  const { client, deploy, suspend } = flows
+  const older = { ...client, status: Effect.map(client.status, (status) => ({ ...status, level: 3 })) }
+  yield* Effect.all([deploy(program(go)), suspend(), fill(client, ranks.newWork)])
+  const killed = RunRepairs.many({ client: older, layout: new Layout("actors/") }, { name: "Flow" }, kill)
+  assert.match(yield* failureOf(killed), /the store is full.*--space-limit/)
+})
