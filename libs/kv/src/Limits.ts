@@ -259,7 +259,7 @@ export const historyFillShare = 0.75
 /** If the keys leave little room, history may still take this share of the room. */
 export const historyRoomShare = 0.25
 
-/** History below this share of the limit is never compacted by size. That would gain little, and end watches. */
+/** History below this share of the limit is compacted by size only in a full store. That gains little, and ends watches. */
 export const historyLeastShare = 0.02
 
 /** A compaction keeps this share of what is allowed, so that the next one is not due at once. */

@@ -26,7 +26,7 @@ export const allowance = ({ bytesMax, live }: Pick<Space.Space, "bytesMax" | "li
     Limits.historyFillShare * bytesMax - live,
     Limits.historyRoomShare * (bytesMax - live),
     // History must not take the overdraft of a full store.
-    Math.min(Limits.historyLeastShare * bytesMax, SpaceLimit.withOverdraft(bytesMax, 1 / 8) - bytesMax)
+    Math.min(Limits.historyLeastShare * bytesMax, SpaceLimit.withOverdraft(bytesMax, 1 / 8) - Math.min(live, bytesMax))
   )
 
 export const run = (
