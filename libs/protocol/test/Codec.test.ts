@@ -300,16 +300,16 @@ describe("transactions", () => {
 
 describe("the hello", () => {
   it("is accepted for this version, and refused with the supported versions for a newer or older client", () => {
-    assert.deepStrictEqual(Hello.judge(Hello.encodeClient("batch")), { _tag: "Accepted", version: 3 })
+    assert.deepStrictEqual(Hello.judge(Hello.encodeClient("batch")), { _tag: "Accepted", version: 4 })
     const older = Hello.judge(Hello.encodeClient("batch", { min: 1, max: 1 }))
     assert.deepStrictEqual(older, { _tag: "Accepted", version: 1 })
-    for (const versions of [{ min: 4, max: 5 }, { min: 0, max: 0 }, { min: 3, max: 2 }]) {
+    for (const versions of [{ min: 5, max: 6 }, { min: 0, max: 0 }, { min: 3, max: 2 }]) {
       assert.strictEqual(Hello.judge(Hello.encodeClient("batch", versions))._tag, "Refused")
     }
-    const newer = Hello.judge(Hello.encodeClient("rpc", { min: 4, max: 5 }))
+    const newer = Hello.judge(Hello.encodeClient("rpc", { min: 5, max: 6 }))
     assert.match(
       newer._tag === "Refused" ? newer.message : "",
-      /versions 1 to 3, the client 4 to 5: upgrade this server/
+      /versions 1 to 4, the client 5 to 6: upgrade this server/
     )
   })
 

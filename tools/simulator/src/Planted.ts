@@ -731,8 +731,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "alarms: take puts while one is raised",
     breaks: ["an alarm stops puts until it is disarmed"],
     file: "libs/kv/src/format/Space.ts",
-    find: "space.alarms !== undefined || isAtLimit(space)",
-    replace: "isAtLimit(space)"
+    find: "space.alarms !== undefined || isAtLimit(space, overdraft)",
+    replace: "isAtLimit(space, overdraft)"
   },
   {
     name: "hash: read the newest revision",
