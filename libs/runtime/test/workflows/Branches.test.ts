@@ -1,8 +1,9 @@
 /** The compensations of a run in which several branches fail. */
-import { Effect, Schema } from "effect"
+import { Effect, Fiber, Layer, Schema, Semaphore } from "effect"
+import { Rpc } from "effect/rpc"
 import { Activity, Workflow } from "effect/workflow"
-import { Workflows } from "../../src/index.ts"
-import { act, atOnce, compensated, ends, inOrder, no, note, program, refusal, test } from "./Flows.ts"
+import { Actor, Workflows } from "../../src/index.ts"
+import { act, atOnce, compensated, ends, go, inOrder, interrupt, no, note, program, refusal, test } from "./Flows.ts"
 
 const booked = (name: string, millis: number) => compensated(act(name, millis))
 const taxiFails = inOrder(booked("taxi", 100), no)
@@ -40,6 +41,25 @@ const cases = {
     "taxi,hotel,undo taxi,undo hotel"
   ],
   "the only step, if its branch refuses the first sample,": [atOnce(refusal(100), compensated(pay)), "pay,undo pay"],
+  "a branch beside one that interrupts itself": [
+    atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
+    "hotel,hall,undo hall,undo hotel"
+  ],
+  "a detached branch with a permit that a compensation needs": [
+    Effect.flatMap(Semaphore.make(1), (lock) =>
+      atOnce(
+        inOrder(Workflow.withCompensation(act("taxi", 100), () => lock.withPermit(note("undo taxi"))), no),
+        Effect.flatMap(Effect.forkDetach(lock.withPermit(inOrder(booked("hotel", 500), no))), Fiber.join)
+      )),
+    "taxi,hotel,undo hotel,undo taxi"
+  ],
+  "a branch that fails within an uninterruptible part": [
+    atOnce(
+      taxiFails,
+      inOrder(booked("bus", 200), Effect.uninterruptible(atOnce(inOrder(booked("hotel", 50), no), booked("hall", 200))))
+    ),
+    "taxi,bus,hotel,hall,undo taxi,undo hall,undo hotel,undo bus"
+  ],
   "a loser that has come to its end": [
     inOrder(compensated(Effect.as(Effect.race(booked("taxi", 100), rooms), "trip")), no),
     "taxi,hotel,hall,undo trip,undo taxi,undo hall,undo hotel"
@@ -66,4 +86,35 @@ test("a branch stops at the same point in a replay during the undoing", function
 test("a body without compensations does not wait for a branch that can only fail", function*(flows) {
   yield* flows.deploy(program(Effect.raceFirst(refusal(100), inOrder(act("watch", 60_000), no))))
   yield* ends(flows, "failed: no; ")
+})
+
+const Bank = Actor.make("Bank", { state: Schema.Int, initial: 0, calls: [Rpc.make("Pay")] })
+const bank = Bank.toLayer(() => ({ Pay: () => Effect.sleep(900) }))
+const paid = (name: string) => compensated(Effect.as(Effect.orDie(Bank.call(name).Pay()), name))
+const mail = act("mail", 50)
+const tooSlow = (name: string) => Effect.timeoutOption(inOrder(paid(name), act("ship")), 100)
+
+const unseen = {
+  "a failure with a mail": [
+    Effect.tapError(atOnce(refusal(100), paid("ann"), paid("bob")), () => mail),
+    "mail,undo bob,undo ann"
+  ],
+  "two timeouts": [inOrder(tooSlow("ann"), tooSlow("bob"), mail, no), "mail,undo bob,undo ann"],
+  "a race that keeps its winner": [
+    inOrder(compensated(Effect.race(act("cash", 100), paid("ann"))), mail, no),
+    "cash,mail,undo cash,undo ann"
+  ]
+} as const
+
+for (const [name, [body, seen]] of Object.entries(unseen)) {
+  test(`a call that succeeds after ${name} is compensated`, function*(flows) {
+    yield* flows.deploy(Layer.merge(program(body), bank))
+    yield* ends(flows, `failed: no; ${seen}`)
+  })
+}
+
+test("an interrupt compensates a call that had timed out on another runner", function*(flows) {
+  const code = Layer.merge(program(inOrder(tooSlow("ann"), go)), bank)
+  yield* Effect.all([flows.deploy(code), flows.suspend(), flows.deploy(code), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; undo ann")
 })

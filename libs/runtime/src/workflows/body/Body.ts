@@ -175,6 +175,15 @@ export class Body {
     for (const waiter of waiters) waiter.take(exit)
   }
 
+  /** The same for a result that the body has once gone on without. Its fiber only adds its compensations. */
+  compensate({ entry, key }: Step): void {
+    const [waiter] = this.waiters.get(key)!
+    this.waiters.delete(key)
+    this.fibers.branch = new Branch(this.finalizers, entry.compensations)
+    this.fibers.pokeLater()
+    waiter!.take(entry.exit)
+  }
+
   /** Decodes a recorded result. If it does not fit, the run is blocked. */
   decode(task: Exits.Schemas & Pick<Task, "kind" | "name">, exit: Exits.Json | undefined): Effect.Effect<Exits.Any> {
     const decoded = exit !== undefined
@@ -260,7 +269,7 @@ export class Body {
 
   private interrupt(): void {
     const waiters = this.takeWaiters()
-    this.fibers.branch = undefined
+    this.fibers.endBranches()
     this.fiber?.interruptUnsafe()
     for (const { end } of waiters) end(halt)
   }

@@ -11,6 +11,7 @@ export class Branch {
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
   private readonly compensations: () => number
   private stopsAfter: number | undefined
+  private ofFirstFiber: number | undefined
 
   constructor(finalizers: Finalizers, stopsAfter: number | undefined) {
     this.compensations = finalizers.countFromNow()
@@ -18,19 +19,25 @@ export class Branch {
   }
 
   get progress(): Progress {
-    return { compensations: this.compensations(), hasFailed: this.fibers.values().some(hasFailed) }
+    const exits = [...this.fibers].flatMap((fiber) => fiber.pollUnsafe() ?? [])
+    // The losers of a race are interrupted too, but only after a success.
+    const hasWinner = exits.some(Exit.isSuccess)
+    return {
+      compensations: this.compensations(),
+      hasFailed: exits.some((exit) => Exit.isFailure(exit) && !(hasWinner && Cause.hasInterruptsOnly(exit.cause)))
+    }
+  }
+
+  /** Those that were added before a second fiber ran. */
+  get ownCompensations(): number {
+    return this.ofFirstFiber ?? this.compensations()
   }
 
   /** Called before each operation of a fiber. Returns true once: for the fiber that has added the last allowed compensation. */
   stops(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    this.fibers.add(fiber)
+    if (this.fibers.add(fiber).size > 1) this.ofFirstFiber ??= this.compensations()
     if (this.stopsAfter === undefined || this.compensations() < this.stopsAfter) return false
     this.stopsAfter = undefined
     return true
   }
-}
-
-const hasFailed = (fiber: Fiber.Fiber<unknown, unknown>): boolean => {
-  const exit = fiber.pollUnsafe()
-  return exit !== undefined && Exit.isFailure(exit) && !Cause.hasInterruptsOnly(exit.cause)
 }

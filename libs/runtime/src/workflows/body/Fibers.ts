@@ -19,7 +19,8 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   private isPoked = false
   private hasPromise = false
   /** The fiber that its branch has just stopped. The next task would resume it. */
-  private stopped: Fiber.Fiber<unknown, unknown> | undefined
+  private stopping: Fiber.Fiber<unknown, unknown> | undefined
+  private stopped: Array<Fiber.Fiber<unknown, unknown>> | undefined
 
   /** @param onRest is called after each change, when no fiber can run. */
   constructor(base: Scheduler.Scheduler, turns: Scheduler.SchedulerDispatcher, onRest: () => void) {
@@ -30,7 +31,9 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
 
   readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => {
     if (this.branch?.stops(fiber) !== true) return this.base.shouldYield(fiber)
-    this.stopped = fiber
+    this.stopping = fiber
+    this.stopped ??= []
+    this.stopped.push(fiber)
     return true
   }
 
@@ -39,10 +42,16 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   }
 
   scheduleTask(task: () => void): void {
-    if (this.stopped === undefined) this.tasks.push(task)
-    else afterInterrupt(this.stopped, () => this.scheduleTask(task))
-    this.stopped = undefined
+    if (this.stopping === undefined) this.tasks.push(task)
+    else afterInterrupt(this.stopping, () => this.scheduleTask(task))
+    this.stopping = undefined
     this.poke()
+  }
+
+  /** The interrupt of the body reaches no stopped fiber that is detached, or that has an uninterruptible parent. */
+  endBranches(): void {
+    this.branch = undefined
+    for (const fiber of this.stopped?.splice(0) ?? []) fiber.interruptUnsafe()
   }
 
   /** Asks for a call of `onRest`. Within one, the next follows at once. */

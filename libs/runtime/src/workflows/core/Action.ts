@@ -35,7 +35,10 @@ export type Action =
     readonly mayCutOff: boolean
   }
   /** Stores that the run is undoing, and interrupts its children if it is interrupted. The answer is `Marked`. */
-  | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined }
+  | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined; readonly hasUnseen: boolean }
+  /** See `Unseen.ts` for these two. The answer to the first is `UnseenTried`. */
+  | { readonly _tag: "TryUnseen"; readonly keys: ReadonlyArray<string> }
+  | { readonly _tag: "Compensate"; readonly step: Step }
   /** Ends the body, and runs its finalizers. The answer is `FinalizersEnded`. */
   | { readonly _tag: "Finalize"; readonly ending: Ending }
   /** `isLoss`: the work may have taken effect, and is not undone. */

@@ -80,6 +80,8 @@ const dispatch = (state: State, input: Input): void => {
       return phase._tag === "Failing" ? Ending.onJudged(state, phase, input.judgement) : undefined
     case "Marked":
       return phase._tag === "Marking" ? Ending.onMarked(state, phase) : undefined
+    case "UnseenTried":
+      return phase._tag === "Marking" ? Ending.onUnseenTried(state, phase, input.counts) : undefined
     case "Wake":
       if (phase._tag === "Running" && state.journal.isInterrupted) Ending.stop(state, undefined)
       return Starting.onWake(state, input.topics)
@@ -103,7 +105,7 @@ const onRest = (state: State): void => {
     // Effect's `interruptUnsafe` does not wait for the steps that work.
     const isCutOff = journal.events.has(Format.control.interruptNow) && state.phase === phase &&
       steps.ready.length + steps.in.storing.size === 0 && state.cursor.missing(false) === undefined &&
-      !state.actions.some(({ _tag }) => _tag === "Deliver")
+      !state.actions.some(({ _tag }) => _tag === "Deliver" || _tag === "Compensate")
     if (isCutOff) Ending.finalize(state, phase.end)
     else if (isSettled) Ending.settle(state, phase)
   }

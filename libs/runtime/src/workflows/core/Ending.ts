@@ -9,6 +9,7 @@ import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 import * as Aborts from "./Aborts.ts"
+import * as Unseen from "./Unseen.ts"
 
 type In<Tag extends Phase["_tag"]> = Extract<Phase, { readonly _tag: Tag }>
 
@@ -59,7 +60,7 @@ export const mismatchOf = (
  *     In `Promise.all([pay, ship])`, `ship` fails while `pay` works. Only the result of `pay` leads to `run.undo(refund)`.
  *
  * A timeout should end the work that it guards, though, and Effect's engine cuts off all activities. There the steps end
- * first only if they would register a compensation.
+ * first only if they would register a compensation. An activity under a timeout never does.
  */
 const fail = (state: State, end: Failure): void => {
   const { newest: cause } = state
@@ -147,7 +148,10 @@ export const keepBranches = (state: State, key: string, { compensations, hasFail
   if (!isLoss || last.entry.isHeld) return
   const cause = journal.heldCause
   if (cause === undefined || cause.isInOrder || (last.entry.position ?? 0) <= cause.position!) return
-  // The number falls with each further pass, so the run comes to an end.
+  // If two fibers share the result, stopping one is not enough. The number then falls, which bounds the passes.
+  if (last.entry.stopsAfter !== undefined) {
+    state.act({ _tag: "Warn", step: last, text: "ends several branches, and one gets no compensation", isLoss: true })
+  }
   state.save(last, { stopsAfter: Math.min(compensations, (last.entry.stopsAfter ?? Infinity) - 1) })
   state.drain({ _tag: "Again" })
 }
@@ -179,9 +183,22 @@ const mustEnd = ({ request }: Step): boolean => request.wait === undefined
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  const marking = state.phase = { _tag: "Marking", ending }
-  if (ending._tag === "Success" || ending._tag === "Continue" || state.journal.isUndoing) onMarked(state, marking)
-  else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined })
+  const marking = state.phase = { _tag: "Marking", ending, hasUnseen: false }
+  if (ending._tag === "Success" || ending._tag === "Continue") return onMarked(state, marking)
+  const keys = Unseen.candidates(state)
+  if (keys.length > 0) state.act({ _tag: "TryUnseen", keys })
+  else mark(state, marking)
+}
+
+export const onUnseenTried = (state: State, marking: In<"Marking">, counts: ReadonlyMap<string, number>): void => {
+  Unseen.record(state, counts)
+  mark(state, state.phase = { ...marking, hasUnseen: counts.size > 0 })
+}
+
+const mark = (state: State, marking: In<"Marking">): void => {
+  const { ending, hasUnseen } = marking
+  if (state.journal.isUndoing) onMarked(state, marking)
+  else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined, hasUnseen })
 }
 
 const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
@@ -196,9 +213,10 @@ const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
   return mayEnd ? end : { _tag: "Interrupt" }
 }
 
-export const onMarked = (state: State, { ending }: In<"Marking">): void => {
+export const onMarked = (state: State, { ending, hasUnseen }: In<"Marking">): void => {
   for (const step of [...state.steps.open.values()]) Starting.cut(state, step)
   state.dropped.clear()
+  if (hasUnseen) return state.drain({ _tag: "Again" })
   state.phase = { _tag: "Undoing", ending }
   state.act({ _tag: "Finalize", ending })
 }

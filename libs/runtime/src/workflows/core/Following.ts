@@ -11,6 +11,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
+import * as Unseen from "./Unseen.ts"
 import * as Waits from "./Waits.ts"
 
 /** Returns true if the body has all results that it can have, and no step works. */
@@ -19,7 +20,7 @@ export const follow = (state: State): boolean => {
   if (Results.isUnsaved(state.last)) Results.saveTimer(state, state.last)
   if (Results.isUnsaved(state.last)) state.last = state.newest = undefined
   Starting.cutDropped(state)
-  if (deliverNext(state)) return false
+  if (Unseen.compensateNext(state) || deliverNext(state)) return false
   if (cursor.missing(state.isUndoing) !== undefined) {
     catchUp(state)
     return false

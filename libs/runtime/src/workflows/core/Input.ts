@@ -42,6 +42,8 @@ export type Input =
   | { readonly _tag: "Tried"; readonly finding: Finding }
   | { readonly _tag: "Judged"; readonly judgement: Judgement }
   | { readonly _tag: "Marked" }
+  /** The numbers of compensations, by the keys of the steps that have any. */
+  | { readonly _tag: "UnseenTried"; readonly counts: ReadonlyMap<string, number> }
   // From the owner.
   /** The journal has the events of these topics, or a time has come. */
   | { readonly _tag: "Wake"; readonly topics: ReadonlyArray<string> }

@@ -33,8 +33,8 @@ export type Phase =
    * begun come to their end, so that their compensations are known. Of the others, only reads and added steps begin.
    */
   | { readonly _tag: "Stopping"; readonly end: BodyEnd | undefined }
-  /** The run stores that it is undoing. From then on, no pass can succeed. */
-  | { readonly _tag: "Marking"; readonly ending: Ending }
+  /** The run stores that it is undoing. From then on, no pass can succeed. With `hasUnseen`, the next pass undoes it (`Unseen.ts`). */
+  | { readonly _tag: "Marking"; readonly ending: Ending; readonly hasUnseen: boolean }
   /** The finalizers run, with steps like any other. After a success they undo only the steps that the body has left. */
   | { readonly _tag: "Undoing"; readonly ending: Ending }
   /** The outcome is decided. The steps that work store their results, and the body gets none of them. */

@@ -56,6 +56,7 @@ export const deliver = (state: State, step: Step): void => {
   if (!step.isAwaited) return
   if (step.parent === undefined) {
     state.last = step
+    state.unseen.delete(step.key)
     state.cursor.advance(step.entry)
     state.payloads.onResult(step)
     if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) {

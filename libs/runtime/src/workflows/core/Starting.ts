@@ -28,6 +28,8 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
     },
     parent
   )
+  step.isRepeat = cursor.taken.has(key)
+  if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
   cursor.taken.add(key)
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
@@ -62,6 +64,7 @@ export const onDrop = (state: State, key: string): void => {
   step.isAwaited = false
   step.isProtected = false
   state.dropped.add(step)
+  if (step.request.wait === undefined && !step.isRepeat) state.unseen.add(key)
 }
 
 export const onStop = (state: State, key: string): void => {

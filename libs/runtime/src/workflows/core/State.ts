@@ -37,6 +37,10 @@ export class State {
   newest: Step | undefined
   /** The steps that it has stopped waiting for since `newest`, and that have left `dropped`. */
   readonly losers: Array<Step> = []
+  /** The keys of all steps that it has stopped waiting for, and whose results it has not got. */
+  readonly unseen: Set<string> = new Set()
+  /** The steps that it has asked for, and whose results are only for their compensations. */
+  readonly uncompensated: Array<Step> = []
   /** The keys of the waits whose events the body has got. */
   readonly received: Set<string> = new Set()
   /** The last trial, and the size that the journal had then. It has no finding while it runs. */

@@ -80,6 +80,8 @@ export class Step {
   state: StepState = "done"
   entry: Format.Entry
   isAwaited = false
+  /** The body has asked for its key before. */
+  isRepeat = false
   /** The key of the newest result that the body had when it asked for this step. */
   after: string | undefined
   /** A finalizer, or another uninterruptible part of the body, waits for it. */

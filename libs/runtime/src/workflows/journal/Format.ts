@@ -46,6 +46,8 @@ export interface Entry {
   readonly isCompensated?: true | undefined
   /** It has ended beside a held result. Its branch stops after so many compensations. With 0, the body never gets it. */
   readonly stopsAfter?: number | undefined
+  /** The body has gone on without this result. For the undoing, its fiber gets it, and stops after so many compensations. */
+  readonly compensations?: number | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */

@@ -56,11 +56,12 @@ export const of = (
         fill: (changes) => journal.head?.status === "blocked" && rows.setStatus(changes, { status: "running", since })
       })
     },
-    markUndoing: (body, failure) => {
+    markUndoing: (body, { failure, hasUnseen }) => {
       const { exit, finalizers } = body
-      const mark = finalizers.isEmpty && exit !== undefined
+      const hasCompensations = hasUnseen || !finalizers.isEmpty
+      const mark = !hasCompensations && exit !== undefined
         ? Effect.void
-        : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations: !finalizers.isEmpty, failure }))
+        : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations, failure }))
       const awaits = (key: string): boolean => Children.isWanted(body, key)
       return journal.isInterrupted ? Effect.andThen(Children.interruptAll(shared, journal, awaits), mark) : mark
     }

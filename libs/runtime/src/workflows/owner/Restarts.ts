@@ -86,7 +86,8 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
     writer.add({ fill: (changes) => rows.putHead(changes, { repeated }) })
   }
   for (const entry of all.slice(at + 1).reverse()) writer.add({ fill: drop(entry) })
-  const showsFailure = ({ isHeld, stopsAfter }: Format.Entry): boolean => isHeld === true || stopsAfter !== undefined
+  const showsFailure = ({ compensations, isHeld, stopsAfter }: Format.Entry): boolean =>
+    isHeld === true || (stopsAfter ?? compensations) !== undefined
   for (const entry of all.filter((entry, index) => showsFailure(entry) && (index < at || isKept(entry)))) {
     writer.add({
       fill: (changes) =>
@@ -96,6 +97,7 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
           isInOrder: undefined,
           isCompensated: undefined,
           stopsAfter: undefined,
+          compensations: undefined,
           failure: undefined
         })
     })

@@ -20,6 +20,7 @@ import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import * as Rivals from "./Rivals.ts"
 import * as Trial from "./Trial.ts"
+import * as Unseen from "./Unseen.ts"
 import * as Task from "../body/Task.ts"
 import type { Edits } from "../journal/Labels.ts"
 import type { Write } from "./Appender.ts"
@@ -42,7 +43,7 @@ export interface Owner {
   readonly showOpen: (correction: Format.Open | undefined, isSlow: boolean) => void
   /** Called when a step begins to work, or the body does after its replay. */
   readonly onWork: (now: number) => void
-  readonly markUndoing: (body: Body, failure: Exits.Json | undefined) => Effect.Effect<void>
+  readonly markUndoing: (body: Body, action: Extract<Action, { readonly _tag: "MarkUndoing" }>) => Effect.Effect<void>
   /** Whether other runs wait for its place. */
   readonly isCrowded: () => boolean
   /** How long a busy branch may take to ask for a recorded step, before the run is blocked. */
@@ -243,7 +244,14 @@ export class Pass {
           (judgement) => ({ _tag: "Judged", judgement })
         )
       case "MarkUndoing":
-        return this.ask(owner.markUndoing(body, action.failure), () => ({ _tag: "Marked" }))
+        return this.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))
+      case "TryUnseen":
+        return this.ask(Unseen.compensations(dependencies, body, action.keys), (counts) => ({
+          _tag: "UnseenTried",
+          counts
+        }))
+      case "Compensate":
+        return body.compensate(action.step)
       case "Finalize":
         this.progress()
         return body.finalize(action.ending)
