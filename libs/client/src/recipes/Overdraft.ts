@@ -1,6 +1,6 @@
 /** Writes beyond the limit of a full store (`SpaceLimit` of @dkv/protocol). The runtime of actors needs them to make room. */
 import { SpaceLimit } from "@dkv/protocol/internal"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import type { ClientError } from "../ClientError.ts"
 import type { Client } from "../Client.ts"
 import * as OverdraftField from "../keys/OverdraftField.ts"
@@ -13,15 +13,11 @@ type Service = Client["Service"]
  * is one that all members know, and a cluster of a lower level only refuses it.
  */
 export const allow = (client: Service, parts: number): Service => {
-  const isKnown = Effect.match(client.status, {
-    onSuccess: ({ level = 0 }) => level >= SpaceLimit.overdraftLevel,
-    onFailure: () => false
-  })
   const orElse = <A>(usual: Effect.Effect<A, ClientError>, beyond: () => Effect.Effect<A, ClientError>) =>
     Effect.catchIf(
       usual,
       ({ detail }) => detail === "NoSpace",
-      (refusal) => Effect.flatMap(isKnown, (is) => is ? beyond() : Effect.fail(refusal))
+      (refusal) => Effect.flatMap(isKnownTo(client), (is) => is ? beyond() : Effect.fail(refusal))
     )
   const beyond: Service["transact"] = (transaction, options) =>
     client.transact(OverdraftField.set(transaction, parts), options)
@@ -36,4 +32,15 @@ export const allow = (client: Service, parts: number): Service => {
           ({ revision }) => ({ _tag: "Put", revision })
         ))
   }
+}
+
+/** By the effect `status`, which the copies of a client share. */
+const lookups = new WeakMap<Service["status"], { readonly turn: Semaphore.Semaphore; isKnown: boolean }>()
+
+/** A level never falls, so a thousand refused kills need one call. */
+const isKnownTo = ({ status }: Service): Effect.Effect<boolean, ClientError> => {
+  const lookup = lookups.get(status) ?? { turn: Semaphore.makeUnsafe(1), isKnown: false }
+  lookups.set(status, lookup)
+  const look = Effect.map(status, ({ level = 0 }) => lookup.isKnown = level >= SpaceLimit.overdraftLevel)
+  return lookup.turn.withPermit(Effect.suspend(() => lookup.isKnown ? Effect.succeed(true) : look))
 }

@@ -23,6 +23,7 @@ import * as Time from "../base/Time.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { Receipts } from "./Receipts.ts"
 import { ranks } from "./Overdraft.ts"
+import { Refusals } from "./Refusals.ts"
 
 /** The finished handlers of one actor. If it writes, it makes one of its conditions false, or it has a receipt. */
 export interface Unit extends Size {
@@ -59,7 +60,10 @@ export const make = Effect.fnUntraced(function*(
 ): Effect.fn.Return<Gate, never, Scope.Scope> {
   const { overlapUnitsMin } = yield* Budget
   const now = yield* Monotonic.reader
-  const mayLinger = !Time.isTestClock(yield* Clock.Clock) && (yield* Time.Skipping) === undefined
+  const isTestClock = Time.isTestClock(yield* Clock.Clock)
+  // On a clock that stands still, a refusal would last for ever.
+  const refusals = isTestClock ? undefined : new Refusals()
+  const mayLinger = !isTestClock && (yield* Time.Skipping) === undefined
   const linger = new Linger()
   const changed = new Signal()
   const returned = new Signal()
@@ -70,10 +74,16 @@ export const make = Effect.fnUntraced(function*(
 
   /** Repeats a transaction until the cluster answers, or all its locks are lost. */
   const send = Effect.fnUntraced(function*(changes: Changes, units: ReadonlyArray<Unit>) {
+    const refusal = units.some(hasPuts) ? refusals?.of(changes.rank, now()) : undefined
+    if (refusal !== undefined) {
+      trouble = refusal.message
+      return refusal
+    }
     for (let isInDoubt = false;;) {
       const result = yield* Effect.result(commits.commit(changes))
       const error = result._tag === "Failure" ? result.failure : undefined
       trouble = error?._tag === "ClientError" ? error.message : undefined
+      refusals?.onOutcome(changes.rank, error, now())
       isInDoubt ||= error?.reason === "Unknown"
       if (!isOutage(error) || !units.some(isOwned)) return error !== undefined && isInDoubt ? "unknown" : error
       yield* Warnings.warn(error!, `could not commit, and tries again: ${error!.message}`)
@@ -197,7 +207,7 @@ const settle = (
 }
 
 const hasPuts = ({ changes, results }: Unit): boolean =>
-  results.length > 0 || [...changes.writes.values()].some((value) => value !== undefined)
+  results.length + changes.keyed.size > 0 || changes.writes.values().some((value) => value !== undefined)
 
 /** The keys whose conditions are false now. */
 const brokenKeys = Effect.fnUntraced(function*(

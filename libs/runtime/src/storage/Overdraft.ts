@@ -11,9 +11,9 @@ import type { Store } from "./Store.ts"
 
 export const ranks = {
   newWork: 0,
-  /** The handlers of stored messages and of queues, and timers that are due. */
+  /** The handlers of stored messages and of queues. */
   backlog: 1,
-  /** The commits of an interrupted run, and the calls of runs. */
+  /** An interrupted run with the children of its undos, the calls of runs, and timers that are due. */
   undo: 2,
   /** The commands `interrupt` and `kill`, the end of a killed run, and what a process needs to start and to own shards. */
   control: 3

@@ -7,6 +7,7 @@ import { type Commits, orPersistenceError } from "./Commits.ts"
 import type { Entity } from "./Layout.ts"
 import * as Records from "./Records.ts"
 import type { Store } from "./Store.ts"
+import { ranks } from "./Overdraft.ts"
 
 export const request = (
   { client, layout }: Store,
@@ -47,7 +48,8 @@ export const reset = Effect.fnUntraced(function*(
   { client, layout }: Store,
   commits: Commits,
   requestId: string,
-  expectedReplyId?: string
+  expectedReplyId?: string,
+  rank: number = ranks.newWork
 ) {
   const key = layout.replies(requestId)
   while (true) {
@@ -58,9 +60,10 @@ export const reset = Effect.fnUntraced(function*(
     if (exit === undefined || exit.id !== (expectedReplyId ?? exit.id)) return false
     const request = yield* client.get(layout.request(name))
     if (Option.isNone(request)) return false
-    const isReset = yield* commits.attempt(({ expected, writes }) => {
-      expected.set(key, stored.value.modRevision)
-      writes.set(key, undefined).set(layout.pending(name), request.value.value)
+    const isReset = yield* commits.attempt((changes) => {
+      changes.rank = rank
+      changes.expected.set(key, stored.value.modRevision)
+      changes.writes.set(key, undefined).set(layout.pending(name), request.value.value)
     })
     if (isReset) return true
   }

@@ -87,6 +87,7 @@ export const make = (parts: Parts): Engine => {
       envelope: { ...envelope, ...span && traceOf(span) },
       key: "",
       ownKey,
+      isUndo: body?.state.isUndoing || body?.state.journal.start!.isUndo,
       caller: fiber.getRef(OnBehalf)
     }
     if (body !== undefined && (transaction === undefined || body.isTrial)) {

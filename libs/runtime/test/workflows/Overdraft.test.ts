@@ -5,7 +5,7 @@ import { Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import * as RunRepairs from "../../src/admin/RunRepairs.ts"
-import { Actor, Workflows } from "../../src/index.ts"
+import { Actor, Actors, Workflows } from "../../src/index.ts"
 import { Layout } from "../../src/storage/Layout.ts"
 import { ranks, withRank } from "../../src/storage/Overdraft.ts"
 import { until } from "../Runners.ts"
@@ -40,6 +40,8 @@ test("a kill ends a run whose result a full store has refused", function*(flows)
   yield* Effect.all([deploy(program(ok(step("pack", 20_000), step("ship"), go))), start(), fill(client, ranks.undo)])
   yield* Effect.all([Effect.sleep(25_000), repair(kill), reaches("failed")])
   assert.deepStrictEqual(seen, ["pack"])
+  // Results could take the room of further kills.
+  assert.isUndefined((yield* reaches("failed")).steps[0]?.result)
 })
 
 const Bank = Actor.make("Bank", { state: Schema.Int, initial: 0, calls: [Rpc.make("Refund")] })
@@ -55,6 +57,32 @@ test("an interrupt undoes steps, calls and children when backlogs have no room",
   yield* run(until(Workflows.show(Child, "one"), ({ status }) => status === "failed"))
   assert.sameMembers(seen, ["pay", "book", "undo book", "undo pay"])
   assert.strictEqual(yield* run(Bank.state("one")), 1)
+})
+
+test("an undo can sleep and run a child when backlogs have no room", function*(flows) {
+  const { client, deploy, reaches, repair, seen, suspend } = flows
+  const undo = Effect.orDie(Effect.andThen(Workflows.sleep("pause", 5000), child))
+  yield* deploy(program(ok(Workflow.withCompensation(Effect.void, () => undo), go)))
+  yield* Effect.all([suspend(), fill(client, ranks.backlog), repair(interrupt), reaches("failed")])
+  assert.deepStrictEqual(seen, ["child"])
+})
+
+test("actors whose commits are refused share their attempts, and go on when there is room", function*(flows) {
+  const { client, deploy, run } = flows
+  let refused = 0
+  yield* deploy(program(go), {}, { around: Effect.tapError(() => Effect.sync(() => refused++)) })
+  yield* fill(client, ranks.newWork)
+  const calls = Array.from({ length: 50 }, (_, at) => Effect.delay(run(Counter.call(String(at)).Add()), 20 * at))
+  yield* Effect.all([...calls, Effect.delay(client.clusterSettings({ spaceBytesMax: 0 }), 10_000)], {
+    concurrency: "unbounded"
+  })
+  assert.isBelow(refused, 30)
+})
+
+test("an application with routes starts", function*({ client, deploy, keys }) {
+  yield* fill(client, ranks.undo)
+  yield* deploy(Layer.merge(program(go), Actors.expose([Counter])))
+  assert.lengthOf(yield* keys("exposed/"), 1)
 })
 
 test("calls get no overdraft, and do not hold up a kill that shares their commit", function*(flows) {

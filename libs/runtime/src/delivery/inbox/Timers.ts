@@ -13,6 +13,7 @@ import * as Layout from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Time from "../../base/Time.ts"
+import { ranks } from "../../storage/Overdraft.ts"
 
 /** Mutable. */
 export class Timers {
@@ -58,6 +59,8 @@ const deliver = Effect.fnUntraced(
     if (!read.succeeded) return now
     const { due, later } = read.results
     const changes = new Changes()
+    // An undo may wait for one of them, and a move adds only history.
+    changes.rank = ranks.undo
     let bytes = 0
     const moved = due.kvs.filter(({ value }, at) => (bytes += value.length) <= Limits.recordBytesMax || at === 0)
     for (const stored of moved) {

@@ -13,6 +13,7 @@ import type * as LinkFrames from "./LinkFrames.ts"
 import { type Operation, type Provider, readRequests, type Reply, type Request } from "./Operation.ts"
 import * as Outbox from "./Outbox.ts"
 import * as Problem from "./Problem.ts"
+import { ranks, withRank } from "../../storage/Overdraft.ts"
 
 export interface Runner extends Provider {
   /** Whether the inbox of the called actor is empty, at this revision or a later one. False if that cannot be read. */
@@ -81,8 +82,9 @@ export const serve = Effect.fnUntraced(function*(
   )
   yield* Deferred.await(watching)
 
+  const control = withRank(store, ranks.control)
   // The empty value is the last one in the key of requests.
-  const withdraw = client.transact(
+  const withdraw = control.client.transact(
     { then: { own: Transaction.put(own, "", { keepLease: true }), last: Transaction.put(requests, "", { ttl }) } },
     { timeout: Limits.tickMillis }
   )
@@ -96,7 +98,7 @@ export const serve = Effect.fnUntraced(function*(
       Effect.catch(({ message }) => Effect.logDebug(`${own} stays until its lease ends: ${message}`))
     )
   )
-  yield* publish(store, session, own, Records.encode(catalog))
+  yield* publish(control, session, own, Records.encode(catalog))
 })
 
 /** Writes the key with each lease of the process. */

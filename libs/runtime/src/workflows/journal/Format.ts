@@ -160,6 +160,8 @@ export interface Row extends Records.Request {
   readonly caller?: string | undefined
   /** In the start of a child: its idempotency keys come from this, and not from the id of the start. */
   readonly origin?: string | undefined
+  /** In the start of a child that is part of an undo. It may go on in a full store. */
+  readonly isUndo?: true | undefined
   /** In the start of an awaited child: the keys of the limits that its ancestors hold. */
   readonly heldKeys?: ReadonlyArray<string> | undefined
   /** In an event: the time of its sender. That in its id may be later, because ids never go back. */

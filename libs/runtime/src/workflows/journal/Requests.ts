@@ -136,8 +136,9 @@ export const resume = Effect.fnUntraced(function*(access: Access, entity: Entity
     if (found === undefined) return undefined
     const { address, requestId } = found.start.envelope
     const status = Format.statusOf(found.result, found.head)
+    const rank = found.head?.undoing === undefined ? ranks.newWork : ranks.undo
     if (status === "blocked") yield* commits.attempt((changes) => wake(store.layout, changes, nextId(), address))
-    if (found.result?._tag !== "Suspended" || (yield* Stored.reset(store, commits, requestId, found.replyId))) {
+    if (found.result?._tag !== "Suspended" || (yield* Stored.reset(store, commits, requestId, found.replyId, rank))) {
       return status
     }
   }
@@ -174,6 +175,7 @@ export const send = (
       return Effect.succeed(true)
     }
     return commits.attempt((changes) => {
+      if (row.isUndo) changes.rank = ranks.undo
       changes.expected.set(keys[0], 0)
       for (const key of keys) changes.writes.set(key, value)
       more?.(changes)

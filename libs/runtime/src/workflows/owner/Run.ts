@@ -218,6 +218,8 @@ export class Run {
       const reply = journal.start && layout.replies(journal.start.envelope.requestId)
       const isGuarded = (key: string): boolean => key === reply || key.startsWith(prefix)
       const fence = this.fence = this.asleep?.dependencies.lock ?? { ...lock }
+      // Only a round that begins with the kill has its rank. The results of an earlier one could take the room of all kills.
+      const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
       const writer = this.writer = new Writer({
         store,
         gate,
@@ -227,6 +229,7 @@ export class Run {
         revisions: journal.revisions,
         room: () => this.roomFor(journal),
         rank: () => this.rankOf(journal),
+        rankMax,
         hasNewRoom: shared.precedence.released,
         explain: shared.sender.headroom.explain,
         onStale: () => fiber.interruptUnsafe()
@@ -280,11 +283,11 @@ export class Run {
     return this.isClosing ? forStop : this.shared.precedence.take(this) ? forFirstRun : forRuns
   }
 
-  private rankOf({ events, result }: Journal): number {
+  private rankOf({ events, result, start }: Journal): number {
     const names = [...events.keys(), ...this.messages.map(({ record }) => record.key)]
     return names.map(Requests.rankOf).reduce(
       (highest, rank) => Math.max(highest, rank),
-      result?._tag === "Complete" ? ranks.undo : ranks.backlog
+      result?._tag === "Complete" || start?.isUndo ? ranks.undo : ranks.backlog
     )
   }
 

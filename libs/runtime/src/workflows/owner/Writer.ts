@@ -34,6 +34,8 @@ export interface Setting {
   readonly room: () => Room | undefined
   /** Its present rank in a full store. */
   readonly rank: () => number
+  /** Its writes get no higher one. If they are refused while the run has that, they are dropped, as after a crash. */
+  readonly rankMax: number
   /** Returns when `room` may have another answer. */
   readonly hasNewRoom: Effect.Effect<void>
   /** Why there is no room. */
@@ -127,7 +129,7 @@ export class Writer {
   }
 
   private settle(unit: Unit, writes: ReadonlyArray<Write>, guarded: ReadonlyArray<string>, verdict: Verdict): void {
-    const { fork, gate, onStale } = this.setting
+    const { fork, gate, onStale, rankMax } = this.setting
     if (this.isClosed) return
     const end = (outcome: Outcome): void => {
       this.isBusy = false
@@ -141,9 +143,12 @@ export class Writer {
     }
     // Only a full store makes it worth looking for an interrupt.
     const rank = isFull(verdict) ? this.setting.rank() : unit.changes.rank
-    if (rank > unit.changes.rank) {
-      unit.changes.rank = rank
+    if (Math.min(rank, rankMax) > unit.changes.rank) {
+      unit.changes.rank = Math.min(rank, rankMax)
       return gate.add(() => unit)
+    }
+    if (rank > rankMax) {
+      return fork(Effect.map(Effect.sleep(Limits.retryMillis), () => this.isClosed ? undefined : onStale()))
     }
     if (verdict !== "again") {
       return fork(
