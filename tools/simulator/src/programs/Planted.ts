@@ -13,6 +13,20 @@ const workflows = "libs/runtime/src/workflows"
 
 export const planted: ReadonlyArray<Bug> = [
   {
+    name: "let a failing branch end the others",
+    breaks: "undone",
+    file: `${workflows}/core/Ending.ts`,
+    find: "if (!isLoss || last.entry.isHeld) return",
+    replace: "if (last) return"
+  },
+  {
+    name: "forget the results that a body has not waited for",
+    breaks: "undone",
+    file: `${workflows}/core/Starting.ts`,
+    find: "state.unseen.add(key)",
+    replace: "void key"
+  },
+  {
     name: "let the loser of a race take an event",
     breaks: "eventKept",
     file: "libs/runtime/src/promise/Event.ts",

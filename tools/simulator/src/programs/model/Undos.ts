@@ -1,7 +1,7 @@
 /** The rules for the option `undo`, and for compensations. Source: `undo.md`. */
 import { isFinished, type Moment, type Visit, type Work } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
-import { abandonmentOf, ancestorsOf, byAddress, commitMillis, type Facts, isInParallel, titleOf } from "./Facts.ts"
+import { abandonmentOf, byAddress, commitMillis, type Facts, isInParallel, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 export function* check(run: Facts): Breaches {
@@ -68,8 +68,7 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
   }
   const inner = run.visits.filter(({ parent }) => parent?.address === visit.address)
   // A body that returns leaves the losers of its races behind, also if an interrupt comes right after that.
-  const mayBeCut = isInParallel(visit) &&
-    ((!run.isAsync && mayLose(visit)) || visits.some(({ ended, pass }) => !ended && pass.ended?.isOk))
+  const mayBeCut = isInParallel(visit) && visits.some(({ ended, pass }) => !ended && pass.ended?.isOk)
   const hasSucceeded = run.seen.some(({ address, ended }) => address === visit.address && ended.isOk) ||
     (work.kind === "call" && !mayBeCut && run.history.tally.includes(inner[0]!.address))
   const hasEnded = compensation.length === 0 ||
@@ -80,10 +79,6 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
 }
-
-/** Effect interrupts the loser of a race, and the branches beside a failure that the body catches. */
-const mayLose = (visit: Visit): boolean =>
-  ancestorsOf(visit).some(({ op }) => ["race", "any", "try", "detach"].includes(op.kind))
 
 /** When the outside world has seen its undo. A send arrives at any later time. */
 const undoingOf = (run: Facts, { address }: Visit): Array<Moment> => {
