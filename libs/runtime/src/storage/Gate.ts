@@ -74,7 +74,8 @@ export const make = Effect.fnUntraced(function*(
 
   /** Repeats a transaction until the cluster answers, or all its locks are lost. */
   const send = Effect.fnUntraced(function*(changes: Changes, units: ReadonlyArray<Unit>) {
-    const refusal = units.some(hasPuts) ? refusals?.of(changes.rank, now()) : undefined
+    const known = units.some(hasPuts) ? refusals : undefined
+    const refusal = known?.of(changes.rank, now())
     if (refusal !== undefined) {
       trouble = refusal.message
       return refusal
@@ -83,7 +84,7 @@ export const make = Effect.fnUntraced(function*(
       const result = yield* Effect.result(commits.commit(changes))
       const error = result._tag === "Failure" ? result.failure : undefined
       trouble = error?._tag === "ClientError" ? error.message : undefined
-      refusals?.onOutcome(changes.rank, error, now())
+      known?.onOutcome(changes.rank, error, now())
       isInDoubt ||= error?.reason === "Unknown"
       if (!isOutage(error) || !units.some(isOwned)) return error !== undefined && isInDoubt ? "unknown" : error
       yield* Warnings.warn(error!, `could not commit, and tries again: ${error!.message}`)

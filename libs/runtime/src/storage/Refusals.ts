@@ -23,7 +23,7 @@ export class Refusals {
 
   onOutcome(rank: number, error: Failure | undefined, now: number): void {
     if (isFull(error)) this.byRank.set(rank, { error: error!, nextAt: now + periodMillis })
-    else this.byRank.delete(rank)
+    else if (error === undefined) this.byRank.delete(rank)
   }
 }
 

@@ -1,4 +1,5 @@
 /** The compensations of a run in which several branches fail. */
+import { assert } from "@effect/vitest"
 import { Effect, Fiber, Layer, Schema, Semaphore } from "effect"
 import { Rpc } from "effect/rpc"
 import { Activity, Workflow } from "effect/workflow"
@@ -100,6 +101,15 @@ const unseen = {
     "mail,undo bob,undo ann"
   ],
   "two timeouts": [inOrder(tooSlow("ann"), tooSlow("bob"), mail, no), "mail,undo bob,undo ann"],
+  "a loser whose next call would take its number": [
+    inOrder(
+      Effect.timeoutOption(Effect.replicateEffect(Effect.orDie(Bank.call("ann").Pay()), 2), 100),
+      tooSlow("ann"),
+      mail,
+      no
+    ),
+    "mail,undo ann"
+  ],
   "a race that keeps its winner": [
     inOrder(compensated(Effect.race(act("cash", 100), paid("ann"))), mail, no),
     "cash,mail,undo cash,undo ann"
@@ -117,4 +127,16 @@ test("an interrupt compensates a call that had timed out on another runner", fun
   const code = Layer.merge(program(inOrder(tooSlow("ann"), go)), bank)
   yield* Effect.all([flows.deploy(code), flows.suspend(), flows.deploy(code), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; undo ann")
+})
+
+test("a late result that would change the later steps is reported, and all else is undone", function*(flows) {
+  const body = Effect.gen(function*() {
+    let isPaid = false
+    const pay = Effect.map(Effect.orDie(Bank.call("ann").Pay()), () => String(isPaid = true))
+    yield* inOrder(Effect.timeoutOption(compensated(pay), 100), tooSlow("bob"))
+    yield* inOrder(booked(isPaid ? "ship" : "invoice", 0), no)
+  })
+  yield* flows.deploy(Layer.merge(program(body), bank))
+  yield* ends(flows, "failed: no; invoice,undo invoice,undo bob")
+  assert.lengthOf(flows.logged("is not compensated"), 1)
 })

@@ -176,10 +176,10 @@ export class Body {
   }
 
   /** The same for a result that the body has once gone on without. Its fiber only adds its compensations. */
-  compensate({ entry, key }: Step): void {
+  compensate({ entry, key }: Step, count: number): void {
     const [waiter] = this.waiters.get(key)!
     this.waiters.delete(key)
-    this.fibers.branch = new Branch(this.finalizers, entry.compensations)
+    this.fibers.branch = new Branch(this.finalizers, count)
     this.fibers.pokeLater()
     waiter!.take(entry.exit)
   }

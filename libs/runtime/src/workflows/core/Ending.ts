@@ -204,9 +204,10 @@ const mark = (state: State, marking: In<"Marking">): void => {
 const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
   const exit = journal.heldFailure
   if (exit !== undefined) return { _tag: "Held", exit }
-  if (end?._tag === "Failure") return end
-  // New code may no longer come to the failure.
   const failure = journal.head?.undoing?.failure
+  // An unseen result must not change the error.
+  if (end?._tag === "Failure" && (failure === undefined || !Unseen.areRecorded(journal))) return end
+  // New code may no longer come to the failure.
   if (failure !== undefined) return { _tag: "Held", exit: failure }
   // A run that is interrupted in its last step still succeeds.
   const mayEnd = !journal.isUndoing && (end?._tag === "Success" || (end?._tag === "Continue" && !journal.isInterrupted))

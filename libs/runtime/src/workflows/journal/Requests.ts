@@ -136,7 +136,7 @@ export const resume = Effect.fnUntraced(function*(access: Access, entity: Entity
     if (found === undefined) return undefined
     const { address, requestId } = found.start.envelope
     const status = Format.statusOf(found.result, found.head)
-    const rank = found.head?.undoing === undefined ? ranks.newWork : ranks.undo
+    const rank = found.head?.undoing === undefined && !found.start.isUndo ? ranks.newWork : ranks.undo
     if (status === "blocked") yield* commits.attempt((changes) => wake(store.layout, changes, nextId(), address))
     if (found.result?._tag !== "Suspended" || (yield* Stored.reset(store, commits, requestId, found.replyId, rank))) {
       return status

@@ -251,7 +251,7 @@ export class Pass {
           counts
         }))
       case "Compensate":
-        return body.compensate(action.step)
+        return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
         this.progress()
         return body.finalize(action.ending)

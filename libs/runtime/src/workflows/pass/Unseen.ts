@@ -1,32 +1,63 @@
 /** The trial before the undoing: which compensations follow from the results that the body has never got. */
 import { Effect } from "effect"
+import { isDeepStrictEqual } from "node:util"
 import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Step } from "../core/Step.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
 import { Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
+/** Numbers of compensations, by the keys of steps. None is 0. */
+type Counts = ReadonlyMap<string, number>
+
 /**
- * Replays the body, and gives each of these steps its result as soon as it is asked for. Only the compensations of the waiting fiber
- * count. The body has interrupted that one, so nothing else depends on it. Returns their numbers, where those are not 0.
+ * A result must add its compensations, and change nothing else. Otherwise the run would be blocked, and nothing would be undone:
+ *
+ *     `pay` sets a flag before its compensation. The body has sent an invoice, and with that flag it would ship instead.
  */
 export const compensations = Effect.fnUntraced(function*(
   dependencies: Dependencies,
-  ended: Body,
+  { state: { journal }, style }: Body,
   keys: ReadonlyArray<string>
-): Effect.fn.Return<ReadonlyMap<string, number>> {
-  const counts = new Map<string, number>()
+): Effect.fn.Return<Counts> {
   // The branches of an async function are never interrupted.
-  const left = new Set(ended.style === "async" ? [] : keys)
-  /** Such a result may win a race, so a replay ends after the first steps that it finds. Returns whether there were any. */
-  const replay = Effect.suspend(() => {
-    const round = new Round<boolean>(dependencies, ended.state.journal, new Samples())
+  const found = yield* count(dependencies, journal, new Set(style === "async" ? [] : keys))
+  if (found.size === 0) return found
+  const usual = yield* courseOf(dependencies, journal, new Map())
+  const fit = (counts: Counts): Effect.Effect<boolean> =>
+    usual === undefined
+      ? Effect.succeed(false)
+      : Effect.map(courseOf(dependencies, journal, counts, usual), (course) => isDeepStrictEqual(course, usual))
+  if (yield* fit(found)) return found
+  const kept = new Map<string, number>()
+  for (const [key, count] of found) {
+    if (yield* fit(kept.set(key, count))) continue
+    kept.delete(key)
+    const { kind, name } = journal.entries.get(key)!
+    yield* Effect.logError(
+      `the ${kind} "${name}" of ${Format.titleOf(journal.start!)} has succeeded late, and is not compensated, ` +
+        "because its result would change the later steps: undo it by hand, and put withCompensation directly around it"
+    )
+  }
+  return kept
+})
+
+/** Gives each step its result as soon as it is asked for. Only the waiting fiber counts, because the body has interrupted that one. */
+const count = Effect.fnUntraced(function*(dependencies: Dependencies, journal: Journal, left: Set<string>) {
+  const counts = new Map<string, number>()
+  /** Such a result may win a race, so a replay ends after the first steps that it finds. */
+  const findSome = replay(dependencies, journal, (round) => {
     const { body, state: { steps } } = round
+    const isDue = ({ key }: Step): boolean => left.has(key) && body.waiters.get(key)?.size === 1
+    let due: ReadonlyArray<Step> = []
     let last: Step | undefined
-    const decide = (): boolean | undefined => {
-      const count = body.fibers.branch?.ownCompensations ?? 0
-      if (last !== undefined && count > 0) counts.set(last.key, count)
-      const next = steps.open.values().find(({ key }) => left.has(key) && body.waiters.get(key)?.size === 1)
+    return () => {
+      const added = body.fibers.branch?.ownCompensations ?? 0
+      if (last === undefined) due = steps.open.values().filter(isDue).toArray()
+      else if (added > 0) counts.set(last.key, added)
+      const next = due.find(isDue)
       if (next !== undefined) {
         left.delete(next.key)
         return void body.deliver(last = next, next.entry.exit)
@@ -34,8 +65,46 @@ export const compensations = Effect.fnUntraced(function*(
       if (last !== undefined || round.end !== undefined || round.blocked !== undefined) return last !== undefined
       return void round.deliverNext(() => true)
     }
-    return round.run(Limits.slowMillis, decide, () => false)
-  }).pipe(Effect.timeoutOrElse({ duration: Limits.briefMillis, orElse: () => Effect.succeed(false) }))
-  while (left.size > 0 && (yield* replay)) continue
+  })
+  while (left.size > 0 && (yield* findSome)) continue
   return counts
 })
+
+interface Course {
+  readonly asked: ReadonlySet<string>
+  /** The compensations that do not follow from unseen results. */
+  readonly others: number
+  readonly end: string | undefined
+}
+
+/** The course of a body with these results. It ends at a step that the `usual` one lacks. */
+const courseOf = (
+  dependencies: Dependencies,
+  journal: Journal,
+  counts: Counts,
+  usual?: Course
+): Effect.Effect<Course | undefined> =>
+  replay(dependencies, journal, (round) => () => {
+    const { body, state: { cursor, steps } } = round
+    const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
+    if (due !== undefined) {
+      steps.move(due, "done")
+      return void body.compensate(due, counts.get(due.key)!)
+    }
+    const end = round.blocked ?? round.end?._tag
+    const hasEnded = end !== undefined || steps.in.new.values().some(({ key }) => usual?.asked.has(key) === false)
+    if (!hasEnded && (round.deliverNext(() => true) || cursor.missing(false) !== undefined)) return undefined
+    const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
+    return { asked: new Set(cursor.taken), others, end }
+  })
+
+/** Undefined if the body does not come to an answer. */
+const replay = <A>(
+  dependencies: Dependencies,
+  journal: Journal,
+  begin: (round: Round<A | undefined>) => () => A | undefined
+): Effect.Effect<A | undefined> =>
+  Effect.suspend(() => {
+    const round = new Round<A | undefined>(dependencies, journal, new Samples())
+    return round.run(Limits.slowMillis, begin(round), () => undefined)
+  }).pipe(Effect.timeoutOrElse({ duration: Limits.briefMillis, orElse: () => Effect.undefined }))
