@@ -152,10 +152,10 @@ const refuses = async (dkv: Members.Command, dataDirectory: string, options: She
   assert(!readdirSync(copy).includes("damaged"), "the old program took newer data for damaged")
 }
 
-/** Names, sizes and contents of the log's files. */
+/** Names, sizes and contents of the log's files. `LOCK` has only the id of the last process. */
 const logOf = (dataDirectory: string): string => {
   const folder = join(dataDirectory, "log")
-  return readdirSync(folder).sort().map((file) => {
+  return readdirSync(folder).filter((file) => file !== "LOCK").sort().map((file) => {
     const path = join(folder, file)
     return `${file} ${statSync(path).size} ${readFileSync(path).toString("latin1")}`
   }).join("\n")
