@@ -184,7 +184,7 @@ describe("a peer that is refused", () => {
     ["that is not in the configuration", { from: other }, "Unknown"],
     ["that uses the id of this member", { from: self }, "Unknown"],
     ["on a lane that is not served", { kind: "control" }, "NotReady"],
-    ["that supports only newer versions", { versions: { min: 4, max: 7 } }, "VersionTooNew"],
+    ["that supports only newer versions", { versions: { min: 5, max: 7 } }, "VersionTooNew"],
     ["that supports only older versions", { versions: { min: 0, max: 0 } }, "VersionTooOld"]
   ]
   for (const [which, changes, refusal] of cases) {
@@ -270,7 +270,7 @@ describe("versions", () => {
   it.effect("two members without a common version both report which one to upgrade", () =>
     quiet(Effect.gen(function*() {
       const older = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0 }))
-      const newer = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 4, max: 5 } }))
+      const newer = yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 5, max: 6 } }))
       const dial = (from: typeof older, to: typeof older) =>
         Effect.flip(
           Context.get(from, PeerPort.PeerPort).dial(
@@ -280,10 +280,10 @@ describe("versions", () => {
         )
       const fromNewer = yield* dial(newer, older)
       assert.deepStrictEqual([fromNewer.reason, fromNewer.refusal], ["Refused", "VersionTooNew"])
-      assert.match(fromNewer.message, /supports protocol versions 1 to 3, the peer only 4 to 5: upgrade this member/)
+      assert.match(fromNewer.message, /supports protocol versions 1 to 4, the peer only 5 to 6: upgrade this member/)
       const fromOlder = yield* dial(older, newer)
       assert.deepStrictEqual([fromOlder.reason, fromOlder.refusal], ["Refused", "VersionTooOld"])
-      assert.match(fromOlder.message, /supports protocol versions 4 to 5, the peer only 1 to 3: upgrade the peer/)
+      assert.match(fromOlder.message, /supports protocol versions 5 to 6, the peer only 1 to 4: upgrade the peer/)
     })))
 })
 

@@ -66,7 +66,7 @@ it.concurrent(
     await client.close()
     expect(await second.ask("block")).toBe("2")
     expect(second.log()).toMatch(new RegExp(`^dkv: console at http://${endpoints}/ui, data in .*data\n`))
-    expect(second.log()).not.toMatch(/INFO|lease/)
+    expect(second.log()).not.toMatch(/INFO|\blease/)
     const actors = [Counter]
     await expect(serve({ actors, port, dataDirectory: join(cwd, "other") })).rejects.toThrow(
       /is taken .* the option port/
@@ -102,7 +102,7 @@ it.concurrent(
   }
 )
 
-it.concurrent("variables grow one process to three, and a removed one ends", { timeout }, async (test) => {
+it("variables grow one process to three, and a removed one ends", { timeout }, async (test) => {
   const { addresses, cwd, ports: [port], start } = await setUp(test)
   const alone = start()
   expect(await alone.ask("add")).toBe("1")

@@ -24,7 +24,7 @@ const Counter = actor("Counter", {
   }
 })
 
-/** A dozen of these processes start at once. On a busy machine, the first call can take longer than the default. */
+/** On a busy machine, the first call can take longer than the default. */
 const patient = { timeout: 300_000 }
 
 const app = await serve({ actors: [Counter], dataDirectory: "data", ...JSON.parse(process.argv[2]!) as object })

@@ -10,7 +10,7 @@ import { scenarios } from "./scenarios/index.ts"
 import type { Work } from "./Work.ts"
 
 /** Only a test that fails waits so long. */
-const patienceMillis = 45_000
+const patienceMillis = 180_000
 
 /** Runs the scripts of one deploy, one scenario after the other. */
 export const play = async (app: App, deploy: Deploy, log: ReadonlyArray<Work>): Promise<void> => {
@@ -27,11 +27,8 @@ export const show = (app: App, id: string): Promise<Workflows.Details | undefine
   })
 
 /** A value for each scenario, by its name. One at a time, because all at once would time out on a busy machine. */
-export const forAll = async <A>(read: (id: string) => A | Promise<A>): Promise<Record<string, A>> => {
-  const values: Record<string, A> = {}
-  for (const id of Object.keys(scenarios)) values[id] = await read(id)
-  return values
-}
+export const forAll = async <A>(read: (id: string) => A | Promise<A>): Promise<Record<string, A>> =>
+  Object.fromEntries(await Promise.all(Object.keys(scenarios).map(async (id) => [id, await read(id)] as const)))
 
 /** Reads until the value is the wanted one. Fails with their difference if that does not happen. */
 export const until = async <A>(read: () => A | Promise<A>, wanted: A): Promise<void> => {

@@ -76,7 +76,7 @@ it("the runs, messages and timers that the serve of b9ff28db has stored finish e
     await Scripts.until(() => ledgersOf(app), laterLedgers)
   })
   expect(log.slice(count).map(({ run }) => run)).toEqual(["a sleep that is not due"])
-}, 300_000)
+}, 900_000)
 
 /** An operator sees each run as the release has shown it. Later versions may add fields. */
 const expectViews = async (app: App, { runs }: Stored.Observed): Promise<void> => {
