@@ -2,8 +2,6 @@
  * The cluster level from which on all members know a feature (`ClusterLevel` of @dkv/raft). Its commands and messages
  * must not be sent before. `TransactionLevel` tells which level the steps of a transaction need.
  */
-import { SpaceLimit } from "@dkv/protocol/internal"
-
 export const levels = {
   transactions: 2,
   compaction: 2,
@@ -17,8 +15,7 @@ export const levels = {
   answerLimits: 3,
   alarms: 3,
   /** Members of level 2 know the command, but not the limit that a caller's number needs. */
-  requestedSkip: 3,
-  overdrafts: SpaceLimit.overdraftLevel
+  requestedSkip: 3
 } as const
 
 export type Feature = keyof typeof levels
