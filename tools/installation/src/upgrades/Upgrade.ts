@@ -152,11 +152,15 @@ const refuses = async (dkv: Members.Command, dataDirectory: string, options: She
   assert(!readdirSync(copy).includes("damaged"), "the old program took newer data for damaged")
 }
 
-/** Names, sizes and contents of the log's files. `LOCK` has only the id of the last process. */
+/** A checksum, a length, a type, the magic and an offset (`LogFormat.ts` of @dkv/storage). Opening a log may add one. */
+const syncMark = /.{10}kvMark\n.{8}/gs
+
+/** Names, sizes and contents of the log's files, with zeros for their sync marks. `LOCK` has only the id of the last process. */
 const logOf = (dataDirectory: string): string => {
   const folder = join(dataDirectory, "log")
   return readdirSync(folder).filter((file) => file !== "LOCK").sort().map((file) => {
     const path = join(folder, file)
-    return `${file} ${statSync(path).size} ${readFileSync(path).toString("latin1")}`
+    const records = readFileSync(path, "latin1").replaceAll(syncMark, ({ length }) => "\0".repeat(length))
+    return `${file} ${statSync(path).size} ${records}`
   }).join("\n")
 }
