@@ -24,7 +24,7 @@ export const check = async (
   await restore(old, files.kept)
   if (hasLevelRisen) {
     const refusal = await restore(old, files.raised).then(() => "it was restored", (error: Error) => error.message)
-    assert(/has layout version \d+, this program reads/.test(refusal), `the old program on a newer backup: ${refusal}`)
+    assert(/version \d+. this program (reads|knows)/.test(refusal), `the old program on a newer backup: ${refusal}`)
   } else {
     await restore(old, files.raised)
   }
