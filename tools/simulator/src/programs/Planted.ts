@@ -17,7 +17,7 @@ export const planted: ReadonlyArray<Bug> = [
     breaks: "undone",
     file: `${workflows}/core/Ending.ts`,
     find: "if (!isLoss || last.entry.isHeld) return",
-    replace: "if (last) return"
+    replace: "if (!isLoss || steps.open.has(key)) return"
   },
   {
     name: "forget the results that a body has not waited for",
