@@ -42,6 +42,22 @@ const cases = {
     "taxi,hotel,undo taxi,undo hotel"
   ],
   "the only step, if its branch refuses the first sample,": [atOnce(refusal(100), compensated(pay)), "pay,undo pay"],
+  "the only step, if its branch refuses every sample,": [
+    atOnce(refusal(100), compensated(exactly(act("hotel", 500), "hotel"))),
+    "hotel,undo hotel"
+  ],
+  "a checked step beside one that fails its own check": [
+    atOnce(compensated(exactly(act("taxi", 100), "bus")), compensated(exactly(act("hotel", 500), "hotel"))),
+    "taxi,hotel,undo hotel"
+  ],
+  "a step with a timeout within its compensated part": [
+    atOnce(
+      refusal(100),
+      inOrder(booked("hotel", 500), no),
+      compensated(Effect.orDie(Effect.timeout(act("hall", 600), "1 hour")))
+    ),
+    "hotel,hall,undo hall,undo hotel"
+  ],
   "a branch beside one that interrupts itself": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
     "hotel,hall,undo hall,undo hotel"
@@ -87,6 +103,25 @@ test("a branch stops at the same point in a replay during the undoing", function
 test("a body without compensations does not wait for a branch that can only fail", function*(flows) {
   yield* flows.deploy(program(Effect.raceFirst(refusal(100), inOrder(act("watch", 60_000), no))))
   yield* ends(flows, "failed: no; ")
+})
+
+test("a result that two failing branches share is undone once", function*(flows) {
+  const body = Effect.flatMap(
+    Effect.cached(booked("hotel", 500)),
+    (hotel) => atOnce(taxiFails, inOrder(hotel, no), inOrder(hotel, no))
+  )
+  yield* flows.deploy(program(body))
+  yield* ends(flows, "failed: no; taxi,hotel,undo taxi,undo hotel")
+})
+
+test("such a result is reported if only one of those branches has its compensation", function*(flows) {
+  const body = Effect.gen(function*() {
+    const hotel = Fiber.join(yield* Effect.forkChild(act("hotel", 500)))
+    yield* atOnce(taxiFails, inOrder(compensated(hotel), no), inOrder(hotel, no))
+  })
+  yield* flows.deploy(program(body))
+  yield* ends(flows, "failed: no; taxi,hotel,undo taxi")
+  assert.lengthOf(flows.logged("one gets no compensation"), 1)
 })
 
 const Bank = Actor.make("Bank", { state: Schema.Int, initial: 0, calls: [Rpc.make("Pay")] })

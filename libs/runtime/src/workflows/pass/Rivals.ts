@@ -47,6 +47,17 @@ export const judge = Effect.fnUntraced(
       return round.run(patienceMillis, decide, () => false)
     }
     const { compensations } = failed.finalizers
+    /**
+     * Whether a success of the cause would end the wait for this step. Only then may the step be meant to work for ever:
+     *
+     *     In `raceFirst(work, watch and then fail)`, nothing ends `watch` after `work` has failed. In `all`, the body would await it.
+     */
+    const losesToCause = (key: string): Effect.Effect<boolean> =>
+      replay(
+        new Samples(),
+        [cause],
+        ({ dropped, pretended }) => pretended.size > 0 && dropped.get(key)?.hasFailed === false
+      )
     const isRival = Effect.fnUntraced(function*(key: string) {
       const samples = new Samples()
       let hasFailed = false
@@ -56,8 +67,8 @@ export const judge = Effect.fnUntraced(
           (!adds(round, before) || compensations > before)
       })
       if (!wins || !hasFailed) return wins
-      // Its branch has failed, perhaps only for this sample. A body that has compensations waits for the real result.
-      if (samples.hasChosen && compensations > 0) return false
+      // Its branch has failed, perhaps only for this sample. The real result may pass a check, and lead to a compensation.
+      if (samples.hasChosen && (compensations > 0 || !(yield* losesToCause(key)))) return false
       const others = new Samples()
       do if (yield* replay(others, [key], adds)) return false
       while (others.next(true))
