@@ -98,6 +98,7 @@ const dispatch = (state: State, input: Input): void => {
 
 const onRest = (state: State): void => {
   const { journal, phase, steps } = state
+  Starting.clearDoubts(state)
   if (phase._tag === "Running" || phase._tag === "Undoing") {
     if (Following.follow(state)) Following.rest(state)
   } else if (phase._tag === "Stopping") {

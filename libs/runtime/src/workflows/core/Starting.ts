@@ -48,6 +48,16 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   step.isInDoubt = state.followsCrash && !state.hasRecorded
   steps.move(step, "new")
   if (parent !== undefined) start(state, step)
+  else if (step.isInDoubt) state.newDoubts.push(step)
+}
+
+/**
+ * Steps start at a rest. So one that the body drops before its first rest has not begun in an earlier pass either:
+ *
+ *     In `all(withCompensation(pay, refund), check)`, `check` fails at once. An attempt of `pay` after a crash would get no refund.
+ */
+export const clearDoubts = (state: State): void => {
+  for (const step of state.newDoubts.splice(0)) step.isInDoubt &&= step.isAwaited
 }
 
 /**

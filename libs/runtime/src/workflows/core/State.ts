@@ -52,6 +52,8 @@ export class State {
 
   /** Whether the steps after the end of the journal may have begun in a pass that was cut off. */
   readonly followsCrash: boolean
+  /** Those of them that the body has asked for since its last rest. */
+  readonly newDoubts: Array<Step> = []
   /** Whether this pass has gone beyond the end of the journal. */
   hasRecorded = false
   isClosing = false

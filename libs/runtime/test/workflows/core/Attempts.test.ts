@@ -86,3 +86,14 @@ transcript(
       idle: Busy
   `
 )
+
+transcript(
+  "a crash does not start a call that loses its race before the body is at rest",
+  `
+  > crash
+      [Running]
+  > call book, drop book, step mail
+      note mail (running)
+      attempt 1 of mail
+  `
+)
