@@ -20,6 +20,13 @@ export const planted: ReadonlyArray<Bug> = [
     replace: "if (!isLoss || steps.open.has(key)) return"
   },
   {
+    name: "cut a step off if no sample passes its check",
+    breaks: "undone",
+    file: `${workflows}/pass/Rivals.ts`,
+    find: "!(yield* losesToCause(key))",
+    replace: "(yield* Effect.as(losesToCause(key), false))"
+  },
+  {
     name: "forget the results that a body has not waited for",
     breaks: "undone",
     file: `${workflows}/core/Starting.ts`,

@@ -86,11 +86,13 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
     }
     case "detach":
       return Effect.as(Effect.forkChild(Effect.ignore(inner(op.body)), { startImmediately: true }), [])
-    case "compensated":
+    case "compensated": {
+      const work = op.isForked ? Effect.raceFirst(inner([op.work]), Effect.never) : inner([op.work])
       return Workflow.withCompensation(
-        inner([op.work]),
+        op.isChecked ? Effect.filterOrFail(work, ([value]) => value!.endsWith("=ok"), () => failure) : work,
         () => Effect.ignore(inner(op.compensation, { ...place, isUndo: true }))
       )
+    }
     case "label":
       return Effect.as(Workflows.label({ stage: place.parent.address }), [])
     case "busy":

@@ -122,6 +122,8 @@ const changes: ReadonlyArray<Change> = [
 /** What one program may use. */
 interface Palette {
   readonly kinds: ReadonlyArray<Kind>
+  /** The kinds of work with a compensation. */
+  readonly compensated: ReadonlyArray<Kind>
   readonly troubles: ReadonlyArray<Trouble>
   readonly changes: ReadonlyArray<Change>
   readonly stepMillis: ReadonlyArray<number>
@@ -137,6 +139,7 @@ interface Palette {
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
+  { kinds: ["failures"], compensated: ["step"], troubles: ["declines"], stepMillis: [0, 40, 100, 300] },
   { kinds: ["failures", "failures", "compensated"], stepMillis: [0, 40, 100, 300] },
   { kinds: ["label", "label", "label", "step", "step", "sleep", "busy", "loop", "all", "compensated"] },
   { kinds: ["race", "any", "all", "loop", "wait", "wait", "wait", "wait", "sleep", "step"], events: ["Note"] },
@@ -159,6 +162,7 @@ const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluste
       all([subset(30, features), subset(15, rareFeatures)]),
       (chosen): Array<Kind> => ["step", "step", ...chosen.flat(2)]
     ),
+    compensated: Constant(["step", "call", "call", "send", "execute"] as const),
     troubles: hasDeadlyStep && number === 0 ? Constant(["ends its process"] as const) : subset(25, troubles),
     changes: subset(faults.some(({ kind }) => kind === "deploy") ? 25 : 0, changes),
     stepMillis: Constant([0, 0, 10, 40, 100, 2500, hasLongSteps ? 20_000 : 0]),
@@ -286,13 +290,20 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
     case "detach":
       return all({ kind: Constant(name), id, body: inner })
     case "compensated": {
-      const work = flatMap(pick("step", "call", "call", "send", "execute"), (kind) => operation(kind, palette, 0))
+      const work = flatMap(pick(...palette.compensated), (kind) => operation(kind, palette, 0))
       const reports = palette.kinds.filter((kind) => kind === "append" || kind === "label")
       const compensation = block({
         ...palette,
         kinds: ["step", "step", "step", "call", "send", "sleep", "fail", ...reports]
       }, 0)
-      return all({ kind: Constant(name), id, work: work as Any<Step>, compensation })
+      return all({
+        kind: Constant(name),
+        id,
+        work: work as Any<Step>,
+        compensation,
+        isChecked: flag(50),
+        isForked: flag(50)
+      })
     }
     case "busy":
       return all({ kind: Constant(name), id, millis: pick(1, 30, 300, 2500) })

@@ -207,6 +207,10 @@ export interface Compensated extends Numbered {
   readonly kind: "compensated"
   readonly work: Step | Message | Child
   readonly compensation: Block
+  /** In Effect: the result of the step must first pass a check, which no made-up one does. */
+  readonly isChecked?: boolean | undefined
+  /** In Effect: the step has a fiber of its own, as under a timeout. */
+  readonly isForked?: boolean | undefined
 }
 
 /** Only a release has it. */

@@ -93,6 +93,8 @@ const options = [
   "value",
   "inner",
   "isShared",
+  "isChecked",
+  "isForked",
   "isLimited",
   "isInterruptible",
   "onAbort",

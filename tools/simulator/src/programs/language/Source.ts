@@ -132,10 +132,12 @@ const statement = (op: Op, isAsync: boolean): Lines => {
       return isAsync
         ? around("void ", value(op.body, true))
         : around("yield* Effect.forkChild(", value(op.body, false), ")")
-    case "compensated":
-      return isAsync
-        ? [...statement(op.work, true), ...around("run.undo(() => ", value(op.compensation, true), ")")]
-        : around(`yield* Workflow.withCompensation(${leaf(op.work, false)}, () => `, value(op.compensation, false), ")")
+    case "compensated": {
+      if (isAsync) return [...statement(op.work, true), ...around("run.undo(() => ", value(op.compensation, true), ")")]
+      const forked = op.isForked ? `Effect.raceFirst(${leaf(op.work, false)}, Effect.never)` : leaf(op.work, false)
+      const checked = op.isChecked ? `Effect.filterOrFail(${forked}, isReceipt)` : forked
+      return around(`yield* Workflow.withCompensation(${checked}, () => `, value(op.compensation, false), ")")
+    }
     case "label":
       return [`${isAsync ? "run" : "yield* Workflows"}.label({ stage: ${op.id} })`]
     case "busy":

@@ -145,7 +145,14 @@ const operation = (op: Op, place: Place): Op => {
     }
     case "compensated": {
       const work = op.work.kind === "step" ? step({ ...op.work, change: undefined, value: undefined }, place) : op.work
-      return { ...op, work, compensation: block(op.compensation, within(op.kind)) }
+      const mayWrap = isEffect && work.kind === "step"
+      return {
+        ...op,
+        work,
+        compensation: block(op.compensation, within(op.kind)),
+        isChecked: only(mayWrap, op.isChecked),
+        isForked: only(mayWrap, op.isForked)
+      }
     }
     default:
       return mapBlocks(op, (inner) => block(inner, within(op.kind)))

@@ -1,7 +1,16 @@
 /** The rules for the option `undo`, and for compensations. Source: `undo.md`. */
 import { isFinished, type Moment, type Visit, type Work } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
-import { abandonmentOf, byAddress, commitMillis, type Facts, isInParallel, titleOf } from "./Facts.ts"
+import {
+  abandonmentOf,
+  ancestorsOf,
+  byAddress,
+  commitMillis,
+  crashes,
+  type Facts,
+  isInParallel,
+  titleOf
+} from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 export function* check(run: Facts): Breaches {
@@ -70,7 +79,8 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
   // A body that returns leaves the losers of its races behind, also if an interrupt comes right after that.
   const mayBeCut = isInParallel(visit) && visits.some(({ ended, pass }) => !ended && pass.ended?.isOk)
   const hasSucceeded = run.seen.some(({ address, ended }) => address === visit.address && ended.isOk) ||
-    (work.kind === "call" && !mayBeCut && run.history.tally.includes(inner[0]!.address))
+    (work.kind === "call" && !mayBeCut && run.history.tally.includes(inner[0]!.address)) ||
+    (work.kind === "step" && mustEnd(run, inner[0]!))
   const hasEnded = compensation.length === 0 ||
     inner.some(({ ended, isUndo, op }) =>
       isUndo && ended !== undefined && (!ended.isOk || op.id === compensation.at(-1)!.id)
@@ -79,6 +89,15 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
 }
+
+/** "If the run fails at once, the steps beside the failure end first." This holds for a healthy step that no race can cut off. */
+const mustEnd = (run: Facts, visit: Visit): boolean =>
+  !run.hasChanges && !run.has(crashes) &&
+  !run.ops.some((op) => op.kind === "sleep" && op.isTimeout) &&
+  ancestorsOf(visit).every(({ op }) => ["compensated", "all", "loop", "branch"].includes(op.kind)) &&
+  run.works.some(({ step, visit: { address } }) =>
+    address === visit.address && step.trouble === undefined && !step.isInterruptible
+  )
 
 /** When the outside world has seen its undo. A send arrives at any later time. */
 const undoingOf = (run: Facts, { address }: Visit): Array<Moment> => {
