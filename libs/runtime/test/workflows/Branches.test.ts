@@ -4,9 +4,25 @@ import { Effect, Fiber, Layer, Schema, Semaphore } from "effect"
 import { Rpc } from "effect/rpc"
 import { Activity, Workflow } from "effect/workflow"
 import { Actor, Workflows } from "../../src/index.ts"
-import { act, atOnce, compensated, ends, go, inOrder, interrupt, no, note, program, refusal, test } from "./Flows.ts"
+import {
+  act,
+  atOnce,
+  child,
+  compensated,
+  ends,
+  go,
+  inOrder,
+  interrupt,
+  no,
+  note,
+  program,
+  refusal,
+  test
+} from "./Flows.ts"
 
 const booked = (name: string, millis: number) => compensated(act(name, millis))
+const withTimeout = (name: string, millis: number) => Effect.orDie(Effect.timeout(act(name, millis), "1 hour"))
+const watch = (millis: number) => Activity.make({ name: "watch", execute: Effect.sleep(millis) })
 const taxiFails = inOrder(booked("taxi", 100), no)
 const rooms = atOnce(booked("hotel", 500), booked("hall", 600))
 
@@ -54,9 +70,31 @@ const cases = {
     atOnce(
       refusal(100),
       inOrder(booked("hotel", 500), no),
-      compensated(Effect.orDie(Effect.timeout(act("hall", 600), "1 hour")))
+      compensated(withTimeout("hall", 600))
     ),
     "hotel,hall,undo hall,undo hotel"
+  ],
+  "a checked child that loses a race against a failure": [
+    Effect.raceFirst(compensated(exactly(child, "child")), refusal(100)),
+    "child,undo child"
+  ],
+  "a step with a timeout, whose check would interrupt its branch,": [
+    atOnce(
+      refusal(100),
+      compensated(Effect.catch(exactly(withTimeout("hotel", 500), "hotel"), () => Effect.interrupt))
+    ),
+    "hotel,undo hotel"
+  ],
+  "a step whose check reads the result of another one": [
+    Effect.suspend(() => {
+      let found = ""
+      return atOnce(
+        refusal(100),
+        Effect.map(act("hotel", 300), (name) => found = name),
+        compensated(exactly(Effect.map(watch(500), () => found), "hotel"))
+      )
+    }),
+    "hotel,undo hotel"
   ],
   "a branch beside one that interrupts itself": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
@@ -100,8 +138,8 @@ test("a branch stops at the same point in a replay during the undoing", function
   yield* ends(flows, "failed: no; taxi,hotel,hall,undo hall,undo hotel")
 })
 
-test("a body without compensations does not wait for a branch that can only fail", function*(flows) {
-  yield* flows.deploy(program(Effect.raceFirst(refusal(100), inOrder(act("watch", 60_000), no))))
+test("a body does not wait for an activity without a value whose branch can only fail", function*(flows) {
+  yield* flows.deploy(program(Effect.raceFirst(refusal(100), inOrder(watch(60_000), no))))
   yield* ends(flows, "failed: no; ")
 })
 

@@ -2,7 +2,7 @@
  * What a body does with one result, after the run has failed. Each result must then lead to its compensations, and to nothing that
  * ends the other branches (`keepBranches` in `core/Ending.ts`).
  */
-import { Cause, Exit, type Fiber } from "effect"
+import { Cause, type Fiber } from "effect"
 import type { Progress } from "../core/Input.ts"
 import type { Finalizers } from "./Finalizers.ts"
 
@@ -19,13 +19,15 @@ export class Branch {
   }
 
   get progress(): Progress {
-    const exits = [...this.fibers].flatMap((fiber) => fiber.pollUnsafe() ?? [])
-    // The losers of a race are interrupted too, but only after a success.
-    const hasWinner = exits.some(Exit.isSuccess)
-    return {
-      compensations: this.compensations(),
-      hasFailed: exits.some((exit) => Exit.isFailure(exit) && !(hasWinner && Cause.hasInterruptsOnly(exit.cause)))
-    }
+    const fibers = [...this.fibers]
+    // The losers of a race are interrupted too, but only after a success, and by another fiber.
+    const hasWinner = fibers.some((fiber) => fiber.pollUnsafe()?._tag === "Success")
+    const hasFailed = fibers.some((fiber) => {
+      const exit = fiber.pollUnsafe()
+      if (exit?._tag !== "Failure") return false
+      return !hasWinner || !Cause.hasInterruptsOnly(exit.cause) || Cause.interruptors(exit.cause).has(fiber.id)
+    })
+    return { compensations: this.compensations(), hasFailed }
   }
 
   /** Those that were added before a second fiber ran. */

@@ -47,17 +47,6 @@ export const judge = Effect.fnUntraced(
       return round.run(patienceMillis, decide, () => false)
     }
     const { compensations } = failed.finalizers
-    /**
-     * Whether a success of the cause would end the wait for this step. Only then may the step be meant to work for ever:
-     *
-     *     In `raceFirst(work, watch and then fail)`, nothing ends `watch` after `work` has failed. In `all`, the body would await it.
-     */
-    const losesToCause = (key: string): Effect.Effect<boolean> =>
-      replay(
-        new Samples(),
-        [cause],
-        ({ dropped, pretended }) => pretended.size > 0 && dropped.get(key)?.hasFailed === false
-      )
     const isRival = Effect.fnUntraced(function*(key: string) {
       const samples = new Samples()
       let hasFailed = false
@@ -66,13 +55,9 @@ export const judge = Effect.fnUntraced(
         return round.pretended.size > 0 && round.state.steps.open.get(cause)?.isAwaited === false &&
           (!adds(round, before) || compensations > before)
       })
-      if (!wins || !hasFailed) return wins
-      // Its branch has failed, perhaps only for this sample. The real result may pass a check, and lead to a compensation.
-      if (samples.hasChosen && (compensations > 0 || !(yield* losesToCause(key)))) return false
-      const others = new Samples()
-      do if (yield* replay(others, [key], adds)) return false
-      while (others.next(true))
-      return true
+      // A branch that has failed may have checked its sample, or the result of another step. The real ones may pass.
+      const mayPass = hasFailed && (samples.hasChosen || beside.size > 1)
+      return wins && !mayPass
     })
     const rivals = new Set(
       yield* Effect.filter(mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : [], isRival)
