@@ -37,7 +37,7 @@ const isAllowed = (run: Facts, visit: Seen): boolean => {
     if (op.trouble === "breaks and fails") return !isOk
     return op.trouble?.startsWith("declines") ? text === `failure ${path}` : isOk && value === valueOfStep(op)
   }
-  if (isOk && value === "another result") return run.mayHaveOtherRecord(visit)
+  if (isLeaf(op) && isOk && value === "another result") return run.mayHaveOtherRecord(visit)
   if (op.kind === "execute") {
     const { final, restarts } = run.family[op.run]!
     if (restarts > 0) return true

@@ -85,7 +85,7 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     inner.some(({ ended, isUndo, op }) =>
       isUndo && ended !== undefined && (!ended.isOk || op.id === compensation.at(-1)!.id)
     )
-  if (hasSucceeded && !hasEnded && !isKilled(run)) {
+  if (hasSucceeded && !hasEnded && !isKilled(run) && !run.mayHaveOtherRecord(inner[0]!)) {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
 }
