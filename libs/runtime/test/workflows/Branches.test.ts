@@ -90,11 +90,11 @@ const cases = {
       let found = ""
       return atOnce(
         refusal(100),
-        Effect.map(act("hotel", 300), (name) => found = name),
-        compensated(exactly(Effect.map(watch(500), () => found), "hotel"))
+        Effect.map(booked("hotel", 300), (name) => found = name),
+        compensated(Effect.as(exactly(Effect.map(watch(500), () => found), "hotel"), "view"))
       )
     }),
-    "hotel,undo hotel"
+    "hotel,undo view,undo hotel"
   ],
   "a branch beside one that interrupts itself": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
@@ -138,9 +138,15 @@ test("a branch stops at the same point in a replay during the undoing", function
   yield* ends(flows, "failed: no; taxi,hotel,hall,undo hall,undo hotel")
 })
 
-test("a body does not wait for an activity without a value whose branch can only fail", function*(flows) {
-  yield* flows.deploy(program(Effect.raceFirst(refusal(100), inOrder(watch(60_000), no))))
+test("a body without compensations does not wait for a watcher without a value", function*(flows) {
+  yield* flows.deploy(program(Effect.raceFirst(atOnce(refusal(100), act("mail", 500)), inOrder(watch(60_000), no))))
   yield* ends(flows, "failed: no; ")
+})
+
+test("an interruptible watcher does not hold up the undoing", function*(flows) {
+  const watcher = Workflows.step("watch", Effect.never, { success: Schema.String, interruptible: true })
+  yield* flows.deploy(program(Effect.raceFirst(atOnce(refusal(100), booked("hotel", 500)), inOrder(watcher, no))))
+  yield* ends(flows, "failed: no; hotel,undo hotel")
 })
 
 test("a result that two failing branches share is undone once", function*(flows) {

@@ -23,8 +23,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "cut a step off if no sample passes its check",
     breaks: "undone",
     file: `${workflows}/pass/Rivals.ts`,
-    find: "return wins && !mayPass",
-    replace: "return wins && !(mayPass && compensations > 0)"
+    find: "if (samples.hasChosen) return false",
+    replace: "if (samples.hasChosen && compensations > 0) return false"
   },
   {
     name: "forget the results that a body has not waited for",

@@ -52,7 +52,7 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
 }
 
 /**
- * Steps start at a rest. So one that the body drops before its first rest has not begun in an earlier pass either:
+ * Steps start at a rest. So one that the body drops before its first rest has not begun in an earlier pass of this code:
  *
  *     In `all(withCompensation(pay, refund), check)`, `check` fails at once. An attempt of `pay` after a crash would get no refund.
  */

@@ -47,6 +47,8 @@ export const judge = Effect.fnUntraced(
       return round.run(patienceMillis, decide, () => false)
     }
     const { compensations } = failed.finalizers
+    /** The rivals that have no value, and whose branches fail. They are no reason to wait, because they may watch for ever. */
+    const watchers = new Set<string>()
     const isRival = Effect.fnUntraced(function*(key: string) {
       const samples = new Samples()
       let hasFailed = false
@@ -55,9 +57,11 @@ export const judge = Effect.fnUntraced(
         return round.pretended.size > 0 && round.state.steps.open.get(cause)?.isAwaited === false &&
           (!adds(round, before) || compensations > before)
       })
-      // A branch that has failed may have checked its sample, or the result of another step. The real ones may pass.
-      const mayPass = hasFailed && (samples.hasChosen || beside.size > 1)
-      return wins && !mayPass
+      if (!wins || !hasFailed) return wins
+      // The branch may have checked its sample, and the real result may pass.
+      if (samples.hasChosen) return false
+      watchers.add(key)
+      return true
     })
     const rivals = new Set(
       yield* Effect.filter(mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : [], isRival)
@@ -65,12 +69,15 @@ export const judge = Effect.fnUntraced(
     const isCompensated = mayHaveRivals && compensations > 0 && rivals.size < beside.size &&
       (yield* replay(new Samples(), [...beside], (_, before) => compensations > before))
     const others = [...beside.difference(rivals)]
-    if (!mayCutOff || others.length === 0) return { rivals, isCompensated, mayCompensate: true }
+    if (others.length === 0) return { rivals, mayCompensate: true }
+    // If the run waits anyway, the watchers get their results too. Their branches may depend on the other steps.
+    const waiting = { rivals: rivals.difference(watchers), isCompensated, mayCompensate: true }
+    if (!mayCutOff) return waiting
     const samples = new Samples()
     // If the body refuses a sample, the real result may still lead to a compensation.
     const compensates = (round: Round<boolean>, before: number): boolean =>
       round.blocked !== undefined || adds(round, before) || (samples.hasChosen && round.end?._tag === "Failure")
-    do if (yield* replay(samples, others, compensates)) return { rivals, isCompensated, mayCompensate: true }
+    do if (yield* replay(samples, others, compensates)) return waiting
     while (samples.next(false))
     return { rivals, mayCompensate: false }
   },
