@@ -85,7 +85,9 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     inner.some(({ ended, isUndo, op }) =>
       isUndo && ended !== undefined && (!ended.isOk || op.id === compensation.at(-1)!.id)
     )
-  if (hasSucceeded && !hasEnded && !isKilled(run) && !run.mayHaveOtherRecord(inner[0]!)) {
+  const isReplaced = run.mayHaveOtherRecord(inner[0]!) &&
+    visits.flatMap(ancestorsOf).some(({ op }) => op.kind === "branch" && op.test.change === "added")
+  if (hasSucceeded && !hasEnded && !isKilled(run) && !isReplaced) {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
 }
