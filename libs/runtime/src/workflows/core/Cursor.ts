@@ -123,10 +123,16 @@ export class Cursor {
     return ++this.lastPosition
   }
 
-  /** That of an added step lies before the recorded ones that follow it. */
+  /**
+   * That of an added step lies before the recorded ones that follow it. But it never lies before a result that the body has got:
+   *
+   *     journal:  step "pay", step "mail"
+   *     code:     all(step "mail", step "screen"), step "pay"
+   */
   addedPosition(isUndo: boolean): number {
     const next = this.missing(isUndo)?.position
-    return next === undefined ? this.nextPosition() : (Math.min(this.delivered, next) + next) / 2
+    if (next === undefined) return this.nextPosition()
+    return (this.delivered + (next < this.delivered ? Math.floor(this.delivered) + 1 : next)) / 2
   }
 
   /** The body gets a result. A short timer gets its position only afterwards. */
