@@ -76,7 +76,7 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   return map(programs, (programs) => ({ hasTwoRunners, cacheBytes, faults, programs }))
 }
 
-type Kind = Op["kind"] | "until" | "failures"
+type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals"
 
 /** A feature is a list of kinds of operations. */
 const features: ReadonlyArray<ReadonlyArray<Kind>> = [
@@ -121,6 +121,7 @@ const changes: ReadonlyArray<Change> = [
 
 /** What one program may use. */
 interface Palette {
+  readonly style: Program["style"]
   readonly kinds: ReadonlyArray<Kind>
   /** The kinds of work with a compensation. */
   readonly compensated: ReadonlyArray<Kind>
@@ -139,7 +140,15 @@ interface Palette {
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
-  { kinds: ["failures"], compensated: ["step"], troubles: ["declines"], stepMillis: [0, 40, 100, 300] },
+  { style: "effect", kinds: ["refusal"], compensated: ["step"], troubles: [], undoPercent: 0, stepMillis: [40, 300] },
+  { style: "effect", kinds: ["rivals", "rivals", "step"], compensated: ["call"] },
+  {
+    style: "effect",
+    kinds: ["failures"],
+    compensated: ["step"],
+    troubles: ["declines"],
+    stepMillis: [0, 40, 100, 300]
+  },
   { kinds: ["failures", "failures", "compensated"], stepMillis: [0, 40, 100, 300] },
   { kinds: ["label", "label", "label", "step", "step", "sleep", "busy", "loop", "all", "compensated"] },
   { kinds: ["race", "any", "all", "loop", "wait", "wait", "wait", "wait", "sleep", "step"], events: ["Note"] },
@@ -158,6 +167,7 @@ const ending = flatMap(below(8), (at) => Constant<Block>(at > 2 ? [] : [{ kind: 
 
 const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluster): Any<Program> => {
   const palette: Any<Palette> = all({
+    style: pick("async", "effect"),
     kinds: map(
       all([subset(30, features), subset(15, rareFeatures)]),
       (chosen): Array<Kind> => ["step", "step", ...chosen.flat(2)]
@@ -183,7 +193,7 @@ const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluste
       continues: pick(...palette.continues)
     })
     const code = all({
-      style: pick("async", "effect"),
+      style: Constant(palette.style),
       hasDefault: flag(4),
       limit: Constant(palette.limit),
       atMillis: near(0, 0, 0, 0, 2000, 4000),
@@ -254,6 +264,21 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
       const lane = map(all([first, below(3)]), ([op, at]): Block => at > 0 ? [op, { kind: "fail", id: 0 }] : [op])
       return group(pick("all", "all", "all", "race"), lane)
     }
+    // A step fails while compensated work goes on.
+    case "refusal": {
+      const refusal = map(step(palette), (op): Op => ({ ...op, millis: 10, trouble: "declines" }))
+      return all({
+        kind: Constant("all"),
+        id,
+        lanes: all([all([operation("compensated", palette, 0)]), all([refusal])])
+      })
+    }
+    case "rivals":
+      return all({
+        kind: Constant("race"),
+        id,
+        lanes: several(pick(2, 3), all([operation("compensated", palette, 0)]))
+      })
     case "sleep":
       return all({
         kind: Constant(name),
