@@ -57,10 +57,11 @@ const isRecorded = (run: Facts, { address, begun }: Visit): boolean =>
       !run.has([...stops, ...crashes], visit.begun.millis, visit.begun.millis))
   )
 
-/** A step that a move has put before a recorded one counts as added. Only its real result can show that it fails. */
+/** A step or a child that a move has put before a recorded one counts as added. Only its real result can show that it fails. */
 const hasFailedEarly = (run: Facts): boolean =>
   run.ops.some((op) => changeOf(op) === "moved") &&
-  run.works.some(({ visit }) => visit.ended?.isOk === false && visit.pass.release !== run.passes[0]!.release)
+  [...run.works.map(({ visit }) => visit), ...run.seen.filter(({ op }) => op.kind === "execute")]
+    .some(({ ended, pass }) => ended?.isOk === false && pass.release !== run.passes[0]!.release)
 
 function* blocked(run: Facts, inspection: Inspection): Breaches {
   const passes = passesBefore(run, inspection)

@@ -156,7 +156,9 @@ export class Facts {
     }
     const mayBeBlocked = this.hasChanges ||
       Object.values(this.history.inspections).some(({ runs }) => runs[this.index]?.status === "blocked")
-    const isResting = later.length > 0 && later.every(({ begun }) => begun.millis > last.millis + commitMillis)
+    // A handover after a trial looks like a rest.
+    const isResting = later.length > 0 && !this.has(stops, last.millis, last.millis) &&
+      later.every(({ begun }) => begun.millis > last.millis + commitMillis)
     // A trial follows a failure at once.
     const followsFailure = others.some(({ ended }) =>
       ended?.isOk === false && ended.order < pass.begun.order && ended.millis + commitMillis > pass.begun.millis
