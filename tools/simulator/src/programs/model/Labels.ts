@@ -46,7 +46,9 @@ const settingsOf = (run: Facts): Array<Setting> => {
   const hasTime = ({ millis }: Moment): boolean => !run.has(crashes, millis, millis + commitMillis)
   const ofBody = byAddress(run.visits.filter(({ op }) => op.kind === "label")).map(([first]) => {
     const { address, begun, isUndo, pass } = first!
-    const isInTime = isUndo || begun.order < (pass.ended?.order ?? Infinity)
+    // An async function goes on after a kill, up to its next step.
+    const isKilled = run.accepted("kill").some((kill) => kill.begun.order < begun.order)
+    const isInTime = !isKilled && (isUndo || begun.order < (pass.ended?.order ?? Infinity))
     return { value: address, at: begun, isSure: isInTime && hasTime(begun) && run.realPasses.includes(pass) }
   })
   const ofSteps = run.works.filter(({ step }) => step.labels).map(({ begun, id }) => ({
