@@ -135,7 +135,7 @@ const checkSteps = (folder: string, busy: ReadonlyArray<string>, killed: Readonl
   const runs = Steps.read(folder)
   for (const id of busy) {
     const steps = runs.get(id)!
-    const readings = [steps, Steps.withoutDoubts(steps, killed)].map(Steps.describe)
+    const readings = [steps, Steps.withoutDoubts(steps, killed), Steps.withUnbegun(steps, killed)].map(Steps.describe)
     assert(readings.includes(busySteps), `${id} must take "${busySteps}", and has taken ${JSON.stringify(steps)}`)
   }
   Steps.checkKeys(folder)

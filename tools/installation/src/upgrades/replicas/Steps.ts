@@ -28,6 +28,13 @@ export const describe = (steps: ReadonlyArray<Step>): string =>
 export const withoutDoubts = (steps: ReadonlyArray<Step>, killed: ReadonlyArray<number>): ReadonlyArray<Step> =>
   steps.filter(({ key, pid }, at) => !killed.includes(pid) || steps[at + 1]?.pid === pid || steps[at + 1]?.key !== key)
 
+/** Doubles the first attempt after a kill. The killed process may have stored an attempt, which counts, and died before it began. */
+export const withUnbegun = (steps: ReadonlyArray<Step>, killed: ReadonlyArray<number>): ReadonlyArray<Step> =>
+  steps.flatMap((step, at) => {
+    const { pid } = steps[at - 1] ?? step
+    return pid !== step.pid && killed.includes(pid) ? [{ ...step, pid }, step] : step
+  })
+
 /** A key belongs to one step of one run. */
 export const checkKeys = (folder: string): void => {
   for (const [key, steps] of Map.groupBy([...read(folder).values()].flat(), ({ key }) => key)) {
