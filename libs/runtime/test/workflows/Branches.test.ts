@@ -7,8 +7,10 @@ import { Actor, Workflows } from "../../src/index.ts"
 import {
   act,
   atOnce,
+  type Body,
   child,
   compensated,
+  Counter,
   ends,
   go,
   inOrder,
@@ -17,6 +19,7 @@ import {
   note,
   program,
   refusal,
+  step,
   test
 } from "./Flows.ts"
 
@@ -35,6 +38,10 @@ const pay = Activity.make({
   success: Schema.Boolean,
   execute: Effect.as(Effect.delay(note("pay"), 500), false)
 }).pipe(Effect.flatMap((isDeclined) => isDeclined ? no : Effect.succeed("pay")))
+
+/** Gives `use` the result of "hotel", for which several branches may wait. */
+const shared = (use: (hotel: Effect.Effect<string, string>) => Body): Body =>
+  Effect.flatMap(Effect.forkChild(act("hotel", 500)), (fiber) => use(Fiber.join(fiber)))
 
 const cases = {
   "a second branch that fails after two steps": [
@@ -90,11 +97,26 @@ const cases = {
       let found = ""
       return atOnce(
         refusal(100),
-        Effect.map(booked("hotel", 300), (name) => found = name),
+        Effect.map(act("hotel", 300), (name) => found = name),
         compensated(Effect.as(exactly(Effect.map(watch(500), () => found), "hotel"), "view"))
       )
     }),
-    "hotel,undo view,undo hotel"
+    "hotel,undo view"
+  ],
+  "a checked step for which a race waits too": [
+    shared((hotel) => atOnce(Effect.raceFirst(refusal(100), hotel), compensated(exactly(hotel, "hotel")))),
+    "hotel,undo hotel"
+  ],
+  "a step that loses against a failure, and whose check is caught,": [
+    inOrder(
+      step("taxi"),
+      Effect.raceFirst(refusal(100), Effect.ignore(compensated(exactly(act("hotel", 500), "hotel"))))
+    ),
+    "taxi,hotel,undo hotel,undo taxi"
+  ],
+  "a step beside a race whose loser would never end": [
+    atOnce(inOrder(Effect.race(act("taxi", 100), act("bus", 60_000)), no), booked("hotel", 500)),
+    "taxi,hotel,undo hotel"
   ],
   "a branch beside one that interrupts itself": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
@@ -138,10 +160,26 @@ test("a branch stops at the same point in a replay during the undoing", function
   yield* ends(flows, "failed: no; taxi,hotel,hall,undo hall,undo hotel")
 })
 
-test("a body without compensations does not wait for a watcher without a value", function*(flows) {
-  yield* flows.deploy(program(Effect.raceFirst(atOnce(refusal(100), act("mail", 500)), inOrder(watch(60_000), no))))
-  yield* ends(flows, "failed: no; ")
-})
+for (const [name, watcher] of [["ends", watch(60_000)], ["fails", inOrder(watch(60_000), no)]] as const) {
+  test(`a failure does not wait for one watcher without a value, whose branch ${name}`, function*(flows) {
+    yield* flows.deploy(program(inOrder(step("taxi"), Effect.raceFirst(refusal(100), watcher))))
+    yield* ends(flows, "failed: no; taxi,undo taxi")
+  })
+}
+
+const ways = {
+  "at once": Effect.void,
+  "after a timer": Effect.sleep(10),
+  "after a read": Effect.orDie(Counter.state("one"))
+}
+
+for (const [name, between] of Object.entries(ways)) {
+  test(`the loser of a race starts no uninterruptible step ${name}`, function*(flows) {
+    const race = Effect.raceFirst(booked("hotel", 500), refusal(100))
+    yield* flows.deploy(program(inOrder(race, between, Effect.uninterruptible(act("ship")))))
+    yield* ends(flows, "failed: no; hotel,undo hotel")
+  })
+}
 
 test("an interruptible watcher does not hold up the undoing", function*(flows) {
   const watcher = Workflows.step("watch", Effect.never, { success: Schema.String, interruptible: true })

@@ -15,16 +15,16 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "let a failing branch end the others",
     breaks: "undone",
-    file: `${workflows}/core/Ending.ts`,
-    find: "if (!isLoss || last.entry.isHeld) return",
-    replace: "if (!isLoss || steps.open.has(key)) return"
+    file: `${workflows}/core/Branches.ts`,
+    find: "if (isLoss) stopAfter(",
+    replace: "if (isLoss && !steps.open.has(key)) stopAfter("
   },
   {
     name: "cut a step off if no sample passes its check",
     breaks: "undone",
     file: `${workflows}/pass/Rivals.ts`,
-    find: "if (samples.hasChosen) return false",
-    replace: "if (samples.hasChosen && compensations > 0) return false"
+    find: "(samples.hasChosen && round.end",
+    replace: "(samples.hasChosen && compensations > 0 && round.end"
   },
   {
     name: "forget the results that a body has not waited for",

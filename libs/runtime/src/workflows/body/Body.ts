@@ -139,7 +139,8 @@ export class Body {
     const key = Format.keyOf(task)
     const waiters = this.waiters.get(key) ?? new Set()
     this.waiters.set(key, waiters.add(waiter))
-    this.host.input({ _tag: "Ask", request: task, parent: Context.get(task.context, Within)?.step, isProtected })
+    const by = isProtected ? this.fibers.branch?.progress : undefined
+    this.host.input({ _tag: "Ask", request: task, parent: Context.get(task.context, Within)?.step, isProtected, by })
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)

@@ -1,6 +1,6 @@
 /**
  * What a body does with one result, after the run has failed. Each result must then lead to its compensations, and to nothing that
- * ends the other branches (`keepBranches` in `core/Ending.ts`).
+ * ends the other branches (`core/Branches.ts`).
  */
 import { Cause, type Fiber } from "effect"
 import type { Progress } from "../core/Input.ts"

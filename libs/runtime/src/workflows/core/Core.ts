@@ -16,6 +16,7 @@ import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Action } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
+import * as Branches from "./Branches.ts"
 import * as Ending from "./Ending.ts"
 import * as Following from "./Following.ts"
 import type { Input } from "./Input.ts"
@@ -46,9 +47,10 @@ const dispatch = (state: State, input: Input): void => {
   if ("step" in input && input.step.state !== (input._tag === "Stored" ? "storing" : "working")) return
   switch (input._tag) {
     case "Ask":
+      Branches.onAsk(state, input)
       return Starting.onAsk(state, input)
     case "Drop":
-      if (input.by !== undefined) Ending.keepBranches(state, input.key, input.by)
+      if (input.by !== undefined) Branches.onDrop(state, input.key, input.by)
       return Starting.onDrop(state, input.key)
     case "TimerLost":
       return Waits.onTimerLost(state, input.key, input.readings)

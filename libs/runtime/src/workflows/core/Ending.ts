@@ -2,12 +2,12 @@
 import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Following from "./Following.ts"
-import type { Judgement, Progress } from "./Input.ts"
+import type { Judgement } from "./Input.ts"
 import type { BodyEnd, Ending, Failure, Phase } from "./Phase.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
-import type { Step } from "./Step.ts"
+import { mustEnd, type Step } from "./Step.ts"
 import * as Aborts from "./Aborts.ts"
 import * as Unseen from "./Unseen.ts"
 
@@ -71,7 +71,6 @@ const fail = (state: State, end: Failure): void => {
   // A body that fails before its first result registers no compensation. An attempt after a crash could not be undone.
   if (cause === undefined) { for (const step of beside) step.isInDoubt = false }
   if (cause === undefined || beside.length === 0) return stop(state, end)
-  const endsWithBody = ({ entry, request }: Step): boolean => entry.exit === undefined && request.outlastsBody !== true
   const mayCutOff = end.style === "plain"
     ? beside.some(endsWithBody)
     : isTimeout && beside.every((step) => step.request.kind === "step" && endsWithBody(step))
@@ -91,11 +90,13 @@ const fail = (state: State, end: Failure): void => {
   })
 }
 
+const endsWithBody = ({ entry, request }: Step): boolean => entry.exit === undefined && request.outlastsBody !== true
+
 /**
  * The body has ended, so it cannot get those results. The next pass does. In Effect, the cause of the failure would interrupt
  * their branches, so it is _held_ back. That must not change the winner of a race:
  *
- *     In `race(taxi, bus)`, `taxi` wins and the body fails at once. `bus` is a rival, and no replay gets its result.
+ *     In `race(taxi, bus)`, `taxi` wins and the body fails at once. `bus` is a rival. It is cut off, and no replay gets its result.
  *
  * The branches of an async function outlast a failure, so it gets all results in their order. So does a body that has begun
  * a step after the cause, because it would never ask for that step without the cause.
@@ -125,40 +126,14 @@ export const onJudged = (
     if (!isAskedAgain) state.save(step, { isLate: true })
   }
   for (const step of beside) {
-    if (rivals.has(step.key)) state.save(step, { isLate: true })
-    else if (step.entry.exit?._tag === "Failure") state.save(step, { isHeld: true })
+    if (rivals.has(step.key)) {
+      state.save(step, { isLate: true })
+      if (step.state === "working" && endsWithBody(step)) Starting.cut(state, step)
+    } else if (step.entry.exit?._tag === "Failure") state.save(step, { isHeld: true })
   }
   Aborts.abortInterruptible(state)
   state.drain({ _tag: "Again" })
 }
-
-/**
- * While the cause is held, no other result may end a branch that has yet to register its compensation:
- *
- *     In `all(taxi, hotel)`, each branch registers a compensation and then fails. `taxi` is held, and `hotel` would interrupt it.
- *
- * So the body begins again, and the branch of `hotel` then stops after its compensation. The same mends the rivals that a trial
- * has missed. A race between the other steps goes as usual.
- */
-export const keepBranches = (state: State, key: string, { compensations, hasFailed }: Progress): void => {
-  const { journal, last, phase, steps } = state
-  const dropped = steps.open.get(key)
-  if (phase._tag !== "Stopping" || journal.isUndoing || dropped === undefined || last === undefined) return
-  const isLoss = dropped.entry.isHeld ? dropped.entry.isCompensated : hasFailed && mayStillSucceed(dropped)
-  if (!isLoss || last.entry.isHeld) return
-  const cause = journal.heldCause
-  if (cause === undefined || cause.isInOrder || (last.entry.position ?? 0) <= cause.position!) return
-  // If two fibers share the result, stopping one is not enough. The number then falls, which bounds the passes.
-  if (last.entry.stopsAfter !== undefined) {
-    state.act({ _tag: "Warn", step: last, text: "ends several branches, and one gets no compensation", isLoss: true })
-  }
-  state.save(last, { stopsAfter: Math.min(compensations, (last.entry.stopsAfter ?? Infinity) - 1) })
-  state.drain({ _tag: "Again" })
-}
-
-const mayStillSucceed = (step: Step): boolean =>
-  step.parent === undefined && step.state !== "parked" && step.entry.isLate !== true &&
-  (step.entry.exit === undefined ? mustEnd(step) : step.entry.exit._tag === "Success")
 
 /** A run that stops has all results, and no step works. */
 export const settle = (state: State, { end }: In<"Stopping">): void => {
@@ -176,9 +151,6 @@ export const settle = (state: State, { end }: In<"Stopping">): void => {
   else if (steps.isAwaited) finalize(state, undefined)
   else Following.idle(state, { _tag: "Busy", isStopping: true })
 }
-
-/** Any step that a stopping run has not given up must end, except a sleep or a wait. */
-const mustEnd = ({ request }: Step): boolean => request.wait === undefined
 
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {

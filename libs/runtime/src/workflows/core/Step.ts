@@ -69,6 +69,9 @@ export type StepState = "new" | "working" | "storing" | "waiting" | "paused" | "
 
 export const titleOf = ({ request: { kind, name } }: Step): string => `the ${kind} "${name}"`
 
+/** Any step that a stopping run has not given up must end, except a sleep or a wait. */
+export const mustEnd = ({ request }: Step): boolean => request.wait === undefined
+
 /** Mutable, owned by the core. */
 export class Step {
   readonly request: Request
@@ -86,6 +89,8 @@ export class Step {
   after: string | undefined
   /** A finalizer, or another uninterruptible part of the body, waits for it. */
   isProtected = false
+  /** It has won a race only because the real winner is held, or it follows such a step. */
+  isAstray = false
   /** An attempt may have run at an owner that has crashed. */
   isInDoubt = false
   /** New code has put it before recorded steps. */

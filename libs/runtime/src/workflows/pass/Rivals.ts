@@ -9,10 +9,10 @@ import { Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
 /**
- * Replays a body that has `failed`, but holds back the `cause`, and lets the steps `beside` it succeed. A step that then ends the
- * wait for the cause is its _rival_. It may still win if that only adds a compensation:
+ * Replays a body that has `failed`, but holds back the `cause`, and lets the steps `beside` it succeed. The loser of a race that then
+ * ends the wait for the cause is its _rival_. It is none if it fails, as in a check of its sample, or if it only adds a compensation:
  *
- *     In `raceFirst(withCompensation(pay, refund), cancel)`, `cancel` fails while `pay` works. The result of `pay` leads to the refund.
+ *     In `race(withCompensation(pay, refund), cancel)`, `cancel` wins and the body fails. The result of `pay` leads to the refund.
  */
 export const judge = Effect.fnUntraced(
   function*(
@@ -47,31 +47,28 @@ export const judge = Effect.fnUntraced(
       return round.run(patienceMillis, decide, () => false)
     }
     const { compensations } = failed.finalizers
-    /** The rivals that have no value, and whose branches fail. They are no reason to wait, because they may watch for ever. */
-    const watchers = new Set<string>()
-    const isRival = Effect.fnUntraced(function*(key: string) {
+    const losers = mayHaveRivals
+      ? yield* losersOf(new Round(dependencies, failed.state.journal, new Samples()), beside, patienceMillis)
+      : []
+    // The trial of one step without a value is certain. So a heartbeat that never ends does not hold up the failure.
+    const isAlone = mayHaveRivals && beside.size === 1
+    const isRival = (key: string) => {
       const samples = new Samples()
-      let hasFailed = false
-      const wins = yield* replay(samples, [key], (round, before) => {
-        hasFailed = round.dropped.get(cause)?.hasFailed === true
-        return round.pretended.size > 0 && round.state.steps.open.get(cause)?.isAwaited === false &&
-          (!adds(round, before) || compensations > before)
+      return replay(samples, [key], (round, before) => {
+        const wins = round.pretended.size > 0 && round.state.steps.open.get(cause)?.isAwaited === false
+        const isInRace = losers.includes(key) && round.dropped.get(cause)?.hasFailed !== true
+        if (!wins) return false
+        if (isInRace) return !adds(round, before) || compensations > before
+        return isAlone && !samples.hasChosen && !adds(round, before)
       })
-      if (!wins || !hasFailed) return wins
-      // The branch may have checked its sample, and the real result may pass.
-      if (samples.hasChosen) return false
-      watchers.add(key)
-      return true
-    })
-    const rivals = new Set(
-      yield* Effect.filter(mayHaveRivals && beside.size <= Limits.rivalsMax ? beside : [], isRival)
-    )
+    }
+    const candidates = isAlone ? beside : losers.length <= Limits.rivalsMax ? losers : []
+    const rivals = new Set(yield* Effect.filter(candidates, isRival))
     const isCompensated = mayHaveRivals && compensations > 0 && rivals.size < beside.size &&
       (yield* replay(new Samples(), [...beside], (_, before) => compensations > before))
     const others = [...beside.difference(rivals)]
     if (others.length === 0) return { rivals, mayCompensate: true }
-    // If the run waits anyway, the watchers get their results too. Their branches may depend on the other steps.
-    const waiting = { rivals: rivals.difference(watchers), isCompensated, mayCompensate: true }
+    const waiting = { rivals, isCompensated, mayCompensate: true }
     if (!mayCutOff) return waiting
     const samples = new Samples()
     // If the body refuses a sample, the real result may still lead to a compensation.
@@ -86,6 +83,24 @@ export const judge = Effect.fnUntraced(
     orElse: () => Effect.succeed<Judgement>({ rivals: new Set(), mayCompensate: true })
   })
 )
+
+/**
+ * Replays the failure as it was, and returns the waits, and the steps that a success has interrupted. Of a step that the failure
+ * itself has interrupted, no replay can show that only a race has waited for it:
+ *
+ *     In `all(raceFirst(ship, join(pay)), withCompensation(join(pay), refund))`, `ship` fails. `pay` must still end.
+ */
+const losersOf = (
+  round: Round<true>,
+  beside: ReadonlySet<string>,
+  patienceMillis: number
+): Effect.Effect<ReadonlyArray<string>> => {
+  const decide = (): true | undefined =>
+    round.blocked !== undefined || round.end !== undefined || void round.deliverNext(({ key }) => !beside.has(key))
+  const hasLost = (key: string): boolean =>
+    round.dropped.get(key)?.hasFailed === false || round.state.steps.open.get(key)?.request.wait !== undefined
+  return Effect.map(round.run(patienceMillis, decide, () => true), () => [...beside].filter(hasLost))
+}
 
 const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before
 
