@@ -24,6 +24,12 @@ interface Started {
   readonly ended: Promise<unknown>
 }
 
+interface Kill {
+  readonly pid: number
+  /** The ids of the busy runs at that time end with it. */
+  readonly round: number
+}
+
 type Start = (version: Version, args: ReadonlyArray<string>, variables?: Shell.Environment) => Started
 
 /** The versions of the replicas in each stage, and the signal that stops those that change. */
@@ -84,7 +90,7 @@ const upgrade = async (start: Start, folder: string): Promise<void> => {
   const callers = (["old", "new"] as const).map((version) => start(version, ["caller", endpoints.join(",")]))
   const runs = new Runs(endpoints, folder)
   for (const group of groups) runs.add(group)
-  const killed: Array<number> = []
+  const kills: Array<Kill> = []
   let round = 0
 
   const replace = async (at: number, version: Version, signal: NodeJS.Signals): Promise<void> => {
@@ -96,7 +102,7 @@ const upgrade = async (start: Start, folder: string): Promise<void> => {
     )
     Shell.signal(child, signal)
     await ended
-    if (signal === "SIGKILL") killed.push(child.pid!)
+    if (signal === "SIGKILL") kills.push({ pid: child.pid!, round })
     replicas[at] = startReplica(version, at)
     await untilSettled(replicas, endpoints[at]!)
   }
@@ -114,7 +120,7 @@ const upgrade = async (start: Start, folder: string): Promise<void> => {
   await Members.until(async () => callers.every(({ child }) => child.exitCode === 0))
   const busy = callers.flatMap(finishedBy)
   await runs.checkEnd(busy.length)
-  checkSteps(folder, busy, killed)
+  checkSteps(folder, busy, kills)
 }
 
 /** Waits until all replicas serve and have shards, and each shard has an owner. */
@@ -131,11 +137,13 @@ const untilSettled = (replicas: ReadonlyArray<Started>, endpoint: string): Promi
 const finishedBy = ({ output }: Started): ReadonlyArray<string> =>
   output.text().match(/(?<=^finished )\S+(?=\n)/gm) ?? []
 
-const checkSteps = (folder: string, busy: ReadonlyArray<string>, killed: ReadonlyArray<number>): void => {
+const checkSteps = (folder: string, busy: ReadonlyArray<string>, kills: ReadonlyArray<Kill>): void => {
+  const killed = kills.map(({ pid }) => pid)
   const runs = Steps.read(folder)
   for (const id of busy) {
     const steps = runs.get(id)!
-    const readings = [steps, Steps.withoutDoubts(steps, killed), Steps.withUnbegun(steps, killed)].map(Steps.describe)
+    const readings = [steps, Steps.withoutDoubts(steps, killed)].map(Steps.describe)
+    if (kills.some(({ round }) => id.endsWith(`-${round}`))) readings.push(Steps.describe(Steps.withUnbegun(steps)))
     assert(readings.includes(busySteps), `${id} must take "${busySteps}", and has taken ${JSON.stringify(steps)}`)
   }
   Steps.checkKeys(folder)

@@ -84,9 +84,10 @@ export class Runs {
   private async check({ id, kind, phase }: Run): Promise<true> {
     const wanted = kind.phases[phase]!
     const name = kind.workflow ?? "Order"
+    // The log comes first, because an older status would not show that its last step has ended.
+    const steps = Steps.read(this.folder).get(id) ?? []
     const { code, json } = await this.ask(`/workflow?name=${name}&id=${id}`)
     const status = code === 404 ? "absent" : json.status
-    const steps = Steps.read(this.folder).get(id) ?? []
     const text = Steps.describe(steps)
     assert(
       status === wanted.status && (typeof wanted.steps === "string" ? text === wanted.steps : wanted.steps.test(text)),

@@ -10,6 +10,8 @@ export interface Step {
   readonly step: string
   /** The idempotency key that it got. */
   readonly key: string
+  /** Its number. An undo and an activity have none. */
+  readonly attempt?: number
   readonly version: "old" | "new"
   readonly pid: number
 }
@@ -28,12 +30,11 @@ export const describe = (steps: ReadonlyArray<Step>): string =>
 export const withoutDoubts = (steps: ReadonlyArray<Step>, killed: ReadonlyArray<number>): ReadonlyArray<Step> =>
   steps.filter(({ key, pid }, at) => !killed.includes(pid) || steps[at + 1]?.pid === pid || steps[at + 1]?.key !== key)
 
-/** Doubles the first attempt after a kill. The killed process may have stored an attempt, which counts, and died before it began. */
-export const withUnbegun = (steps: ReadonlyArray<Step>, killed: ReadonlyArray<number>): ReadonlyArray<Step> =>
-  steps.flatMap((step, at) => {
-    const { pid } = steps[at - 1] ?? step
-    return pid !== step.pid && killed.includes(pid) ? [{ ...step, pid }, step] : step
-  })
+/** Adds the first attempts that the log lacks. A killed process may have stored one, which counts, and died before it began. */
+export const withUnbegun = (steps: ReadonlyArray<Step>): ReadonlyArray<Step> =>
+  steps.flatMap((step, at) =>
+    step.attempt === 2 && steps[at - 1]?.key !== step.key ? [{ ...step, attempt: 1 }, step] : step
+  )
 
 /** A key belongs to one step of one run. */
 export const checkKeys = (folder: string): void => {

@@ -39,8 +39,8 @@ const Ledger = actor("Ledger", {
 })
 
 /** `Steps.ts` reads these lines. */
-const log = (id: string, step: string, key: string): string => {
-  appendFileSync("steps.jsonl", `${JSON.stringify({ id, step, key, version, pid: process.pid })}\n`)
+const log = (id: string, step: string, key: string, attempt?: number): string => {
+  appendFileSync("steps.jsonl", `${JSON.stringify({ id, step, key, attempt, version, pid: process.pid })}\n`)
   return step
 }
 
@@ -51,7 +51,7 @@ const step = (
   { also, ...more }: Parameters<Run["step"]>[2] & { readonly also?: (attempt: number) => unknown } = {}
 ): Promise<string> =>
   run.step(name, async ({ attempt, key }) => {
-    log(run.key, name, key)
+    log(run.key, name, key, attempt)
     await also?.(attempt)
     return name
   }, { ...more, undo: (result, { key }) => log(run.key, `undo ${result}`, key) })
