@@ -1,7 +1,7 @@
-/** A deploy has moved a recorded step behind work that is still open. */
-import { Effect } from "effect"
+/** The order of the results after a deploy that has moved or added steps. */
+import { Effect, Fiber } from "effect"
 import { Workflows } from "../../src/index.ts"
-import { atOnce, child, ends, inOrder, no, ok, program, step, test } from "./Flows.ts"
+import { atOnce, type Body, child, ends, go, inOrder, no, ok, program, step, test } from "./Flows.ts"
 
 const refuses = inOrder(Workflows.sleep("think", 10_000), no)
 const order = atOnce(child, inOrder(step("pack"), step("mail")))
@@ -15,3 +15,41 @@ test("a rollback frees a run whose child has failed before a moved step", functi
   yield* flows.deploy(before)
   yield* ends(flows, "failed: no; pay,pack,mail,undo mail,undo pack,undo pay")
 })
+
+/** Lets both end, and takes a step that names the first one after the recorded step "end". */
+const winnerOf = (left: Body, right: Body): Body =>
+  Effect.gen(function*() {
+    const fibers = yield* Effect.forEach(
+      [Effect.as(left, "left"), Effect.as(right, "right")],
+      (one) => Effect.forkChild(one)
+    )
+    const winner = yield* Effect.raceAll(fibers.map(Fiber.join))
+    yield* inOrder(Fiber.joinAll(fibers), step("end"), step(winner))
+  })
+
+const many = Array.from({ length: 60 }, (_, at) => `added ${at}`)
+
+const races = {
+  "beside a moved step": [
+    inOrder(step("mail"), winnerOf(inOrder(step("taxi", 100), step("pay")), step("bus", 500))),
+    "taxi,bus,left"
+  ],
+  "after many added steps": [
+    inOrder(
+      step("pay"),
+      step("mail"),
+      ...many.map((name) => step(name)),
+      winnerOf(step("bus", 500), step("taxi", 100))
+    ),
+    `${many},taxi,bus,right`
+  ]
+} as const
+
+for (const [name, [body, seen]] of Object.entries(races)) {
+  test(`an added race ${name} keeps its winner in a replay`, function*(flows) {
+    yield* Effect.all([flows.deploy(program(ok(step("pay"), step("mail"), step("end"), go))), flows.suspend()])
+    const after = program(ok(body, go, Workflows.sleep("rest", 15_000)))
+    yield* Effect.all([flows.deploy(after), flows.signal(), Effect.sleep(8000), flows.deploy(after)])
+    yield* ends(flows, `ok; pay,mail,end,${seen}`)
+  })
+}

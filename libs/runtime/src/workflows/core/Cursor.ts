@@ -27,6 +27,9 @@ export class Cursor {
   private lastPosition: number
   /** How far the body has come, with its results and its labels. Unlike `delivered`, it never falls. */
   private progress = 0
+  /** The highest position that the body has got or an added step has taken, and how many added steps in a row have led to it. */
+  private highest = 0
+  private addedInRow = 0
   private readonly counts = new Map<string, number>()
   /** The numbers that skipped steps have used, the highest ones first. */
   private readonly skipped = new Map<string, Array<Format.Range>>()
@@ -130,14 +133,19 @@ export class Cursor {
    *     code:     all(step "mail", step "screen"), step "pay"
    */
   addedPosition(isUndo: boolean): number {
-    const next = this.missing(isUndo)?.position
-    if (next === undefined) return this.nextPosition()
-    return (this.delivered + (next < this.delivered ? Math.floor(this.delivered) + 1 : next)) / 2
+    if (this.missing(isUndo)?.position === undefined) return this.nextPosition()
+    const next = this.required[isUndo ? "undo" : "body"].findLast(({ position = 0 }) => position > this.highest)
+    const gap = Math.min(next?.position ?? Infinity, Math.floor(this.highest) + 1) - this.highest
+    // The steps take 1/2, 1/3, 1/4 … of what is left. Halves would use up the digits of a number after 50 steps.
+    return this.highest += gap / (2 + this.addedInRow++)
   }
 
   /** The body gets a result. A short timer gets its position only afterwards. */
-  advance({ position = this.isReplaying ? 0 : this.lastPosition + 1 }: Format.Entry): void {
-    this.progress = Math.max(this.progress, position)
+  advance({ isAdded, position }: Format.Entry): void {
+    this.progress = Math.max(this.progress, position ?? (this.isReplaying ? 0 : this.lastPosition + 1))
+    if (position === undefined || position <= this.highest) return
+    this.highest = position
+    this.addedInRow = isAdded ? this.addedInRow + 1 : 0
   }
 
   /** That of a label is the same in each replay. One within a step does not count, because a replay skips it. */
