@@ -10,7 +10,6 @@ import {
   type Body,
   child,
   compensated,
-  Counter,
   ends,
   go,
   inOrder,
@@ -167,17 +166,13 @@ for (const [name, watcher] of [["ends", watch(60_000)], ["fails", inOrder(watch(
   })
 }
 
-const ways = {
-  "at once": Effect.void,
-  "after a timer": Effect.sleep(10),
-  "after a read": Effect.orDie(Counter.state("one"))
-}
+const lock = Activity.make({ name: "lock", execute: Effect.delay(note("lock"), 500) })
 
-for (const [name, between] of Object.entries(ways)) {
-  test(`the loser of a race starts no uninterruptible step ${name}`, function*(flows) {
-    const race = Effect.raceFirst(booked("hotel", 500), refusal(100))
-    yield* flows.deploy(program(inOrder(race, between, Effect.uninterruptible(act("ship")))))
-    yield* ends(flows, "failed: no; hotel,undo hotel")
+for (const [name, work] of [["with", act("lock", 500)], ["without", lock]] as const) {
+  test(`a step ${name} a value that loses against a failure gets the finalizer of its scope`, function*(flows) {
+    const race = Effect.raceFirst(refusal(100), Effect.andThen(inOrder(work), Effect.addFinalizer(() => act("unlock"))))
+    yield* flows.deploy(program(inOrder(step("taxi"), Effect.scoped(Effect.andThen(race, act("ship"))))))
+    yield* ends(flows, "failed: no; taxi,lock,unlock,undo taxi")
   })
 }
 

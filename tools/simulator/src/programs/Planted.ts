@@ -16,8 +16,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "let a failing branch end the others",
     breaks: "undone",
     file: `${workflows}/core/Branches.ts`,
-    find: "if (isLoss) stopAfter(",
-    replace: "if (isLoss && !steps.open.has(key)) stopAfter("
+    find: "if (!isLoss || last.entry.isHeld) return",
+    replace: "if (!isLoss || steps.open.has(key)) return"
   },
   {
     name: "cut a step off if no sample passes its check",

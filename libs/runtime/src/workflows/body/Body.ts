@@ -139,8 +139,7 @@ export class Body {
     const key = Format.keyOf(task)
     const waiters = this.waiters.get(key) ?? new Set()
     this.waiters.set(key, waiters.add(waiter))
-    const by = isProtected ? this.fibers.branch?.progress : undefined
-    this.host.input({ _tag: "Ask", request: task, parent: Context.get(task.context, Within)?.step, isProtected, by })
+    this.host.input({ _tag: "Ask", request: task, parent: Context.get(task.context, Within)?.step, isProtected })
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)

@@ -47,7 +47,6 @@ const dispatch = (state: State, input: Input): void => {
   if ("step" in input && input.step.state !== (input._tag === "Stored" ? "storing" : "working")) return
   switch (input._tag) {
     case "Ask":
-      Branches.onAsk(state, input)
       return Starting.onAsk(state, input)
     case "Drop":
       if (input.by !== undefined) Branches.onDrop(state, input.key, input.by)

@@ -13,7 +13,6 @@ export type Input =
     readonly request: Request
     readonly parent: Step | undefined
     readonly isProtected: boolean
-    readonly by?: Progress | undefined
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
   | { readonly _tag: "Drop"; readonly key: string; readonly by?: Progress | undefined }

@@ -28,7 +28,6 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
     },
     parent
   )
-  step.isAstray = state.last?.isAstray === true && !isProtected
   step.isRepeat = cursor.taken.has(key)
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
   cursor.taken.add(key)

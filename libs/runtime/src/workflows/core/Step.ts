@@ -89,8 +89,6 @@ export class Step {
   after: string | undefined
   /** A finalizer, or another uninterruptible part of the body, waits for it. */
   isProtected = false
-  /** It has won a race only because the real winner is held, or it follows such a step. */
-  isAstray = false
   /** An attempt may have run at an owner that has crashed. */
   isInDoubt = false
   /** New code has put it before recorded steps. */

@@ -10,7 +10,7 @@ import { Samples } from "./Samples.ts"
 
 /**
  * Replays a body that has `failed`, but holds back the `cause`, and lets the steps `beside` it succeed. The loser of a race that then
- * ends the wait for the cause is its _rival_. It is none if it fails, as in a check of its sample, or if it only adds a compensation:
+ * ends the wait for the cause is its _rival_. But a loser must end if its branch refuses the sample, or if only it adds a compensation:
  *
  *     In `race(withCompensation(pay, refund), cancel)`, `cancel` wins and the body fails. The result of `pay` leads to the refund.
  */
@@ -50,7 +50,6 @@ export const judge = Effect.fnUntraced(
     const losers = mayHaveRivals
       ? yield* losersOf(new Round(dependencies, failed.state.journal, new Samples()), beside, patienceMillis)
       : []
-    // The trial of one step without a value is certain. So a heartbeat that never ends does not hold up the failure.
     const isAlone = mayHaveRivals && beside.size === 1
     const isRival = (key: string) => {
       const samples = new Samples()
@@ -59,7 +58,8 @@ export const judge = Effect.fnUntraced(
         const isInRace = losers.includes(key) && round.dropped.get(cause)?.hasFailed !== true
         if (!wins) return false
         if (isInRace) return !adds(round, before) || compensations > before
-        return isAlone && !samples.hasChosen && !adds(round, before)
+        // One step without a value has no other sample. So a heartbeat that never ends need not hold up the failure.
+        return isAlone && !samples.hasChosen && !adds(round, before) && !needsFinalizer(round)
       })
     }
     const candidates = isAlone ? beside : losers.length <= Limits.rivalsMax ? losers : []
@@ -103,6 +103,12 @@ const losersOf = (
 }
 
 const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before
+
+/** Interrupts the body, because only that shows the finalizers of its scopes. Returns whether one of them asks for a step. */
+const needsFinalizer = ({ body, state }: Round<boolean>): boolean => {
+  body.fiber?.interruptUnsafe()
+  return state.steps.open.values().some(({ isProtected }) => isProtected)
+}
 
 /**
  * A read, and an event of a run for itself, take place also after a failure. So they do not keep a branch from winning:
