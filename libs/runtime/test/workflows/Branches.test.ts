@@ -113,6 +113,13 @@ const cases = {
     ),
     "taxi,hotel,undo hotel,undo taxi"
   ],
+  "a step without a value, with a timer before its compensation,": [
+    inOrder(
+      step("taxi"),
+      compensated(Effect.as(inOrder(Effect.raceFirst(watch(500), refusal(100)), Effect.sleep(10)), "view"))
+    ),
+    "taxi,undo view,undo taxi"
+  ],
   "a step beside a race whose loser would never end": [
     atOnce(inOrder(Effect.race(act("taxi", 100), act("bus", 60_000)), no), booked("hotel", 500)),
     "taxi,hotel,undo hotel"
@@ -161,7 +168,7 @@ test("a branch stops at the same point in a replay during the undoing", function
 
 for (const [name, watcher] of [["ends", watch(60_000)], ["fails", inOrder(watch(60_000), no)]] as const) {
   test(`a failure does not wait for one watcher without a value, whose branch ${name}`, function*(flows) {
-    yield* flows.deploy(program(inOrder(step("taxi"), Effect.raceFirst(refusal(100), watcher))))
+    yield* flows.deploy(program(inOrder(step("taxi"), Effect.raceFirst(refusal(100), watcher), act("ship"))))
     yield* ends(flows, "failed: no; taxi,undo taxi")
   })
 }
@@ -170,7 +177,10 @@ const lock = Activity.make({ name: "lock", execute: Effect.delay(note("lock"), 5
 
 for (const [name, work] of [["with", act("lock", 500)], ["without", lock]] as const) {
   test(`a step ${name} a value that loses against a failure gets the finalizer of its scope`, function*(flows) {
-    const race = Effect.raceFirst(refusal(100), Effect.andThen(inOrder(work), Effect.addFinalizer(() => act("unlock"))))
+    const race = Effect.raceFirst(
+      refusal(100),
+      Effect.andThen(inOrder(work), Effect.addFinalizer(() => withTimeout("unlock", 0)))
+    )
     yield* flows.deploy(program(inOrder(step("taxi"), Effect.scoped(Effect.andThen(race, act("ship"))))))
     yield* ends(flows, "failed: no; taxi,lock,unlock,undo taxi")
   })

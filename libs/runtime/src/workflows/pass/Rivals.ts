@@ -59,7 +59,7 @@ export const judge = Effect.fnUntraced(
         if (!wins) return false
         if (isInRace) return !adds(round, before) || compensations > before
         // One step without a value has no other sample. So a heartbeat that never ends need not hold up the failure.
-        return isAlone && !samples.hasChosen && !adds(round, before) && !needsFinalizer(round)
+        return isAlone && !samples.hasChosen && !adds(round, before) && endsHere(round)
       })
     }
     const candidates = isAlone ? beside : losers.length <= Limits.rivalsMax ? losers : []
@@ -104,10 +104,13 @@ const losersOf = (
 
 const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before
 
-/** Interrupts the body, because only that shows the finalizers of its scopes. Returns whether one of them asks for a step. */
-const needsFinalizer = ({ body, state }: Round<boolean>): boolean => {
-  body.fiber?.interruptUnsafe()
-  return state.steps.open.values().some(({ isProtected }) => isProtected)
+/** Whether a run that stops would do nothing more. This interrupts the body, because only that shows the finalizers of its scopes. */
+const endsHere = ({ body, end, state }: Round<boolean>): boolean => {
+  if (end !== undefined) return true
+  const goesOn = (step: Step): boolean => runsWhileStopping(step) || (step.isAwaited && step.state === "ready")
+  if (body.timers > 0 || !state.steps.isAwaited || state.steps.open.values().some(goesOn)) return false
+  body.fiber!.interruptUnsafe()
+  return body.fiber!.pollUnsafe() !== undefined
 }
 
 /**
