@@ -1,7 +1,7 @@
 /** The order of the results after a deploy that has moved or added steps. */
 import { Effect, Fiber } from "effect"
 import { Workflows } from "../../src/index.ts"
-import { atOnce, type Body, child, ends, go, inOrder, no, ok, program, step, test } from "./Flows.ts"
+import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, step, test } from "./Flows.ts"
 
 const refuses = inOrder(Workflows.sleep("think", 10_000), no)
 const order = atOnce(child, inOrder(step("pack"), step("mail")))
@@ -53,3 +53,13 @@ for (const [name, [body, seen]] of Object.entries(races)) {
     yield* ends(flows, `ok; pay,mail,end,${seen}`)
   })
 }
+
+test("an added step that has paused fits the journal as it did before", function*(flows) {
+  let attempts = 0
+  const work = Effect.suspend(() => ++attempts === 1 ? Effect.die("down") : note("screen"))
+  const screen = Workflows.step("screen", work, { retry: { attempts: 1 } })
+  yield* Effect.all([flows.deploy(program(ok(step("pay"), go))), flows.suspend()])
+  yield* flows.deploy(program(ok(Effect.race(inOrder(screen, step("pay"), go), act("give up", 10_000)))))
+  yield* Effect.all([flows.signal(), flows.reaches("paused"), flows.repair({ action: "resume" })])
+  yield* ends(flows, "ok; pay,screen")
+})

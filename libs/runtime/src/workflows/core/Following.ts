@@ -74,7 +74,10 @@ const catchUp = (state: State): void => {
 }
 
 const startAdded = (state: State, steps: ReadonlyArray<Step>): void => {
-  for (const step of steps) step.isAdded = true
+  for (const step of steps) {
+    step.isAdded = true
+    if (!state.journal.entries.has(step.key)) step.entry = { ...step.entry, isAdded: true }
+  }
   Starting.startAll(state, steps)
 }
 

@@ -91,7 +91,8 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
   if (round.deliverNext(() => true) || !steps.isAwaited) return undefined
   if (isComplete) return { mismatch: undefined }
   const open = [...steps.in.new].filter(({ isAwaited }) => isAwaited)
-  const unknown = open.filter(({ key }) => !journal.entries.has(key))
+  // An added step keeps its turn after it has begun. Otherwise code that has fitted might be blocked after a pause.
+  const unknown = open.filter(({ entry, key }) => entry.isAdded === true || !journal.entries.has(key))
   const next = unknown.find(({ request }) => request.wait === undefined) ?? unknown[0] ?? open[0]
   if (next === undefined) return undefined
   return pretended.size < Limits.addedStepsMax ? round.pretend(next) : { mismatch: round.mismatch }
