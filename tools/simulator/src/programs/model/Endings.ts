@@ -57,10 +57,10 @@ function* pauses(run: Facts): Breaches {
     if (crashCount >= 3) continue
     if (!run.mayPause) yield breach("pause", `${run.key} is paused: ${String(details.error)}`)
     const isStopped = run.accepted("interrupt", "kill").some(({ ended }) => ended.order < at.order)
-    // A step that a move has put before recorded ones is the only way to their undos.
+    // A step that a move or an added branch has put before recorded ones is the only way to their undos.
     const isNeeded = ({ step, visit }: Work): boolean =>
       visit.isUndo || (step.trouble === "breaks and pauses" && visit.pass.release !== run.passes[0]!.release &&
-        run.ops.some((op) => changeOf(op) === "moved"))
+        run.ops.some((op) => changeOf(op) === "moved" || (op.kind === "branch" && op.test.change === "added")))
     if (isStopped && run.restarts === 0 && !run.works.some(isNeeded)) {
       yield breach("interrupt", `${run.key} is paused days after its interrupt: ${String(details.error)}`)
     }

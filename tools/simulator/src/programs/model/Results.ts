@@ -65,9 +65,13 @@ function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
 /** A run that has failed may let the loser of a race end, so that it can be undone. Source: `undo.md`, "With Effect". */
 const mayLetLoserWin = (run: Facts, visits: ReadonlyArray<Seen>): boolean =>
   !run.isAsync && visits.some(({ pass }) => pass.ended?.isOk === false) &&
-  run.visits.some((visit) =>
-    isInParallel(visit) && (visit.op.kind === "compensated" || (visit.op.kind === "sleep" && visit.op.isTimeout))
-  )
+  (hasFailedBody(visits[0]!) ||
+    run.visits.some((visit) =>
+      isInParallel(visit) && (visit.op.kind === "compensated" || (visit.op.kind === "sleep" && visit.op.isTimeout))
+    ))
+
+/** The steps that such a failure interrupts end first, also without a compensation in sight. */
+const hasFailedBody = ({ ended, pass }: Seen): boolean => !ended.isOk && pass.ended?.isOk === false
 
 function* duration(run: Facts, visit: Seen): Breaches {
   const { ended, op } = visit
