@@ -388,7 +388,7 @@ export const timerRandomsMax = 8
 /** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
 export const ancestorsMax = 1000
 
-/** Of so many losers of races, a trial finds out whether they may be cut off beside a failure. */
+/** A trial after a failure checks at most so many losers of races. */
 export const rivalsMax = 16
 
 /** The result of a `DurableDeferred.raceAll` is stored with the numbers of so many names of its steps. Further names must not repeat. */

@@ -69,7 +69,7 @@ export type StepState = "new" | "working" | "storing" | "waiting" | "paused" | "
 
 export const titleOf = ({ request: { kind, name } }: Step): string => `the ${kind} "${name}"`
 
-/** Any step that a stopping run has not given up must end, except a sleep or a wait. */
+/** A run that stops lets its open steps end. It does not wait for a sleep or an event. */
 export const mustEnd = ({ request }: Step): boolean => request.wait === undefined
 
 /** Mutable, owned by the core. */

@@ -85,8 +85,8 @@ export const judge = Effect.fnUntraced(
 )
 
 /**
- * Replays the failure as it was, and returns the waits, and the steps that a success has interrupted. Of a step that the failure
- * itself has interrupted, no replay can show that only a race has waited for it:
+ * Replays the failure as it was, and returns the waits, and the steps that a success has interrupted. It leaves out the steps that
+ * the failure itself has interrupted. Another branch may need their results:
  *
  *     In `all(raceFirst(ship, join(pay)), withCompensation(join(pay), refund))`, `ship` fails. `pay` must still end.
  */
