@@ -358,6 +358,9 @@ export const lingerPerStepMillis = 5
 /** A plain timer up to this time keeps its run in memory. A longer one does not. A trial of new code ends after this time too. */
 export const briefMillis = 60_000
 
+/** A run that may await work outside of its steps gets wake-ups for this time after its last result. No timer of Node is longer. */
+export const outsideWorkMillisMax = 25 * 86_400_000
+
 /** So many short timers between two steps are stored. A replay waits again for further ones. */
 export const timersInRowMax = 1000
 

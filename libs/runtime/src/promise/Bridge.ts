@@ -9,6 +9,7 @@ import { Fibers } from "../workflows/body/Fibers.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import { Failure } from "./Failure.ts"
 import { type Kind, Operation } from "./Operation.ts"
+import * as Outside from "./Outside.ts"
 import * as Rejections from "./Rejections.ts"
 import { Takers } from "./Takers.ts"
 import * as OpenTelemetry from "../base/OpenTelemetry.ts"
@@ -40,6 +41,14 @@ const catchRejections = Rejections.catcher((error) => {
   return bridge !== undefined
 })
 
+const observeOutside = Outside.observer(() => {
+  const bridge = current()
+  if (bridge !== undefined) bridge.hasOutsideWork = true
+})
+
+/** Runs code of dkv that a function has called. Its timers and I/O are not those of the function. */
+export const apart = <A>(code: () => A): A => storage.run(undefined, code)
+
 type Code = (bridge: Bridge) => unknown
 type End<E = unknown> = (exit: Exit.Exit<unknown, E>) => void
 
@@ -53,6 +62,7 @@ export const start = (
 ): () => void => {
   const bridge = new Bridge(owner, context, end, body)
   catchRejections()
+  if (body !== undefined) observeOutside()
   void bridge.start(code)
   return () => bridge.close()
 }
@@ -76,6 +86,7 @@ export class Bridge implements AsyncDriver {
   readonly owner: Owner
   readonly context: () => Context.Context<never>
   isOver = false
+  hasOutsideWork = false
   /** Made when the function first races, or waits for an event that repeats. */
   private ownTakers: Takers | undefined
   private readonly onEnd: End<Failure>
@@ -86,7 +97,7 @@ export class Bridge implements AsyncDriver {
   /** The waits that their events have ended, by their keys. */
   private events: Map<string, Operation<unknown>> | undefined
   /** A body that was busy may now only wait. */
-  private readonly poke = (): void => this.body?.fibers.pokeLater()
+  private readonly poke = (): void => this.body && apart(() => this.body!.fibers.pokeLater())
   private controller: AbortController | undefined
   private operations = 0
 
@@ -116,7 +127,7 @@ export class Bridge implements AsyncDriver {
 
   /** Lets the steps of a body end, and executes it again. */
   replay(): void {
-    storage.run(undefined, () => this.body?.host.input({ _tag: "Drain", outcome: { _tag: "Again" } }))
+    apart(() => this.body?.host.input({ _tag: "Drain", outcome: { _tag: "Again" } }))
   }
 
   /** Ends the function from outside, as if it had thrown. */
@@ -188,7 +199,7 @@ export class Bridge implements AsyncDriver {
 
   /** Ends an operation whose result the function no longer wants. */
   withdraw(operation: Operation<unknown>): void {
-    if (!this.isOver && this.open.delete(operation) && !operation.isSettled) storage.run(undefined, operation.cancel!)
+    if (!this.isOver && this.open.delete(operation) && !operation.isSettled) apart(operation.cancel!)
   }
 
   /**
@@ -236,17 +247,18 @@ export class Bridge implements AsyncDriver {
   warn(warning: string, isLoss = false): void {
     const { id, name } = this.owner
     const text = `${name} "${id}" ${warning}`
-    Effect.runForkWith(this.context())(
-      isLoss ? Effect.logWarning(text) : Warnings.warn(`${name} ${warning.slice(0, 200)}`, text)
-    )
+    const line = isLoss ? Effect.logWarning(text) : Warnings.warn(`${name} ${warning.slice(0, 200)}`, text)
+    apart(() => Effect.runForkWith(this.context())(line))
   }
 
   private async follow(endOf: (operation: Operation<unknown>) => Promise<unknown> | undefined): Promise<void> {
     for (let known = -1; known !== this.operations;) {
       known = this.operations
       for (const operation of this.open) if (operation.kind !== "wait") await endOf(operation)
-      this.body?.fibers.expectPromise()
-      await new Promise((next) => process.nextTick(next))
+      await apart(() => {
+        this.body?.fibers.expectPromise()
+        return new Promise((next) => process.nextTick(next))
+      })
     }
   }
 
@@ -279,7 +291,7 @@ export class Bridge implements AsyncDriver {
     const { body } = this
     if (body?.outcome?._tag !== "Suspended") return
     this.warn(strayBranch)
-    if (body.onStray !== undefined) storage.run(undefined, body.onStray)
+    if (body.onStray !== undefined) apart(body.onStray)
     body.onStray = undefined
   }
 

@@ -148,8 +148,14 @@ const drive = (
       void perform(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
     },
     append: appendWith(performAnywhere),
-    label: (labels) => void (caller().isOver || Reports.setLabels(body, caller().context(), labels)),
-    log: Reports.logOf((line) => void caller().fork(line, () => {})),
+    label: (labels) => {
+      const bridge = caller()
+      if (!bridge.isOver) Bridge.apart(() => Reports.setLabels(body, bridge.context(), labels))
+    },
+    log: Reports.logOf((line) => {
+      const bridge = caller()
+      Bridge.apart(() => bridge.fork(line, () => {}))
+    }),
     random: (surplus?: unknown) => {
       warnOfArgument("run.random", surplus, "multiply its result, which is from 0 to below 1")
       return perform(Workflows.random)

@@ -55,6 +55,8 @@ export interface Waiter {
 export interface AsyncDriver {
   /** Whether the function awaits none of its operations. */
   readonly isBusy: () => boolean
+  /** Whether it has started a timer or I/O outside of its steps. A branch may await that beside its operations. */
+  readonly hasOutsideWork: boolean
   /** The keys of the waits whose results it has not used. */
   readonly unread: () => ReadonlyArray<string>
 }

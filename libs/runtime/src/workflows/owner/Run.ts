@@ -463,7 +463,7 @@ export class Run {
     const { address, mailbox: { prefix }, shared } = this
     this.asleep = pass
     pass.onStir = Messages.wakerOf(shared, address)
-    return Effect.map(this.leave(loaded, Stops.suspend(loaded, {}, pass.state.waits)), () => {
+    return Effect.map(this.leave(loaded, Stops.suspend(loaded, {}, pass.waits)), () => {
       if (this.isClosing) return
       this.asleep = undefined
       shared.cache.put(prefix, pass)

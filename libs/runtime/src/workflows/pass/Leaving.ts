@@ -31,7 +31,9 @@ export class Leaving {
   /** Set if the body has gone on after its suspension. */
   busyAfter: number | undefined
   /** Whether it has left with a short timer, to make room. */
-  hasTimer = false
+  private hasTimer = false
+  /** Whether it has left although a branch in Effect may be busy. */
+  private isKeptBusy = false
   private readonly dependencies: Dependencies
   private readonly body: Body
   /** `begun` lasts until the body is at rest. */
@@ -60,6 +62,7 @@ export class Leaving {
     const { body, dependencies: { isCrowded } } = this
     if (body.driver?.isBusy() === true || (body.timers > 0 && (this.mayBeBusy || !isCrowded()))) return "stay"
     this.hasTimer = body.timers > 0
+    this.isKeptBusy = this.mayBeBusy
     if (!this.needsSuspension || this.mayBeBusy) return this.fitsCache ? "cache" : "drop"
     this.suspension = { results: body.results, isBegun: true }
     for (const { end, self } of body.takeWaiters()) {
@@ -67,6 +70,22 @@ export class Leaving {
     }
     body.fibers.poke()
     return "stay"
+  }
+
+  /**
+   * When a run that has left needs a wake-up for what only its process knows. After a crash, the replay begins that again:
+   *
+   *     In `race([run.wait(Cancel), fetch(url)])`, the process ends during the request. No event may ever come.
+   *
+   * Nothing shows whether such work has ended. So the pauses grow with the time since the last result, and come to an end.
+   */
+  get wakeAt(): number | undefined {
+    const { driver, state: { journal, now, steps } } = this.body
+    if (this.hasTimer) return now + Limits.briefMillis
+    if (driver?.hasOutsideWork !== true && !this.isKeptBusy) return undefined
+    const entries = [...journal.entries.values(), ...steps.open.values().map(({ entry }) => entry)]
+    const waited = now - entries.reduce((last, { startedAt, endedAt = startedAt }) => Math.max(last, endedAt), 0)
+    return waited < Limits.outsideWorkMillisMax ? now + Math.max(Limits.briefMillis, 3 * waited) : undefined
   }
 
   /** What the core gets in place of an input. */

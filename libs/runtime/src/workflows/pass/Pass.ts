@@ -119,13 +119,10 @@ export class Pass {
     })
   }
 
-  /** What the run waits for. A replay begins a short timer again, so that needs a wake-up too. */
+  /** What the run waits for when it has left. */
   get waits(): Waits {
-    const { wakeAt, ...others } = this.state.waits
-    return {
-      ...others,
-      wakeAt: this.leaving.hasTimer ? Math.min(wakeAt ?? Infinity, this.state.now + Limits.briefMillis) : wakeAt
-    }
+    const { leaving: { wakeAt }, state: { waits } } = this
+    return wakeAt === undefined ? waits : { ...waits, wakeAt: Math.min(waits.wakeAt ?? Infinity, wakeAt) }
   }
 
   input(input: Input): void {

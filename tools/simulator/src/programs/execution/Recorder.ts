@@ -1,5 +1,6 @@
 /** The time of a scenario, and the place where its histories are kept. */
 import type { World } from "@dkv/world/World"
+import { AsyncResource } from "node:async_hooks"
 import type { Chronicle, History, Moment, Visit } from "./History.ts"
 
 /** Mutable. */
@@ -29,8 +30,9 @@ export class Recorder {
     this.world.after(millis, task)
   }
 
+  /** It is an asynchronous resource, as a timer of Node is. */
   delay(millis: number): Promise<void> {
-    return new Promise((resolve) => this.after(millis, resolve))
+    return new Promise((resolve) => this.after(millis, AsyncResource.bind(resolve, "Timeout")))
   }
 
   /** Unlike that of `delay`, this time may be skipped. */

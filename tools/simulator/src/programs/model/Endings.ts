@@ -1,7 +1,7 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
 import { type Inspection, isFinished, type Visit, type Work } from "../execution/History.ts"
 import { changeOf } from "../language/Program.ts"
-import { crashes, type Facts, jumps, stops as runnerStops, titleOf } from "./Facts.ts"
+import { crashes, type Facts, jumps, titleOf } from "./Facts.ts"
 import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
 import { breach, type Breaches } from "./Rules.ts"
@@ -38,12 +38,7 @@ function* waits(run: Facts, { at, runs }: Inspection): Breaches {
   const details = runs[run.index]
   if (details === undefined || isFinished(details) || isQueued(run, details)) return
   const awaited = run.awaitedAt(at.order)
-  const mayWait = ({ begun, op, pass }: Visit): boolean => {
-    // Only the process knows of a promise beside a wait. Source: `workflows.md`, "Replays".
-    if (op.kind === "busy") {
-      return run.isAsync && pass.visits.some((visit) => visit.op.kind === "wait" && visit.ended === undefined) &&
-        run.has([...crashes, ...runnerStops], begun.millis, begun.millis + op.millis!)
-    }
+  const mayWait = ({ op }: Visit): boolean => {
     if (op.kind === "wait") return op.timeoutMillis === undefined
     if (op.kind !== "execute") return op.kind === "never"
     // With Effect, the interrupt of a child is that of its lane, which the history does not show.

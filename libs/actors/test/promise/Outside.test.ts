@@ -1,0 +1,46 @@
+/** A body awaits work outside of its steps, beside a wait. That work ends with its process. */
+import { stat } from "node:fs/promises"
+import { setTimeout } from "node:timers/promises"
+import { expect, it } from "vitest"
+import { event, type WorkflowRun } from "../../src/promise.ts"
+import { Box, flowOf, Go, open } from "./Programs.ts"
+
+const lost = new Promise<never>(() => {})
+
+/** Returns the status of a run after some months, and the number of its passes. */
+const courseOf = async (code: (run: WorkflowRun, pass: number) => Promise<unknown>, workflowCacheBytes = 0) => {
+  let passes = 0
+  const Flow = flowOf((run) => code(run, ++passes))
+  const app = await open({ actors: [Box], workflows: [Flow], workflowCacheBytes, retention: { workflows: "365 days" } })
+  await app.start(Flow, { id: "a" })
+  await app.skip("200 days")
+  return `${(await app.workflows.show(Flow, "a")).status} ${passes}`
+}
+
+it.each([["a timer", () => setTimeout(1)], ["a file", () => stat(".")]])(
+  "a run goes on without its event after it has lost %s three times",
+  async (_, start) => {
+    const code = (run: WorkflowRun, pass: number) =>
+      Promise.race([run.wait(Go), pass <= 3 ? start().then(() => lost) : "done"])
+    expect(await courseOf(code)).toBe("completed 4")
+  }
+)
+
+it("the wake-ups come to an end, and replay no run that is in the cache", async () => {
+  const code = (run: WorkflowRun) => Promise.all([run.wait(Go), stat(".")])
+  expect([await courseOf(code), await courseOf(code, 1_000_000)]).toEqual(["suspended 10", "suspended 1"])
+})
+
+it("a body that uses only its run and prints gets no wake-up", async () => {
+  const Note = event("Note", { repeats: true })
+  const code = async (run: WorkflowRun) => {
+    process.stdout.write("")
+    run.log("begun")
+    run.label({ stage: "begun" })
+    run.undo(() => {})
+    await run.step("read", async () => (await stat(".")).size, { until: run.wait(Note) })
+    await Promise.all([run.call(Box, "a").put(1), run.send(Box, "a").put(2), run.now(), run.uuid(), run.since("new")])
+    await Promise.race([run.wait(Go), run.wait(Note)])
+  }
+  expect(await courseOf(code)).toBe("suspended 1")
+})
