@@ -20,6 +20,13 @@ export const planted: ReadonlyArray<Bug> = [
     replace: "if (!isLoss || steps.open.has(key)) return"
   },
   {
+    name: "let the loser of a race start the step after it",
+    breaks: "loser",
+    file: `${workflows}/core/Starting.ts`,
+    find: "isProtected && !isAstray &&",
+    replace: "isProtected &&"
+  },
+  {
     name: "cut a step off if no sample passes its check",
     breaks: "undone",
     file: `${workflows}/pass/Rivals.ts`,

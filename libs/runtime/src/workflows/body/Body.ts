@@ -14,6 +14,7 @@ import * as Format from "../journal/Format.ts"
 import { Branch } from "./Branch.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
+import { Overtaking } from "./Overtaking.ts"
 import type { Races } from "./Races.ts"
 import { Readings } from "./Readings.ts"
 import { type Instance, Mistake, type Task, Within } from "./Task.ts"
@@ -137,11 +138,12 @@ export class Body {
   }
 
   /** Returns how to stop waiting. */
-  ask(task: Task, waiter: Waiter, isProtected = false): () => void {
+  ask(task: Task, waiter: Waiter, isProtected = false, isAstray = false): () => void {
     const key = Format.keyOf(task)
     const waiters = this.waiters.get(key) ?? new Set()
     this.waiters.set(key, waiters.add(waiter))
-    this.host.input({ _tag: "Ask", request: task, parent: Context.get(task.context, Within)?.step, isProtected })
+    const parent = Context.get(task.context, Within)?.step
+    this.host.input({ _tag: "Ask", request: task, parent, isProtected, isAstray })
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)
@@ -158,9 +160,20 @@ export class Body {
           const instance = this.instanceOf(context)
           // A replay skips all that is within a finished `DurableDeferred.raceAll`.
           const isOptional = task.isOptional === true || instance.activityState !== this.instance.activityState
-          const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
-          // In an uninterruptible region there is nothing to restore.
-          return Effect.sync(this.ask({ ...task, context, isOptional }, waiter, restore(halt) === halt))
+          const standing = this.fibers.overtaking?.onAsk(self, task, this.scope)
+          const onEnd = (): void => this.fibers.overtaking?.onWaitEnded(self, Format.keyOf(task))
+          const take: Waiter["take"] = (exit) => {
+            if (standing === "usual") onEnd()
+            end(this.decode(task, exit))
+          }
+          const drop = this.ask(
+            { ...task, context, isOptional },
+            { take, fiber: { self, end } },
+            // In an uninterruptible region there is nothing to restore.
+            restore(halt) === halt,
+            standing === "astray"
+          )
+          return Effect.sync(() => (onEnd(), drop()))
         })
       ))
     )
@@ -169,6 +182,7 @@ export class Body {
   deliver({ entry, key, parent }: Step, exit: Exits.Json | undefined): void {
     if (parent === undefined && (this.isTrial || this.state.phase._tag === "Stopping")) {
       this.fibers.branch = new Branch(this.finalizers, entry.stopsAfter)
+      this.fibers.overtaking?.onResult(entry)
     }
     const waiters = this.waiters.get(key) ?? []
     this.waiters.delete(key)
@@ -307,9 +321,12 @@ export class Body {
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
     const count = (change: number) => Effect.sync(() => this.timers += change)
-    const whole = isElapsed
-      ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
-      : step
+    const release = (_: unknown, exit: Exit.Exit<void>) =>
+      Effect.withFiber((fiber) => {
+        if (Exit.isFailure(exit)) this.fibers.overtaking?.onWaitEnded(fiber, Format.keyOf(timer))
+        return count(-1)
+      })
+    const whole = isElapsed ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, release), step) : step
     if (readings === undefined) return whole
     const loss = { _tag: "TimerLost", key: Format.keyOf(timer), readings } as const
     return Effect.onInterrupt(whole, () => Effect.sync(() => this.outcome !== undefined || this.host.input(loss)))
@@ -324,12 +341,19 @@ export class Body {
     // A result that cannot be stored fails the run, so its steps must be undone.
     const check = (value: unknown): Effect.Effect<unknown> =>
       this.finalizers.isEmpty ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
+    // A body that is astray is cut off before its end, so that the finalizers of its scope see no success.
+    const beforeEnd = (): Effect.Effect<unknown> =>
+      this.fibers.overtaking?.isAstray(this.fiber!) !== true || this.style === "async" ||
+        this.state.cursor.missing(false) !== undefined
+        ? Effect.void
+        : this.perform({ ...nothing, kind: "event", name: "dkv/End", isOptional: true, wait: { millis: Infinity } })
     this.fiber = Effect.runForkWith(this.context)(Effect.withFiber((fiber) => {
       this.fiber = fiber
+      this.fibers.overtaking = Overtaking.of(this.state, fiber)
       return Effect.tap(
         Effect.scopedWith((scope) =>
           Scope.provide(
-            Effect.flatMap(decoded, (payload) => body(payload, this.instance.executionId)),
+            Effect.flatMap(decoded, (payload) => Effect.tap(body(payload, this.instance.executionId), beforeEnd)),
             this.scope = scope
           )
         ),

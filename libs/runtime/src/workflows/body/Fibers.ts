@@ -5,12 +5,14 @@
 import { type Clock, Duration, Effect, type Fiber, type Scheduler } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import type { Branch } from "./Branch.ts"
+import type { Overtaking } from "./Overtaking.ts"
 
 /** Mutable. */
 export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
   readonly executionMode = "async"
   /** That of the last result. Only a trial and a run that stops have one. */
   branch: Branch | undefined
+  overtaking: Overtaking | undefined
   private readonly tasks: Array<() => void> = []
   private readonly base: Scheduler.Scheduler
   private readonly turns: Scheduler.SchedulerDispatcher
@@ -30,6 +32,7 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   }
 
   readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => {
+    this.overtaking?.onRun(fiber)
     if (this.branch?.stops(fiber) !== true) return this.base.shouldYield(fiber)
     this.stopping = fiber
     this.stopped ??= []
@@ -50,7 +53,7 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
 
   /** The interrupt of the body reaches no stopped fiber that is detached, or that has an uninterruptible parent. */
   endBranches(): void {
-    this.branch = undefined
+    this.branch = this.overtaking = undefined
     for (const fiber of this.stopped?.splice(0) ?? []) fiber.interruptUnsafe()
   }
 

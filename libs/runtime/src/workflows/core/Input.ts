@@ -13,6 +13,8 @@ export type Input =
     readonly request: Request
     readonly parent: Step | undefined
     readonly isProtected: boolean
+    /** The body has come here only because a failure is held back. See `body/Overtaking.ts`. */
+    readonly isAstray?: boolean
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
   | { readonly _tag: "Drop"; readonly key: string; readonly by?: Progress | undefined }

@@ -11,7 +11,8 @@ import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
 
 /** The body asks for a step. It starts when the body is at rest, unless it is within another step. */
-export const onAsk = (state: State, { isProtected, parent, request }: Extract<Input, { _tag: "Ask" }>): void => {
+export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void => {
+  const { isProtected, parent, request } = ask
   const { cursor, journal, steps } = state
   const { digest, kind, name, readings } = request
   const key = Format.keyOf(request)
@@ -32,11 +33,16 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
   cursor.taken.add(key)
   state.dropped.delete(step)
-  step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
+  // No pass starts such a step, so no crash can have hidden an attempt.
+  const isAstray = ask.isAstray === true && parent === undefined
+  step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && !isAstray && request.wait === undefined)
   step.isAwaited = true
   if (step.state !== "done") return
   const warning = state.payloads.compare(request, journal.entries.get(key))
   if (warning !== undefined) state.act({ _tag: "Warn", step, text: warning, isLoss: true })
+  if (isAstray && isProtected && !journal.isUndoing && request.wait === undefined && kind !== "read") {
+    state.act({ _tag: "Warn", step, text: astray, isLoss: false })
+  }
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
@@ -45,7 +51,7 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
     if (request.wait!.millis > Waits.storedMillisMin) cursor.requireSleepsBeside()
   }
   step.after = state.newest?.key
-  step.isInDoubt = state.followsCrash && !state.hasRecorded
+  step.isInDoubt = state.followsCrash && !state.hasRecorded && !isAstray
   steps.move(step, "new")
   if (parent !== undefined) start(state, step)
   else if (step.isInDoubt) state.newDoubts.push(step)
@@ -156,6 +162,9 @@ const start = (state: State, step: Step): void => {
   } else if (step.request.wait !== undefined) Waits.run(state, step)
   else Attempts.run(state, step)
 }
+
+const astray = "does not begin, because its run has failed in a race before it. " +
+  "If the loser of that race needs an undo, put withCompensation within the race"
 
 const tooLong =
   `its journal has reached the limit of ${Limits.journalStepsMax} steps or ${Limits.journalBytesMax} bytes: ` +

@@ -111,8 +111,10 @@ const leaf = (body: Body, op: Leaf, visit: Visit): Code<string> => {
   const { probe, probe: { number }, Tally } = body
   const payloadOf = (run: number) => ({ key: Names.run(number, run), round: 0 })
   switch (op.kind) {
-    case "step":
-      return Effect.map(step(body, op, visit), (result) => probe.read(op, visit, result))
+    case "step": {
+      const work = Effect.map(step(body, op, visit), (result) => probe.read(op, visit, result))
+      return op.isUninterruptible ? Effect.uninterruptible(work) : work
+    }
     case "sleep":
       if (op.isTimeout) return Effect.as(Effect.sleep(op.millis), "ok")
       if (op.isOwn) return Effect.as(DurableClock.sleep({ name: `clock${visit.path}`, duration: op.millis }), "ok")

@@ -76,7 +76,7 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   return map(programs, (programs) => ({ hasTwoRunners, cacheBytes, faults, programs }))
 }
 
-type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals"
+type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals" | "cancel"
 
 /** A feature is a list of kinds of operations. */
 const features: ReadonlyArray<ReadonlyArray<Kind>> = [
@@ -140,6 +140,7 @@ interface Palette {
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
+  { style: "effect", kinds: ["cancel"], compensated: ["step", "call"], troubles: [], stepMillis: [40, 300, 2500] },
   { style: "effect", kinds: ["refusal"], compensated: ["step"], troubles: [], undoPercent: 0, stepMillis: [40, 300] },
   { style: "effect", kinds: ["rivals", "rivals", "step"], compensated: ["call"] },
   {
@@ -273,6 +274,14 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
         lanes: all([all([operation("compensated", palette, 0)]), all([refusal])])
       })
     }
+    // The same in a race, which an uninterruptible step follows.
+    case "cancel":
+      return map(all([operation("refusal", palette, 0), isOwn]), ([lanes, isOwn]): Op => ({
+        kind: "loop",
+        id: 0,
+        times: 1,
+        body: [{ ...lanes, kind: "race" } as Op, { kind: "step", id: 0, millis: 0, isOwn, isUninterruptible: true }]
+      }))
     case "rivals":
       return all({
         kind: Constant("race"),

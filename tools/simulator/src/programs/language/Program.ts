@@ -109,6 +109,8 @@ export interface Step extends Numbered {
   readonly isShared?: boolean | undefined
   readonly isLimited?: boolean | undefined
   readonly isInterruptible?: boolean | undefined
+  /** It is within `Effect.uninterruptible`. */
+  readonly isUninterruptible?: boolean | undefined
   /** What its work does at once when its signal is aborted. By default it goes on. */
   readonly onAbort?: "returns" | "throws" | undefined
   /** Each attempt appends to the stream of the run, or sets its label. */

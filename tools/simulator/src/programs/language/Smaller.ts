@@ -97,6 +97,7 @@ const options = [
   "isForked",
   "isLimited",
   "isInterruptible",
+  "isUninterruptible",
   "onAbort",
   "appends",
   "labels",

@@ -162,7 +162,7 @@ const leaf = (op: Leaf, isAsync: boolean): string => {
   const owner = isAsync ? "run" : "Workflows"
   switch (op.kind) {
     case "step":
-      return step(op, owner)
+      return op.isUninterruptible ? `Effect.uninterruptible(${step(op, owner)})` : step(op, owner)
     case "sleep":
       if (op.isTimeout) return `Effect.sleep("${time(op.millis)}") /* ${op.id} */`
       if (op.isOwn) return `DurableClock.sleep({ name: ${nameOf(op)}, duration: "${time(op.millis)}" })`

@@ -177,6 +177,7 @@ const step = (op: Step, place: Place): Step => {
   const isAsync = place.program.style === "async"
   const { appends, id, isInterruptible, kind, millis, value } = op
   const labels = only(mayLabel(place), op.labels)
+  if (op.isUninterruptible && !isAsync) return { kind, id, millis, isOwn: op.isOwn, isUninterruptible: true }
   if (op.isOwn && !isAsync && value === undefined) {
     return { kind, id, millis, appends, labels, isOwn: true, trouble: only(op.trouble === "declines", op.trouble) }
   }

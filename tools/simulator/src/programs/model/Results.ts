@@ -1,4 +1,5 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
+import type { Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
 import { isLeaf, type Step } from "../language/Program.ts"
 import { byAddress, commitMillis, type Facts, isInParallel, jumps, type Seen, titleOf } from "./Facts.ts"
@@ -53,7 +54,7 @@ export const valueOfStep = ({ value }: Step): string =>
 function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
   const first = visits[0]!
   if (!isLeaf(first.op) && first.op.kind !== "since" && run.hasChanges) return
-  if (!isLeaf(first.op) && mayLetLoserWin(run, visits)) return
+  if (!isLeaf(first.op) && mayLetLoserWin(run, visits)) return yield* afterLoser(run, first)
   // The text of a defect may lose its class in the journal.
   const textOf = ({ ended: { text } }: Seen) => text.startsWith("unexpected") ? "unexpected" : text
   const other = visits.find((visit) => textOf(visit) !== textOf(first))
@@ -72,6 +73,19 @@ const mayLetLoserWin = (run: Facts, visits: ReadonlyArray<Seen>): boolean =>
 
 /** The steps that such a failure interrupts end first, also without a compensation in sight. */
 const hasFailedBody = ({ ended, pass }: Seen): boolean => !ended.isOk && pass.ended?.isOk === false
+
+/** Such a replay only adds compensations. Nothing works after a race that has failed its body. */
+function* afterLoser(run: Facts, race: Seen): Breaches {
+  if (race.op.kind !== "race" || !hasFailedBody(race)) return
+  const follows = (visit: Visit): boolean =>
+    visit.pass.visits.some(({ address, ended, parent }) =>
+      address === race.address && parent === visit.parent && ended?.isOk === true &&
+      ended.order + 1 === visit.begun.order
+    )
+  for (const { visit } of run.works.filter(({ visit }) => !visit.isUndo && follows(visit))) {
+    yield breach("loser", `${titleOf(visit)} has worked, although ${titleOf(race)} had failed`)
+  }
+}
 
 function* duration(run: Facts, visit: Seen): Breaches {
   const { ended, op } = visit

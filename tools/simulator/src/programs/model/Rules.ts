@@ -9,6 +9,7 @@ export const rules = {
   bounded: "nothing repeats without a bound",
   result: "an operation returns its own result",
   replay: "a replay gets the same results",
+  loser: "the loser of a race starts no work after that race",
   payload: "a run keeps its payload",
   begun: "an operation that the body has begun takes place, or is reported",
   message: "a call or a send takes effect once",

@@ -1,0 +1,89 @@
+/** The loser of a race ends after its run has failed. It gets its compensations, and starts no work after the race. */
+import { Deferred, Effect, Fiber } from "effect"
+import {
+  act,
+  atOnce,
+  type Body,
+  compensated,
+  Counter,
+  ends,
+  inOrder,
+  program,
+  refusal,
+  replay,
+  step,
+  test
+} from "./Flows.ts"
+import { Workflow } from "effect/workflow"
+
+const cancel = refusal(100)
+const pay = compensated(act("pay", 500))
+const race = Effect.raceFirst(pay, cancel)
+const ship = Effect.uninterruptible(act("ship"))
+
+/** The undoing has a replay of its own. */
+const check = (name: string, body: Body, expected: string): void =>
+  test(name, function*(flows) {
+    yield* flows.deploy(program(inOrder(step("taxi"), Workflow.addFinalizer(() => replay), body)))
+    yield* ends(flows, `failed: no; taxi,${expected},undo taxi`)
+  })
+
+const astray: Record<string, Body> = {
+  "at once": inOrder(race, ship),
+  "after a timer": atOnce(inOrder(race, Effect.sleep(10), ship), Effect.never),
+  "after a read": atOnce(inOrder(race, Effect.orDie(Counter.state("one")), ship), Effect.never),
+  "in an uninterruptible part around the race": Effect.uninterruptible(inOrder(race, act("ship"))),
+  "after a compensation around the race": inOrder(compensated(Effect.raceFirst(act("pay", 500), cancel)), ship),
+  "in a branch that joins the fiber of the failure": Effect.flatMap(
+    Effect.forkChild(cancel),
+    (fiber) => atOnce(inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), ship), Effect.never)
+  ),
+  "after a race for a Deferred": Effect.gen(function*() {
+    const first = yield* Deferred.make<unknown, string>()
+    for (const work of [pay, cancel] as Array<Body>) yield* Effect.forkChild(Deferred.into(work, first))
+    yield* inOrder(Deferred.await(first), ship)
+  }),
+  "in a finalizer for a success": Effect.onExit(race, ({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
+  "in a finalizer of the body for a success": inOrder(
+    Effect.addFinalizer(({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
+    race
+  )
+}
+
+for (const [name, body] of Object.entries(astray)) check(`a loser starts no step ${name}`, body, "pay,undo pay")
+
+check(
+  "a later result starts no step after the race",
+  inOrder(atOnce(race, act("pack", 800)), ship),
+  "pay,pack,undo pay"
+)
+
+check(
+  "a loser gets the finalizer of a scope that closes after the race",
+  inOrder(Effect.scoped(Effect.raceFirst(inOrder(pay, Effect.addFinalizer(() => act("unlock"))), cancel)), ship),
+  "pay,unlock,undo pay"
+)
+
+check(
+  "a branch beside the race ends its uninterruptible part",
+  atOnce(race, compensated(Effect.tap(act("pack", 800), ship))),
+  "pay,pack,ship,undo pack,undo pay"
+)
+
+for (const millis of [5000, 500_000]) {
+  check(
+    `a timeout of ${millis} ms beside a failure is no race against it`,
+    atOnce(cancel, compensated(Effect.tap(Effect.orDie(Effect.timeout(act("pay", 500), millis)), ship))),
+    "pay,ship,undo pay"
+  )
+}
+
+test("a crash starts no step after the race", function*(flows) {
+  const code = program(atOnce(inOrder(race, act("ship")), compensated(act("pack", 3000))))
+  const runner = yield* flows.add(code)
+  yield* flows.start()
+  yield* Effect.sleep(2000)
+  yield* Effect.acquireRelease(runner.setCut(true), () => runner.setCut(false))
+  yield* flows.add(code)
+  yield* ends(flows, "failed: no; pay,pack,pack,undo pack,undo pay")
+})
