@@ -16,7 +16,7 @@ import {
 } from "./Flows.ts"
 import { Workflow } from "effect/workflow"
 
-const cancel = refusal(100)
+const cancel = Effect.as(refusal(100), "cancel")
 const pay = compensated(act("pay", 500))
 const race = Effect.raceFirst(pay, cancel)
 const ship = Effect.uninterruptible(act("ship"))
@@ -77,6 +77,32 @@ for (const millis of [5000, 500_000]) {
     "pay,ship,undo pay"
   )
 }
+
+const timed = (name: string, millis: number) => Effect.orDie(Effect.timeout(act(name, millis), 5000))
+
+check(
+  "a race beside a failure is no race against it",
+  atOnce(cancel, compensated(Effect.tap(Effect.race(timed("pay", 500), Effect.never), ship))),
+  "pay,ship,undo pay"
+)
+
+check(
+  "a branch with a timeout beside the race ends its uninterruptible part",
+  atOnce(race, compensated(Effect.tap(timed("pack", 800), ship))),
+  "pay,pack,ship,undo pack,undo pay"
+)
+
+check(
+  "a loser starts no step after a failure that has had a finalizer",
+  inOrder(Effect.raceFirst(pay, Effect.ensuring(cancel, act("unlock"))), ship),
+  "unlock,pay,undo pay"
+)
+
+check(
+  "the finalizer of a scope may have a scope of its own",
+  inOrder(Effect.scoped(Effect.tap(race, Effect.addFinalizer(() => Effect.scoped(act("unlock"))))), ship),
+  "pay,unlock,undo pay"
+)
 
 test("a crash starts no step after the race", function*(flows) {
   const code = program(atOnce(inOrder(race, act("ship")), compensated(act("pack", 3000))))

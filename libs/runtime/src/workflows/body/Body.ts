@@ -116,6 +116,7 @@ export class Body {
     }
     const onRest = (): void => void (this.isEnding || this.outcome !== undefined || host.input({ _tag: "Rest" }))
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
+    this.fibers.overtaking = Overtaking.of(this.state)
     this.context = readings.provide(context, withSleep(readings.clock, (millis) => this.sleep(millis))).pipe(
       Context.add(Current, this as Body),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
@@ -160,20 +161,12 @@ export class Body {
           const instance = this.instanceOf(context)
           // A replay skips all that is within a finished `DurableDeferred.raceAll`.
           const isOptional = task.isOptional === true || instance.activityState !== this.instance.activityState
-          const standing = this.fibers.overtaking?.onAsk(self, task, this.scope)
-          const onEnd = (): void => this.fibers.overtaking?.onWaitEnded(self, Format.keyOf(task))
-          const take: Waiter["take"] = (exit) => {
-            if (standing === "usual") onEnd()
-            end(this.decode(task, exit))
-          }
-          const drop = this.ask(
-            { ...task, context, isOptional },
-            { take, fiber: { self, end } },
-            // In an uninterruptible region there is nothing to restore.
-            restore(halt) === halt,
-            standing === "astray"
-          )
-          return Effect.sync(() => (onEnd(), drop()))
+          const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
+          this.fibers.overtaking?.onWait(self, task)
+          if (this.isAstray(self) && this.fibers.overtaking!.hasBegun(task)) this.fibers.overtaking = undefined
+          // In an uninterruptible region there is nothing to restore.
+          const isProtected = restore(halt) === halt
+          return Effect.sync(this.ask({ ...task, context, isOptional }, waiter, isProtected, this.isAstray(self)))
         })
       ))
     )
@@ -279,6 +272,10 @@ export class Body {
     return all
   }
 
+  private isAstray(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    return this.fibers.overtaking?.isAstray(fiber) === true && this.scope!.state._tag !== "Closed"
+  }
+
   private instanceOf(context: Context.Context<never>): Instance {
     return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
   }
@@ -321,12 +318,10 @@ export class Body {
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
     const count = (change: number) => Effect.sync(() => this.timers += change)
-    const release = (_: unknown, exit: Exit.Exit<void>) =>
-      Effect.withFiber((fiber) => {
-        if (Exit.isFailure(exit)) this.fibers.overtaking?.onWaitEnded(fiber, Format.keyOf(timer))
-        return count(-1)
-      })
-    const whole = isElapsed ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, release), step) : step
+    const whole = isElapsed
+      ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
+      : step
+    this.fibers.overtaking?.onWait(Fiber.getCurrent()!, timer)
     if (readings === undefined) return whole
     const loss = { _tag: "TimerLost", key: Format.keyOf(timer), readings } as const
     return Effect.onInterrupt(whole, () => Effect.sync(() => this.outcome !== undefined || this.host.input(loss)))
@@ -342,14 +337,13 @@ export class Body {
     const check = (value: unknown): Effect.Effect<unknown> =>
       this.finalizers.isEmpty ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
     // A body that is astray is cut off before its end, so that the finalizers of its scope see no success.
+    // Version 0.2.0 may have recorded steps of those finalizers, though.
     const beforeEnd = (): Effect.Effect<unknown> =>
-      this.fibers.overtaking?.isAstray(this.fiber!) !== true || this.style === "async" ||
-        this.state.cursor.missing(false) !== undefined
+      !this.isAstray(this.fiber!) || this.state.cursor.missing(false) !== undefined
         ? Effect.void
         : this.perform({ ...nothing, kind: "event", name: "dkv/End", isOptional: true, wait: { millis: Infinity } })
     this.fiber = Effect.runForkWith(this.context)(Effect.withFiber((fiber) => {
       this.fiber = fiber
-      this.fibers.overtaking = Overtaking.of(this.state, fiber)
       return Effect.tap(
         Effect.scopedWith((scope) =>
           Scope.provide(

@@ -4,7 +4,8 @@
  *
  *     In `raceFirst(pay, cancel)` and then `uninterruptible(ship)`, `cancel` has failed. The result of `pay` must not start `ship`.
  *
- * Effect does not show what a fiber waits for. So any fiber may have waited for the cause, unless it has waited for another step.
+ * The failure has gone from the fiber of the cause through all its ancestors. So an ancestor that goes on without the cause is
+ * astray, and so are the fibers that it forks from then on.
  */
 import { Context, Exit, type Fiber, Scope } from "effect"
 import type { State } from "../core/State.ts"
@@ -13,69 +14,119 @@ import * as Format from "../journal/Format.ts"
 
 type Any = Fiber.Fiber<unknown, unknown>
 
+/** A fiber in the tree of its body. Mutable. */
+interface Node {
+  /** The nearest comes first. */
+  readonly ancestors: ReadonlyArray<Node>
+  /** The numbers of its first and its last operation among those of the body. */
+  readonly first: number
+  last: number
+  isAboveCause: boolean
+  isAstray: boolean
+  /** It runs the finalizer of a scope. The loser may have added that, so its steps take place. */
+  isReleasing: boolean
+  /** It has no step, no timer and no child. So it may wait for another fiber. */
+  mayJoin: boolean
+}
+
+/** A fiber inherits its context. Nothing else shows its parent. */
+const Parent = Context.Reference<Node | undefined>("@dkv/actors/Parent", { defaultValue: () => undefined })
+
 /** Mutable. */
 export class Overtaking {
   private readonly state: State
   private readonly cause: Format.Entry
-  private readonly first: Any
-  private readonly seen = new Set<Any>()
-  /** The fibers that have waited for other steps. They are beside the cause, and not after it. */
-  private readonly beside = new Set<Any>()
-  /** `held` begins with the first result that has come after the cause. */
-  private stage: "before" | "held" | "overtaken" | "over" = "before"
+  private readonly nodes = new WeakMap<Any, Node>()
+  /** The scopes that no finalizer has opened. */
+  private readonly scopes = new WeakSet<Scope.Scope>()
+  private operations = 0
+  private isNewTask = false
+  /** The fiber that waits for the cause. */
+  private waiter: Node | undefined
+  /** Whether other fibers may join it, because an ancestor has gone on beside it. */
+  private isForked = false
+  /** The cause is `overdue` once the body has got a later result. */
+  private stage: "early" | "overdue" | "delivered" = "early"
 
-  private constructor(state: State, cause: Format.Entry, first: Any) {
+  private constructor(state: State, cause: Format.Entry) {
     this.state = state
     this.cause = cause
-    this.first = first
   }
 
-  /** @param first is the fiber of the body. The failure has ended it, so it has waited for the cause. */
-  static of(state: State, first: Any): Overtaking | undefined {
+  static of(state: State): Overtaking | undefined {
     const cause = state.phase._tag === "Stopping" ? state.journal.heldCause : undefined
-    return cause === undefined || cause.isInOrder ? undefined : new Overtaking(state, cause, first)
+    return cause === undefined || cause.isInOrder ? undefined : new Overtaking(state, cause)
   }
 
   /** Called before the body gets a result. */
-  onResult({ failure, position = Infinity }: Format.Entry): void {
-    const isAfter = position > this.cause.position! && this.state.steps.open.has(Format.keyOf(this.cause))
-    if (failure !== undefined) this.stage = "over"
-    else if (this.stage === "before" && isAfter) this.stage = "held"
+  onResult(entry: Format.Entry): void {
+    const { cause, waiter } = this
+    if (Format.keyOf(entry) === Format.keyOf(cause)) this.stage = "delivered"
+    if (this.stage !== "early" || waiter === undefined || (entry.position ?? Infinity) <= cause.position!) return
+    this.stage = "overdue"
+    this.isForked = waiter.ancestors.some(({ last }, at, all) => last > (all[at - 1] ?? waiter).first)
   }
 
-  /** Called before each operation of a fiber. A race interrupts its losers before the code after it runs. */
+  /** Called before each task of the scheduler. */
+  onTask(): void {
+    this.isNewTask = true
+  }
+
+  /** Called before each operation of a fiber. */
   onRun(fiber: Any): void {
-    if (this.stage !== "held" || this.seen.has(fiber)) return
-    if (fiber === this.first) this.stage = "overtaken"
-    this.seen.add(fiber)
-    fiber.addObserver((exit) => {
-      if (this.stage === "held" && Exit.hasInterrupts(exit) && !this.beside.has(fiber)) this.stage = "overtaken"
-    })
+    const node = this.nodes.get(fiber) ?? this.add(fiber)
+    this.isNewTask = false
+    const scope = Context.getOrUndefined(fiber.context, Scope.Scope)
+    node.last = this.operations++
+    // Below a fiber that is astray, it only runs because the race interrupts it.
+    node.isAstray ||= this.stage === "overdue" && node.isAboveCause && !node.ancestors.some(({ isAstray }) => isAstray)
+    if (scope === undefined) return
+    node.isReleasing = scope.state._tag === "Closed" || (node.isReleasing && !this.scopes.has(scope))
+    if (!node.isReleasing) this.scopes.add(scope)
   }
 
-  /** Called before a fiber asks for a step. */
-  onAsk(fiber: Any, request: Request, ofBody: Scope.Scope | undefined): "usual" | "astray" | "releasing" {
-    if (!this.isAstray(fiber)) return "usual"
-    if (isReleasing(fiber, ofBody)) return "releasing"
-    // Version 0.2.0 starts such work. An uninterruptible part that it has begun must come to its end.
-    const key = Format.keyOf(request)
-    const entry = this.state.cursor.taken.has(key) ? undefined : this.state.journal.entries.get(key)
-    const isWork = request.wait === undefined && request.kind !== "read" && request.isAlwaysWanted !== true
-    if (!isWork || entry === undefined || entry.isUndo || entry.isLate) return "astray"
-    this.stage = "over"
-    return "usual"
-  }
-
-  /** A fiber is interrupted in its wait for a step, or gets a result while it is not astray. */
-  onWaitEnded(fiber: Any, key: string): void {
-    if (this.stage !== "before" && key !== Format.keyOf(this.cause) && fiber !== this.first) this.beside.add(fiber)
+  /** Called before a fiber waits for a step or a timer. */
+  onWait(fiber: Any, request: Request): void {
+    const node = this.nodes.get(fiber)
+    if (node === undefined) return
+    node.mayJoin = false
+    if (Format.keyOf(request) === Format.keyOf(this.cause)) markAncestors(this.waiter = node)
   }
 
   isAstray(fiber: Any): boolean {
-    return this.stage === "overtaken" && !this.beside.has(fiber)
+    const node = this.nodes.get(fiber)
+    return node !== undefined && node.isAstray && !node.isReleasing
+  }
+
+  /** Version 0.2.0 starts work that is astray. An uninterruptible part that it has begun must come to its end. */
+  hasBegun(request: Request): boolean {
+    const key = Format.keyOf(request)
+    const entry = this.state.cursor.taken.has(key) ? undefined : this.state.journal.entries.get(key)
+    const isWork = request.wait === undefined && request.kind !== "read" && request.isAlwaysWanted !== true
+    return isWork && entry !== undefined && !entry.isUndo && !entry.isLate
+  }
+
+  private add(fiber: Any): Node {
+    const parent = Context.get(fiber.context, Parent)
+    const node: Node = {
+      ancestors: parent === undefined ? [] : [parent, ...parent.ancestors],
+      // `all` and a race begin their fibers at once. One with a task of its own was forked before its parent went on.
+      first: this.isNewTask ? 0 : this.operations,
+      last: this.operations,
+      isAboveCause: false,
+      isAstray: parent?.isAstray === true,
+      isReleasing: parent?.isReleasing === true,
+      mayJoin: true
+    }
+    if (parent !== undefined) parent.mayJoin = false
+    this.nodes.set(fiber, node)
+    fiber.setContext(Context.add(fiber.context, Parent, node))
+    // In `raceFirst(pay, Fiber.join(cancel))`, the race interrupts the join, and not the cause.
+    fiber.addObserver((exit) => this.isForked && node.mayJoin && Exit.hasInterrupts(exit) && markAncestors(node))
+    return node
   }
 }
 
-/** Whether a fiber runs the finalizer of a scope. The loser may have added that, so its steps take place. */
-const isReleasing = ({ context }: Any, ofBody: Scope.Scope | undefined): boolean =>
-  [Context.getOrUndefined(context, Scope.Scope), ofBody].some((scope) => scope?.state._tag === "Closed")
+const markAncestors = ({ ancestors }: Node): void => {
+  for (const ancestor of ancestors) ancestor.isAboveCause = true
+}

@@ -163,8 +163,8 @@ const start = (state: State, step: Step): void => {
   else Attempts.run(state, step)
 }
 
-const astray = "does not begin, because its run has failed in a race before it. " +
-  "If the loser of that race needs an undo, put withCompensation within the race"
+const astray = "does not begin, because its run has failed before it. " +
+  "If the loser of a race needs an undo, put withCompensation within the race"
 
 const tooLong =
   `its journal has reached the limit of ${Limits.journalStepsMax} steps or ${Limits.journalBytesMax} bytes: ` +
