@@ -44,3 +44,8 @@ it("a body that uses only its run and prints gets no wake-up", async () => {
   }
   expect(await courseOf(code)).toBe("suspended 1")
 })
+
+it("a tick whose argument cannot be read ends no process", async () => {
+  const strict = new Proxy({}, { get: () => expect.unreachable() })
+  expect(await courseOf(async () => process.nextTick(() => {}, strict))).toBe("completed 1")
+})

@@ -41,10 +41,7 @@ const catchRejections = Rejections.catcher((error) => {
   return bridge !== undefined
 })
 
-const observeOutside = Outside.observer(() => {
-  const bridge = current()
-  if (bridge !== undefined) bridge.hasOutsideWork = true
-})
+const observeOutside = Outside.observer(current)
 
 /** Runs code of dkv that a function has called. Its timers and I/O are not those of the function. */
 export const apart = <A>(code: () => A): A => storage.run(undefined, code)

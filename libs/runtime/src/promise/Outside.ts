@@ -4,20 +4,24 @@
  *
  * Source: Node.js 24, "Async hooks", sections "init" and "type".
  */
+import { Result } from "effect"
 import { createHook } from "node:async_hooks"
 
-/** Returns what begins to call `onStart`, for the rest of the process. `onStart` must not throw. */
-export const observer = (onStart: () => void): () => void => {
-  const hook = createHook({
-    init: (_, type, __, resource) => void (type === "PROMISE" || isLogLine(type, resource) || onStart()),
-    trackPromises: false
-  })
+/** Returns what begins to mark the `current` function, for the rest of the process. An error in a hook would end that. */
+export const observer = (current: () => { hasOutsideWork: boolean } | undefined): () => void => {
+  const init = (_id: number, type: string, _trigger: number, resource: object): void => {
+    const owner = type === "PROMISE" ? undefined : current()
+    if (owner !== undefined) owner.hasOutsideWork ||= type !== "TickObject" || !isLogLine(resource)
+  }
+  const hook = createHook({ init, trackPromises: false })
   return () => void hook.enable()
 }
 
 /** A pool of connections may make nothing but a tick. So does `console.log`, which no code awaits. */
-const isLogLine = (type: string, resource: object): boolean => {
-  if (type !== "TickObject") return false
-  const fd = (resource as { args?: Array<{ stream?: { fd?: unknown } } | undefined> }).args?.[0]?.stream?.fd
+const isLogLine = (
+  tick: { readonly args?: ReadonlyArray<{ readonly stream?: { readonly fd?: unknown } }> }
+): boolean => {
+  // The argument may be any object of the program, with a getter that throws.
+  const fd = Result.getOrUndefined(Result.try(() => tick.args?.[0]?.stream?.fd))
   return fd === 1 || fd === 2
 }

@@ -63,6 +63,7 @@ export class Leaving {
     if (body.driver?.isBusy() === true || (body.timers > 0 && (this.mayBeBusy || !isCrowded()))) return "stay"
     this.hasTimer = body.timers > 0
     this.isKeptBusy = this.mayBeBusy
+    if (body.driver?.hasOutsideWork === true) body.driver.warn(outsideWork)
     if (!this.needsSuspension || this.mayBeBusy) return this.fitsCache ? "cache" : "drop"
     this.suspension = { results: body.results, isBegun: true }
     for (const { end, self } of body.takeWaiters()) {
@@ -129,6 +130,10 @@ export class Leaving {
     return timers === 0 && steps.in.working.size === 0 && !isParked && (style === "async" || isLong || this.mayBeBusy)
   }
 }
+
+const outsideWork =
+  "has started a timer or I/O outside of its steps. So dkv wakes it while it waits, and a replay repeats that work: " +
+  "use run.step, run.sleep or run.log"
 
 export const suspended: Input = { _tag: "Drain", outcome: { _tag: "Suspended" } }
 export const again: Input = { _tag: "Drain", outcome: { _tag: "Again" } }
