@@ -7,7 +7,9 @@ import {
   compensated,
   Counter,
   ends,
+  go,
   inOrder,
+  no,
   program,
   refusal,
   replay,
@@ -37,6 +39,14 @@ const astray: Record<string, Body> = {
   "in a branch that joins the fiber of the failure": Effect.flatMap(
     Effect.forkChild(cancel),
     (fiber) => atOnce(inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), ship), Effect.never)
+  ),
+  "in a branch that joins the race": Effect.flatMap(
+    Effect.forkChild(race),
+    (fiber) => atOnce(inOrder(Fiber.join(fiber), ship), Effect.never)
+  ),
+  "with the context of another fiber": Effect.flatMap(
+    Effect.context(),
+    (context) => atOnce(inOrder(Effect.provideContext(race, context), ship), Effect.never)
   ),
   "after a race for a Deferred": Effect.gen(function*() {
     const first = yield* Deferred.make<unknown, string>()
@@ -103,6 +113,20 @@ check(
   inOrder(Effect.scoped(Effect.tap(race, Effect.addFinalizer(() => Effect.scoped(act("unlock"))))), ship),
   "pay,unlock,undo pay"
 )
+
+check(
+  "a loser starts no step after a race that fails second",
+  atOnce(cancel, inOrder(Effect.raceFirst(pay, inOrder(act("check", 200), no)), ship)),
+  "check,pay,undo pay"
+)
+
+test("several losers against one event start no step", function*(flows) {
+  const item = (work: Body) => inOrder(Effect.raceFirst(work, inOrder(go, no)), ship)
+  yield* flows.deploy(program(atOnce(item(compensated(act("tea", 2000))), item(compensated(act("jam", 3000))))))
+  yield* flows.start()
+  yield* Effect.delay(flows.signal(), 1000)
+  yield* ends(flows, "failed: no; tea,jam,undo jam,undo tea")
+})
 
 test("a crash starts no step after the race", function*(flows) {
   const code = program(atOnce(inOrder(race, act("ship")), compensated(act("pack", 3000))))

@@ -174,11 +174,11 @@ export class Body {
   }
 
   deliver({ entry, key, parent }: Step, exit: Exits.Json | undefined): void {
+    const waiters = this.waiters.get(key) ?? []
     if (parent === undefined && (this.isTrial || this.state.phase._tag === "Stopping")) {
       this.fibers.branch = new Branch(this.finalizers, entry.stopsAfter)
-      this.fibers.overtaking?.onResult(entry)
+      this.fibers.overtaking?.onResult(key, entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
-    const waiters = this.waiters.get(key) ?? []
     this.waiters.delete(key)
     this.results++
     this.fibers.pokeLater()

@@ -80,11 +80,12 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     this.isPlanned = this.hasPromise = false
     this.isPoked = true
     for (let rounds = 0; this.isPoked && rounds < Limits.replayRoundsMax; rounds++) {
+      this.overtaking?.onPause()
       this.isPoked = this.tasks.length > 0
       if (this.isPoked) {
         for (const task of this.tasks.splice(0)) {
-          this.overtaking?.onTask()
           task()
+          this.overtaking?.onPause()
         }
       } else if (!this.hasPromise) this.onRest()
     }

@@ -4,49 +4,28 @@
  *
  *     In `raceFirst(pay, cancel)` and then `uninterruptible(ship)`, `cancel` has failed. The result of `pay` must not start `ship`.
  *
- * The failure has gone from the fiber of the cause through all its ancestors. So an ancestor that goes on without the cause is
- * astray, and so are the fibers that it forks from then on.
+ * A failure goes from its fiber through all its ancestors. So an ancestor that goes on without it is astray. So are the fibers
+ * that it forks from then on, and one that joins it.
  */
-import { Context, Exit, type Fiber, Scope } from "effect"
+import { Exit } from "effect"
 import type { State } from "../core/State.ts"
 import type { Request } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
-
-type Any = Fiber.Fiber<unknown, unknown>
-
-/** A fiber in the tree of its body. Mutable. */
-interface Node {
-  /** The nearest comes first. */
-  readonly ancestors: ReadonlyArray<Node>
-  /** The numbers of its first and its last operation among those of the body. */
-  readonly first: number
-  last: number
-  isAboveCause: boolean
-  isAstray: boolean
-  /** It runs the finalizer of a scope. The loser may have added that, so its steps take place. */
-  isReleasing: boolean
-  /** It has no step, no timer and no child. So it may wait for another fiber. */
-  mayJoin: boolean
-}
-
-/** A fiber inherits its context. Nothing else shows its parent. */
-const Parent = Context.Reference<Node | undefined>("@dkv/actors/Parent", { defaultValue: () => undefined })
+import { type AnyFiber, forkOf, type Node, Tree } from "./Tree.ts"
 
 /** Mutable. */
 export class Overtaking {
   private readonly state: State
   private readonly cause: Format.Entry
-  private readonly nodes = new WeakMap<Any, Node>()
-  /** The scopes that no finalizer has opened. */
-  private readonly scopes = new WeakSet<Scope.Scope>()
-  private operations = 0
-  private isNewTask = false
-  /** The fiber that waits for the cause. */
-  private waiter: Node | undefined
-  /** Whether other fibers may join it, because an ancestor has gone on beside it. */
-  private isForked = false
-  /** The cause is `overdue` once the body has got a later result. */
-  private stage: "early" | "overdue" | "delivered" = "early"
+  private readonly tree = new Tree()
+  /** The step or the timer that each fiber waits for. */
+  private readonly waits = new Map<Node, { readonly key: string; readonly request: Request }>()
+  /** The ancestors of the fibers whose results are overdue. */
+  private readonly above = new WeakSet<Node>()
+  private readonly astray = new WeakSet<Node>()
+  /** The fiber around the cause that others may join. */
+  private fork: Node | undefined
+  private hasCause = false
 
   private constructor(state: State, cause: Format.Entry) {
     this.state = state
@@ -58,44 +37,48 @@ export class Overtaking {
     return cause === undefined || cause.isInOrder ? undefined : new Overtaking(state, cause)
   }
 
-  /** Called before the body gets a result. */
-  onResult(entry: Format.Entry): void {
-    const { cause, waiter } = this
-    if (Format.keyOf(entry) === Format.keyOf(cause)) this.stage = "delivered"
-    if (this.stage !== "early" || waiter === undefined || (entry.position ?? Infinity) <= cause.position!) return
-    this.stage = "overdue"
-    this.isForked = waiter.ancestors.some(({ last }, at, all) => last > (all[at - 1] ?? waiter).first)
+  /** Called before the body gets a result. It makes the earlier ones overdue that the body has not got. */
+  onResult(delivered: string, { position = Infinity, stopsAfter }: Format.Entry, fibers: Iterable<AnyFiber>): void {
+    const { cause, state, tree, waits } = this
+    const causeKey = Format.keyOf(cause)
+    if (stopsAfter === undefined) { for (const fiber of fibers) waits.delete(tree.nodes.get(fiber)!) }
+    this.hasCause ||= delivered === causeKey
+    if (position <= cause.position! || !state.cursor.taken.has(causeKey)) return
+    for (const [node, { key, request }] of waits) {
+      if (!this.isOverdue(key, request, position)) continue
+      if (key === causeKey) this.fork ??= forkOf(node)
+      this.markAbove(node)
+    }
   }
 
-  /** Called before each task of the scheduler. */
-  onTask(): void {
-    this.isNewTask = true
+  /** Called between the tasks of the scheduler. */
+  onPause(): void {
+    this.tree.running = undefined
   }
 
   /** Called before each operation of a fiber. */
-  onRun(fiber: Any): void {
-    const node = this.nodes.get(fiber) ?? this.add(fiber)
-    this.isNewTask = false
-    const scope = Context.getOrUndefined(fiber.context, Scope.Scope)
-    node.last = this.operations++
-    // Below a fiber that is astray, it only runs because the race interrupts it.
-    node.isAstray ||= this.stage === "overdue" && node.isAboveCause && !node.ancestors.some(({ isAstray }) => isAstray)
-    if (scope === undefined) return
-    node.isReleasing = scope.state._tag === "Closed" || (node.isReleasing && !this.scopes.has(scope))
-    if (!node.isReleasing) this.scopes.add(scope)
+  onRun(fiber: AnyFiber): void {
+    const { above, astray, tree, tree: { running: before } } = this
+    const isNew = !tree.nodes.has(fiber)
+    const node = tree.onRun(fiber)
+    if (isNew) fiber.addObserver((exit) => this.onExit(node, exit))
+    const isForked = isNew && astray.has(node.ancestors[0]!)
+    const hasJoined = before !== undefined && astray.has(before) && before.fiber.pollUnsafe()?._tag === "Success"
+    // Below a fiber that is astray, an ancestor only runs because the race interrupts it.
+    const goesOn = !this.hasCause && above.has(node) && !node.ancestors.some((each) => astray.has(each))
+    if (isForked || hasJoined || goesOn) astray.add(node)
   }
 
   /** Called before a fiber waits for a step or a timer. */
-  onWait(fiber: Any, request: Request): void {
-    const node = this.nodes.get(fiber)
-    if (node === undefined) return
-    node.mayJoin = false
-    if (Format.keyOf(request) === Format.keyOf(this.cause)) markAncestors(this.waiter = node)
+  onWait(fiber: AnyFiber, request: Request): void {
+    const node = this.tree.nodes.get(fiber)
+    if (node !== undefined) this.waits.set(node, { key: Format.keyOf(request), request })
   }
 
-  isAstray(fiber: Any): boolean {
-    const node = this.nodes.get(fiber)
-    return node !== undefined && node.isAstray && !node.isReleasing
+  /** The loser may have added the finalizer of a scope, so its steps take place. */
+  isAstray(fiber: AnyFiber): boolean {
+    const node = this.tree.nodes.get(fiber)
+    return node !== undefined && this.astray.has(node) && !node.isReleasing
   }
 
   /** Version 0.2.0 starts work that is astray. An uninterruptible part that it has begun must come to its end. */
@@ -106,27 +89,22 @@ export class Overtaking {
     return isWork && entry !== undefined && !entry.isUndo && !entry.isLate
   }
 
-  private add(fiber: Any): Node {
-    const parent = Context.get(fiber.context, Parent)
-    const node: Node = {
-      ancestors: parent === undefined ? [] : [parent, ...parent.ancestors],
-      // `all` and a race begin their fibers at once. One with a task of its own was forked before its parent went on.
-      first: this.isNewTask ? 0 : this.operations,
-      last: this.operations,
-      isAboveCause: false,
-      isAstray: parent?.isAstray === true,
-      isReleasing: parent?.isReleasing === true,
-      mayJoin: true
-    }
-    if (parent !== undefined) parent.mayJoin = false
-    this.nodes.set(fiber, node)
-    fiber.setContext(Context.add(fiber.context, Parent, node))
-    // In `raceFirst(pay, Fiber.join(cancel))`, the race interrupts the join, and not the cause.
-    fiber.addObserver((exit) => this.isForked && node.mayJoin && Exit.hasInterrupts(exit) && markAncestors(node))
-    return node
+  /** A run that stops keeps back more than the cause: further failures, the results that lead to one, and all events. */
+  private isOverdue(key: string, { kind, topic }: Request, before: number): boolean {
+    const { entries, events, unread } = this.state.journal
+    const { position } = entries.get(key) ?? {}
+    if (position !== undefined) return position < before
+    return kind === "event" && (events.has(topic!) || unread.first(topic!) !== undefined)
   }
-}
 
-const markAncestors = ({ ancestors }: Node): void => {
-  for (const ancestor of ancestors) ancestor.isAboveCause = true
+  /** In `raceFirst(pay, Fiber.join(cancel))`, the race interrupts the join, and not the cause. Any idle fiber may be such a join. */
+  private onExit(node: Node, exit: Exit.Exit<unknown, unknown>): void {
+    const isIdle = !this.waits.delete(node) && !node.hasChildren
+    const mayJoin = isIdle && this.fork !== undefined && !node.ancestors.includes(this.fork)
+    if (mayJoin && Exit.hasInterrupts(exit)) this.markAbove(node)
+  }
+
+  private markAbove({ ancestors }: Node): void {
+    for (const ancestor of ancestors) this.above.add(ancestor)
+  }
 }

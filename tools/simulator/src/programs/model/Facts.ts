@@ -112,9 +112,11 @@ export class Facts {
     return Math.min(...[...requests, ...parents].map(({ begun }) => begun.millis))
   }
 
-  /** Whether a warning or an error has one of these names. */
+  /** Whether a warning or an error has one of these names. That of a promise outside the steps reports no loss. */
   isReported(...names: ReadonlyArray<string | undefined>): boolean {
-    return this.chronicle.log.some(({ text }) => names.some((name) => name !== undefined && Names.isIn(text, name)))
+    return this.chronicle.log.some(({ text }) =>
+      !text.includes("outside of its steps") && names.some((name) => name !== undefined && Names.isIn(text, name))
+    )
   }
 
   /** An added branch may give a call the record of another one, if the log reports that. See "Steps that share a name". */
