@@ -1,5 +1,6 @@
 /** The loser of a race ends after its run has failed. It gets its compensations, and starts no work after the race. */
-import { Deferred, Effect, Fiber } from "effect"
+import { Deferred, Effect, Fiber, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import {
   act,
   atOnce,
@@ -16,7 +17,6 @@ import {
   step,
   test
 } from "./Flows.ts"
-import { Workflow } from "effect/workflow"
 
 const cancel = Effect.as(refusal(100), "cancel")
 const pay = compensated(act("pay", 500))
@@ -118,6 +118,18 @@ check(
   "a loser starts no step after a race that fails second",
   atOnce(cancel, inOrder(Effect.raceFirst(pay, inOrder(act("check", 200), no)), ship)),
   "check,pay,undo pay"
+)
+
+check(
+  "a branch ends its uninterruptible part although its fork fails too",
+  atOnce(
+    cancel,
+    inOrder(
+      Effect.forkChild(Activity.make({ name: "check", error: Schema.String, execute: Effect.delay(no, 200) })),
+      compensated(Effect.tap(act("pay", 500), ship))
+    )
+  ),
+  "pay,ship,undo pay"
 )
 
 test("several losers against one event start no step", function*(flows) {

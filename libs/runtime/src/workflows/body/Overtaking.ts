@@ -47,7 +47,8 @@ export class Overtaking {
     for (const [node, { key, request }] of waits) {
       if (!this.isOverdue(key, request, position)) continue
       if (key === causeKey) this.fork ??= forkOf(node)
-      this.markAbove(node)
+      // Only the cause is known to have left its fork. The parent of another fork goes on with its own steps.
+      this.markAbove(node, key === causeKey ? undefined : forkOf(node))
     }
   }
 
@@ -104,7 +105,7 @@ export class Overtaking {
     if (mayJoin && Exit.hasInterrupts(exit)) this.markAbove(node)
   }
 
-  private markAbove({ ancestors }: Node): void {
-    for (const ancestor of ancestors) this.above.add(ancestor)
+  private markAbove({ ancestors }: Node, top?: Node): void {
+    for (const ancestor of ancestors.slice(0, top && ancestors.indexOf(top) + 1)) this.above.add(ancestor)
   }
 }
