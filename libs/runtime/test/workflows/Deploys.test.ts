@@ -4,7 +4,22 @@ import { Effect, Layer, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actors/Check.ts"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, bodyOf, Child, go, inOrder, note, ok, options, program, refusal, step, test } from "./Flows.ts"
+import {
+  act,
+  atOnce,
+  bodyOf,
+  child,
+  Child,
+  go,
+  inOrder,
+  note,
+  ok,
+  options,
+  program,
+  refusal,
+  step,
+  test
+} from "./Flows.ts"
 
 const rest = inOrder(act("pack"), go, step("ship"))
 const good = inOrder(step("pay"), rest)
@@ -179,4 +194,13 @@ test("the reason of a blocked run names the renamed step, and not a wait beside 
   yield* Effect.andThen(flows.deploy(program(atOnce(go, step("model")))), flows.suspend())
   yield* Effect.andThen(flows.deploy(program(atOnce(go, step("llm")))), flows.signal())
   assert.include((yield* flows.reaches("blocked")).error, `"model", and asks for the step "llm"`)
+})
+
+test("a renamed sleep blocks a run whose child has just begun", function*(flows) {
+  const code = (name: string) => program(inOrder(Workflows.sleep(name, 2000), child), inOrder(note("begun"), go))
+  yield* flows.deploy(code("trial"))
+  yield* flows.start()
+  while (flows.seen.length === 0) yield* Effect.sleep(5)
+  yield* flows.deploy(code("free month"))
+  assert.include(String((yield* flows.reaches("blocked")).error), `the recorded sleep "trial"`)
 })

@@ -22,6 +22,8 @@ export class Cursor {
   private readonly required: Record<"body" | "undo", Array<Format.Entry>>
   /** The sleeps of the body that have ended, the last one first. */
   private sleeps: Array<Format.Entry>
+  /** The last result of the body, if that is the end of a sleep. */
+  private readonly lastSleep: Format.Entry | undefined
   /** The last entry of the body, until this pass has gone beyond it. */
   private frontier: string | undefined
   private lastPosition: number
@@ -54,9 +56,11 @@ export class Cursor {
       open.includes(Format.keyOf(entry)) || (isNamedSleep(entry) && entry.startedAt >= (ended?.endedAt ?? Infinity))
     const last = ofBody.find((entry) => entry.exit !== undefined || isOpen(entry))
     this.frontier = last && Format.keyOf(last)
-    this.sleeps = all.filter((entry) =>
-      isNamedSleep(entry) && entry.exit !== undefined && entry !== last && !entry.isUndo && !entry.isSkipped
+    const sleeps = all.filter((entry) =>
+      isNamedSleep(entry) && entry.exit !== undefined && !entry.isUndo && !entry.isSkipped
     )
+    this.sleeps = sleeps.filter((entry) => entry !== last)
+    this.lastSleep = sleeps.find((entry) => entry === last)
   }
 
   /** The first recorded step that the code has not asked for. */
@@ -97,6 +101,19 @@ export class Cursor {
       body.splice(body.findLastIndex(({ position = Infinity }) => position > sleep.position!) + 1, 0, sleep)
     }
     this.sleeps = this.sleeps.filter(({ startedAt }) => startedAt >= endedAt)
+  }
+
+  /**
+   * The same for the last result, if work has begun after it:
+   *
+   *     journal:  sleep "trial" (over), child "invoice" (open)
+   *     code:     sleep "free month",   child "invoice"
+   */
+  requireLastSleep(): void {
+    const { lastSleep } = this
+    const open = this.missing(false)
+    if (lastSleep === undefined || open === undefined || open.exit !== undefined) return
+    if (open.startedAt >= lastSleep.endedAt!) this.required.body.push(lastSleep)
   }
 
   /** Why the code does not fit the journal, if it ends here. Among the new steps in `asked`, one of the same kind may be a renamed one. */

@@ -48,7 +48,10 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
     cursor.requireNextSleep()
     // A short sleep may be missing from the journal although the code is the same.
-    if (request.wait!.millis > Waits.storedMillisMin) cursor.requireSleepsBeside()
+    if (request.wait!.millis > Waits.storedMillisMin) {
+      cursor.requireSleepsBeside()
+      cursor.requireLastSleep()
+    }
   }
   step.after = state.newest?.key
   step.isInDoubt = state.followsCrash && !state.hasRecorded && !isAstray
