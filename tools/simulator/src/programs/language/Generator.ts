@@ -141,7 +141,15 @@ interface Palette {
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
   { style: "effect", kinds: ["cancel"], compensated: ["step", "call"], troubles: [], stepMillis: [40, 300, 2500] },
-  { style: "effect", kinds: ["refusal"], compensated: ["step"], troubles: [], undoPercent: 0, stepMillis: [40, 300] },
+  {
+    style: "effect",
+    kinds: ["refusal"],
+    compensated: ["step"],
+    troubles: [],
+    ownPercent: 90,
+    undoPercent: 0,
+    stepMillis: [40, 300]
+  },
   { style: "effect", kinds: ["rivals", "rivals", "step"], compensated: ["call"] },
   {
     style: "effect",

@@ -113,7 +113,10 @@ const operation = (op: Op, place: Place): Op => {
     case "sleep": {
       const isTimeout = only(isEffect && isIn(place, "race") && !isIn(place, "compensated", "raceAll"), op.isTimeout)
       const isOwn = only(isEffect && !isTimeout, op.isOwn)
-      const change = only(mayChange(place) && !isOwn && op.change !== "renamed with formerly", op.change)
+      const change = only(
+        mayChange(place) && !hasLeftTaker(place) && !isOwn && op.change !== "renamed with formerly",
+        op.change
+      )
       return {
         ...op,
         isOwn,
@@ -171,6 +174,13 @@ const hasRivalMessages = ({ program }: Place): boolean =>
       op.lanes.filter((lane) => opsOf(lane).some((each) => ("event" in each ? each.event : each.kind) === name))
         .length > 1
     )
+  )
+
+/** The same holds for the body and a branch that it has left, if a sleep between their waits comes or goes. */
+const hasLeftTaker = ({ program }: Place): boolean =>
+  allOps(program).some((op) =>
+    (op.kind === "detach" || (program.style === "async" && (op.kind === "race" || op.kind === "any"))) &&
+    opsOf([op]).some((each) => each.kind === "wait" && each.event === "Note")
   )
 
 const step = (op: Step, place: Place): Step => {
