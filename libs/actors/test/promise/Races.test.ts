@@ -1,7 +1,6 @@
 /** A run that fails refunds each payment, whichever branch has made it. */
 import { Effect, Schema } from "effect"
 import { Workflow } from "effect/workflow"
-import { setTimeout } from "node:timers/promises"
 import { expect, it } from "vitest"
 import { Workflows } from "../../src/index.ts"
 import { Failure, type Run } from "../../src/promise.ts"
@@ -11,20 +10,25 @@ const refuse = (): never => {
   throw new Failure("no")
 }
 
-it.each<[string, (run: Run, payments: Array<Promise<void>>) => Promise<unknown>]>([
-  ["fails after a race", (_, payments) => Promise.race(payments).then(refuse)],
-  ["fails in a race", (run, payments) => Promise.race([...payments, run.step("check", refuse)])],
-  ["times out", (run, payments) => Promise.race([...payments, run.sleep("limit", 0).then(refuse)])]
-])("a run that %s refunds both payments", async (_, code) => {
+it.each<[string, (run: Run, payments: Array<Promise<void>>) => Promise<unknown>, string | undefined]>([
+  ["fails after a race", (_, payments) => Promise.race(payments).then(refuse), "a"],
+  ["fails in a race", (run, payments) => Promise.race([...payments, run.step("check", refuse)]), undefined],
+  ["times out", (run, payments) => Promise.race([...payments, run.sleep("limit", 0).then(refuse)]), undefined]
+])("a run that %s refunds both payments", async (_, code, winner) => {
   const refunded: Array<string> = []
+  const bothBegun = Promise.withResolvers<void>()
+  const failed = Promise.withResolvers<void>()
   const pay = async (run: Run, bank: string): Promise<void> => {
-    await run.step("pay", () => setTimeout(20))
+    await run.step("pay", () => {
+      if (bank === "b") bothBegun.resolve()
+      return bank === winner ? bothBegun.promise : failed.promise
+    })
     run.undo(async () => {
       await run.sleep("replay", "1 day")
       await run.step("refund", () => refunded.push(bank))
     })
   }
-  const Flow = flowOf((run) => code(run, [pay(run, "a"), pay(run, "b")]))
+  const Flow = flowOf((run) => code(run, [pay(run, "a"), pay(run, "b")]).finally(failed.resolve))
   const app = await open({ workflows: [Flow] })
   await expect(app.execute(Flow, { id: "a" })).rejects.toEqual(new Failure("no"))
   expect(refunded.sort()).toEqual(["a", "b"])
