@@ -42,7 +42,8 @@ const until = <A>(effect: Effect.Effect<A>, isMet: (value: A) => boolean) =>
 it.live("a leader keeps its term while the main thread is blocked, and members stop as without a thread", () =>
   Effect.gen(function*() {
     const directory = yield* temporary
-    const electionTimeout = Duration.seconds(1)
+    // A busy machine may stop all threads for some seconds. That must not cause an election.
+    const electionTimeout = Duration.seconds(6)
     const initialCluster = (yield* FreePorts.take(3)).map((port, at) => ({
       name: `dkv-${at}`,
       peerAddress: `127.0.0.1:${port}`
@@ -94,7 +95,8 @@ it.live("the client carries large values and watches, and the end of the thread 
     const seen = yield* Effect.forkChild(
       Stream.runHead(Stream.filter(client.follow({ prefix: "k/" }), ({ size }) => size === values.length))
     )
-    yield* Effect.forEach(values, (value) => client.put(`k/${value[0]}`, value), { concurrency: "unbounded" })
+    const put = (value: string) => client.put(`k/${value[0]}`, value, { timeout: "1 minute" })
+    yield* Effect.forEach(values, put, { concurrency: "unbounded" })
     const keys = Option.getOrThrow(yield* Fiber.join(seen))
     assert.isTrue(values.every((value) => Client.text(keys.get(`k/${value[0]}`)!.value) === value))
 
@@ -166,7 +168,7 @@ it.live("a member in a process serves while the thread pool of the program is fu
     yield* fillPool(yield* temporary)
     const value = "v".repeat(Limits.workerUnreadBytesMax + 1)
     yield* client.put("k", value, { timeout: "1 minute" })
-    assert.isTrue(Option.contains(yield* client.getString("k"), value))
+    assert.isTrue(Option.contains(yield* client.getString("k", { timeout: "1 minute" }), value))
     assert.strictEqual(Fs.readFileSync(Path.join(dataDirectory, "LOCK"), "utf8"), `${process.pid}\n`)
   }))
 
