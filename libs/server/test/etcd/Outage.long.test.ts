@@ -1,29 +1,20 @@
 /** Streams and waiting calls at a member that is cut off from the others. */
 import { Election, KV, Lease, Watch } from "@dkv/protocol/internal/etcd"
 import { start, world } from "@dkv/fixtures/Members"
+import * as FreePorts from "@dkv/testing/FreePorts"
 import { MemoryNetwork } from "@dkv/transport"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Queue, Stream } from "effect"
-import { once } from "node:events"
-import * as Net from "node:net"
 import { bytes, connect, errorOf, text } from "./Clients.ts"
 
 const { campaign, observe, proclaim, resign } = Election.method
 const name = bytes("job")
 const needsLeader = { metadata: { hasleader: "true" } }
 
-const freePort = Effect.promise(async () => {
-  const server = Net.createServer().listen(0, "127.0.0.1")
-  await once(server, "listening")
-  const { port } = server.address() as Net.AddressInfo
-  await once(server.close(), "close")
-  return port
-})
-
 it.live("only the streams that need a leader end when the member is cut off", () =>
   Effect.gen(function*() {
     const network = yield* MemoryNetwork.MemoryNetwork
-    const port = yield* freePort
+    const port = yield* FreePorts.one
     const [first] = [yield* start("a", ["a", "b"], port), yield* start("b", ["a", "b"])]
     yield* first.ready
     const { put, streaming, unary } = yield* connect(`127.0.0.1:${port}`)
@@ -58,4 +49,4 @@ it.live("only the streams that need a leader end when the member is cut off", ()
     assert.strictEqual(yield* next, "two")
     yield* unary(resign, { leader })
     assert.strictEqual(text((yield* Fiber.join(rival)).leader!.key), "job/2")
-  }).pipe(Effect.provide(world)), 60_000)
+  }).pipe(Effect.provide(world)))
