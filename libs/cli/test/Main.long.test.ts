@@ -52,13 +52,13 @@ describe("signals", () => {
     it.live(`a ${kind} that is interrupted by ${signal} ends with exit code ${code}`, () =>
       Effect.gen(function*() {
         assert.deepStrictEqual(yield* ran(kind, signal), { output: "", error: "", code })
-      }), 60_000)
+      }))
   }
 
   it.live("a service without a terminal reloads and continues after SIGHUP", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* ran("service", "SIGHUP"), { output: "reloaded\n", error: "", code: 0 })
-    }), 60_000)
+    }))
 })
 
 describe("a file system call that hangs", () => {
@@ -66,12 +66,12 @@ describe("a file system call that hangs", () => {
     Effect.gen(function*() {
       const { path } = yield* namedPipe
       assert.deepStrictEqual(yield* ran("ends", "", path), { output: "", error: "", code: 3 })
-    }), 60_000)
+    }))
 
   it.live("is not taken for one that has just ended, so the process is not replaced", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* ran("reads", "", program), { output: "exits itself", error: "", code: 3 })
-    }), 60_000)
+    }))
 
   it.live("is reported if the program does not stop in time, and the process ends", () =>
     Effect.gen(function*() {
@@ -79,7 +79,7 @@ describe("a file system call that hangs", () => {
       const error =
         "program: did not stop within 50 ms, so the process was ended; still waiting for a file system call\n"
       assert.deepStrictEqual(yield* ran("does-not-stop", "SIGTERM", path), { output: "", error, code: 1 })
-    }), 60_000)
+    }))
 })
 
 describe("a log that is not read", () => {
@@ -102,7 +102,6 @@ describe("a log that is not read", () => {
           else missed = Number(notice[1])
         }
         assert.strictEqual(written + missed, 50_000)
-      }),
-    60_000
+      })
   )
 })

@@ -146,8 +146,7 @@ for (const level of [1, 2]) {
           rotten.add(last[0]!)
           const { to } = yield* copy(kv.machine.salvage!)
           assert.deepStrictEqual(to.contents(), storage.contents().filter(([key]) => !rotten.has(key)))
-        }),
-      60_000
+        })
     )
 
     it.effect("is not sent when a present value is damaged, and the message names its key", () =>

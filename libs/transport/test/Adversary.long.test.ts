@@ -172,8 +172,7 @@ describe("a connection without a finished handshake", () => {
         yield* TestClock.adjust(Limits.handshakeMillisMax)
         yield* eventually(() => silent.every((peer) => peer.isClosed()))
         yield* stillServes(to)
-      })),
-    20_000
+      }))
   )
 })
 

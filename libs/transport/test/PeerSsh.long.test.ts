@@ -104,8 +104,7 @@ describe("a peer port over SSH", () => {
         Fs.writeFileSync(SshKeys.authorizedPath(one), publicKey(one))
         const ended = yield* Effect.flip(Option.getOrThrow(connected).receive)
         assert.strictEqual(ended.reason, "Closed")
-      })),
-    30_000
+      }))
   )
 
   it.live(
@@ -140,8 +139,7 @@ describe("a peer port over SSH", () => {
         yield* kept.send(FrameType.Request, [])
         yield* kept.receive
         assert.strictEqual(kept.frames.type, FrameType.Response)
-      })),
-    30_000
+      }))
   )
 
   it.live("refuses other users, passwords and subsystems", () =>
@@ -222,5 +220,5 @@ describe("a new key", () => {
       const parsed = Ssh.utils.parseKey(text)
       // The number n of a key with 4096 bits has 513 bytes with its sign.
       assert.isTrue(!(parsed instanceof Error) && parsed.getPublicSSH().length > 513)
-    }), 60_000)
+    }))
 })

@@ -51,5 +51,5 @@ describe("a table of two client sessions", () => {
         Stream.runCollect
       )
       assert.deepStrictEqual(failures, [])
-    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)), 120_000)
+    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 })

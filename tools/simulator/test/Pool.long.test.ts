@@ -33,8 +33,7 @@ describe("a pool of workers", () => {
           assert.deepStrictEqual(failures.map(({ seed }) => seed), [1, 4, 9])
           assert.match(failures[0]!.failure!, /^crash: .*exit code 3/)
           assert.match(failures[1]!.failure!, /^crash: .*SIGKILL/)
-        }),
-      60_000
+        })
     )
   }
 
@@ -52,7 +51,6 @@ describe("a pool of workers", () => {
         assert.deepStrictEqual(found.map(({ seed }) => seed), [2, 3])
         assert.match(found[0]!.failure!, /^crash: Error: planted\n.*Run\.ts/)
         assert.isNull(found[1]!.failure)
-      }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)),
-    60_000
+      }).pipe(Effect.scoped, Effect.provide(NodeServices.layer))
   )
 })

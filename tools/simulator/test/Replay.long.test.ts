@@ -32,12 +32,12 @@ describe("a seed that throws", () => {
       assert.isAbove(text.split("\n").length, 20)
       assert.match(text, /options \{[^]*\nseed 2: crash: Error: planted\n.*Run\.ts/)
       assert.strictEqual(code, 1)
-    }), 60_000)
+    }))
 
   it.live("can be shrunk like any other", () =>
     Effect.gen(function*() {
       const { code, text } = yield* said(["--shrink"])
       assert.match(text, /also fails without crash[^]*the failure needs: none of the parts/)
       assert.strictEqual(code, 0)
-    }), 60_000)
+    }))
 })

@@ -203,7 +203,7 @@ describe("compaction", () => {
           }
         }))
       }
-    }), 60_000)
+    }))
 
   it.effect("comes to an end, however much one revision has changed", () =>
     Effect.gen(function*() {
@@ -226,7 +226,7 @@ describe("compaction", () => {
       yield* compact(kv, revision + 1)
       yield* cleaned(storage, revision + 1)
       assertSmall(storage, revision + 1)
-    }), 60_000)
+    }))
 
   it.effect("also removes what was not stored yet when it began", () =>
     Effect.gen(function*() {

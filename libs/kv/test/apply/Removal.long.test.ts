@@ -177,5 +177,5 @@ describe("a delete in slices", () => {
       assert.strictEqual(yield* run(transaction(all, last)), "RangeTooLarge")
       assert.deepStrictEqual(yield* kv.apply([all]), [{ _tag: "Delete", revision: count + 2, deleted: count }])
       assert.strictEqual(yield* kv.show(range("k", "\0")), "")
-    }), 120_000)
+    }))
 })

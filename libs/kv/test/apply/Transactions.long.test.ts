@@ -177,8 +177,7 @@ describe("transactions", () => {
         const parts = transaction({ success: [putStep("z"), deleteStep("k", "k5"), deleteStep("k5", "l")] })
         assert.deepStrictEqual(yield* kv.applyBytes([encode(parts)]), [refused!])
         assert.strictEqual(yield* kv.show(range("z")), "")
-      }),
-    60_000
+      })
   )
 
   it.effect("the keys alone can be read of an empty value that is no longer in memory", () =>

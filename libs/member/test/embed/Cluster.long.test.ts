@@ -87,7 +87,7 @@ const voters = ({ client }: Cluster.Cluster, count: number) =>
 const remove = ({ client }: Cluster.Cluster, name: string) =>
   eventually(Effect.catchIf(client.leaveMember(name), ({ detail }) => detail === "NotFound", () => Effect.void))
 
-describe("Cluster", { timeout: 90_000 }, () => {
+describe("Cluster", () => {
   for (const [name, making] of [["pipes in memory", pipes], ["TLS", tls]] as const) {
     it.live(`over ${name}, three members join, serve clients, restart and leave`, () =>
       Effect.gen(function*() {

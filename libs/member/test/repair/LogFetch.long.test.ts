@@ -85,5 +85,5 @@ describe("missing entries", () => {
       const count = Limits.mendBytesMax / Limits.fetchBytesMax
       const many = yield* pair({ count: count + 1, bytes: Limits.fetchBytesMax })
       assert.isTrue(Option.isNone(yield* many.fetch(1, count + 1)))
-    }), 60_000)
+    }))
 })

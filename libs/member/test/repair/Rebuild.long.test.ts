@@ -436,8 +436,7 @@ describe("a member with damaged data", () => {
           assert.deepStrictEqual(yield* passing(read(member, "k11")), ["v11"])
           if (!wasCut || step > 60) return assert.isAbove(step, 20)
         }
-      }),
-    120_000
+      })
   )
 })
 

@@ -109,8 +109,7 @@ describe("a take-over", () => {
           if (Exit.isSuccess(outcome)) break
         }
         assert.deepStrictEqual([...outcomes].sort(), ["decided", "new", "old"])
-      }),
-    120_000
+      })
   )
 
   for (const damage of ["log at one place", "whole log", "state"] as const) {

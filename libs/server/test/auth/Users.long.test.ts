@@ -62,8 +62,7 @@ const resultOf = <A, E>(call: Effect.Effect<A, E>) =>
 const test = (name: string, run: (client: Service) => Effect.Effect<void, unknown, Loopback.Loopback | Scope.Scope>) =>
   it.live(
     name,
-    () => Effect.provide(Effect.scoped(Effect.flatMap(Client.Client, run)), member),
-    60_000
+    () => Effect.provide(Effect.scoped(Effect.flatMap(Client.Client, run)), member)
   )
 
 /** Waits until a watch fails, and returns why. */

@@ -92,7 +92,7 @@ describe("a damaged database", () => {
         }
         assert.deepStrictEqual(found.filter((each) => !each.endsWith(" Corrupt")), [])
         assert.isAbove(found.length, 1)
-      }), 60_000)
+      }))
   }
 })
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Findings, GossipRun, TreeMeasures } from "@dkv/testkit/gossip-run"
 
-describe("simulated gossip clusters", { timeout: 120_000 }, () => {
+describe("simulated gossip clusters", () => {
   it("keep every rule under accidents and all kinds of lies", () => {
     const reports = [2, 4, 5].map((seed) => GossipRun.run(seed))
     for (const { failure, seed } of reports) assert.isUndefined(failure, `seed ${seed}`)

@@ -124,13 +124,13 @@ for (const [members, leaders] of [[3, [1, 2, 3]], [5, [3]]] as const) {
         for (const [from, to] of numbers(members).flatMap(cutsOf)) {
           if (from < to) assert.isTrue(survives(members, leader, both(from, to)), `m${from} and m${to}`)
         }
-      }, 120_000)
+      })
 
       it(`the leader m${leader} stays leader whatever direction of a link is cut`, () => {
         for (const [from, to] of numbers(members).flatMap(cutsOf)) {
           assert.isTrue(survives(members, leader, [[from, to]]), `m${from} to m${to}`)
         }
-      }, 120_000)
+      })
     }
   })
 }
