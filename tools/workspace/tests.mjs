@@ -1,5 +1,5 @@
 /** Runs nx with the given arguments, and then lists the slowest, the skipped and the failed tests. */
-import { existsSync, globSync, mkdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { root } from "./install.mjs"
@@ -18,5 +18,7 @@ process.env.NX_PARALLEL ??= String(Math.min(availableParallelism() + 1, 8))
 process.env.NX_DEFAULT_OUTPUT_STYLE ??= "static-failures-only"
 process.exitCode = await run("nx", process.argv.slice(2), { cwd: root, replace: false })
 if (existsSync(join(folder, "profile"))) {
-  console.log(Summary.render(read("profile"), globSync("*.json", { cwd: folder }).sort().map(read)))
+  const summary = Summary.render(read("profile"), globSync("*.json", { cwd: folder }).sort().map(read))
+  console.log(summary)
+  writeFileSync(join(folder, "summary"), `${summary}\n`)
 }
