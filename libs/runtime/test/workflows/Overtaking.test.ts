@@ -1,5 +1,5 @@
 /** The loser of a race ends after its run has failed. It gets its compensations, and starts no work after the race. */
-import { Deferred, Effect, Fiber, Schema } from "effect"
+import { Deferred, Effect, Fiber, Schema, Scope, Semaphore, Stream } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import {
   act,
@@ -48,11 +48,11 @@ const astray: Record<string, Body> = {
     Effect.context(),
     (context) => atOnce(inOrder(Effect.provideContext(race, context), ship), Effect.never)
   ),
-  "after a race for a Deferred": Effect.gen(function*() {
-    const first = yield* Deferred.make<unknown, string>()
-    for (const work of [pay, cancel] as Array<Body>) yield* Effect.forkChild(Deferred.into(work, first))
-    yield* inOrder(Deferred.await(first), ship)
-  }),
+  "in a branch that gets its result through a Deferred": Effect.flatMap(
+    Deferred.make<unknown, string>(),
+    (paid) => atOnce(inOrder(Deferred.await(paid), ship), inOrder(race, Deferred.succeed(paid, "paid")))
+  ),
+  "under a lock that the trial cannot get": Semaphore.makeUnsafe(1).withPermit(inOrder(race, ship)),
   "in a finalizer for a success": Effect.onExit(race, ({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
   "in a finalizer of the body for a success": inOrder(
     Effect.addFinalizer(({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
@@ -130,6 +130,49 @@ check(
     )
   ),
   "pay,ship,undo pay"
+)
+
+const declined = Activity.make({ name: "bank", error: Schema.String, execute: Effect.delay(no, 200) })
+const shipped = (work: Effect.Effect<string, string, Effect.Services<Body>>) => compensated(Effect.tap(work, ship))
+
+const sound: Record<string, Body> = {
+  "a race that ignores a failure": atOnce(cancel, shipped(Effect.race(Effect.as(declined, "bank"), act("pay", 500)))),
+  "a race beside a forked failure": Effect.flatMap(
+    Effect.forkChild(cancel),
+    (fiber) => atOnce(Fiber.join(fiber), shipped(Effect.race(act("pay", 500), Effect.never)))
+  ),
+  "a concurrent stream": Stream.make(act("pay", 500), cancel).pipe(
+    Stream.mapEffect((work) => work, { concurrency: 2 }),
+    Stream.runForEach((name) => shipped(Effect.succeed(name)))
+  )
+}
+
+for (const [name, body] of Object.entries(sound)) {
+  check(`an uninterruptible step leads to its compensation after ${name}`, body, "pay,ship,undo pay")
+}
+
+check(
+  "a loser starts no step after a race whose step fails second",
+  atOnce(cancel, inOrder(Effect.raceFirst(pay, declined), ship)),
+  "pay,undo pay"
+)
+
+check(
+  "a loser gets a finalizer that it has added to a given scope",
+  inOrder(
+    Effect.scopedWith((scope) =>
+      Effect.flatMap(
+        Effect.context<Effect.Services<Body>>(),
+        (context) =>
+          Effect.raceFirst(
+            Effect.tap(pay, Scope.addFinalizer(scope, Effect.provideContext(act("unlock"), context))),
+            cancel
+          )
+      )
+    ),
+    ship
+  ),
+  "pay,unlock,undo pay"
 )
 
 test("several losers against one event start no step", function*(flows) {

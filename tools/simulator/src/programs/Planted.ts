@@ -22,9 +22,9 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "let the loser of a race start the step after it",
     breaks: "loser",
-    file: `${workflows}/core/Starting.ts`,
-    find: "isProtected && !isAstray &&",
-    replace: "isProtected &&"
+    file: `${workflows}/core/Suspects.ts`,
+    find: "step.isProtected = step.isInDoubt = false",
+    replace: "step.isInDoubt = false"
   },
   {
     name: "cut a step off if no sample passes its check",

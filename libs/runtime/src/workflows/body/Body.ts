@@ -79,6 +79,8 @@ export class Body {
   readonly waiters: Map<string, Set<Waiter>> = new Map()
   /** Only a body with a `DurableDeferred.raceAll` has them. */
   races: Races | undefined
+  /** Only while the cause of a failure is held. */
+  overtaking: Overtaking | undefined
   style: Style = "plain"
   driver: AsyncDriver | undefined
   /** It closes when the body ends or leaves. */
@@ -115,9 +117,13 @@ export class Body {
         return finalizers.scope
       }
     }
-    const onRest = (): void => void (this.isEnding || this.outcome !== undefined || host.input({ _tag: "Rest" }))
+    const onRest = (): void => {
+      this.overtaking?.onRest()
+      if (!this.isEnding && this.outcome === undefined) host.input({ _tag: "Rest" })
+    }
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
-    this.fibers.overtaking = Overtaking.of(this.state)
+    this.overtaking = Overtaking.of(this.state)
+    this.fibers.tree = this.overtaking?.tree
     this.context = readings.provide(context, withSleep(readings.clock, (millis) => this.sleep(millis))).pipe(
       Context.add(Current, this as Body),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
@@ -134,18 +140,19 @@ export class Body {
   numbered(kind: Format.Kind, given: string): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
     const key = Format.keyOf({ kind, name })
-    const number = this.state.cursor.nextNumber(key)
+    const next = this.state.cursor.nextNumber(key)
+    const number = this.fibers.tree?.number(Fiber.getCurrent(), key, next) ?? next
     this.races?.use(this.instanceOf(Fiber.getCurrent()?.context ?? this.context), key, [number, number])
     return number === 1 && !/#\d+$/.test(name) ? name : `${name}#${number}`
   }
 
   /** Returns how to stop waiting. */
-  ask(task: Task, waiter: Waiter, isProtected = false, isAstray = false): () => void {
+  ask(task: Task, waiter: Waiter, isProtected = false, isSuspect = false): () => void {
     const key = Format.keyOf(task)
     const waiters = this.waiters.get(key) ?? new Set()
     this.waiters.set(key, waiters.add(waiter))
     const parent = Context.get(task.context, Within)?.step
-    this.host.input({ _tag: "Ask", request: task, parent, isProtected, isAstray })
+    this.host.input({ _tag: "Ask", request: task, parent, isProtected, isSuspect })
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)
@@ -163,11 +170,10 @@ export class Body {
           // A replay skips all that is within a finished `DurableDeferred.raceAll`.
           const isOptional = task.isOptional === true || instance.activityState !== this.instance.activityState
           const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
-          this.fibers.overtaking?.onWait(self, task)
-          if (this.isAstray(self) && this.fibers.overtaking!.hasBegun(task)) this.fibers.overtaking = undefined
+          const isSuspect = this.scope?.state._tag !== "Closed" && this.overtaking?.onWait(self, task)
           // In an uninterruptible region there is nothing to restore.
           const isProtected = restore(halt) === halt
-          return Effect.sync(this.ask({ ...task, context, isOptional }, waiter, isProtected, this.isAstray(self)))
+          return Effect.sync(this.ask({ ...task, context, isOptional }, waiter, isProtected, isSuspect))
         })
       ))
     )
@@ -177,7 +183,7 @@ export class Body {
     const waiters = this.waiters.get(key) ?? []
     if (parent === undefined && (this.isTrial || this.state.phase._tag === "Stopping")) {
       this.fibers.branch = new Branch(this.finalizers, entry.stopsAfter)
-      this.fibers.overtaking?.onResult(key, entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
+      this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
     this.waiters.delete(key)
     this.results++
@@ -273,16 +279,13 @@ export class Body {
     return all
   }
 
-  private isAstray(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    return this.fibers.overtaking?.isAstray(fiber) === true && this.scope!.state._tag !== "Closed"
-  }
-
   private instanceOf(context: Context.Context<never>): Instance {
     return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
   }
 
   private interrupt(): void {
     const waiters = this.takeWaiters()
+    this.overtaking = undefined
     this.fibers.endBranches()
     this.fiber?.interruptUnsafe()
     for (const { end } of waiters) end(halt)
@@ -322,7 +325,7 @@ export class Body {
     const whole = isElapsed
       ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
       : step
-    this.fibers.overtaking?.onWait(Fiber.getCurrent()!, timer)
+    this.overtaking?.onWait(Fiber.getCurrent()!, { ...timer, wait: { millis } })
     if (readings === undefined) return whole
     const loss = { _tag: "TimerLost", key: Format.keyOf(timer), readings } as const
     return Effect.onInterrupt(whole, () => Effect.sync(() => this.outcome !== undefined || this.host.input(loss)))
@@ -337,10 +340,10 @@ export class Body {
     // A result that cannot be stored fails the run, so its steps must be undone.
     const check = (value: unknown): Effect.Effect<unknown> =>
       this.finalizers.isEmpty ? Effect.void : Exits.storable(workflow, Exit.succeed(value), "the workflow")
-    // A body that is astray is cut off before its end, so that the finalizers of its scope see no success.
+    // A body that goes on without the cause of its failure is cut off before its end, so that the finalizers of its scope see no success.
     // Version 0.2.0 may have recorded steps of those finalizers, though.
     const beforeEnd = (): Effect.Effect<unknown> =>
-      !this.isAstray(this.fiber!) || this.state.cursor.missing(false) !== undefined
+      this.overtaking?.hasCause !== false || this.state.cursor.missing(false) !== undefined
         ? Effect.void
         : this.perform({ ...nothing, kind: "event", name: "dkv/End", isOptional: true, wait: { millis: Infinity } })
     this.fiber = Effect.runForkWith(this.context)(Effect.withFiber((fiber) => {

@@ -5,14 +5,14 @@
 import { type Clock, Duration, Effect, type Fiber, type Scheduler } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import type { Branch } from "./Branch.ts"
-import type { Overtaking } from "./Overtaking.ts"
+import type { Tree } from "./Tree.ts"
 
 /** Mutable. */
 export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
   readonly executionMode = "async"
   /** That of the last result. Only a trial and a run that stops have one. */
   branch: Branch | undefined
-  overtaking: Overtaking | undefined
+  tree: Tree | undefined
   private readonly tasks: Array<() => void> = []
   private readonly base: Scheduler.Scheduler
   private readonly turns: Scheduler.SchedulerDispatcher
@@ -32,7 +32,7 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   }
 
   readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => {
-    this.overtaking?.onRun(fiber)
+    this.tree?.onRun(fiber)
     if (this.branch?.stops(fiber) !== true) return this.base.shouldYield(fiber)
     this.stopping = fiber
     this.stopped ??= []
@@ -53,7 +53,7 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
 
   /** The interrupt of the body reaches no stopped fiber that is detached, or that has an uninterruptible parent. */
   endBranches(): void {
-    this.branch = this.overtaking = undefined
+    this.branch = this.tree = undefined
     for (const fiber of this.stopped?.splice(0) ?? []) fiber.interruptUnsafe()
   }
 
@@ -80,14 +80,9 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     this.isPlanned = this.hasPromise = false
     this.isPoked = true
     for (let rounds = 0; this.isPoked && rounds < Limits.replayRoundsMax; rounds++) {
-      this.overtaking?.onPause()
       this.isPoked = this.tasks.length > 0
-      if (this.isPoked) {
-        for (const task of this.tasks.splice(0)) {
-          task()
-          this.overtaking?.onPause()
-        }
-      } else if (!this.hasPromise) this.onRest()
+      if (this.isPoked) { for (const task of this.tasks.splice(0)) task() }
+      else if (!this.hasPromise) this.onRest()
     }
     if (this.isPoked) this.pokeLater()
   }

@@ -8,12 +8,22 @@ export interface Node {
   readonly fiber: AnyFiber
   /** The nearest comes first. */
   readonly ancestors: ReadonlyArray<Node>
-  /** The numbers of its fork and of its last operation, among the operations of the body. */
-  readonly forkedAt: number
-  ranAt: number
-  hasChildren: boolean
+  /** In the order of their forks, which is the same in each replay. */
+  readonly children: Array<Node>
+  /** The numbers that its steps have got, by their keys without a number. */
+  readonly numbers: Map<string, Array<number>>
+  isInterrupted: boolean
   /** It runs a finalizer of `Effect.addFinalizer` or `Effect.acquireRelease`. Those see their closed scope. */
   isReleasing: boolean
+}
+
+export interface Observer {
+  /** Called before each operation of a fiber. */
+  readonly onRun: (node: Node, isNew: boolean) => void
+  /** The fiber goes on until `interrupt` is called. */
+  readonly onInterrupt: (node: Node, interrupt: () => void) => void
+  /** Replaces the number of the next step with this key. */
+  readonly numberOf?: (node: Node, key: string) => number
 }
 
 const Parent = Context.Reference<Node | undefined>("@dkv/actors/Parent", { defaultValue: () => undefined })
@@ -21,23 +31,36 @@ const Parent = Context.Reference<Node | undefined>("@dkv/actors/Parent", { defau
 /** Mutable. */
 export class Tree {
   readonly nodes: WeakMap<AnyFiber, Node> = new WeakMap()
-  /** The fiber of the last operation. Undefined between two tasks of the scheduler. */
-  running: Node | undefined
+  root: Node | undefined
+  private readonly observer: Observer
   /** The scopes that no finalizer has opened. */
   private readonly scopes = new WeakSet<Scope.Scope>()
-  private operations = 0
+
+  constructor(observer: Observer) {
+    this.observer = observer
+  }
 
   /** Called before each operation of a fiber. */
-  onRun(fiber: AnyFiber): Node {
-    const node = this.running = this.nodes.get(fiber) ?? this.add(fiber)
+  onRun(fiber: AnyFiber): void {
+    const known = this.nodes.get(fiber)
+    const node = known ?? this.add(fiber)
     const scope = Context.getOrUndefined(fiber.context, Scope.Scope)
-    node.ranAt = ++this.operations
     // A program may provide a context that it has got from another fiber.
     if (Context.get(fiber.context, Parent) !== node) fiber.setContext(Context.add(fiber.context, Parent, node))
-    if (scope === undefined) return node
+    this.observer.onRun(node, known === undefined)
+    if (scope === undefined) return
     node.isReleasing = scope.state._tag === "Closed" || (node.isReleasing && !this.scopes.has(scope))
     if (!node.isReleasing) this.scopes.add(scope)
-    return node
+  }
+
+  /** Returns the number for a step of this fiber. That is usually the `next` one of its key. */
+  number(fiber: AnyFiber | undefined, key: string, next: number): number {
+    const node = fiber && this.nodes.get(fiber)
+    if (node === undefined) return next
+    const number = this.observer.numberOf?.(node, key) ?? next
+    if (!node.numbers.has(key)) node.numbers.set(key, [])
+    node.numbers.get(key)!.push(number)
+    return number
   }
 
   private add(fiber: AnyFiber): Node {
@@ -45,18 +68,21 @@ export class Tree {
     const node: Node = {
       fiber,
       ancestors: parent === undefined ? [] : [parent, ...parent.ancestors],
-      // `all` and a race begin their fibers at once. One with a task of its own was forked earlier.
-      forkedAt: this.running === undefined ? 0 : this.operations,
-      ranAt: this.operations,
-      hasChildren: false,
+      children: [],
+      numbers: new Map(),
+      isInterrupted: false,
       isReleasing: parent?.isReleasing === true
     }
-    if (parent !== undefined) parent.hasChildren = true
+    const interrupt = fiber.interruptUnsafe.bind(fiber)
+    const interruptUnsafe: typeof interrupt = (...all) => {
+      if (fiber.pollUnsafe() !== undefined) return
+      node.isInterrupted = true
+      this.observer.onInterrupt(node, () => interrupt(...all))
+    }
+    Object.assign(fiber, { interruptUnsafe })
+    parent?.children.push(node)
     this.nodes.set(fiber, node)
+    this.root ??= node
     return node
   }
 }
-
-/** The nearest fiber at or above this one whose parent has gone on beside it, as after `Effect.forkChild`. */
-export const forkOf = (node: Node): Node | undefined =>
-  [node, ...node.ancestors].find(({ ancestors: [parent], forkedAt }) => parent !== undefined && parent.ranAt > forkedAt)

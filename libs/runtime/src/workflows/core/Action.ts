@@ -34,6 +34,8 @@ export type Action =
     readonly mayHaveRivals: boolean
     readonly mayCutOff: boolean
   }
+  /** See `Suspects.ts`. The answer is `SuspectsTried`. */
+  | { readonly _tag: "TrySuspects" }
   /** Stores that the run is undoing, and interrupts its children if it is interrupted. The answer is `Marked`. */
   | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined; readonly hasUnseen: boolean }
   /** See `Unseen.ts` for these two. The answer to the first is `UnseenTried`. */

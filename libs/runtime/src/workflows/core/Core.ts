@@ -23,6 +23,7 @@ import type { Input } from "./Input.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
+import * as Suspects from "./Suspects.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
 
@@ -79,6 +80,8 @@ const dispatch = (state: State, input: Input): void => {
       return void (state.trial &&= { size: state.trial.size, finding: input.finding })
     case "Judged":
       return phase._tag === "Failing" ? Ending.onJudged(state, phase, input.judgement) : undefined
+    case "SuspectsTried":
+      return phase._tag === "Stopping" ? Suspects.onTried(state, phase, input.astray) : undefined
     case "Marked":
       return phase._tag === "Marking" ? Ending.onMarked(state, phase) : undefined
     case "UnseenTried":
@@ -135,7 +138,7 @@ const onStored = (state: State, { step, stored }: Extract<Input, { readonly _tag
 }
 
 const expectsInput = ({ phase, steps, trial }: State): boolean =>
-  steps.isWorking || phase._tag === "Failing" || phase._tag === "Marking" ||
+  steps.isWorking || phase._tag === "Failing" || phase._tag === "Marking" || Suspects.areOnTrial(phase) ||
   (trial !== undefined && trial.finding === undefined)
 
 /** What must hold for each action, whichever rule has made it. */

@@ -11,6 +11,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
+import * as Suspects from "./Suspects.ts"
 import * as Unseen from "./Unseen.ts"
 import * as Waits from "./Waits.ts"
 
@@ -20,11 +21,12 @@ export const follow = (state: State): boolean => {
   if (Results.isUnsaved(state.last)) Results.saveTimer(state, state.last)
   if (Results.isUnsaved(state.last)) state.last = state.newest = undefined
   Starting.cutDropped(state)
-  if (Unseen.compensateNext(state) || deliverNext(state)) return false
+  if (Suspects.areOnTrial(state.phase) || Unseen.compensateNext(state) || deliverNext(state)) return false
   if (cursor.missing(state.isUndoing) !== undefined) {
     catchUp(state)
     return false
   }
+  if (Suspects.beginTrial(state)) return false
   Starting.startAll(state, steps.in.new)
   if (steps.isWorking) return false
   if (steps.in.new.size > 0) idle(state, { _tag: "Waiting" })

@@ -13,8 +13,8 @@ export type Input =
     readonly request: Request
     readonly parent: Step | undefined
     readonly isProtected: boolean
-    /** The body has come here only because a failure is held back. See `body/Overtaking.ts`. */
-    readonly isAstray?: boolean
+    /** The body may have come here only because a failure is held back. See `Suspects.ts`. */
+    readonly isSuspect?: boolean
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
   | { readonly _tag: "Drop"; readonly key: string; readonly by?: Progress | undefined }
@@ -43,6 +43,7 @@ export type Input =
   }
   | { readonly _tag: "Tried"; readonly finding: Finding }
   | { readonly _tag: "Judged"; readonly judgement: Judgement }
+  | { readonly _tag: "SuspectsTried"; readonly astray: ReadonlySet<string> }
   | { readonly _tag: "Marked" }
   /** The numbers of compensations, by the keys of the steps that have any. */
   | { readonly _tag: "UnseenTried"; readonly counts: ReadonlyMap<string, number> }

@@ -30,9 +30,10 @@ export type Phase =
   }
   /**
    * The run ends: its body has ended with `end`, or it is interrupted, or an earlier pass has failed. The steps that have
-   * begun come to their end, so that their compensations are known. Of the others, only reads and added steps begin.
+   * begun come to their end, so that their compensations are known. Of the others, only reads, added steps and
+   * uninterruptible ones begin. The `suspects` among those wait for a trial (`Suspects.ts`).
    */
-  | { readonly _tag: "Stopping"; readonly end: BodyEnd | undefined }
+  | { readonly _tag: "Stopping"; readonly end: BodyEnd | undefined; readonly suspects?: ReadonlyArray<Step> }
   /** The run stores that it is undoing. From then on, no pass can succeed. With `hasUnseen`, the next pass undoes it (`Unseen.ts`). */
   | { readonly _tag: "Marking"; readonly ending: Ending; readonly hasUnseen: boolean }
   /** The finalizers run, with steps like any other. After a success they undo only the steps that the body has left. */

@@ -33,16 +33,11 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
   cursor.taken.add(key)
   state.dropped.delete(step)
-  // No pass starts such a step, so no crash can have hidden an attempt.
-  const isAstray = ask.isAstray === true && parent === undefined
-  step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && !isAstray && request.wait === undefined)
+  step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
   if (step.state !== "done") return
   const warning = state.payloads.compare(request, journal.entries.get(key))
   if (warning !== undefined) state.act({ _tag: "Warn", step, text: warning, isLoss: true })
-  if (isAstray && isProtected && !journal.isUndoing && request.wait === undefined && kind !== "read") {
-    state.act({ _tag: "Warn", step, text: astray, isLoss: false })
-  }
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
@@ -54,7 +49,8 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
     }
   }
   step.after = state.newest?.key
-  step.isInDoubt = state.followsCrash && !state.hasRecorded && !isAstray
+  step.isInDoubt = state.followsCrash && !state.hasRecorded
+  step.isSuspect = ask.isSuspect === true
   steps.move(step, "new")
   if (parent !== undefined) start(state, step)
   else if (step.isInDoubt) state.newDoubts.push(step)
@@ -165,9 +161,6 @@ const start = (state: State, step: Step): void => {
   } else if (step.request.wait !== undefined) Waits.run(state, step)
   else Attempts.run(state, step)
 }
-
-const astray = "does not begin, because its run has failed before it. " +
-  "If the loser of a race needs an undo, put withCompensation within the race"
 
 const tooLong =
   `its journal has reached the limit of ${Limits.journalStepsMax} steps or ${Limits.journalBytesMax} bytes: ` +

@@ -72,6 +72,10 @@ export const titleOf = ({ request: { kind, name } }: Step): string => `the ${kin
 /** A run that stops lets its open steps end. It does not wait for a sleep or an event. */
 export const mustEnd = ({ request }: Step): boolean => request.wait === undefined
 
+/** A read, and an event of a run for itself, take place also after a failure. */
+export const runsWhileStopping = ({ isAlwaysWanted, kind }: Request): boolean =>
+  kind === "read" || (kind === "send" && isAlwaysWanted === true)
+
 /** Mutable, owned by the core. */
 export class Step {
   readonly request: Request
@@ -89,6 +93,8 @@ export class Step {
   after: string | undefined
   /** A finalizer, or another uninterruptible part of the body, waits for it. */
   isProtected = false
+  /** See `Suspects.ts`. */
+  isSuspect = false
   /** An attempt may have run at an owner that has crashed. */
   isInDoubt = false
   /** New code has put it before recorded steps. */

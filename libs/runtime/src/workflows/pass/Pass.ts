@@ -19,6 +19,7 @@ import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import * as Rivals from "./Rivals.ts"
+import * as Suspects from "./Suspects.ts"
 import * as Trial from "./Trial.ts"
 import * as Unseen from "./Unseen.ts"
 import * as Task from "../body/Task.ts"
@@ -240,6 +241,11 @@ export class Pass {
           Rivals.judge(dependencies, body, owner.patienceMillis, action),
           (judgement) => ({ _tag: "Judged", judgement })
         )
+      case "TrySuspects":
+        return this.ask(Suspects.judge(dependencies, body, owner.patienceMillis), (astray) => ({
+          _tag: "SuspectsTried",
+          astray
+        }))
       case "MarkUndoing":
         return this.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))
       case "TryUnseen":

@@ -4,7 +4,7 @@ import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Action } from "../core/Action.ts"
 import type { Judgement } from "../core/Input.ts"
-import type { Step } from "../core/Step.ts"
+import { runsWhileStopping, type Step } from "../core/Step.ts"
 import { Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
@@ -35,7 +35,7 @@ export const judge = Effect.fnUntraced(
         if (round.blocked !== undefined || round.end !== undefined) return false
         if (round.deliverNext(({ key }) => key !== cause && !beside.has(key))) return undefined
         if (pretended.size >= keys.length) {
-          const further = steps.in.new.values().find((step) => !beside.has(step.key) && runsWhileStopping(step))
+          const further = steps.in.new.values().find((step) => !beside.has(step.key) && stillRuns(step))
           if (further !== undefined && pretended.size < keys.length + Limits.lateReadsMax) return round.pretend(further)
           // In a trial, a read goes on to the store.
           return [...pretended].at(-1)?.startsWith("read/") === true ? undefined : false
@@ -107,16 +107,15 @@ const adds = ({ body }: Round<boolean>, before: number): boolean => body.finaliz
 /** Whether a run that stops would do nothing more. This interrupts the body, because only that shows the finalizers of its scopes. */
 const endsHere = ({ body, end, state }: Round<boolean>): boolean => {
   if (end !== undefined) return true
-  const goesOn = (step: Step): boolean => runsWhileStopping(step) || (step.isAwaited && step.state === "ready")
+  const goesOn = (step: Step): boolean => stillRuns(step) || (step.isAwaited && step.state === "ready")
   if (body.timers > 0 || !state.steps.isAwaited || state.steps.open.values().some(goesOn)) return false
   body.fiber!.interruptUnsafe()
   return body.fiber!.pollUnsafe() !== undefined
 }
 
 /**
- * A read, and an event of a run for itself, take place also after a failure. So they do not keep a branch from winning:
+ * A step that takes place also after a failure does not keep a branch from winning:
  *
  *     In `race(wait, step "quote" and then a read)`, `wait` wins and the body fails. "quote" is a rival, although its branch goes on.
  */
-const runsWhileStopping = ({ isAwaited, request: { isAlwaysWanted, kind } }: Step): boolean =>
-  isAwaited && (kind === "read" || (kind === "send" && isAlwaysWanted === true))
+const stillRuns = ({ isAwaited, request }: Step): boolean => isAwaited && runsWhileStopping(request)

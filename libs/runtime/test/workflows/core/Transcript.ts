@@ -42,6 +42,7 @@ const ends: Record<string, BodyEnd> = {
 const plain: Record<string, Input> = {
   "no rivals": { _tag: "Judged", judgement: { rivals: new Set(), mayCompensate: true } },
   "nap is a rival": { _tag: "Judged", judgement: { rivals: new Set(["sleep/nap"]), mayCompensate: true } },
+  "astray is ship": { _tag: "SuspectsTried", astray: new Set(["step/ship"]) },
   "marked": { _tag: "Marked" },
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
@@ -90,7 +91,8 @@ class Player {
           _tag: "Ask",
           request: requestOf(first, second, words),
           parent: undefined,
-          isProtected: false
+          isProtected: words[0] === "suspect",
+          isSuspect: words[0] === "suspect"
         })
       case "drop":
         return this.input({
@@ -188,7 +190,7 @@ const remarksOf = (entry: Format.Entry): string => {
 
 /**
  * `step pay with undo`, `step pay 2 times`, `step pay interruptible`, `call stock`, `sleep nap 5000`, `wait Paid` or `wait Paid 5000`.
- * `take` waits for an event that repeats.
+ * `take` waits for an event that repeats. `step ship suspect` is uninterruptible, and follows a race.
  */
 const requestOf = (word: string, name: string, [first, second]: ReadonlyArray<string>): Request => {
   const hasUndo = second === "undo"
