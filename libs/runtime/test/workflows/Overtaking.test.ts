@@ -40,6 +40,10 @@ const astray: Record<string, Body> = {
     Effect.forkChild(cancel),
     (fiber) => atOnce(inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), ship), Effect.never)
   ),
+  "after a race that joins a failure with a timeout": Effect.flatMap(
+    Effect.forkChild(Effect.timeoutOption(cancel, 5000)),
+    (fiber) => inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), ship)
+  ),
   "in a branch that joins the race": Effect.flatMap(
     Effect.forkChild(race),
     (fiber) => atOnce(inOrder(Fiber.join(fiber), ship), Effect.never)
@@ -137,6 +141,13 @@ const shipped = (work: Effect.Effect<string, string, Effect.Services<Body>>) => 
 
 const sound: Record<string, Body> = {
   "a race that ignores a failure": atOnce(cancel, shipped(Effect.race(Effect.as(declined, "bank"), act("pay", 500)))),
+  "a race that a caught failure would have won": atOnce(
+    cancel,
+    Effect.flatMap(
+      Effect.race(Effect.ignore(declined), act("pay", 500)),
+      (name) => name === undefined ? Effect.void : shipped(Effect.succeed(name))
+    )
+  ),
   "a race beside a forked failure": Effect.flatMap(
     Effect.forkChild(cancel),
     (fiber) => atOnce(Fiber.join(fiber), shipped(Effect.race(act("pay", 500), Effect.never)))
@@ -182,6 +193,23 @@ test("several losers against one event start no step", function*(flows) {
   yield* Effect.delay(flows.signal(), 1000)
   yield* ends(flows, "failed: no; tea,jam,undo jam,undo tea")
 })
+
+test("an event that comes after the winner does not fail its race", function*(flows) {
+  const paid = shipped(Effect.raceFirst(act("pay", 500), Effect.andThen(go, no)))
+  yield* flows.deploy(program(atOnce(cancel, paid, compensated(act("pack", 3000)))))
+  yield* flows.start()
+  yield* Effect.delay(flows.signal(), 2000)
+  yield* ends(flows, "failed: no; pay,pack,ship,undo pay,undo pack")
+})
+
+check(
+  "the steps after a harmless race wait for only one trial",
+  Semaphore.makeUnsafe(1).withPermit(atOnce(
+    cancel,
+    inOrder(Effect.race(declined, pay), ...["a", "b", "c", "d"].map((name) => Effect.uninterruptible(act(name))))
+  )),
+  "pay,a,b,c,d,undo pay"
+)
 
 test("a crash starts no step after the race", function*(flows) {
   const code = program(atOnce(inOrder(race, act("ship")), compensated(act("pack", 3000))))

@@ -1,6 +1,6 @@
 /**
- * Finds the suspects of `core/Suspects.ts`: the steps that follow a race whose loser may have waited for a held result.
- * It may suspect too many, because only a trial refuses a step.
+ * Finds the suspects of `core/Suspects.ts`. A fiber is _overtaken_ if a race interrupts it while it may wait for a held result,
+ * as `cancel` is there. The steps after that race are suspects. They may be too many, because only a trial refuses one.
  */
 import type { State } from "../core/State.ts"
 import { type Request, runsWhileStopping } from "../core/Step.ts"
@@ -11,18 +11,24 @@ import { type AnyFiber, type Node, type Observer, Tree } from "./Tree.ts"
 export class Overtaking implements Observer {
   readonly cause: Format.Entry
   readonly tree: Tree = new Tree(this)
-  /** The step or the timer that each fiber waits for. A loser keeps its last one. */
+  /** The step or the timer that each fiber waits for. An overtaken one keeps it. */
   readonly waits: Map<Node, Request> = new Map()
   /** The fibers that have asked for work since the cause was due, by the keys of the steps. */
   readonly askers: Map<string, Node> = new Map()
   /** The fibers that were interrupted before the body got a held result. */
   readonly interrupted: WeakSet<Node> = new WeakSet()
+  /** The fibers that have run since the cause was due, and their ancestors. */
+  readonly active: WeakSet<Node> = new WeakSet()
+  /** The overtaken fibers that a trial has found harmless. The further steps after their races need none. */
+  readonly harmless: Set<Node> = new Set()
   /** Whether the body has got the cause in the end. */
   hasCause = false
   private readonly state: State
-  private readonly losers = new WeakMap<Node, ReadonlySet<Node>>()
-  /** The losers of all fibers that have run since the last rest. One of those may have woken the next, as with a join or a queue. */
+  /** The overtaken fibers before each fiber. */
+  private readonly overtaken = new WeakMap<Node, ReadonlySet<Node>>()
+  /** Those before any fiber that has run since the last rest. That fiber may have woken the next, as with a join or a queue. */
   private ofTurn = none
+  /** The body has got a later result than the cause. */
   private isDue = false
   /** The body has got a held result. What follows is its real failure. */
   private isOver = false
@@ -37,9 +43,9 @@ export class Overtaking implements Observer {
     return cause === undefined || cause.isInOrder ? undefined : new Overtaking(state, cause)
   }
 
-  /** The losers of the races that this fiber may follow. */
-  losersBefore(node: Node): ReadonlySet<Node> {
-    return this.isEnding(node) ? none : this.losers.get(node) ?? none
+  /** The overtaken fibers of the races that this fiber may follow. */
+  overtakenBefore(node: Node): ReadonlySet<Node> {
+    return this.isEnding(node) ? none : this.overtaken.get(node) ?? none
   }
 
   /** Called before the body gets a result. */
@@ -58,18 +64,20 @@ export class Overtaking implements Observer {
   }
 
   onRun(node: Node, isNew: boolean): void {
-    this.ofTurn = union(this.ofTurn, this.losers.get(isNew ? node.ancestors[0]! : node))
-    if (!this.isOver) this.losers.set(node, this.ofTurn)
+    if (!this.isDue || this.isOver) return
+    this.ofTurn = union(this.ofTurn, this.overtaken.get(isNew ? node.ancestors[0]! : node))
+    this.overtaken.set(node, this.ofTurn)
+    if (!this.active.has(node)) { for (const each of [node, ...node.ancestors]) this.active.add(each) }
   }
 
   onInterrupt(node: Node, interrupt: () => void): void {
     if (this.isOver) return interrupt()
     const request = this.waits.get(node)
-    // A fiber without a step may join another one. But the timer of a timeout is no reason for a trial.
+    // It may join another fiber, or its event may have come, or its own result is held. The timer of a timeout is none of these.
     const mayHaveResult = request === undefined || request.kind === "event" ||
       this.state.journal.entries.get(Format.keyOf(request))?.exit !== undefined
     if (this.isDue && mayHaveResult) {
-      for (const each of node.ancestors) this.losers.set(each, union(new Set([node]), this.losers.get(each)))
+      for (const each of node.ancestors) this.overtaken.set(each, union(new Set([node]), this.overtaken.get(each)))
     } else this.waits.delete(node)
     this.interrupted.add(node)
     interrupt()
@@ -84,7 +92,7 @@ export class Overtaking implements Observer {
     // What the body has acquired must be released, also after such a race.
     if (!this.isDue || !isWork || node.isReleasing) return false
     this.askers.set(Format.keyOf(request), node)
-    return this.losersBefore(node).size > 0
+    return !this.overtakenBefore(node).isSubsetOf(this.harmless)
   }
 
   /** Such a fiber only runs its finalizers. */

@@ -2,7 +2,7 @@
  * The trial of `core/Suspects.ts`. It replays the body with all results in their true order, the held ones too. But it _spares_
  * the fibers that those would interrupt, so each branch still gets its results.
  *
- * A step is astray if a race before it has another winner there, and the body does not ask for the step:
+ * A step is astray if a race before it fails there, and the body does not ask for the step:
  *
  *     `bank` has failed before `card` succeeded. That decides `raceFirst(bank, card)`, but not `race(bank, card)`.
  */
@@ -46,32 +46,34 @@ const astray = (
   asked: ReadonlySet<string>
 ): ReadonlySet<string> => {
   const unasked = [...live.askers].filter(([key]) => !asked.has(key))
-  // Version 0.2.0 starts work that is astray. An uninterruptible part that has begun must come to its end.
+  // A runner of version 0.2.0 may have started work that is astray. An uninterruptible part that has begun must come to its end.
   const begun = unasked.filter(([key]) => entries.has(key) && !entries.get(key)!.isUndo && !entries.get(key)!.isLate)
-  const settled = new Set(begun.flatMap(([, node]) => [...live.losersBefore(node)]))
-  const hasWon = (loser: Node): boolean => {
-    const request = live.waits.get(loser)
-    const isCause = request !== undefined && Format.keyOf(request) === Format.keyOf(live.cause)
-    return !settled.has(loser) && (isCause || twins.hasWon(loser))
+  for (const [, node] of begun) for (const each of live.overtakenBefore(node)) live.harmless.add(each)
+  // A race has failed if only it has waited for the cause. That holds also if the trial has not come so far.
+  const causes = [...live.waits].filter(([, request]) => Format.keyOf(request) === Format.keyOf(live.cause))
+  const certain = new Map(causes.every(([node]) => live.interrupted.has(node)) ? causes : [])
+  for (const each of live.overtakenBefore(live.tree.root!)) {
+    if (!certain.has(each) && !twins.failsRace(each)) live.harmless.add(each)
   }
-  return new Set(unasked.flatMap(([key, node]) => live.losersBefore(node).values().some(hasWon) ? key : []))
+  return new Set(unasked.flatMap(([key, node]) => live.overtakenBefore(node).isSubsetOf(live.harmless) ? [] : key))
 }
 
-/** A copy in which nothing is held. A run that stops takes no event, so those that have come follow the cause. */
+/** A copy in which nothing is held. A run that stops takes no event, so each one that has come gets its place by its time. */
 const inTrueOrder = (journal: Journal, { cause, waits }: Overtaking): Journal => {
   const entries = new Map<string, Format.Entry>()
   for (const [key, entry] of journal.entries) {
     entries.set(key, { ...entry, failure: undefined, isHeld: undefined, stopsAfter: undefined })
   }
   const unread = Map.groupBy(journal.unread.all, ({ name }) => name)
-  const arrival = { startedAt: cause.startedAt, position: cause.position! + 0.5, exit: Exits.success(true) }
   for (const { kind, name, topic } of waits.values()) {
     const key = Format.keyOf({ kind, name })
     if (kind !== "event" || entries.get(key)?.exit !== undefined) continue
     const taken = unread.get(topic!)?.shift()
-    if (taken !== undefined || journal.events.has(topic!)) {
-      entries.set(key, { ...arrival, kind, name, ...taken && { taken } })
-    }
+    const startedAt = (taken ?? journal.events.get(topic!))?.sentAt
+    if (startedAt === undefined) continue
+    const before = journal.entries.values().filter(({ endedAt = Infinity }) => endedAt <= startedAt)
+    const position = before.reduce((last, { position = 0 }) => Math.max(last, position), cause.position!) + 0.5
+    entries.set(key, { kind, name, startedAt, position, exit: Exits.success(true), ...taken && { taken } })
   }
   return Object.assign(new Journal(journal.revision), journal, { entries })
 }
@@ -79,9 +81,9 @@ const inTrueOrder = (journal: Journal, { cause, waits }: Overtaking): Journal =>
 /** Mutable. Pairs each fiber of the trial with the one that has its place in the body. */
 class Twins implements Observer {
   private readonly live: Overtaking
-  /** In both directions. */
+  /** It has each pair in both directions. */
   private readonly twins = new Map<Node | undefined, Node>()
-  /** With the interrupts that are put off. */
+  /** Each spared fiber gets its interrupt when the trial ends. */
   private spared: Map<Node, () => void> | undefined = new Map()
 
   constructor(live: Overtaking) {
@@ -99,20 +101,23 @@ class Twins implements Observer {
 
   onInterrupt(node: Node, interrupt: () => void): void {
     const twin = this.twins.get(node)
-    if (this.spared === undefined || twin === undefined || this.live.interrupted.has(twin)) interrupt()
+    const goesOn = twin !== undefined && this.live.active.has(twin) && !this.live.interrupted.has(twin)
+    if (this.spared === undefined || !goesOn) interrupt()
     else this.spared.set(node, interrupt)
   }
 
-  /** A step that is astray takes a number, so counting would give other steps other names. No step of the body has number 0. */
+  /** A step gets the number that it has in the body, where those astray count too. Any other gets 0, which matches no entry. */
   numberOf(node: Node, key: string): number {
     return this.twins.get(node)?.numbers.get(key)?.[node.numbers.get(key)?.length ?? 0] ?? 0
   }
 
-  /** Whether this loser of the body has ended by itself here, and its race has interrupted the winner. */
-  hasWon(loser: Node): boolean {
-    const node = this.twins.get(loser)
-    return node?.fiber.pollUnsafe() !== undefined && !node.isInterrupted &&
-      node.ancestors[0]!.children.some((each) => this.spared!.has(each))
+  /** Whether this fiber of the body decides its race here, and it or the code after the race fails. */
+  failsRace(overtaken: Node): boolean {
+    const node = this.twins.get(overtaken)
+    if (node?.fiber.pollUnsafe() === undefined || node.isInterrupted) return false
+    const race = node.ancestors[0]!
+    return race.children.some((each) => this.spared!.has(each)) &&
+      [node, race].some(({ fiber }) => fiber.pollUnsafe()?._tag === "Failure")
   }
 
   end(): void {
