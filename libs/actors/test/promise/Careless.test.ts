@@ -93,13 +93,18 @@ it.each<[string, string, (run: Run) => Promise<unknown>]>([
   }
 )
 
-it("a foreign promise that outlasts each stay of its run causes only one replay", async () => {
+it.each<[string, (wait: Promise<unknown>) => Promise<unknown>, number]>([
+  ["only one replay", async (wait) => await wait, 2],
+  ["further replays only at the wake-ups of its race", (wait) => wait, 3]
+])("a foreign promise that outlasts each stay of its run causes %s", async (_, wrap, passes) => {
   const foreign: Array<() => void> = []
-  const Flow = flowOf((run) => Promise.race([run.wait(Go), new Promise<void>((resolve) => foreign.push(resolve))]))
+  const Flow = flowOf((run) =>
+    Promise.race([wrap(run.wait(Go)), new Promise<void>((resolve) => foreign.push(resolve))])
+  )
   const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
   await app.start(Flow, { id: "a" })
   for (let round = 0; round < 4; round++) await app.skip("90 seconds").then(() => foreign.at(-1)!())
-  expect(foreign).toHaveLength(2)
+  expect(foreign).toHaveLength(passes)
 })
 
 it("a run leaves the memory while Promise.any waits for the last of its members", async () => {

@@ -26,6 +26,21 @@ it.each([["a timer", () => setTimeout(1)], ["a file", () => stat(".")]])(
   }
 )
 
+it.each<[string, (wait: Promise<unknown>, shared: Promise<unknown>) => Promise<unknown>]>([
+  ["a race", (wait, shared) => Promise.race([wait, shared])],
+  ["a race with a mapped wait", (wait, shared) => Promise.race([wait.then(() => "cancelled"), shared])],
+  ["code beside a callback", (wait, shared) => (void wait.then(() => {}), shared)]
+])("a run goes on without its event after %s has lost a promise of other code", async (_, both) => {
+  expect(await courseOf((run, pass) => both(run.wait(Go), pass <= 3 ? lost : Promise.resolve()))).toBe("completed 4")
+})
+
+it.each<[string, (run: WorkflowRun) => Promise<unknown>]>([
+  ["returns its wait", async (run) => run.wait(Go)],
+  ["has a branch that sleeps", (run) => Promise.race([run.wait(Go), run.sleep("long", "300 days").then(() => {})])]
+])("a body that %s gets no wake-up", async (_, code) => {
+  expect(await courseOf(code)).toBe("suspended 1")
+})
+
 it("the wake-ups come to an end, and replay no run that is in the cache", async () => {
   const code = (run: WorkflowRun) => Promise.all([run.wait(Go), stat(".")])
   expect([await courseOf(code), await courseOf(code, 1_000_000)]).toEqual(["suspended 10", "suspended 1"])

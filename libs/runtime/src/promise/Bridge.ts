@@ -228,6 +228,11 @@ export class Bridge implements AsyncDriver {
     return !this.isOver && !this.open.values().some(({ isWanted }) => isWanted)
   }
 
+  mayBeBusy(): boolean {
+    const [only, ...others] = this.open.values().filter(({ isWanted }) => isWanted).take(2)
+    return this.hasOutsideWork || (only?.mayHaveCompany === true && others.length === 0)
+  }
+
   unread(): ReadonlyArray<string> {
     const events = [...this.events ?? []]
     for (const [key, { isUnread, mayBeUnread }] of events) if (mayBeUnread && !isUnread) this.warn(unsureEvent(key))

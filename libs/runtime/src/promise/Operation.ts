@@ -38,6 +38,7 @@ export class Operation<A> extends Promise<A> {
   /** Passes the result on to this promise. Undefined once that is done. */
   private forward: (() => void) | undefined
   private hasThen = false
+  private hasCallback = false
   private isRead = false
   private joined: Array<Record<"values" | "errors", ReadonlyArray<Operation<unknown>>>> | undefined
 
@@ -69,6 +70,12 @@ export class Operation<A> extends Promise<A> {
 
   get isInRace(): boolean {
     return this.joined?.some(({ values }) => values.length > 1) === true
+  }
+
+  /** Whether the function may await another kind of promise too, as in `race([wait, other])` or `wait.then(stop); await other`. */
+  get mayHaveCompany(): boolean {
+    const last = this.joined?.at(-1)
+    return this.hasCallback || (last?.errors.length === 1 && last.values.length === 1)
   }
 
   /** Whether its result has only gone to races that were over. */
@@ -105,6 +112,7 @@ export class Operation<A> extends Promise<A> {
     this.hasThen = true
     return (onValue, onError) => {
       if (!mayBeRace || !this.isRead || !isNative(onValue) || !isNative(onError)) {
+        this.hasCallback ||= typeof onValue === "function" && !isNative(onValue)
         this.use(typeof onValue === "function")
         return (this.result.promise as Promise<A>).then(onValue, onError)
       }

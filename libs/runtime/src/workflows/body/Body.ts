@@ -58,6 +58,8 @@ export interface AsyncDriver {
   readonly isBusy: () => boolean
   /** Whether it has started a timer or I/O outside of its steps. A branch may await that beside its operations. */
   readonly hasOutsideWork: boolean
+  /** The same, or it may await a promise of other code beside its only operation. */
+  readonly mayBeBusy: () => boolean
   readonly warn: (warning: string) => void
   /** The keys of the waits whose results it has not used. */
   readonly unread: () => ReadonlyArray<string>

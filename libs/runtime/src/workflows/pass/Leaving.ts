@@ -83,7 +83,7 @@ export class Leaving {
   get wakeAt(): number | undefined {
     const { driver, state: { journal, now, steps } } = this.body
     if (this.hasTimer) return now + Limits.briefMillis
-    if (driver?.hasOutsideWork !== true && !this.isKeptBusy) return undefined
+    if (driver?.mayBeBusy() !== true && !this.isKeptBusy) return undefined
     const entries = [...journal.entries.values(), ...steps.open.values().map(({ entry }) => entry)]
     const waited = now - entries.reduce((last, { startedAt, endedAt = startedAt }) => Math.max(last, endedAt), 0)
     return waited < Limits.outsideWorkMillisMax ? now + Math.max(Limits.briefMillis, 3 * waited) : undefined
