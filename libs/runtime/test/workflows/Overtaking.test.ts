@@ -220,3 +220,20 @@ test("a crash starts no step after the race", function*(flows) {
   yield* flows.add(code)
   yield* ends(flows, "failed: no; pay,pack,pack,undo pack,undo pay")
 })
+
+test(
+  "a step that one trial has let begin is undone, although the trial after a crash would refuse it",
+  function*(flows) {
+    const body = Effect.flatMap(
+      Effect.forkChild(cancel),
+      (fiber) =>
+        inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), Effect.uninterruptible(compensated(act("ship", 5000))))
+    )
+    const runner = yield* flows.add(program(Semaphore.makeUnsafe(1).withPermit(body)))
+    yield* flows.start()
+    yield* Effect.sleep(13_000)
+    yield* Effect.acquireRelease(runner.setCut(true), () => runner.setCut(false))
+    yield* flows.add(program(body))
+    yield* ends(flows, "failed: no; pay,ship,ship,undo ship,undo pay")
+  }
+)

@@ -81,7 +81,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Judged":
       return phase._tag === "Failing" ? Ending.onJudged(state, phase, input.judgement) : undefined
     case "SuspectsTried":
-      return phase._tag === "Stopping" ? Suspects.onTried(state, phase, input.astray) : undefined
+      return phase._tag === "Stopping" ? Suspects.onTried(state, phase, input) : undefined
     case "Marked":
       return phase._tag === "Marking" ? Ending.onMarked(state, phase) : undefined
     case "UnseenTried":

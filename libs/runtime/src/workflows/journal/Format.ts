@@ -44,6 +44,8 @@ export interface Entry {
   readonly isInOrder?: true | undefined
   /** It is held, and leads to a compensation. So the body must get it. */
   readonly isCompensated?: true | undefined
+  /** Of a held cause: a trial of suspects has not come to it, so no further one runs. See `core/Suspects.ts`. */
+  readonly hasNoTrial?: true | undefined
   /** It has ended beside a held result. Its branch stops after so many compensations. With 0, the body never gets it. */
   readonly stopsAfter?: number | undefined
   /** The body has gone on without this result. For the undoing, its fiber gets it, and stops after so many compensations. */

@@ -242,9 +242,9 @@ export class Pass {
           (judgement) => ({ _tag: "Judged", judgement })
         )
       case "TrySuspects":
-        return this.ask(Suspects.judge(dependencies, body, owner.patienceMillis), (astray) => ({
+        return this.ask(Suspects.judge(dependencies, body, owner.patienceMillis), (verdict) => ({
           _tag: "SuspectsTried",
-          astray
+          ...verdict
         }))
       case "MarkUndoing":
         return this.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))

@@ -11,24 +11,26 @@ import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Overtaking } from "../body/Overtaking.ts"
 import { type Node, type Observer, Tree } from "../body/Tree.ts"
+import type { Verdict } from "../core/Input.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Journal } from "../journal/Journal.ts"
 import { Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
-/** Returns the keys of the steps that are astray. */
 export const judge = Effect.fnUntraced(
-  function*(dependencies: Dependencies, body: Body, patienceMillis: number): Effect.fn.Return<ReadonlySet<string>> {
+  function*(dependencies: Dependencies, body: Body, patienceMillis: number): Effect.fn.Return<Verdict> {
     const { journal } = body.state
     const live = body.overtaking!
-    const round = new Round<ReadonlySet<string>>(dependencies, inTrueOrder(journal, live), new Samples())
     const twins = new Twins(live)
-    const { cursor } = round.state
-    const verdict = (): ReadonlySet<string> => astray(journal, live, twins, cursor.taken)
-    const decide = (): ReadonlySet<string> | undefined => {
+    if (journal.heldCause!.hasNoTrial) return { astray: astray(journal, live, twins, new Set()), isStuck: false }
+    const round = new Round<Verdict>(dependencies, inTrueOrder(journal, live), new Samples())
+    const { taken } = round.state.cursor
+    const cause = Format.keyOf(live.cause)
+    const verdict = (): Verdict => ({ astray: astray(journal, live, twins, taken), isStuck: !taken.has(cause) })
+    const decide = (): Verdict | undefined => {
       if (round.blocked !== undefined || round.end !== undefined) return verdict()
-      return round.deliverNext(() => true) || !cursor.taken.has(Format.keyOf(live.cause)) ? undefined : verdict()
+      return round.deliverNext(() => true) || !taken.has(cause) ? undefined : verdict()
     }
     round.body.fibers.tree = new Tree(twins)
     // The trial may wait for a lock that the body holds.
