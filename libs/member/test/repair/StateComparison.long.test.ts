@@ -31,12 +31,13 @@ const different = Effect.fnUntraced(function*(names: ReadonlyArray<string>, whic
   disks[at]!.falsify("k7")
   members[at] = yield* startAt(at)
   yield* until(isUp(members[at]!))
+  assert.strictEqual(yield* valueAt(members[at]!), "4")
   if (which === "leader") {
     const { client, dkv } = yield* services(members[at]!)
     const isLeader = Effect.map(dkv.status, ({ role }) => role === "Leader")
     yield* until(Effect.map(dkv.status, ({ leader }) => Option.isSome(leader)))
+    // It may find its difference at once, and then leads for only a moment.
     if (!(yield* isLeader)) yield* passing(client.transferLeader(Option.some(names[at]!)))
-    yield* until(isLeader)
   }
   return { members, disks, startAt }
 })
@@ -178,7 +179,6 @@ describe("a member with other data than the majority", () => {
       Effect.gen(function*() {
         const { members } = yield* different(["dkv-0", "dkv-1", "dkv-2"], which)
         const wrong = members[which === "leader" ? 0 : 2]!
-        assert.strictEqual(yield* valueAt(wrong), "4")
         yield* until(Effect.map(Effect.orElseSucceed(valueAt(wrong), () => ""), (value) => value === "5"))
         yield* TestClock.adjust("30 seconds")
         for (const member of members) assert.strictEqual(yield* valueAt(member), "5")
