@@ -355,8 +355,11 @@ export const journalBytesMax: number = 128 * 1024 * 1024
 export const lingerMillis = 200
 export const lingerPerStepMillis = 5
 
-/** A plain timer up to this time keeps its run in memory. A longer one does not. A trial of new code ends after this time too. */
+/** A plain timer up to this time keeps its run in memory. A longer one does not. A trial that hangs is reported after this time. */
 export const briefMillis = 60_000
+
+/** The passes in a row that a body may end to let a trial have its locks. A further such trial hangs. */
+export const loneTrialsMax = 100
 
 /** A run that may await work outside of its steps gets wake-ups for this time after its last result. No timer of Node is longer. */
 export const outsideWorkMillisMax = 25 * 86_400_000

@@ -56,7 +56,7 @@ const astray: Record<string, Body> = {
     Deferred.make<unknown, string>(),
     (paid) => atOnce(inOrder(Deferred.await(paid), ship), inOrder(race, Deferred.succeed(paid, "paid")))
   ),
-  "under a lock that the trial cannot get": Semaphore.makeUnsafe(1).withPermit(inOrder(race, ship)),
+  "under a lock that runs share": Semaphore.makeUnsafe(1).withPermit(inOrder(race, ship)),
   "in a finalizer for a success": Effect.onExit(race, ({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
   "in a finalizer of the body for a success": inOrder(
     Effect.addFinalizer(({ _tag }) => _tag === "Success" ? act("ship") : Effect.void),
@@ -220,20 +220,3 @@ test("a crash starts no step after the race", function*(flows) {
   yield* flows.add(code)
   yield* ends(flows, "failed: no; pay,pack,pack,undo pack,undo pay")
 })
-
-test(
-  "a step that one trial has let begin is undone, although the trial after a crash would refuse it",
-  function*(flows) {
-    const body = Effect.flatMap(
-      Effect.forkChild(cancel),
-      (fiber) =>
-        inOrder(Effect.raceFirst(pay, Fiber.join(fiber)), Effect.uninterruptible(compensated(act("ship", 5000))))
-    )
-    const runner = yield* flows.add(program(Semaphore.makeUnsafe(1).withPermit(body)))
-    yield* flows.start()
-    yield* Effect.sleep(13_000)
-    yield* Effect.acquireRelease(runner.setCut(true), () => runner.setCut(false))
-    yield* flows.add(program(body))
-    yield* ends(flows, "failed: no; pay,ship,ship,undo ship,undo pay")
-  }
-)

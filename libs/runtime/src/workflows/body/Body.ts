@@ -94,6 +94,8 @@ export class Body {
   /** The results that it has got, and its short timers that have not ended. */
   results = 0
   timers = 0
+  /** Its open reads that are no steps. */
+  reads = 0
   /** How its pass has ended. */
   outcome: Outcome | undefined
   /** Called if it goes on after it has left the memory. Only an async function can. */
@@ -220,6 +222,15 @@ export class Body {
     })
   }
 
+  /** Reads what the journal lacks from the store. A trial waits for that. */
+  read<A, E>(stored: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.acquireUseRelease(Effect.sync(() => this.reads++), () => stored, () =>
+      Effect.sync(() => {
+        this.reads--
+        this.fibers.pokeLater()
+      }))
+  }
+
   continueWith(payload: object): Effect.Effect<never> {
     this.continued = { _tag: "Continue", payload, unread: this.driver?.unread() ?? [] }
     this.fiber?.interruptUnsafe()
@@ -287,6 +298,7 @@ export class Body {
 
   private interrupt(): void {
     const waiters = this.takeWaiters()
+    this.overtaking?.end()
     this.overtaking = undefined
     this.fibers.endBranches()
     this.fiber?.interruptUnsafe()

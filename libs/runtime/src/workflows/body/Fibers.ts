@@ -81,10 +81,15 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
     this.isPoked = true
     for (let rounds = 0; this.isPoked && rounds < Limits.replayRoundsMax; rounds++) {
       this.isPoked = this.tasks.length > 0
-      if (this.isPoked) { for (const task of this.tasks.splice(0)) task() }
+      if (this.isPoked) { for (const task of this.tasks.splice(0)) this.run(task) }
       else if (!this.hasPromise) this.onRest()
     }
     if (this.isPoked) this.pokeLater()
+  }
+
+  private run(task: () => void): void {
+    if (this.tree !== undefined) this.tree.isTaskNew = true
+    task()
   }
 }
 

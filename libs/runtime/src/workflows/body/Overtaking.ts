@@ -21,6 +21,9 @@ export class Overtaking implements Observer {
   readonly active: WeakSet<Node> = new WeakSet()
   /** The overtaken fibers that a trial has found harmless. The further steps after their races need none. */
   readonly harmless: Set<Node> = new Set()
+  /** The position of the first held result, and the number of steps that the body had asked for when it got a later one. */
+  readonly heldPosition: number
+  askedBeforeHeld = Infinity
   /** Whether the body has got the cause in the end. */
   hasCause = false
   private readonly state: State
@@ -30,12 +33,13 @@ export class Overtaking implements Observer {
   private ofTurn = none
   /** The body has got a later result than the cause. */
   private isDue = false
-  /** The body has got a held result. What follows is its real failure. */
+  /** The body has got a held result, or is cut off. What follows is its real end. */
   private isOver = false
 
   private constructor(state: State, cause: Format.Entry) {
     this.state = state
     this.cause = cause
+    this.heldPosition = state.journal.inOrder.find(({ isHeld }) => isHeld)!.position!
   }
 
   static of(state: State): Overtaking | undefined {
@@ -48,8 +52,24 @@ export class Overtaking implements Observer {
     return this.isEnding(node) ? none : this.overtaken.get(node) ?? none
   }
 
+  /** The races before these steps are harmless. */
+  acquit(keys: Iterable<string>): void {
+    for (const key of keys) {
+      const node = this.askers.get(key)
+      for (const each of node === undefined ? none : this.overtakenBefore(node)) this.harmless.add(each)
+    }
+  }
+
+  /** The body is cut off. A trial may still compare itself with what that has done before. */
+  end(): void {
+    this.isOver = true
+  }
+
   /** Called before the body gets a result. */
   onResult({ failure, isHeld, position = Infinity }: Format.Entry, fibers: ReadonlyArray<AnyFiber>): void {
+    if (position > this.heldPosition && position < Infinity) {
+      this.askedBeforeHeld = Math.min(this.askedBeforeHeld, this.state.cursor.taken.size)
+    }
     const nodes = fibers.flatMap((fiber) => this.tree.nodes.get(fiber) ?? []).filter((node) => !this.isEnding(node))
     // In `raceFirst(pay, ensuring(cancel, unlock))`, the cause is `unlock`. It comes too late to decide the race.
     if (nodes.length === 0) return

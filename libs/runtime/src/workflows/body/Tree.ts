@@ -8,8 +8,10 @@ export interface Node {
   readonly fiber: AnyFiber
   /** The nearest comes first. */
   readonly ancestors: ReadonlyArray<Node>
-  /** In the order of their forks, which is the same in each replay. */
-  readonly children: Array<Node>
+  /** `Effect.race` starts its fibers at once, and `Effect.forkChild` in a later task. */
+  readonly start: "atOnce" | "later"
+  /** Each kind begins in the order of its forks. The order among both depends on whether the parent has had to wait. */
+  readonly children: Readonly<Record<Node["start"], Array<Node>>>
   /** The numbers that its steps have got, by their keys without a number. */
   readonly numbers: Map<string, Array<number>>
   isInterrupted: boolean
@@ -32,6 +34,8 @@ const Parent = Context.Reference<Node | undefined>("@dkv/actors/Parent", { defau
 export class Tree {
   readonly nodes: WeakMap<AnyFiber, Node> = new WeakMap()
   root: Node | undefined
+  /** Whether the scheduler has begun a task, in which no fiber has run yet. */
+  isTaskNew = false
   private readonly observer: Observer
   /** The scopes that no finalizer has opened. */
   private readonly scopes = new WeakSet<Scope.Scope>()
@@ -44,6 +48,7 @@ export class Tree {
   onRun(fiber: AnyFiber): void {
     const known = this.nodes.get(fiber)
     const node = known ?? this.add(fiber)
+    this.isTaskNew = false
     const scope = Context.getOrUndefined(fiber.context, Scope.Scope)
     // A program may provide a context that it has got from another fiber.
     if (Context.get(fiber.context, Parent) !== node) fiber.setContext(Context.add(fiber.context, Parent, node))
@@ -68,7 +73,8 @@ export class Tree {
     const node: Node = {
       fiber,
       ancestors: parent === undefined ? [] : [parent, ...parent.ancestors],
-      children: [],
+      start: this.isTaskNew ? "later" : "atOnce",
+      children: { atOnce: [], later: [] },
       numbers: new Map(),
       isInterrupted: false,
       isReleasing: parent?.isReleasing === true
@@ -80,7 +86,7 @@ export class Tree {
       this.observer.onInterrupt(node, () => interrupt(...all))
     }
     Object.assign(fiber, { interruptUnsafe })
-    parent?.children.push(node)
+    parent?.children[node.start].push(node)
     this.nodes.set(fiber, node)
     this.root ??= node
     return node

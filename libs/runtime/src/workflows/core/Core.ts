@@ -36,7 +36,7 @@ export const step = (state: State, input: Input, now: number, jitter: number): R
   dispatch(state, input)
   for (const action of actions) check(state, action)
   invariant(
-    input._tag !== "Rest" || actions.length > 0 || expectsInput(state),
+    input._tag !== "Rest" || actions.length > 0 || state.steps.isWorking || awaitsAnswer(state),
     "the pass stands still, and is not idle"
   )
   return actions
@@ -81,7 +81,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Judged":
       return phase._tag === "Failing" ? Ending.onJudged(state, phase, input.judgement) : undefined
     case "SuspectsTried":
-      return phase._tag === "Stopping" ? Suspects.onTried(state, phase, input) : undefined
+      return phase._tag === "Stopping" ? Suspects.onTried(state, phase, input.astray) : undefined
     case "Marked":
       return phase._tag === "Marking" ? Ending.onMarked(state, phase) : undefined
     case "UnseenTried":
@@ -137,9 +137,11 @@ const onStored = (state: State, { step, stored }: Extract<Input, { readonly _tag
   state.act({ _tag: "Attempt", step, key: state.keyOf(step), attempt: 1 })
 }
 
-const expectsInput = ({ phase, steps, trial }: State): boolean =>
-  steps.isWorking || phase._tag === "Failing" || phase._tag === "Marking" || Suspects.areOnTrial(phase) ||
-  (trial !== undefined && trial.finding === undefined)
+/** Whether the pass cannot go on without the answer to a trial, or to `MarkUndoing`. */
+export const awaitsAnswer = ({ cursor, phase, trial }: State): boolean =>
+  phase._tag === "Failing" || phase._tag === "Marking" || Suspects.areOnTrial(phase) ||
+  (phase._tag !== "Draining" && trial !== undefined && trial.finding === undefined &&
+    cursor.missing(false) !== undefined)
 
 /** What must hold for each action, whichever rule has made it. */
 const check = (state: State, action: Action): void => {

@@ -18,6 +18,8 @@ export class Cursor {
   readonly taken: Set<string> = new Set()
   /** The position of the last result that the body has got. */
   delivered = 0
+  /** Whether it has got one before its turn. */
+  isReordered = false
   /** The entries that the code must take, the last one first. */
   private readonly required: Record<"body" | "undo", Array<Format.Entry>>
   /** The sleeps of the body that have ended, the last one first. */
@@ -38,10 +40,7 @@ export class Cursor {
 
   constructor(journal: Journal) {
     const all = journal.inOrder.reverse()
-    // A wait that is still open has had no effect.
-    const required = all.filter(({ exit, isOptional, kind }) =>
-      isOptional !== true && (exit !== undefined || kind !== "event")
-    )
+    const required = all.filter(isRequired)
     this.required = {
       body: required.filter(({ isUndo }) => isUndo !== true),
       undo: required.filter(({ isUndo }) => isUndo)
@@ -132,6 +131,12 @@ export class Cursor {
     return position === undefined || position <= (this.missing(isUndo)?.position ?? Infinity)
   }
 
+  /** It is the turn of this result, or the body gets it early. */
+  moveTo(entry: Format.Entry, isUndo: boolean): void {
+    this.isReordered ||= !this.isNext(entry, isUndo)
+    this.delivered = entry.position ?? this.delivered
+  }
+
   /** The position of a new result of the body. */
   nextPosition(): number {
     this.frontier = undefined
@@ -190,6 +195,10 @@ export class Cursor {
     return entries.at(-1)
   }
 }
+
+/** Whether each replay must ask for this step. A wait that is still open has had no effect. */
+export const isRequired = ({ exit, isOptional, kind }: Format.Entry): boolean =>
+  isOptional !== true && (exit !== undefined || kind !== "event")
 
 /** Not one of Effect's plain timers, whose name is only its length. */
 export const isNamedSleep = ({ kind, name }: Pick<Format.Entry, "kind" | "name">): boolean =>

@@ -69,7 +69,7 @@ const fail = (state: State, end: Failure): void => {
     wait === undefined && !(kind === "activity" && isTimeout)
   )
   // A body that fails before its first result registers no compensation. An attempt after a crash could not be undone.
-  if (cause === undefined) { for (const step of beside) step.isInDoubt = false }
+  if (cause === undefined) { for (const step of beside) Starting.clearDoubt(state, step) }
   if (cause === undefined || beside.length === 0) return stop(state, end)
   const mayCutOff = end.style === "plain"
     ? beside.some(endsWithBody)
@@ -158,8 +158,10 @@ export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const marking = state.phase = { _tag: "Marking", ending, hasUnseen: false }
   if (ending._tag === "Success" || ending._tag === "Continue") return onMarked(state, marking)
   const keys = Unseen.candidates(state)
-  if (keys.length > 0) state.act({ _tag: "TryUnseen", keys })
-  else mark(state, marking)
+  if (keys.length === 0) return mark(state, marking)
+  // After `interruptUnsafe`, steps may still work. They would keep the body and its locks beside the trial.
+  for (const step of [...state.steps.in.working]) Starting.cut(state, step)
+  state.act({ _tag: "TryUnseen", keys })
 }
 
 export const onUnseenTried = (state: State, marking: In<"Marking">, counts: ReadonlyMap<string, number>): void => {

@@ -44,7 +44,7 @@ const deliverNext = (state: State): boolean => {
   if (step === undefined || (Results.isUnsaved(step) && steps.in.storing.size > 0)) return false
   // A trial that still runs would answer for a point that the body has left.
   if (state.trial?.finding === undefined && !Results.isUnsaved(step)) state.trial = undefined
-  cursor.delivered = step.entry.position ?? cursor.delivered
+  cursor.moveTo(step.entry, isUndoing)
   Results.deliver(state, step)
   return step.isAwaited || deliverNext(state)
 }

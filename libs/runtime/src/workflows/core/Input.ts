@@ -43,7 +43,8 @@ export type Input =
   }
   | { readonly _tag: "Tried"; readonly finding: Finding }
   | { readonly _tag: "Judged"; readonly judgement: Judgement }
-  | { readonly _tag: "SuspectsTried" } & Verdict
+  /** The keys of the suspects that must not start. */
+  | { readonly _tag: "SuspectsTried"; readonly astray: ReadonlySet<string> }
   | { readonly _tag: "Marked" }
   /** The numbers of compensations, by the keys of the steps that have any. */
   | { readonly _tag: "UnseenTried"; readonly counts: ReadonlyMap<string, number> }
@@ -84,14 +85,6 @@ export interface Judgement {
   readonly mayCompensate: boolean
   /** Whether the cause has registered one. */
   readonly isCompensated?: boolean
-}
-
-/** What a trial has found out about suspects. */
-export interface Verdict {
-  /** The keys of those that must not start. */
-  readonly astray: ReadonlySet<string>
-  /** It has not come to the cause, as when the body holds a lock that it needs. */
-  readonly isStuck: boolean
 }
 
 /** What a trial has found out about code that does not follow its journal. */

@@ -60,7 +60,10 @@ export const deliver = (state: State, step: Step): void => {
     state.cursor.advance(step.entry)
     state.payloads.onResult(step)
     if ((step.entry.position ?? Infinity) >= (state.newest?.entry.position ?? 0)) {
-      if (step.key !== state.newest?.key) state.losers.length = 0
+      if (step.key !== state.newest?.key) {
+        state.losers.length = 0
+        state.askedBeforeNewest = state.cursor.taken.size
+      }
       state.newest = step
     }
   }

@@ -62,8 +62,21 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
  *     In `all(withCompensation(pay, refund), check)`, `check` fails at once. An attempt of `pay` after a crash would get no refund.
  */
 export const clearDoubts = (state: State): void => {
-  for (const step of state.newDoubts.splice(0)) step.isInDoubt &&= step.isAwaited
+  for (const step of state.newDoubts.splice(0)) if (!step.isAwaited) clearDoubt(state, step)
 }
+
+/** Other code may have begun it, though, and the journal does not show which code has crashed. */
+export const clearDoubt = (state: State, step: Step): void => {
+  const { kind, policy } = step.request
+  const mayBeHidden = kind === "activity" || (policy !== undefined && policy.isStoredFirst !== true)
+  if (step.isInDoubt && mayBeHidden && step.state === "new" && !state.journal.entries.has(step.key)) {
+    state.act({ _tag: "Warn", step, text: hidden, isLoss: true })
+  }
+  step.isInDoubt = false
+}
+
+const hidden = "does not begin, because the body drops it at once. Its run has had a crash: " +
+  "if the code has changed since, check whether it has taken effect before"
 
 /**
  * The finalizers of a body that has succeeded are not the last word, so a replay need not take their steps first:

@@ -35,6 +35,8 @@ export class State {
   readonly dropped: Set<Step> = new Set()
   /** The same as `last`, unless the body has asked again for an earlier result, such as that of a child. */
   newest: Step | undefined
+  /** The number of steps that it had asked for when it got that result. */
+  askedBeforeNewest = 0
   /** The steps that it has stopped waiting for since `newest`, and that have left `dropped`. */
   readonly losers: Array<Step> = []
   /** The keys of all steps that it has stopped waiting for, and whose results it has not got. */

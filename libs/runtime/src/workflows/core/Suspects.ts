@@ -6,7 +6,6 @@
  *
  * The driver only knows the _suspects_, which follow some race. Before one of them starts, a trial shows whether it is astray.
  */
-import type { Verdict } from "./Input.ts"
 import type { Phase } from "./Phase.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
@@ -30,11 +29,9 @@ export const areOnTrial = (phase: Phase): boolean => phase._tag === "Stopping" &
 export const onTried = (
   state: State,
   { end, suspects = [] }: Extract<Phase, { readonly _tag: "Stopping" }>,
-  { astray, isStuck }: Verdict
+  astray: ReadonlySet<string>
 ): void => {
   state.phase = { _tag: "Stopping", end }
-  // A trial after a crash might come further, and refuse a step that has begun.
-  if (isStuck) state.note({ ...state.journal.heldCause!, hasNoTrial: true })
   for (const step of suspects) {
     step.isSuspect = false
     if (!astray.has(step.key)) continue

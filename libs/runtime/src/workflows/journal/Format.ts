@@ -44,8 +44,6 @@ export interface Entry {
   readonly isInOrder?: true | undefined
   /** It is held, and leads to a compensation. So the body must get it. */
   readonly isCompensated?: true | undefined
-  /** Of a held cause: a trial of suspects has not come to it, so no further one runs. See `core/Suspects.ts`. */
-  readonly hasNoTrial?: true | undefined
   /** It has ended beside a held result. Its branch stops after so many compensations. With 0, the body never gets it. */
   readonly stopsAfter?: number | undefined
   /** The body has gone on without this result. For the undoing, its fiber gets it, and stops after so many compensations. */
@@ -261,6 +259,9 @@ export interface Reference {
 /** In layout 1, an entity of this type has the sleeps of a run. */
 export const clockType = "Workflow/-/DurableClock"
 export const clockPrefix = "DurableClock/"
+
+/** The topic of a wake-up that reports a dropped event begins with this. The name of the event follows. */
+export const droppedPrefix = "dkv/Dropped/"
 export const timerPrefix = "timer of "
 /** The names of the events that decide a `DurableDeferred.raceAll`. */
 export const racePrefix = "raceAll/"

@@ -96,7 +96,6 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
           isHeld: undefined,
           isInOrder: undefined,
           isCompensated: undefined,
-          hasNoTrial: undefined,
           stopsAfter: undefined,
           compensations: undefined,
           failure: undefined

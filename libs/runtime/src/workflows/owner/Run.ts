@@ -22,6 +22,7 @@ import { type Definition, nothing } from "../body/Body.ts"
 import { State } from "../core/State.ts"
 import { again } from "../pass/Leaving.ts"
 import { type Owner, Pass } from "../pass/Pass.ts"
+import type { Answers } from "../pass/Questions.ts"
 import * as Children from "../steps/Children.ts"
 import * as Messages from "./Messages.ts"
 import { isStart } from "./Messages.ts"
@@ -82,6 +83,8 @@ export class Run {
   private isClosing = false
   /** See `Leaving`. */
   private busyAfter = -1
+  /** See `Questions`. A repair or a deploy outdates them. */
+  private answers: Answers | undefined
   private hasStrayed = false
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
@@ -140,6 +143,7 @@ export class Run {
 
   /** The code of its type has come or gone. */
   onDeploy(): void {
+    this.answers = undefined
     this.replayIfOutdated()
     this.changed.raise()
   }
@@ -341,6 +345,7 @@ export class Run {
         yield* this.markRunning(loaded)
       }
       const topics = Messages.receive(loaded, this.messages)
+      if ([control.restart, control.skip].some((name) => events.has(name))) this.answers = undefined
       if (events.has(control.restart)) {
         if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)
         yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(shared.store.layout, writer, rows))
@@ -405,10 +410,10 @@ export class Run {
 
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<"blocked" | void> {
     return Effect.gen({ self: this }, function*() {
-      const { busyAfter, shared, shared: { limiter, pacing } } = this
+      const { answers, busyAfter, shared, shared: { limiter, pacing } } = this
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
-        { busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
+        { answers, busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
         new State(loaded.journal, this.isInDoubt === true)
       )
       this.live = { loaded, pass }
@@ -417,6 +422,8 @@ export class Run {
         pass.run(this.ownerOf(loaded), () => this.wake(loaded, pass, topics)),
         Effect.sync(() => {
           this.live = undefined
+          const isOutdated = definition !== shared.definitions.get(this.address.entityType)
+          this.answers = isOutdated ? undefined : pass.questions.forNextPass
           this.isInDoubt = pass.state.isInDoubt
         })
       )

@@ -1,6 +1,6 @@
 /** One pass of a run at its owner. It gives the core its inputs and the time, and carries out its actions. */
 import { Monotonic } from "@dkv/protocol"
-import { Cause, Clock, Context, Duration, Effect, Exit, type Fiber, Random } from "effect"
+import { Cause, Clock, Context, Duration, Effect, Random } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Time from "../../base/Time.ts"
 import * as Warnings from "../../base/Warnings.ts"
@@ -18,16 +18,14 @@ import * as OpenSteps from "../journal/OpenSteps.ts"
 import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
-import * as Rivals from "./Rivals.ts"
-import * as Suspects from "./Suspects.ts"
-import * as Trial from "./Trial.ts"
-import * as Unseen from "./Unseen.ts"
+import { type Answers, Questions } from "./Questions.ts"
 import * as Task from "../body/Task.ts"
 import type { Edits } from "../journal/Labels.ts"
 import type { Write } from "./Appender.ts"
 
 export interface Dependencies extends JobsDependencies {
   readonly busyAfter: number
+  readonly answers: Answers | undefined
 }
 
 /** What a pass needs while it is awake. */
@@ -62,6 +60,7 @@ export class Pass {
   readonly state: State
   readonly body: Body
   readonly leaving: Leaving
+  readonly questions: Questions
   /** Called when the body of a pass that is asleep goes on by itself. */
   onStir: (() => void) | undefined
   private readonly clock: Clock.Clock
@@ -70,13 +69,13 @@ export class Pass {
   private readonly alarms: Readonly<Record<"due" | "elapsed", Alarm>>
   private readonly actions: Array<Action> = []
   private awake: { readonly owner: Owner; readonly end: (end: End) => void } | undefined
+  /** Set when the body and all attempts are cut off. */
+  private hasEndedBody = false
   private isActing = false
   /** Whether the last input was a `Rest`. */
   private isAtRest = false
   /** What waits for the commit of the last note. */
   private afterNote: Array<() => void> | undefined
-  /** A trial or a commit whose answer the core waits for. */
-  private question: Fiber.Fiber<unknown> | undefined
   private quietSince = 0
   /** The last look of `showOpen`, by the monotonic clock. */
   private shown = { at: 0, isSlow: false }
@@ -102,6 +101,10 @@ export class Pass {
       afterNotes: (next) => this.afterNote === undefined ? next() : void this.afterNote.push(next)
     })
     this.body = new Body(dependencies, host)
+    this.questions = new Questions(dependencies, dependencies.answers, this.body, (input) => {
+      this.progress()
+      this.input(input)
+    })
     const isCrowded = (): boolean => this.awake!.owner.isCrowded()
     this.leaving = new Leaving({ busyAfter, isCrowded, isTestClock: Time.isTestClock(clock) }, this.body)
   }
@@ -127,6 +130,9 @@ export class Pass {
   }
 
   input(input: Input): void {
+    // Only a trial may be left.
+    if (this.hasEndedBody && input._tag === "Drain") this.abandon(input.outcome)
+    if (this.hasEndedBody && input._tag === "Close") this.abandon({ _tag: "Again" })
     if (this.state.phase._tag === "Over" || (this.awake === undefined && input._tag === "Rest")) return
     try {
       this.step(this.leaving.filter(input))
@@ -140,13 +146,18 @@ export class Pass {
 
   /** Ends the pass at once, whatever its steps do. */
   abandon(outcome: Outcome): void {
+    this.questions.stop()
+    this.endBody(outcome)
+    this.pause(outcome)
+  }
+
+  private endBody(outcome: Outcome): void {
     if (this.body.outcome !== undefined) return
     this.state.phase = { _tag: "Over" }
     this.actions.length = 0
-    this.question?.interruptUnsafe()
     this.body.abandon(outcome)
     this.jobs.abandon()
-    this.pause(outcome)
+    this.hasEndedBody = true
   }
 
   private step(input: Input): void {
@@ -188,7 +199,7 @@ export class Pass {
   }
 
   private act(action: Action, owner: Owner): void {
-    const { body, dependencies, jobs, state } = this
+    const { body, dependencies, jobs, questions, state } = this
     switch (action._tag) {
       case "Deliver": {
         const { entry, request } = action.step
@@ -231,28 +242,12 @@ export class Pass {
       case "Label":
         return owner.label(action.edits, action.position)
       case "Try":
-        // A branch that is only slow needs no trial.
-        return this.ask(
-          Effect.delay(Trial.check(dependencies, state.journal, owner.patienceMillis), Limits.lingerMillis),
-          (finding) => ({ _tag: "Tried", finding })
-        )
       case "Judge":
-        return this.ask(
-          Rivals.judge(dependencies, body, owner.patienceMillis, action),
-          (judgement) => ({ _tag: "Judged", judgement })
-        )
       case "TrySuspects":
-        return this.ask(Suspects.judge(dependencies, body, owner.patienceMillis), (verdict) => ({
-          _tag: "SuspectsTried",
-          ...verdict
-        }))
-      case "MarkUndoing":
-        return this.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))
       case "TryUnseen":
-        return this.ask(Unseen.compensations(dependencies, body, action.keys), (counts) => ({
-          _tag: "UnseenTried",
-          counts
-        }))
+        return questions.beginTrial(action, owner.patienceMillis)
+      case "MarkUndoing":
+        return questions.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))
       case "Compensate":
         return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
@@ -270,7 +265,7 @@ export class Pass {
       case "Idle":
         return this.isAtRest ? this.onIdle(action.idle, owner) : undefined
       case "End":
-        return this.abandon(action.outcome)
+        return questions.isAlone && !state.isClosing ? this.endBody(action.outcome) : this.abandon(action.outcome)
     }
   }
 
@@ -284,12 +279,22 @@ export class Pass {
     } else if (idle._tag === "Busy") {
       if (state.isBeyondJournal) onWork(state.now)
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
-      else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.input({ _tag: "Overdue" })
+      else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.cutOff()
     } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()
       if (way === "cache") this.pause({ _tag: "Asleep" })
       else if (way === "drop") this.input(suspended)
     }
+  }
+
+  /** An interrupt must end any run, also one whose body awaits a promise that never settles. */
+  private cutOff(): void {
+    const { dependencies: { context, definition }, state: { journal } } = this
+    const text =
+      `${Format.titleOf(journal.start!)} has to stop, but its body still waits for something that is no step. ` +
+      "It is cut off there, and adds no further compensation: move that work into a step"
+    Effect.runForkWith(context)(Warnings.warn(`${definition.workflow._tag} is cut off`, text))
+    this.input({ _tag: "Overdue" })
   }
 
   /** Whether the run has made no progress for this time. If not, the core gets a `Rest` by then. */
@@ -304,17 +309,5 @@ export class Pass {
 
   private progress(): void {
     this.quietSince = Monotonic.millis(this.clock)
-  }
-
-  private ask<A>(effect: Effect.Effect<A>, answer: (value: A) => Input): void {
-    this.question?.interruptUnsafe()
-    this.question = Effect.runForkWith(this.dependencies.context)(Effect.map(Effect.exit(effect), (exit) => {
-      this.progress()
-      this.input(
-        Exit.isSuccess(exit)
-          ? answer(exit.value)
-          : { _tag: "Drain", outcome: { _tag: "Blocked", reason: Exits.reasonOf(exit.cause) } }
-      )
-    }))
   }
 }

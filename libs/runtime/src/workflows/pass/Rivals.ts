@@ -5,8 +5,40 @@ import type { Body, Dependencies } from "../body/Body.ts"
 import type { Action } from "../core/Action.ts"
 import type { Judgement } from "../core/Input.ts"
 import { runsWhileStopping, type Step } from "../core/Step.ts"
-import { Round } from "./Round.ts"
+import * as Format from "../journal/Format.ts"
+import { Lead } from "./Lead.ts"
+import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
+
+type Question = Extract<Action, { readonly _tag: "Judge" }>
+
+/** If the trial hangs, all steps end first. But a body whose branch cannot be replayed would be blocked in that further pass. */
+export const judge = (dependencies: Dependencies, failed: Body, question: Question): Effect.Effect<Judgement> => {
+  const lead = leadOf(failed, question)
+  const orElse = (): Effect.Effect<Judgement> => {
+    const mayCompensate = !question.mayCutOff || lead.straggler?.steps.isAwaited !== true
+    const text = `${Format.titleOf(failed.state.journal.start!)} has failed, and the steps beside that ` +
+      `${mayCompensate ? "all end first" : "may get no compensation"}, because ${hanging}`
+    return Effect.as(mayCompensate ? Effect.logWarning(text) : Effect.logError(text), {
+      rivals: new Set(),
+      mayCompensate
+    })
+  }
+  return Effect.timeoutOrElse(trial(dependencies, failed, lead, question), { duration: Limits.briefMillis, orElse })
+}
+
+/** The body before it got the cause. A short timer has no position yet. */
+const leadOf = ({ state }: Body, { beside, cause }: Question): Lead => {
+  const { position } = state.newest!.entry
+  return new Lead(state, {
+    askedCount: state.askedBeforeNewest,
+    isEarlier: (entry) =>
+      position === undefined
+        ? Format.keyOf(entry) !== cause && !beside.has(Format.keyOf(entry))
+        : (entry.position ?? 0) < position,
+    isNeeded: (key) => beside.has(key) && state.steps.open.get(key)?.entry.isOptional !== true
+  })
+}
 
 /**
  * Replays a body that has `failed`, but holds back the `cause`, and lets the steps `beside` it succeed. The loser of a race that then
@@ -14,12 +46,12 @@ import { Samples } from "./Samples.ts"
  *
  *     In `race(withCompensation(pay, refund), cancel)`, `cancel` wins and the body fails. The result of `pay` leads to the refund.
  */
-export const judge = Effect.fnUntraced(
+const trial = Effect.fnUntraced(
   function*(
     dependencies: Dependencies,
     failed: Body,
-    patienceMillis: number,
-    { beside, cause, mayCutOff, mayHaveRivals }: Extract<Action, { readonly _tag: "Judge" }>
+    lead: Lead,
+    { beside, cause, mayCutOff, mayHaveRivals }: Question
   ): Effect.fn.Return<Judgement> {
     /** `verdict` is asked after each of these steps. */
     const replay = (
@@ -27,13 +59,13 @@ export const judge = Effect.fnUntraced(
       keys: ReadonlyArray<string>,
       verdict: (round: Round<boolean>, before: number) => boolean
     ) => {
-      const round = new Round<boolean>(dependencies, failed.state.journal, samples)
+      const round = new Round<boolean>(dependencies, failed.state.journal, samples, lead)
       const { body: { finalizers }, pretended, state: { steps } } = round
       let before = Infinity
       const decide = (): boolean | undefined => {
         if (verdict(round, before)) return true
         if (round.blocked !== undefined || round.end !== undefined) return false
-        if (round.deliverNext(({ key }) => key !== cause && !beside.has(key))) return undefined
+        if (round.catchUp() || round.deliverNext(({ key }) => key !== cause && !beside.has(key))) return undefined
         if (pretended.size >= keys.length) {
           const further = steps.in.new.values().find((step) => !beside.has(step.key) && stillRuns(step))
           if (further !== undefined && pretended.size < keys.length + Limits.lateReadsMax) return round.pretend(further)
@@ -44,11 +76,11 @@ export const judge = Effect.fnUntraced(
         if (next !== undefined) before = Math.min(before, finalizers.compensations)
         return next && round.pretend(next)
       }
-      return round.run(patienceMillis, decide, () => false)
+      return round.run(decide, Effect.succeed(false))
     }
     const { compensations } = failed.finalizers
     const losers = mayHaveRivals
-      ? yield* losersOf(new Round(dependencies, failed.state.journal, new Samples()), beside, patienceMillis)
+      ? yield* losersOf(new Round(dependencies, failed.state.journal, new Samples(), lead), beside)
       : []
     const isAlone = mayHaveRivals && beside.size === 1
     const isRival = (key: string) => {
@@ -77,11 +109,7 @@ export const judge = Effect.fnUntraced(
     do if (yield* replay(samples, others, compensates)) return waiting
     while (samples.next(false))
     return { rivals, mayCompensate: false }
-  },
-  Effect.timeoutOrElse({
-    duration: Limits.briefMillis,
-    orElse: () => Effect.succeed<Judgement>({ rivals: new Set(), mayCompensate: true })
-  })
+  }
 )
 
 /**
@@ -90,16 +118,13 @@ export const judge = Effect.fnUntraced(
  *
  *     In `all(raceFirst(ship, join(pay)), withCompensation(join(pay), refund))`, `ship` fails. `pay` must still end.
  */
-const losersOf = (
-  round: Round<true>,
-  beside: ReadonlySet<string>,
-  patienceMillis: number
-): Effect.Effect<ReadonlyArray<string>> => {
+const losersOf = (round: Round<true>, beside: ReadonlySet<string>): Effect.Effect<ReadonlyArray<string>> => {
   const decide = (): true | undefined =>
-    round.blocked !== undefined || round.end !== undefined || void round.deliverNext(({ key }) => !beside.has(key))
+    (round.blocked ?? round.end) !== undefined ||
+    void (round.catchUp() || round.deliverNext(({ key }) => !beside.has(key)))
   const hasLost = (key: string): boolean =>
     round.dropped.get(key)?.hasFailed === false || round.state.steps.open.get(key)?.request.wait !== undefined
-  return Effect.map(round.run(patienceMillis, decide, () => true), () => [...beside].filter(hasLost))
+  return Effect.map(round.run(decide, Effect.succeed(true)), () => [...beside].filter(hasLost))
 }
 
 const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before

@@ -1,5 +1,6 @@
 /** One replay of a trial. It uses the core only to note what the body asks for. */
 import { Context, Effect, type Fiber, References } from "effect"
+import * as Limits from "../../base/Limits.ts"
 import * as Changes from "../../storage/Changes.ts"
 import { Body, type Dependencies } from "../body/Body.ts"
 import * as Core from "../core/Core.ts"
@@ -11,7 +12,11 @@ import { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
+import type { Lead } from "./Lead.ts"
 import type { Samples } from "./Samples.ts"
+
+export const hanging: string =
+  `its replay has not ended within ${Limits.briefMillis} ms. If its body waits for a lock or a promise, move that into a step`
 
 /** Mutable. */
 export class Round<A> {
@@ -20,7 +25,6 @@ export class Round<A> {
   readonly pretended: Set<string> = new Set()
   /** The steps that the body has stopped waiting for, and how far the branch of its last result had come then. */
   readonly dropped: Map<string, Progress | undefined> = new Map()
-  isReordered = false
   end: BodyEnd | undefined
   blocked: string | undefined
   /** The step that was missing when a sample last led the body to a later recorded one. */
@@ -38,8 +42,11 @@ export class Round<A> {
   /** The mismatch before the first sample. What follows a sample would mislead. */
   private first: string | undefined
   private onRest: () => void = () => {}
+  /** Until the replay has caught up with it. */
+  private lead: Lead | undefined
 
-  constructor(dependencies: Dependencies, journal: Journal, samples: Samples) {
+  constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined) {
+    this.lead = lead
     // Writes and messages go to a transaction that never commits.
     const context = this.context = dependencies.context.pipe(
       Context.add(Changes.Current, new Changes.Changes()),
@@ -61,20 +68,20 @@ export class Round<A> {
     return this.passed === missing || (missing?.digest !== undefined && this.moved.has(missing.digest))
   }
 
-  /** Calls `decide` at each rest, until that has an answer, or the body waits for what it cannot have. */
-  run(patienceMillis: number, decide: () => A | undefined, whenStuck: () => A): Effect.Effect<A> {
+  /** Calls `decide` at each rest, until that has an answer, or `whenStuck` has one while the body waits for what it cannot have. */
+  run(decide: () => A | undefined, whenStuck: Effect.Effect<A>): Effect.Effect<A> {
     const { body, context, state } = this
     let stuck: Fiber.Fiber<void> | undefined
     return Effect.callback<A>((resume) => {
       this.onRest = () => {
         const { results } = body
+        if (this.lead !== undefined) this.lead.straggler = undefined
         const answer = decide()
         stuck?.interruptUnsafe()
         if (answer !== undefined) return resume(Effect.succeed(answer))
-        if (body.results > results || body.timers > 0 || !state.steps.isAwaited) return
-        stuck = Effect.runForkWith(context)(
-          Effect.delay(Effect.sync(() => resume(Effect.sync(whenStuck))), patienceMillis)
-        )
+        const isBusy = body.results > results || body.timers + body.reads > 0 || !state.steps.isAwaited
+        if (isBusy || this.lead !== undefined) return
+        stuck = Effect.runForkWith(context)(Effect.map(whenStuck, (answer) => resume(Effect.succeed(answer))))
       }
       body.fibers.poke()
     }).pipe(Effect.ensuring(Effect.sync(() => {
@@ -83,14 +90,23 @@ export class Round<A> {
     })))
   }
 
+  /** Gives the body the next result on the way to its lead. Returns false once it has arrived. */
+  catchUp(): boolean {
+    const { lead, state } = this
+    if (lead === undefined) return false
+    if (this.deliverNext((step) => lead.isDue(state, step))) return true
+    if (lead.isAheadOf(state)) lead.straggler = state
+    else this.lead = undefined
+    return this.lead !== undefined
+  }
+
   /** Gives the body a recorded result, if possible the next one of the journal. */
   deliverNext(isAllowed: (step: Step) => boolean): boolean {
     const { cursor, steps } = this.state
     const first = steps.ready.find(isAllowed)
     if (first === undefined) return false
     const step = cursor.isNext(first.entry, false) ? first : steps.ready.find(isUnsaved) ?? first
-    this.isReordered ||= !cursor.isNext(step.entry, false)
-    cursor.delivered = step.entry.position ?? cursor.delivered
+    cursor.moveTo(step.entry, false)
     this.state.last = step
     this.late.add(this.missingBefore(step.key))
     steps.move(step, "done")

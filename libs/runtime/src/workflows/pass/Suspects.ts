@@ -11,53 +11,64 @@ import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Overtaking } from "../body/Overtaking.ts"
 import { type Node, type Observer, Tree } from "../body/Tree.ts"
-import type { Verdict } from "../core/Input.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Journal } from "../journal/Journal.ts"
-import { Round } from "./Round.ts"
+import { Lead } from "./Lead.ts"
+import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
+/** The keys of the steps that must not start, and of those after only harmless races. */
+export interface Verdict {
+  readonly astray: ReadonlySet<string>
+  readonly sound: ReadonlySet<string>
+}
+
+/** The trial and the body take the same way up to the first held result. */
+export const leadOf = ({ overtaking, state }: Body): Lead => {
+  const { askedBeforeHeld, cause, heldPosition } = overtaking!
+  return new Lead(state, {
+    askedCount: askedBeforeHeld,
+    isEarlier: ({ position = 0 }) => position < heldPosition,
+    isNeeded: (key) => key === Format.keyOf(cause)
+  })
+}
+
+/** Dies if the replay hangs. */
 export const judge = Effect.fnUntraced(
-  function*(dependencies: Dependencies, body: Body, patienceMillis: number): Effect.fn.Return<Verdict> {
-    const { journal } = body.state
+  function*(dependencies: Dependencies, body: Body, lead: Lead): Effect.fn.Return<Verdict> {
+    const { journal, steps } = body.state
     const live = body.overtaking!
     const twins = new Twins(live)
-    if (journal.heldCause!.hasNoTrial) return { astray: astray(journal, live, twins, new Set()), isStuck: false }
-    const round = new Round<Verdict>(dependencies, inTrueOrder(journal, live), new Samples())
-    const { taken } = round.state.cursor
-    const cause = Format.keyOf(live.cause)
-    const verdict = (): Verdict => ({ astray: astray(journal, live, twins, taken), isStuck: !taken.has(cause) })
+    const round = new Round<Verdict>(dependencies, inTrueOrder(journal, live), new Samples(), lead)
     const decide = (): Verdict | undefined => {
-      if (round.blocked !== undefined || round.end !== undefined) return verdict()
-      return round.deliverNext(() => true) || !taken.has(cause) ? undefined : verdict()
+      const goesOn = (round.blocked ?? round.end) === undefined && (round.catchUp() || round.deliverNext(() => true))
+      return goesOn ? undefined : verdictOf(journal, live, twins, round.state.cursor.taken)
     }
     round.body.fibers.tree = new Tree(twins)
-    // The trial may wait for a lock that the body holds.
-    const giveUp = Effect.delay(Effect.sync(verdict), Limits.slowMillis)
-    return yield* Effect.raceFirst(round.run(patienceMillis, decide, verdict), giveUp).pipe(
+    // The body keeps its locks while a step works.
+    const overdue: Effect.Effect<never> = Effect.suspend(() =>
+      Effect.delay(steps.isWorking ? overdue : Effect.die(hanging), Limits.briefMillis)
+    )
+    return yield* Effect.raceFirst(round.run(decide, Effect.never), overdue).pipe(
       Effect.ensuring(Effect.sync(() => twins.end()))
     )
   }
 )
 
-const astray = (
-  { entries }: Journal,
-  live: Overtaking,
-  twins: Twins,
-  asked: ReadonlySet<string>
-): ReadonlySet<string> => {
-  const unasked = [...live.askers].filter(([key]) => !asked.has(key))
+const verdictOf = ({ entries }: Journal, live: Overtaking, twins: Twins, asked: ReadonlySet<string>): Verdict => {
+  const unasked = new Set(live.askers.keys()).difference(asked)
   // A runner of version 0.2.0 may have started work that is astray. An uninterruptible part that has begun must come to its end.
-  const begun = unasked.filter(([key]) => entries.has(key) && !entries.get(key)!.isUndo && !entries.get(key)!.isLate)
-  for (const [, node] of begun) for (const each of live.overtakenBefore(node)) live.harmless.add(each)
+  live.acquit([...unasked].filter((key) => entries.has(key) && !entries.get(key)!.isUndo && !entries.get(key)!.isLate))
   // A race has failed if only it has waited for the cause. That holds also if the trial has not come so far.
   const causes = [...live.waits].filter(([, request]) => Format.keyOf(request) === Format.keyOf(live.cause))
   const certain = new Map(causes.every(([node]) => live.interrupted.has(node)) ? causes : [])
   for (const each of live.overtakenBefore(live.tree.root!)) {
     if (!certain.has(each) && !twins.failsRace(each)) live.harmless.add(each)
   }
-  return new Set(unasked.flatMap(([key, node]) => live.overtakenBefore(node).isSubsetOf(live.harmless) ? [] : key))
+  const isSound = (key: string): boolean => live.overtakenBefore(live.askers.get(key)!).isSubsetOf(live.harmless)
+  const sound = new Set(live.askers.keys().filter(isSound))
+  return { astray: unasked.difference(sound), sound }
 }
 
 /** A copy in which nothing is held. A run that stops takes no event, so each one that has come gets its place by its time. */
@@ -97,7 +108,7 @@ class Twins implements Observer {
     const [parent] = node.ancestors
     const twin = parent === undefined
       ? this.live.tree.root
-      : this.twins.get(parent)?.children[parent.children.length - 1]
+      : this.twins.get(parent)?.children[node.start][parent.children[node.start].length - 1]
     if (twin !== undefined) this.twins.set(node, twin).set(twin, node)
   }
 
@@ -118,7 +129,7 @@ class Twins implements Observer {
     const node = this.twins.get(overtaken)
     if (node?.fiber.pollUnsafe() === undefined || node.isInterrupted) return false
     const race = node.ancestors[0]!
-    return race.children.some((each) => this.spared!.has(each)) &&
+    return Object.values(race.children).flat().some((each) => this.spared!.has(each)) &&
       [node, race].some(({ fiber }) => fiber.pollUnsafe()?._tag === "Failure")
   }
 

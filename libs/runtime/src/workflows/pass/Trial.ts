@@ -9,7 +9,8 @@ import { mismatchOf } from "../core/Ending.ts"
 import type { Finding } from "../core/Input.ts"
 import type { Suspect } from "../core/Payloads.ts"
 import type { Journal } from "../journal/Journal.ts"
-import { Round } from "./Round.ts"
+import type { Lead } from "./Lead.ts"
+import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
 /**
@@ -30,7 +31,12 @@ import { Samples } from "./Samples.ts"
  * payload. Without "ship", this looks like a changed payload. That is only reported.
  */
 export const check = Effect.fnUntraced(
-  function*(dependencies: Dependencies, journal: Journal, patienceMillis: number): Effect.fn.Return<Report> {
+  function*(
+    dependencies: Dependencies,
+    journal: Journal,
+    patienceMillis: number,
+    lead?: Lead
+  ): Effect.fn.Return<Report> {
     const samples = new Samples()
     const added = new Set<string>()
     const matched = new Set<string>()
@@ -41,8 +47,9 @@ export const check = Effect.fnUntraced(
     let fits = false
     let refusal: string | undefined
     do {
-      const round = new Round<Verdict>(dependencies, journal, samples)
-      const verdict = yield* round.run(patienceMillis, () => follow(round), () => ({ mismatch: round.mismatch }))
+      const round = new Round<Verdict>(dependencies, journal, samples, lead)
+      const whenStuck = Effect.delay(Effect.sync(() => ({ mismatch: round.mismatch })), patienceMillis)
+      const verdict = yield* round.run(() => follow(round), whenStuck)
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
@@ -51,7 +58,7 @@ export const check = Effect.fnUntraced(
       for (const key of round.changedLate) changedLate.add(key)
       if (!changedLate.isDisjointFrom(matched)) return unfit(round.mismatch!)
       fits = true
-      isReordered ||= round.isReordered
+      isReordered ||= round.state.cursor.isReordered
       suspect ??= round.state.payloads.suspect
       for (const key of round.pretended) added.add(key)
     } while (samples.next(refusal !== undefined))
@@ -61,7 +68,7 @@ export const check = Effect.fnUntraced(
   },
   Effect.timeoutOrElse({
     duration: Limits.briefMillis,
-    orElse: () => Effect.succeed(unfit(`its replay has not ended within ${Limits.briefMillis} ms`))
+    orElse: () => Effect.succeed(unfit(hanging))
   })
 )
 
@@ -88,7 +95,7 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
     const mismatch = mismatchOf(state, end)
     return { mismatch: mismatch && (pretended.size > 0 ? round.mismatch : mismatch), isRefusal }
   }
-  if (round.deliverNext(() => true) || !steps.isAwaited) return undefined
+  if (round.catchUp() || round.deliverNext(() => true) || !steps.isAwaited) return undefined
   if (isComplete) return { mismatch: undefined }
   const open = [...steps.in.new].filter(({ isAwaited }) => isAwaited)
   // An added step keeps its turn after it has begun. Otherwise code that has fitted might be blocked after a pause.

@@ -6,11 +6,19 @@ import type { Body, Dependencies } from "../body/Body.ts"
 import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import { Round } from "./Round.ts"
+import type { Lead } from "./Lead.ts"
+import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
 /** Numbers of compensations, by the keys of steps. None is 0. */
 type Counts = ReadonlyMap<string, number>
+
+/** What all replays of one trial share. */
+interface Subject {
+  readonly dependencies: Dependencies
+  readonly journal: Journal
+  readonly lead: Lead
+}
 
 /**
  * A result must add its compensations, and change nothing else. Otherwise the run would be blocked, and nothing would be undone:
@@ -20,16 +28,18 @@ type Counts = ReadonlyMap<string, number>
 export const compensations = Effect.fnUntraced(function*(
   dependencies: Dependencies,
   { state: { journal }, style }: Body,
-  keys: ReadonlyArray<string>
+  keys: ReadonlyArray<string>,
+  lead: Lead
 ): Effect.fn.Return<Counts> {
+  const subject = { dependencies, journal, lead }
   // The branches of an async function are never interrupted.
-  const found = yield* count(dependencies, journal, new Set(style === "async" ? [] : keys))
+  const found = yield* count(subject, new Set(style === "async" ? [] : keys))
   if (found.size === 0) return found
-  const usual = yield* courseOf(dependencies, journal, new Map())
+  const usual = yield* courseOf(subject, new Map())
   const fit = (counts: Counts): Effect.Effect<boolean> =>
     usual === undefined
       ? Effect.succeed(false)
-      : Effect.map(courseOf(dependencies, journal, counts, usual), (course) => isDeepStrictEqual(course, usual))
+      : Effect.map(courseOf(subject, counts, usual), (course) => isDeepStrictEqual(course, usual))
   if (yield* fit(found)) return found
   const kept = new Map<string, number>()
   for (const [key, count] of found) {
@@ -45,10 +55,10 @@ export const compensations = Effect.fnUntraced(function*(
 })
 
 /** Gives each step its result as soon as it is asked for. Only the waiting fiber counts, because the body has interrupted that one. */
-const count = Effect.fnUntraced(function*(dependencies: Dependencies, journal: Journal, left: Set<string>) {
+const count = Effect.fnUntraced(function*(subject: Subject, left: Set<string>) {
   const counts = new Map<string, number>()
   /** Such a result may win a race, so a replay ends after the first steps that it finds. */
-  const findSome = replay(dependencies, journal, (round) => {
+  const findSome = replay(subject, (round) => {
     const { body, state: { steps } } = round
     const isDue = ({ key }: Step): boolean => left.has(key) && body.waiters.get(key)?.size === 1
     let due: ReadonlyArray<Step> = []
@@ -63,7 +73,7 @@ const count = Effect.fnUntraced(function*(dependencies: Dependencies, journal: J
         return void body.deliver(last = next, next.entry.exit)
       }
       if (last !== undefined || round.end !== undefined || round.blocked !== undefined) return last !== undefined
-      return void round.deliverNext(() => true)
+      return round.catchUp() || round.deliverNext(() => true) ? undefined : false
     }
   })
   while (left.size > 0 && (yield* findSome)) continue
@@ -79,12 +89,11 @@ interface Course {
 
 /** The course of a body with these results. It ends at a step that the `usual` one lacks. */
 const courseOf = (
-  dependencies: Dependencies,
-  journal: Journal,
+  subject: Subject,
   counts: Counts,
   usual?: Course
 ): Effect.Effect<Course | undefined> =>
-  replay(dependencies, journal, (round) => () => {
+  replay(subject, (round) => () => {
     const { body, state: { cursor, steps } } = round
     const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
     if (due !== undefined) {
@@ -93,18 +102,28 @@ const courseOf = (
     }
     const end = round.blocked ?? round.end?._tag
     const hasEnded = end !== undefined || steps.in.new.values().some(({ key }) => usual?.asked.has(key) === false)
-    if (!hasEnded && (round.deliverNext(() => true) || cursor.missing(false) !== undefined)) return undefined
+    if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
+      return undefined
+    }
     const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
     return { asked: new Set(cursor.taken), others, end }
   })
 
 /** Undefined if the body does not come to an answer. */
 const replay = <A>(
-  dependencies: Dependencies,
-  journal: Journal,
+  { dependencies, journal, lead }: Subject,
   begin: (round: Round<A | undefined>) => () => A | undefined
 ): Effect.Effect<A | undefined> =>
   Effect.suspend(() => {
-    const round = new Round<A | undefined>(dependencies, journal, new Samples())
-    return round.run(Limits.slowMillis, begin(round), () => undefined)
-  }).pipe(Effect.timeoutOrElse({ duration: Limits.briefMillis, orElse: () => Effect.undefined }))
+    const round = new Round<A | undefined>(dependencies, journal, new Samples(), lead)
+    return round.run(begin(round), Effect.undefined)
+  }).pipe(Effect.timeoutOrElse({
+    duration: Limits.briefMillis,
+    orElse: () =>
+      Effect.as(
+        Effect.logError(
+          `late results of ${Format.titleOf(journal.start!)} may get no compensation, because ${hanging}`
+        ),
+        undefined
+      )
+  }))

@@ -124,7 +124,7 @@ export const read = <A, E extends { readonly message: string }>(
       })
       // The journal has no state that is too large for it, and none that a trial has made up.
       const isRecorded = Exit.isSuccess(exit) && body.state.journal.entries.has(`read/${name}`)
-      const text = isRecorded ? exit.value as string | null : yield* stored
+      const text = isRecorded ? exit.value as string | null : yield* body.read(stored)
       return yield* body.orBlock(decode(text), `it cannot read ${given}`)
     })
   )

@@ -93,6 +93,7 @@ transcript(
   > crash
       [Running]
   > call book, drop book, step mail
+      report the loss of book
       note mail (running)
       attempt 1 of mail
   `

@@ -203,6 +203,7 @@ transcript(
       [Running]
   > call book, drop book, body fails
       [Stopping]
+      report the loss of book
       [Marking]
       markundoing
   `

@@ -42,7 +42,7 @@ const ends: Record<string, BodyEnd> = {
 const plain: Record<string, Input> = {
   "no rivals": { _tag: "Judged", judgement: { rivals: new Set(), mayCompensate: true } },
   "nap is a rival": { _tag: "Judged", judgement: { rivals: new Set(["sleep/nap"]), mayCompensate: true } },
-  "astray is ship": { _tag: "SuspectsTried", astray: new Set(["step/ship"]), isStuck: false },
+  "astray is ship": { _tag: "SuspectsTried", astray: new Set(["step/ship"]) },
   "marked": { _tag: "Marked" },
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },

@@ -9,6 +9,11 @@ export function* check(run: Facts): Breaches {
   if (run.passes.some(({ hasSpun }) => hasSpun)) {
     yield breach("spin", `a result has kept a loop of ${run.key} from ending`)
   }
+  const hang = run.chronicle.log.find(({ text }) =>
+    text.includes("its replay has not ended") &&
+    [run.key, run.final?.id].some((name) => name !== undefined && Names.isIn(text, name))
+  )
+  if (hang !== undefined) yield breach("hang", hang.text)
   for (const inspection of Object.values(run.history.inspections)) {
     if (inspection.runs[run.index]?.status === "blocked") yield* blocked(run, inspection)
   }

@@ -1,0 +1,114 @@
+/**
+ * Runs the trial or the commit whose answer the core waits for. A trial runs beside the body, and may need what that holds:
+ *
+ *     In `lock(screen, charge)`, new code has added `screen`. The body has the lock, so its trial never comes to `screen`.
+ *
+ * So the body leaves the memory if its trial stays behind. The trial goes on _alone_, and the next pass gets its answer.
+ */
+import { Effect, Exit, type Fiber } from "effect"
+import * as Limits from "../../base/Limits.ts"
+import type { Body, Dependencies } from "../body/Body.ts"
+import type { Action } from "../core/Action.ts"
+import { awaitsAnswer } from "../core/Core.ts"
+import type { Input } from "../core/Input.ts"
+import * as Exits from "../journal/Exits.ts"
+import { Lead } from "./Lead.ts"
+import { again } from "./Leaving.ts"
+import * as Rivals from "./Rivals.ts"
+import * as Suspects from "./Suspects.ts"
+import * as Trial from "./Trial.ts"
+import * as Unseen from "./Unseen.ts"
+
+/** The answers of the trials that have ended alone, by their questions. They hold for one run with one code. */
+export type Answers = ReadonlyMap<string, unknown>
+
+type Question = Extract<Action, { readonly _tag: "Try" | "Judge" | "TrySuspects" | "TryUnseen" }>
+
+/** Mutable. */
+export class Questions {
+  /** Whether a trial runs that is to outlast the body. */
+  isAlone = false
+  /** Set when that has ended. */
+  forNextPass: Answers | undefined
+  private readonly dependencies: Dependencies
+  private readonly answers: Answers
+  private readonly body: Body
+  private readonly input: (input: Input) => void
+  private fiber: Fiber.Fiber<unknown> | undefined
+
+  constructor(dependencies: Dependencies, answers: Answers | undefined, body: Body, input: (input: Input) => void) {
+    this.dependencies = dependencies
+    this.answers = answers ?? none
+    this.body = body
+    this.input = input
+  }
+
+  beginTrial(action: Question, patienceMillis: number): void {
+    const { body, body: { state, state: { journal, steps } }, dependencies } = this
+    const keys = action._tag === "TryUnseen" ? action.keys : Array.from(steps.in.new, ({ key }) => key)
+    const question = `${action._tag} ${JSON.stringify(keys.toSorted())}`
+    switch (action._tag) {
+      case "Try": {
+        const lead = new Lead(state, { isNeeded: (key) => steps.open.get(key)?.state === "new" })
+        // A branch that is only slow needs no trial.
+        const trial = Effect.delay(Trial.check(dependencies, journal, patienceMillis, lead), Limits.lingerMillis)
+        return this.ask(
+          this.beside(`${question} ${journal.entries.size}`, lead, trial),
+          (finding) => ({ _tag: "Tried", finding })
+        )
+      }
+      case "Judge":
+        // The body has ended.
+        return this.ask(Rivals.judge(dependencies, body, action), (judgement) => ({ _tag: "Judged", judgement }))
+      case "TrySuspects": {
+        const lead = Suspects.leadOf(body)
+        return this.ask(this.beside(question, lead, Suspects.judge(dependencies, body, lead)), ({ astray, sound }) => {
+          body.overtaking?.acquit(sound)
+          return { _tag: "SuspectsTried", astray }
+        })
+      }
+      case "TryUnseen": {
+        const lead = new Lead(state)
+        const trial = Unseen.compensations(dependencies, body, keys, lead)
+        return this.ask(this.beside(question, lead, trial), (counts) => ({ _tag: "UnseenTried", counts }))
+      }
+    }
+  }
+
+  /** A defect blocks the run. */
+  ask<A>(effect: Effect.Effect<A>, answer: (value: A) => Input): void {
+    this.stop()
+    this.fiber = Effect.runForkWith(this.dependencies.context)(Effect.map(Effect.exit(effect), (exit) => {
+      if (Exit.isSuccess(exit)) this.input(this.forNextPass === undefined ? answer(exit.value) : again)
+      else this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: Exits.reasonOf(exit.cause) } })
+    }))
+  }
+
+  stop(): void {
+    this.isAlone = false
+    this.fiber?.interruptUnsafe()
+  }
+
+  /** The answer from an earlier pass, or else the trial beside the body. */
+  private beside<A>(question: string, lead: Lead, trial: Effect.Effect<A>): Effect.Effect<A> {
+    const { answers, body: { state } } = this
+    if (answers.has(question)) return Effect.succeed(answers.get(question) as A)
+    // A body that depends on chance may have a new question in each pass.
+    if (answers.size >= Limits.loneTrialsMax) return trial
+    const makeRoom = Effect.sync(() => {
+      if (this.isAlone || lead.straggler === undefined || state.steps.isWorking || !awaitsAnswer(state)) return
+      this.isAlone = true
+      this.input(again)
+    })
+    return Effect.onExit(
+      Effect.raceFirst(trial, Effect.forever(Effect.delay(makeRoom, Limits.lingerMillis))),
+      (exit) =>
+        Effect.sync(() => {
+          if (this.isAlone && Exit.isSuccess(exit)) this.forNextPass = new Map(answers).set(question, exit.value)
+          this.isAlone = false
+        })
+    )
+  }
+}
+
+const none: Answers = new Map()
