@@ -13,8 +13,15 @@ export interface Keyed {
   readonly requestId: string
   readonly keys: ReadonlyArray<string>
   readonly value: Uint8Array
-  /** Runs after the commit, if another request has taken the key first. */
-  readonly onDropped?: Effect.Effect<void> | undefined
+  /** Is written in its place if the key exists. It is small, and fits between the limit of a commit and that of the store. */
+  readonly notice?: Notice | undefined
+  /** A later request of this commit has the same key, so the notice is written in any case. */
+  readonly isRepeated?: boolean
+}
+
+export interface Notice {
+  readonly key: string
+  readonly value: Uint8Array
 }
 
 /** The handler of an actor. Mutable. */
@@ -77,8 +84,6 @@ export class Changes {
   isOpen = true
   /** How far the commit may go beyond the limit of a full store. */
   rank: number = ranks.newWork
-  /** Requests that repeat the key of an earlier request in this commit. */
-  private duplicates: Array<Keyed> | undefined
   private ranges: Array<Range & { readonly keysMax: number }> | undefined
 
   constructor(parent?: Changes, handler?: Handler) {
@@ -135,14 +140,9 @@ export class Changes {
 
   /** The first request with a key counts. */
   addKeyed(key: string, request: Keyed): void {
-    if (this.findKeyed(key) !== undefined) (this.duplicates ??= []).push(request)
-    else this.keyed.set(key, request)
-  }
-
-  /** The requests that the commit has not written. `results` are those of `toTransaction`, whose last steps are the requests. */
-  dropped(results: Readonly<Record<string, unknown>>): ReadonlyArray<Keyed> {
-    const outcomes = Object.values(results).slice(-this.keyed.size) as Array<{ readonly succeeded: boolean }>
-    return [...this.keyed.values()].filter((_, at) => !outcomes[at]!.succeeded).concat(this.duplicates ?? [])
+    const first = this.findKeyed(key)
+    if (first === undefined) this.keyed.set(key, request)
+    else if (request.notice !== undefined) this.keyed.set(key, { ...first, notice: request.notice, isRepeated: true })
   }
 
   /** No later write of the commit may lie in this range. */
@@ -163,9 +163,10 @@ export class Changes {
     }
     for (const key of this.removals) steps.push(Transaction.remove(key))
     for (const { from, to } of this.ranges ?? []) steps.push(Transaction.removeRange({ from, to }))
-    for (const [missing, { keys, value }] of this.keyed) {
-      const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
-      steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then }))
+    for (const [missing, { isRepeated, keys, notice, value }] of this.keyed) {
+      const dropped = notice === undefined ? [] : [Transaction.put(notice.key, notice.value)]
+      const then = stepsOf([...keys.map((key) => Transaction.put(key, value)), ...isRepeated === true ? dropped : []])
+      steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(dropped) }))
     }
     return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
   }
@@ -180,7 +181,6 @@ export class Changes {
   moveTo(parent: Changes): void {
     for (const [key, value] of this.writes) parent.writes.set(key, value)
     for (const [key, keyed] of this.keyed) parent.addKeyed(key, keyed)
-    if (this.duplicates !== undefined) (parent.duplicates ??= []).push(...this.duplicates)
     if (this.appended !== undefined) parent.appended = [...parent.appended ?? [], ...this.appended]
     if (this.ranges !== undefined) (parent.ranges ??= []).push(...this.ranges)
     parent.removals.push(...this.removals)

@@ -68,11 +68,10 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
     if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
     const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
     const written = byRank[changes.rank]!.transact(changes.toTransaction(fence))
-    return Effect.flatMap(written, ({ results, revision, succeeded }) => {
+    return Effect.flatMap(written, ({ revision, succeeded }) => {
       if (!succeeded) return lock === undefined ? Effect.fail(conflict) : explain(lock)
       for (const committed of changes.onCommit) committed(revision)
-      if (changes.keyed.size === 0) return Effect.void
-      return Effect.forEach(changes.dropped(results), ({ onDropped }) => onDropped ?? Effect.void, { discard: true })
+      return Effect.void
     })
   }
 

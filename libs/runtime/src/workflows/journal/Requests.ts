@@ -3,6 +3,7 @@ import type { Client, ClientError } from "@dkv/client"
 import { Clock, Effect, Option } from "effect"
 import type { ClusterError } from "effect/cluster"
 import * as Limits from "../../base/Limits.ts"
+import * as Warnings from "../../base/Warnings.ts"
 import * as Stored from "../../storage/Stored.ts"
 import * as Changes from "../../storage/Changes.ts"
 import { type Commits, orPersistenceError } from "../../storage/Commits.ts"
@@ -76,19 +77,22 @@ export const start = (access: Access, row: Format.Row): Written<boolean> =>
 
 /**
  * Stores an event, unless the run has one with its name. An event may come before its run, and then goes to `early`. One for a run that
- * was removed is dropped. `onDropped` runs for each event that is not stored.
+ * was removed is dropped. With `warns`, an event that is not stored is logged.
  *
- * Within a transaction, another sender may still come first. The result is then true, and `onDropped` runs after the commit.
+ * Within a transaction, another sender may still come first. The result is then true, and the commit stores a notice in the place of
+ * the event. The owner of the run logs that, because the sender may never learn how its commit has ended.
  */
 export const signal = Effect.fnUntraced(
-  function*(access: Access, entity: Entity, event: Format.Event, early?: Address, onDropped?: Effect.Effect<void>) {
+  function*(access: Access, entity: Entity, event: Format.Event, early?: Address, warns = false) {
     const { client, layout } = access.store
     const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
     while (true) {
       const [run, earlier, removed] = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
       const isLate = removed !== undefined && !(yield* startsInCommit(layout, entity))
       const address = run === undefined ? isLate ? undefined : early : addressIn(run)
-      if (earlier !== undefined || address === undefined) return yield* Effect.as(onDropped ?? Effect.void, false)
+      if (earlier !== undefined || address === undefined) {
+        return yield* Effect.as(warns ? warnOfDropped(entity, event.name) : Effect.void, false)
+      }
       const sentAt = yield* Clock.currentTimeMillis
       const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
       const expectRun = (changes: Changes.Changes): void => {
@@ -96,11 +100,19 @@ export const signal = Effect.fnUntraced(
         // A run that is killed must be able to interrupt its children.
         if (rankOf(event.name) > ranks.newWork) changes.rank = ranks.control
       }
-      if (yield* send(access, row, expectRun, onDropped)) return true
+      if (yield* send(access, row, expectRun, warns ? Format.droppedPrefix + event.name : undefined)) return true
     }
   },
   orPersistenceError
 )
+
+export const warnOfDropped = (entity: Entity, event: string): Effect.Effect<void> =>
+  Warnings.warn(
+    `${Format.nameOf(entity)} ${event}`,
+    `the event "${event}" for the workflow ${Format.nameOf(entity)} ${entity.entityId} is dropped, ` +
+      "because that run has an event with this name already, or has been removed. " +
+      "To deliver each one, define the event with { repeats: true }"
+  )
 
 /** The rank in a full store of a run that has this event. */
 export const rankOf = (event: string | undefined): number => {
@@ -152,16 +164,21 @@ export const wake = (
   address: Address,
   topic?: string
 ): void => {
-  const row = Format.row(requestId, address, "resume", undefined, { childExecutionId: topic })
-  writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
+  const { key, value } = wakeUp(layout, requestId, address, topic)
+  writes.set(key, value)
 }
 
-/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then runs `onDropped`. */
+const wakeUp = (layout: Layout, requestId: string, address: Address, topic: string | undefined): Changes.Notice => {
+  const row = Format.row(requestId, address, "resume", undefined, { childExecutionId: topic })
+  return { key: layout.pending(row.envelope), value: Records.encode({ ...row, isSingle: true }) }
+}
+
+/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then wakes the run with `topic`. */
 export const send = (
-  { commits, store: { layout } }: Access,
+  { commits, nextId, store: { layout } }: Access,
   row: Format.Row,
   more?: (changes: Changes.Changes) => void,
-  onDropped?: Effect.Effect<void>
+  topic?: string
 ): Written<boolean> =>
   Effect.flatMap(Changes.current, (transaction) => {
     const [name, value] = [Records.nameOf(row), Records.encode(row)]
@@ -171,7 +188,8 @@ export const send = (
       : 0
     if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
     if (transaction !== undefined) {
-      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, onDropped })
+      const notice = topic === undefined ? undefined : wakeUp(layout, nextId(), row.envelope.address, topic)
+      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice })
       return Effect.succeed(true)
     }
     return commits.attempt((changes) => {

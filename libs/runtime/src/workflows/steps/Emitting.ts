@@ -33,16 +33,13 @@ export const send = Effect.fnUntraced(
     const { executionId, workflowName } = Format.referenceOf(address)
     const repeats = Waits.repeats(definition)
     const numbers = (yield* Effect.service(Current))?.races?.numbersOf(name)
-    const signal = (onDropped?: Effect.Effect<void>) =>
+    const signal = (warns: boolean) =>
       persistently("send an event to a workflow")(
-        Requests.signal(parts, address, { name, exit, numbers }, address, onDropped)
+        Requests.signal(parts, address, { name, exit, numbers }, address, warns)
       )
-    const dropped = `the event "${name}" for the workflow ${workflowName} ${executionId} is dropped, ` +
-      "because that run has an event with this name already, or has been removed. " +
-      "To deliver each one, define the event with { repeats: true }"
     const sent = repeats
       ? queue(parts, address, { name, exit, idempotencyKey: definition.idempotencyKey })
-      : Effect.asVoid(signal(Warnings.warn(`${workflowName} ${name}`, dropped)))
+      : Effect.asVoid(signal(true))
     yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body) => {
       if (repeats || body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName) {
         const step = emitNameOf(body, `${workflowName}/${executionId}/${name}`)
@@ -50,7 +47,7 @@ export const send = Effect.fnUntraced(
       }
       const isRace = Format.isRace(name)
       return Effect.andThen(
-        once(body, { name, isOptional: true, isAlwaysWanted: true }, isRace ? signal() : sent, "plain"),
+        once(body, { name, isOptional: true, isAlwaysWanted: true }, isRace ? signal(false) : sent, "plain"),
         isRace ? Effect.asVoid(Waits.event(body, { ...definition, name }, { isOwn: true })) : Effect.void
       )
     })

@@ -1,0 +1,33 @@
+/** An event that does not repeat counts once for each run. */
+import { ClientError } from "@dkv/client"
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import { atOnce, ends, go, ok, program, send, test } from "./Flows.ts"
+
+for (const count of [1, 2]) {
+  test(
+    `of ${count} at once, ${count - 1} is logged as dropped, although the replies to the commits are lost`,
+    function*(flows) {
+      let isLossy = false
+      const lost = Effect.fail(new ClientError({ reason: "Unknown", message: "no answer" }))
+      const sends = ok(
+        Effect.sync(() => isLossy = true),
+        atOnce(...Array.from({ length: count }, () => send("go", "other"))),
+        Effect.sync(() => isLossy = false)
+      )
+      yield* flows.deploy(
+        program(({ id }) => id === "one" ? sends : go),
+        {},
+        {
+          // The repeat of a commit has a conflict, and that reply arrives.
+          around: (commit) =>
+            Effect.tap(commit, (reply) => isLossy && (reply as { succeeded: boolean }).succeeded ? lost : Effect.void)
+        }
+      )
+      yield* ends(flows, "ok; ")
+      assert.strictEqual(yield* flows.outcome("other"), "go")
+      assert.lengthOf(flows.logged("is dropped"), count - 1)
+      yield* flows.drained
+    }
+  )
+}
