@@ -13,7 +13,7 @@ export interface Keyed {
   readonly requestId: string
   readonly keys: ReadonlyArray<string>
   readonly value: Uint8Array
-  /** Is written in its place if the key exists. It is small, and fits between the limit of a commit and that of the store. */
+  /** Is written in its place if the key exists. It must be small, because it does not count for the limit of a commit. */
   readonly notice?: Notice | undefined
   /** A later request of this commit has the same key, so the notice is written in any case. */
   readonly isRepeated?: boolean
@@ -165,8 +165,11 @@ export class Changes {
     for (const { from, to } of this.ranges ?? []) steps.push(Transaction.removeRange({ from, to }))
     for (const [missing, { isRepeated, keys, notice, value }] of this.keyed) {
       const dropped = notice === undefined ? [] : [Transaction.put(notice.key, notice.value)]
-      const then = stepsOf([...keys.map((key) => Transaction.put(key, value)), ...isRepeated === true ? dropped : []])
-      steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(dropped) }))
+      const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
+      steps.push(
+        Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(isRepeated ? [] : dropped) })
+      )
+      if (isRepeated) steps.push(...dropped)
     }
     return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
   }

@@ -100,7 +100,8 @@ export const signal = Effect.fnUntraced(
         // A run that is killed must be able to interrupt its children.
         if (rankOf(event.name) > ranks.newWork) changes.rank = ranks.control
       }
-      if (yield* send(access, row, expectRun, warns ? Format.droppedPrefix + event.name : undefined)) return true
+      const topic = warns ? Format.droppedPrefix + event.name.slice(0, Limits.droppedNameLengthMax) : undefined
+      if (yield* send(access, row, expectRun, topic)) return true
     }
   },
   orPersistenceError
