@@ -1,6 +1,6 @@
 /** A trial has the same answer however long it waits for a lock that runs share. */
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Latch, Layer, Schema, Semaphore } from "effect"
+import { Clock, Duration, Effect, Fiber, Latch, Layer, Schema, Semaphore } from "effect"
 import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
 import { Actor } from "../../src/index.ts"
@@ -13,6 +13,7 @@ import {
   go,
   inOrder,
   interrupt,
+  no,
   note,
   ok,
   program,
@@ -122,4 +123,41 @@ test("an interrupt cuts off a body that hangs, with a warning", function*(flows)
   yield* Effect.delay(flows.repair(interrupt), 2000)
   yield* ends(flows, "interrupted; pay,undo pay")
   assert.lengthOf(flows.logged("It is cut off there"), 1)
+})
+
+test("an interrupt waits for a replay that hangs before its undos, with a warning", function*(flows) {
+  const gate = Latch.makeUnsafe(true)
+  yield* flows.deploy(program(inOrder(gate.await, step("pay"), go)))
+  yield* flows.suspend()
+  yield* gate.close
+  yield* flows.repair(interrupt)
+  yield* Effect.delay(gate.open, 65_000)
+  yield* ends(flows, "interrupted; pay,undo pay")
+  assert.lengthOf(flows.logged("cannot be undone yet"), 1)
+}, 120_000)
+
+test("a race keeps its winner, however long that waits after its step", function*(flows) {
+  const wait = (yield* Clock.Clock).sleep(Duration.seconds(2))
+  yield* flows.deploy(program(inOrder(compensated(Effect.race(Effect.tap(act("taxi"), wait), act("bus", 20_000))), no)))
+  yield* ends(flows, "failed: no; taxi,undo taxi")
+})
+
+test("a replay that skips a cached step does not delay a failure", function*(flows) {
+  const token = yield* Effect.cached(act("token"))
+  yield* flows.deploy(program(inOrder(token, atOnce(cancel, act("watch", 9000)))))
+  yield* ends(flows, "failed: no; token")
+})
+
+test("a detached fiber with a lock does not delay a failure", function*(flows) {
+  yield* flows.deploy(program(inOrder(Effect.forkDetach(locked(inOrder(act("mail"), go))), atOnce(cancel, pay))))
+  yield* ends(flows, "failed: no; mail,pay,undo pay")
+})
+
+test("a trial does not repeat an added sleep for each sample", function*(flows) {
+  const pause = Effect.sleep(8000)
+  yield* flows.deploy(program(ok(step("charge"), go)))
+  yield* flows.suspend()
+  yield* flows.deploy(program(ok(pause, step("screen"), pause, step("charge"), go)))
+  yield* flows.signal()
+  yield* ends(flows, "ok; charge,screen")
 })

@@ -39,6 +39,8 @@ export interface Host {
   readonly input: (input: Input) => void
   /** A made-up value of this schema. Only a trial has one. */
   readonly sample?: (schema: Schema.Top) => Effect.Effect<unknown, unknown>
+  /** Runs a short timer. A trial may end it early. */
+  readonly timers?: { readonly run: (key: string, sleep: Effect.Effect<void>) => Effect.Effect<void> } | undefined
 }
 
 /** Code that waits for a step. */
@@ -185,8 +187,11 @@ export class Body {
 
   deliver({ entry, key, parent }: Step, exit: Exits.Json | undefined): void {
     const waiters = this.waiters.get(key) ?? []
-    if (parent === undefined && (this.isTrial || this.state.phase._tag === "Stopping")) {
-      this.fibers.branch = new Branch(this.finalizers, entry.stopsAfter)
+    if (parent === undefined) {
+      const { _tag: phase } = this.state.phase
+      const mayWinRace = phase === "Running" && this.style !== "async" && this.waiters.size > 1
+      const hasBranch = mayWinRace || this.isTrial || phase === "Stopping"
+      this.fibers.branch = hasBranch ? new Branch(this.finalizers, entry.stopsAfter) : undefined
       this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
     this.waiters.delete(key)
@@ -336,8 +341,9 @@ export class Body {
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
     const count = (change: number) => Effect.sync(() => this.timers += change)
+    const wait = () => this.host.timers?.run(Format.keyOf(timer), plain) ?? plain
     const whole = isElapsed
-      ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
+      ? Effect.andThen(Effect.acquireUseRelease(count(1), wait, () => count(-1)), step)
       : step
     this.overtaking?.onWait(Fiber.getCurrent()!, { ...timer, wait: { millis } })
     if (readings === undefined) return whole

@@ -1,6 +1,6 @@
 /**
- * What a body does with one result, after the run has failed. Each result must then lead to its compensations, and to nothing that
- * ends the other branches (`core/Branches.ts`).
+ * What a body does with one result beside other steps. That shows whether those lose a race (`pass/Rivals.ts`). After the run has
+ * failed, each result must lead to its compensations, and to nothing that ends the other branches (`core/Branches.ts`).
  */
 import { Cause, type Fiber } from "effect"
 import type { Progress } from "../core/Input.ts"
@@ -8,7 +8,9 @@ import type { Finalizers } from "./Finalizers.ts"
 
 /** Mutable. */
 export class Branch {
+  /** The fibers that have run. `progress` moves those that have ended to `ends`. */
   private readonly fibers = new Set<Fiber.Fiber<unknown, unknown>>()
+  private readonly ends = new Set<"success" | "failure" | "interrupt">()
   private readonly compensations: () => number
   private stopsAfter: number | undefined
   private ofFirstFiber: number | undefined
@@ -19,14 +21,18 @@ export class Branch {
   }
 
   get progress(): Progress {
-    const fibers = [...this.fibers]
-    // The losers of a race are interrupted too, but only after a success, and by another fiber.
-    const hasWinner = fibers.some((fiber) => fiber.pollUnsafe()?._tag === "Success")
-    const hasFailed = fibers.some((fiber) => {
+    const { ends, fibers } = this
+    for (const fiber of fibers) {
       const exit = fiber.pollUnsafe()
-      if (exit?._tag !== "Failure") return false
-      return !hasWinner || !Cause.hasInterruptsOnly(exit.cause) || Cause.interruptors(exit.cause).has(fiber.id)
-    })
+      if (exit === undefined) continue
+      fibers.delete(fiber)
+      if (exit._tag === "Success") ends.add("success")
+      else if (Cause.hasInterruptsOnly(exit.cause) && !Cause.interruptors(exit.cause).has(fiber.id)) {
+        ends.add("interrupt")
+      } else ends.add("failure")
+    }
+    // The losers of a race are interrupted too, but only after a success, and by another fiber.
+    const hasFailed = ends.has("failure") || (ends.has("interrupt") && !ends.has("success"))
     return { compensations: this.compensations(), hasFailed }
   }
 
@@ -37,7 +43,7 @@ export class Branch {
 
   /** Called before each operation of a fiber. Returns true once: for the fiber that has added the last allowed compensation. */
   stops(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    if (this.fibers.add(fiber).size > 1) this.ofFirstFiber ??= this.compensations()
+    if (this.fibers.add(fiber).size + this.ends.size > 1) this.ofFirstFiber ??= this.compensations()
     if (this.stopsAfter === undefined || this.compensations() < this.stopsAfter) return false
     this.stopsAfter = undefined
     return true

@@ -10,7 +10,7 @@ import type { Tree } from "./Tree.ts"
 /** Mutable. */
 export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
   readonly executionMode = "async"
-  /** That of the last result. Only a trial and a run that stops have one. */
+  /** That of the last result. A healthy run has one only if other fibers wait. */
   branch: Branch | undefined
   tree: Tree | undefined
   private readonly tasks: Array<() => void> = []

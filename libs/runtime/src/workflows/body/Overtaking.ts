@@ -21,9 +21,6 @@ export class Overtaking implements Observer {
   readonly active: WeakSet<Node> = new WeakSet()
   /** The overtaken fibers that a trial has found harmless. The further steps after their races need none. */
   readonly harmless: Set<Node> = new Set()
-  /** The position of the first held result, and the number of steps that the body had asked for when it got a later one. */
-  readonly heldPosition: number
-  askedBeforeHeld = Infinity
   /** Whether the body has got the cause in the end. */
   hasCause = false
   private readonly state: State
@@ -39,7 +36,6 @@ export class Overtaking implements Observer {
   private constructor(state: State, cause: Format.Entry) {
     this.state = state
     this.cause = cause
-    this.heldPosition = state.journal.inOrder.find(({ isHeld }) => isHeld)!.position!
   }
 
   static of(state: State): Overtaking | undefined {
@@ -67,9 +63,6 @@ export class Overtaking implements Observer {
 
   /** Called before the body gets a result. */
   onResult({ failure, isHeld, position = Infinity }: Format.Entry, fibers: ReadonlyArray<AnyFiber>): void {
-    if (position > this.heldPosition && position < Infinity) {
-      this.askedBeforeHeld = Math.min(this.askedBeforeHeld, this.state.cursor.taken.size)
-    }
     const nodes = fibers.flatMap((fiber) => this.tree.nodes.get(fiber) ?? []).filter((node) => !this.isEnding(node))
     // In `raceFirst(pay, ensuring(cancel, unlock))`, the cause is `unlock`. It comes too late to decide the race.
     if (nodes.length === 0) return

@@ -51,7 +51,7 @@ const dispatch = (state: State, input: Input): void => {
       return Starting.onAsk(state, input)
     case "Drop":
       if (input.by !== undefined) Branches.onDrop(state, input.key, input.by)
-      return Starting.onDrop(state, input.key)
+      return Starting.onDrop(state, input.key, input.by?.hasFailed === false)
     case "TimerLost":
       return Waits.onTimerLost(state, input.key, input.readings)
     case "Stop":

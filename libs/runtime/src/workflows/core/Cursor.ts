@@ -16,6 +16,8 @@ const labelSpacing = 2 ** -24
 export class Cursor {
   /** The keys that the body has asked for. */
   readonly taken: Set<string> = new Set()
+  /** For each of them, in the same order: the highest position that the body had got then. */
+  readonly takenAfter: Array<number> = []
   /** The position of the last result that the body has got. */
   delivered = 0
   /** Whether it has got one before its turn. */
@@ -60,6 +62,10 @@ export class Cursor {
     )
     this.sleeps = sleeps.filter((entry) => entry !== last)
     this.lastSleep = sleeps.find((entry) => entry === last)
+  }
+
+  take(key: string): void {
+    if (this.taken.add(key).size > this.takenAfter.length) this.takenAfter.push(this.highest)
   }
 
   /** The first recorded step that the code has not asked for. */

@@ -70,7 +70,7 @@ export type Attempted =
   /** It has no result in this pass. */
   | { readonly _tag: "Parked"; readonly pause?: Pause | undefined }
 
-/** What the body of a run that stops has done since its last result. */
+/** What the body has done since its last result. */
 export interface Progress {
   readonly compensations: number
   /** Whether one of its fibers has failed. Otherwise, a step that it drops has lost a race. */

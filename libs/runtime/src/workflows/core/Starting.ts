@@ -31,7 +31,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   )
   step.isRepeat = cursor.taken.has(key)
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
-  cursor.taken.add(key)
+  cursor.take(key)
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
@@ -86,10 +86,11 @@ const hidden = "does not begin, because the body drops it at once. Its run has h
 const mayEndOtherwise = ({ phase }: State): boolean =>
   phase._tag === "Undoing" && (phase.ending._tag === "Success" || phase.ending._tag === "Continue")
 
-export const onDrop = (state: State, key: string): void => {
+export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   const step = state.steps.open.get(key)
   if (step === undefined) return
   step.isAwaited = false
+  step.hasLost = hasLost
   step.isProtected = false
   state.dropped.add(step)
   if (step.request.wait === undefined && !step.isRepeat) state.unseen.add(key)

@@ -87,6 +87,8 @@ export class Step {
   state: StepState = "done"
   entry: Format.Entry
   isAwaited = false
+  /** A success has ended the wait for it, as in a race. */
+  hasLost = false
   /** The body has asked for its key before. */
   isRepeat = false
   /** The key of the newest result that the body had when it asked for this step. */

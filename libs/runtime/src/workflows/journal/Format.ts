@@ -328,6 +328,9 @@ export const referenceOf = (address: Address): Reference => ({
 export const titleOf = ({ envelope: { address }, ownKey }: Row): string =>
   `the workflow ${nameOf(address)} ${JSON.stringify(ownKey ?? address.entityId)}`
 
+/** False for steps that have worked side by side. A body may ask for those in any order. */
+export const hasFollowed = ({ startedAt }: Entry, earlier: Entry): boolean => startedAt >= (earlier.endedAt ?? Infinity)
+
 export const firstParentOf = ({ envelope }: Row): (Reference & { readonly detached?: boolean | null }) | undefined =>
   (envelope.payload as { readonly [parentField]?: Reference | null })[parentField] ?? undefined
 

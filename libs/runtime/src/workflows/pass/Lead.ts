@@ -7,7 +7,7 @@
 import { isRequired } from "../core/Cursor.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
-import type * as Format from "../journal/Format.ts"
+import * as Format from "../journal/Format.ts"
 
 /** An earlier point of the body. By default, it is the present one. */
 export interface Point {
@@ -23,16 +23,20 @@ export interface Point {
 export class Lead {
   /** The replay that is behind, and has no result to get. */
   straggler: State | undefined
-  private readonly asked: ReadonlySet<string>
+  /** The keys that the body has asked for, each with the highest position that it had got then. */
+  readonly asked: ReadonlyMap<string, number>
+  /** The entries of its open steps, which the journal may lack. */
+  private readonly open: ReadonlyMap<string, Format.Entry>
   private readonly expected: ReadonlySet<string>
   private readonly isEarlier: (entry: Format.Entry) => boolean
   private readonly isReordered: boolean
 
-  constructor({ cursor, journal }: State, { askedCount, isEarlier = () => true, isNeeded }: Point = {}) {
+  constructor({ cursor, journal, steps }: State, { askedCount, isEarlier = () => true, isNeeded }: Point = {}) {
     const isExpected = (key: string): boolean =>
       isNeeded?.(key) === true || (journal.entries.has(key) && isRequired(journal.entries.get(key)!))
-    this.asked = new Set(cursor.taken)
+    this.asked = new Map(cursor.taken.values().map((key, at) => [key, cursor.takenAfter[at]!]))
     this.expected = new Set([...cursor.taken].slice(0, askedCount).filter(isExpected))
+    this.open = new Map(steps.open.values().map(({ entry, key }) => [key, entry]))
     this.isEarlier = isEarlier
     this.isReordered = cursor.isReordered
   }
@@ -42,8 +46,14 @@ export class Lead {
     return this.isEarlier(entry) && (this.isReordered || cursor.isNext(entry, false))
   }
 
-  /** A body that depends on chance may take another way in its replay. That one would never arrive. */
+  /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */
   isAheadOf({ cursor, steps }: State): boolean {
-    return !this.expected.isSubsetOf(cursor.taken) && steps.in.new.values().every(({ key }) => this.asked.has(key))
+    const missing = this.isReordered ? undefined : cursor.missing(false)
+    const isOffCourse = ({ entry, key, state }: Step): boolean => {
+      const after = this.asked.get(key)
+      if (after === undefined) return state === "new"
+      return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)
+    }
+    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse)
   }
 }

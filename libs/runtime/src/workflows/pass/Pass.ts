@@ -19,6 +19,7 @@ import { Alarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import { type Answers, Questions } from "./Questions.ts"
+import { hanging } from "./Round.ts"
 import * as Task from "../body/Task.ts"
 import type { Edits } from "../journal/Labels.ts"
 import type { Write } from "./Appender.ts"
@@ -280,6 +281,9 @@ export class Pass {
       if (state.isBeyondJournal) onWork(state.now)
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
       else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.cutOff()
+      else if (state.phase._tag === "Stopping" && this.isQuiet(Limits.briefMillis + timerMillis)) {
+        this.warn(`cannot be undone yet, because ${hanging}`)
+      }
     } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()
       if (way === "cache") this.pause({ _tag: "Asleep" })
@@ -289,12 +293,18 @@ export class Pass {
 
   /** An interrupt must end any run, also one whose body awaits a promise that never settles. */
   private cutOff(): void {
-    const { dependencies: { context, definition }, state: { journal } } = this
-    const text =
-      `${Format.titleOf(journal.start!)} has to stop, but its body still waits for something that is no step. ` +
-      "It is cut off there, and adds no further compensation: move that work into a step"
-    Effect.runForkWith(context)(Warnings.warn(`${definition.workflow._tag} is cut off`, text))
+    this.warn(
+      "has to stop, but its body still waits for something that is no step. " +
+        "It is cut off there, and adds no further compensation: move that work into a step"
+    )
     this.input({ _tag: "Overdue" })
+  }
+
+  private warn(text: string): void {
+    const { dependencies: { context, definition }, state: { journal } } = this
+    Effect.runForkWith(context)(
+      Warnings.warn(`${definition.workflow._tag} ${text}`, `${Format.titleOf(journal.start!)} ${text}`)
+    )
   }
 
   /** Whether the run has made no progress for this time. If not, the core gets a `Rest` by then. */

@@ -11,6 +11,7 @@ import type { Body, Dependencies } from "../body/Body.ts"
 import type { Action } from "../core/Action.ts"
 import { awaitsAnswer } from "../core/Core.ts"
 import type { Input } from "../core/Input.ts"
+import { isUnsaved } from "../core/Results.ts"
 import * as Exits from "../journal/Exits.ts"
 import { Lead } from "./Lead.ts"
 import { again } from "./Leaving.ts"
@@ -45,32 +46,41 @@ export class Questions {
 
   beginTrial(action: Question, patienceMillis: number): void {
     const { body, body: { state, state: { journal, steps } }, dependencies } = this
-    const keys = action._tag === "TryUnseen" ? action.keys : Array.from(steps.in.new, ({ key }) => key)
-    const question = `${action._tag} ${JSON.stringify(keys.toSorted())}`
+    const newKeys = Array.from(steps.in.new, ({ key }) => key)
+    const nameOf = (keys: ReadonlyArray<string>): string => `${action._tag} ${JSON.stringify(keys.toSorted())}`
     switch (action._tag) {
       case "Try": {
         const lead = new Lead(state, { isNeeded: (key) => steps.open.get(key)?.state === "new" })
         // A branch that is only slow needs no trial.
         const trial = Effect.delay(Trial.check(dependencies, journal, patienceMillis, lead), Limits.lingerMillis)
         return this.ask(
-          this.beside(`${question} ${journal.entries.size}`, lead, trial),
+          this.beside(`${nameOf(newKeys)} ${journal.entries.size}`, lead, trial),
           (finding) => ({ _tag: "Tried", finding })
         )
       }
-      case "Judge":
-        // The body has ended.
-        return this.ask(Rivals.judge(dependencies, body, action), (judgement) => ({ _tag: "Judged", judgement }))
+      case "Judge": {
+        const lead = Rivals.leadOf(body, action)
+        const trial = Rivals.judge(dependencies, body, lead, action)
+        // The body has ended, but a detached fiber may hold a lock. The next pass would not fail by a timer that the journal lacks.
+        const judged = body.waiters.size === 0 || isUnsaved(state.newest)
+          ? trial
+          : this.beside(nameOf([action.cause, ...action.beside]), lead, trial)
+        return this.ask(judged, (judgement) => ({ _tag: "Judged", judgement }))
+      }
       case "TrySuspects": {
         const lead = Suspects.leadOf(body)
-        return this.ask(this.beside(question, lead, Suspects.judge(dependencies, body, lead)), ({ astray, sound }) => {
-          body.overtaking?.acquit(sound)
-          return { _tag: "SuspectsTried", astray }
-        })
+        return this.ask(
+          this.beside(nameOf(newKeys), lead, Suspects.judge(dependencies, body, lead)),
+          ({ astray, sound }) => {
+            body.overtaking?.acquit(sound)
+            return { _tag: "SuspectsTried", astray }
+          }
+        )
       }
       case "TryUnseen": {
         const lead = new Lead(state)
-        const trial = Unseen.compensations(dependencies, body, keys, lead)
-        return this.ask(this.beside(question, lead, trial), (counts) => ({ _tag: "UnseenTried", counts }))
+        const trial = Unseen.compensations(dependencies, body, action.keys, lead)
+        return this.ask(this.beside(nameOf(action.keys), lead, trial), (counts) => ({ _tag: "UnseenTried", counts }))
       }
     }
   }
@@ -91,10 +101,10 @@ export class Questions {
 
   /** The answer from an earlier pass, or else the trial beside the body. */
   private beside<A>(question: string, lead: Lead, trial: Effect.Effect<A>): Effect.Effect<A> {
-    const { answers, body: { state } } = this
+    const { answers, body: { state, style } } = this
     if (answers.has(question)) return Effect.succeed(answers.get(question) as A)
-    // A body that depends on chance may have a new question in each pass.
-    if (answers.size >= Limits.loneTrialsMax) return trial
+    // An async function releases nothing when it leaves. A body that depends on chance may have a new question in each pass.
+    if (style === "async" || answers.size >= Limits.loneTrialsMax) return trial
     const makeRoom = Effect.sync(() => {
       if (this.isAlone || lead.straggler === undefined || state.steps.isWorking || !awaitsAnswer(state)) return
       this.isAlone = true

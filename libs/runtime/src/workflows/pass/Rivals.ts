@@ -1,6 +1,7 @@
 /** The trial after a failure: which of the steps beside it have lost a race, and which may still lead to a compensation. */
 import { Effect } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import * as Warnings from "../../base/Warnings.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Action } from "../core/Action.ts"
 import type { Judgement } from "../core/Input.ts"
@@ -13,22 +14,29 @@ import { Samples } from "./Samples.ts"
 type Question = Extract<Action, { readonly _tag: "Judge" }>
 
 /** If the trial hangs, all steps end first. But a body whose branch cannot be replayed would be blocked in that further pass. */
-export const judge = (dependencies: Dependencies, failed: Body, question: Question): Effect.Effect<Judgement> => {
-  const lead = leadOf(failed, question)
+export const judge = (
+  dependencies: Dependencies,
+  failed: Body,
+  lead: Lead,
+  question: Question
+): Effect.Effect<Judgement> => {
   const orElse = (): Effect.Effect<Judgement> => {
     const mayCompensate = !question.mayCutOff || lead.straggler?.steps.isAwaited !== true
     const text = `${Format.titleOf(failed.state.journal.start!)} has failed, and the steps beside that ` +
       `${mayCompensate ? "all end first" : "may get no compensation"}, because ${hanging}`
-    return Effect.as(mayCompensate ? Effect.logWarning(text) : Effect.logError(text), {
-      rivals: new Set(),
-      mayCompensate
-    })
+    return Effect.as(
+      mayCompensate ? Warnings.warn(`${dependencies.definition.workflow._tag} hangs`, text) : Effect.logError(text),
+      {
+        rivals: new Set(),
+        mayCompensate
+      }
+    )
   }
   return Effect.timeoutOrElse(trial(dependencies, failed, lead, question), { duration: Limits.briefMillis, orElse })
 }
 
 /** The body before it got the cause. A short timer has no position yet. */
-const leadOf = ({ state }: Body, { beside, cause }: Question): Lead => {
+export const leadOf = ({ state }: Body, { beside, cause }: Question): Lead => {
   const { position } = state.newest!.entry
   return new Lead(state, {
     askedCount: state.askedBeforeNewest,
@@ -79,9 +87,7 @@ const trial = Effect.fnUntraced(
       return round.run(decide, Effect.succeed(false))
     }
     const { compensations } = failed.finalizers
-    const losers = mayHaveRivals
-      ? yield* losersOf(new Round(dependencies, failed.state.journal, new Samples(), lead), beside)
-      : []
+    const losers = mayHaveRivals ? [...beside].filter((key) => isLoser(failed.state.steps.open.get(key))) : []
     const isAlone = mayHaveRivals && beside.size === 1
     const isRival = (key: string) => {
       const samples = new Samples()
@@ -113,19 +119,12 @@ const trial = Effect.fnUntraced(
 )
 
 /**
- * Replays the failure as it was, and returns the waits, and the steps that a success has interrupted. It leaves out the steps that
- * the failure itself has interrupted. Another branch may need their results:
+ * True for a wait, and for a step that a success has interrupted. Another branch may need the result of a step that the failure
+ * itself has interrupted:
  *
  *     In `all(raceFirst(ship, join(pay)), withCompensation(join(pay), refund))`, `ship` fails. `pay` must still end.
  */
-const losersOf = (round: Round<true>, beside: ReadonlySet<string>): Effect.Effect<ReadonlyArray<string>> => {
-  const decide = (): true | undefined =>
-    (round.blocked ?? round.end) !== undefined ||
-    void (round.catchUp() || round.deliverNext(({ key }) => !beside.has(key)))
-  const hasLost = (key: string): boolean =>
-    round.dropped.get(key)?.hasFailed === false || round.state.steps.open.get(key)?.request.wait !== undefined
-  return Effect.map(round.run(decide, Effect.succeed(true)), () => [...beside].filter(hasLost))
-}
+const isLoser = (step: Step | undefined): boolean => step?.hasLost === true || step?.request.wait !== undefined
 
 const adds = ({ body }: Round<boolean>, before: number): boolean => body.finalizers.compensations > before
 

@@ -14,6 +14,7 @@ import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
 import type { Samples } from "./Samples.ts"
+import type { Timers } from "./Timers.ts"
 
 export const hanging: string =
   `its replay has not ended within ${Limits.briefMillis} ms. If its body waits for a lock or a promise, move that into a step`
@@ -44,8 +45,10 @@ export class Round<A> {
   private onRest: () => void = () => {}
   /** Until the replay has caught up with it. */
   private lead: Lead | undefined
+  private readonly timers: Timers | undefined
 
-  constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined) {
+  constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined, timers?: Timers) {
+    this.timers = timers
     this.lead = lead
     // Writes and messages go to a transaction that never commits.
     const context = this.context = dependencies.context.pipe(
@@ -55,7 +58,7 @@ export class Round<A> {
     const state = this.state = new State(journal, false)
     this.body = new Body(
       { ...dependencies, context },
-      { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }
+      { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema), timers }
     )
   }
 
@@ -79,8 +82,8 @@ export class Round<A> {
         const answer = decide()
         stuck?.interruptUnsafe()
         if (answer !== undefined) return resume(Effect.succeed(answer))
-        const isBusy = body.results > results || body.timers + body.reads > 0 || !state.steps.isAwaited
-        if (isBusy || this.lead !== undefined) return
+        if (body.results > results || body.reads > 0 || this.timers?.skipNext() === true) return
+        if (body.timers > 0 || !state.steps.isAwaited || this.lead !== undefined) return
         stuck = Effect.runForkWith(context)(Effect.map(whenStuck, (answer) => resume(Effect.succeed(answer))))
       }
       body.fibers.poke()
@@ -143,7 +146,7 @@ export class Round<A> {
     const entry = this.state.journal.entries.get(key)
     const missing = this.missingBefore(key)
     this.passed = missing ?? this.passed
-    if (missing !== undefined && hasFollowed(entry!, missing)) this.late.add(missing)
+    if (missing !== undefined && Format.hasFollowed(entry!, missing)) this.late.add(missing)
     if (entry?.digest === undefined) return
     const isSame = entry.digest === request.digest
     if (isSame && !this.late.has(entry)) this.matched.add(key)
@@ -160,7 +163,3 @@ export class Round<A> {
     return (entry.position ?? Infinity) > (missing?.position ?? Infinity) ? missing : undefined
   }
 }
-
-/** False for steps that have worked side by side. A body may ask for those in any order. */
-const hasFollowed = ({ startedAt }: Format.Entry, earlier: Format.Entry): boolean =>
-  startedAt >= (earlier.endedAt ?? Infinity)

@@ -25,10 +25,11 @@ export interface Verdict {
 }
 
 /** The trial and the body take the same way up to the first held result. */
-export const leadOf = ({ overtaking, state }: Body): Lead => {
-  const { askedBeforeHeld, cause, heldPosition } = overtaking!
+export const leadOf = ({ state, state: { cursor, journal } }: Body): Lead => {
+  const heldPosition = journal.inOrder.find(({ isHeld }) => isHeld)!.position!
+  const cause = journal.heldCause!
   return new Lead(state, {
-    askedCount: askedBeforeHeld,
+    askedCount: cursor.takenAfter.filter((position) => position < heldPosition).length,
     isEarlier: ({ position = 0 }) => position < heldPosition,
     isNeeded: (key) => key === Format.keyOf(cause)
   })

@@ -12,6 +12,7 @@ import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
+import { Timers } from "./Timers.ts"
 
 /**
  * Whether the code fits the journal. A new step before recorded ones may be added, or may replace one of them:
@@ -38,6 +39,7 @@ export const check = Effect.fnUntraced(
     lead?: Lead
   ): Effect.fn.Return<Report> {
     const samples = new Samples()
+    const timers = new Timers(dependencies.context, lead?.asked.keys())
     const added = new Set<string>()
     const matched = new Set<string>()
     const changed = new Set<string>()
@@ -47,7 +49,7 @@ export const check = Effect.fnUntraced(
     let fits = false
     let refusal: string | undefined
     do {
-      const round = new Round<Verdict>(dependencies, journal, samples, lead)
+      const round = new Round<Verdict>(dependencies, journal, samples, lead, timers)
       const whenStuck = Effect.delay(Effect.sync(() => ({ mismatch: round.mismatch })), patienceMillis)
       const verdict = yield* round.run(() => follow(round), whenStuck)
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)

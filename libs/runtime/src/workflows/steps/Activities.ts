@@ -33,7 +33,7 @@ export const perform = (body: Body, activity: Any, attempt: number): Effect.Effe
 const briefSleep = Effect.fnUntraced(function*(body: Body, activity: Any, attempt: number) {
   const name = activity.name.slice(Format.clockPrefix.length)
   const inLayout1 = `activity/${activity.name}/${attempt}`
-  if (body.state.journal.entries.has(inLayout1)) return void body.state.cursor.taken.add(inLayout1)
+  if (body.state.journal.entries.has(inLayout1)) return void body.state.cursor.take(inLayout1)
   let millis = 0
   const measuring = withSleep(yield* Clock.Clock, (given) => Effect.sync(() => void (millis = given)))
   yield* Effect.provideService(activity.executeEncoded as Effect.Effect<void>, Clock.Clock, measuring)
