@@ -39,8 +39,6 @@ export interface Host {
   readonly input: (input: Input) => void
   /** A made-up value of this schema. Only a trial has one. */
   readonly sample?: (schema: Schema.Top) => Effect.Effect<unknown, unknown>
-  /** Runs a short timer. A trial may end it early. */
-  readonly timers?: { readonly run: (key: string, sleep: Effect.Effect<void>) => Effect.Effect<void> } | undefined
 }
 
 /** Code that waits for a step. */
@@ -341,9 +339,8 @@ export class Body {
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
     const count = (change: number) => Effect.sync(() => this.timers += change)
-    const wait = () => this.host.timers?.run(Format.keyOf(timer), plain) ?? plain
     const whole = isElapsed
-      ? Effect.andThen(Effect.acquireUseRelease(count(1), wait, () => count(-1)), step)
+      ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
       : step
     this.overtaking?.onWait(Fiber.getCurrent()!, { ...timer, wait: { millis } })
     if (readings === undefined) return whole

@@ -24,7 +24,7 @@ export class Lead {
   /** The replay that is behind, and has no result to get. */
   straggler: State | undefined
   /** The keys that the body has asked for, each with the highest position that it had got then. */
-  readonly asked: ReadonlyMap<string, number>
+  private readonly asked: ReadonlyMap<string, number>
   /** The entries of its open steps, which the journal may lack. */
   private readonly open: ReadonlyMap<string, Format.Entry>
   private readonly expected: ReadonlySet<string>

@@ -14,7 +14,6 @@ import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
 import type { Samples } from "./Samples.ts"
-import type { Timers } from "./Timers.ts"
 
 export const hanging: string =
   `its replay has not ended within ${Limits.briefMillis} ms. If its body waits for a lock or a promise, move that into a step`
@@ -45,10 +44,8 @@ export class Round<A> {
   private onRest: () => void = () => {}
   /** Until the replay has caught up with it. */
   private lead: Lead | undefined
-  private readonly timers: Timers | undefined
 
-  constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined, timers?: Timers) {
-    this.timers = timers
+  constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined) {
     this.lead = lead
     // Writes and messages go to a transaction that never commits.
     const context = this.context = dependencies.context.pipe(
@@ -58,7 +55,7 @@ export class Round<A> {
     const state = this.state = new State(journal, false)
     this.body = new Body(
       { ...dependencies, context },
-      { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema), timers }
+      { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }
     )
   }
 
@@ -82,8 +79,8 @@ export class Round<A> {
         const answer = decide()
         stuck?.interruptUnsafe()
         if (answer !== undefined) return resume(Effect.succeed(answer))
-        if (body.results > results || body.reads > 0 || this.timers?.skipNext() === true) return
-        if (body.timers > 0 || !state.steps.isAwaited || this.lead !== undefined) return
+        const isBusy = body.results > results || body.timers + body.reads > 0 || !state.steps.isAwaited
+        if (isBusy || this.lead !== undefined) return
         stuck = Effect.runForkWith(context)(Effect.map(whenStuck, (answer) => resume(Effect.succeed(answer))))
       }
       body.fibers.poke()

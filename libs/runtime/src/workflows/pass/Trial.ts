@@ -12,7 +12,6 @@ import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
-import { Timers } from "./Timers.ts"
 
 /**
  * Whether the code fits the journal. A new step before recorded ones may be added, or may replace one of them:
@@ -39,7 +38,6 @@ export const check = Effect.fnUntraced(
     lead?: Lead
   ): Effect.fn.Return<Report> {
     const samples = new Samples()
-    const timers = new Timers(dependencies.context, lead?.asked.keys())
     const added = new Set<string>()
     const matched = new Set<string>()
     const changed = new Set<string>()
@@ -49,9 +47,13 @@ export const check = Effect.fnUntraced(
     let fits = false
     let refusal: string | undefined
     do {
-      const round = new Round<Verdict>(dependencies, journal, samples, lead, timers)
+      const round = new Round<Verdict>(dependencies, journal, samples, lead)
       const whenStuck = Effect.delay(Effect.sync(() => ({ mismatch: round.mismatch })), patienceMillis)
-      const verdict = yield* round.run(() => follow(round), whenStuck)
+      // Each sample has this time, because each repeats a short sleep that new code has added.
+      const verdict = yield* Effect.timeoutOrElse(round.run(() => follow(round), whenStuck), {
+        duration: Limits.briefMillis,
+        orElse: () => Effect.succeed<Verdict>({ mismatch: hanging })
+      })
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
@@ -67,11 +69,7 @@ export const check = Effect.fnUntraced(
     const [replaced] = changed.intersection(matched)
     if (replaced !== undefined) suspect ??= { step: journal.entries.get(replaced)!, sign: "replaced" }
     return fits ? { mismatch: undefined, added, isReordered, suspect } : unfit(refusal!)
-  },
-  Effect.timeoutOrElse({
-    duration: Limits.briefMillis,
-    orElse: () => Effect.succeed(unfit(hanging))
-  })
+  }
 )
 
 export interface Report extends Finding {
