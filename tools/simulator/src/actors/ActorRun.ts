@@ -3,7 +3,7 @@ import { Budget } from "@dkv/runtime/internal"
 import type { ActorsError } from "@dkv/actors"
 import { type AsyncScenario, simulate, Simulation, type SimulationError, type World } from "@dkv/actors/simulation"
 import { Prng } from "@dkv/world/Prng"
-import { Duration, Effect, Layer, Option, Random } from "effect"
+import { Duration, Effect, Layer, Random } from "effect"
 import * as Protocol from "../Protocol.ts"
 import * as AsyncPurchases from "./AsyncPurchases.ts"
 import { Bank } from "./Bank.ts"
@@ -70,12 +70,19 @@ const withEffect: typeof run = (seed, trace) =>
       const purchases = new Purchases(ledger, bank, parts)
       const release = (name: Shop.Release) =>
         Layer.merge(isDeployed && name !== "next" ? first : next, Shop.layer(purchases, name))
+      const { setup = Effect.void, ...rest } = scenarioOf(
+        ledger,
+        purchases,
+        kinds,
+        isRemoved,
+        hasOnlyActors ? 100 : 2000
+      )
       return {
-        ...scenarioOf(ledger, purchases, kinds, isRemoved, hasOnlyActors ? 100 : 2000),
+        ...rest,
         actors: release("first"),
         rolledBack: mistake && release(mistake),
         next: isDeployed ? release("next") : undefined,
-        setup: hasBomb ? Program.Bomb.send("one").Explode(undefined, { delay: 4000 }) : undefined
+        setup: hasBomb ? Effect.andThen(setup, Program.Bomb.send("one").Explode(undefined, { delay: 4000 })) : setup
       }
     }
     // Entities that wait for each other need more places.
@@ -186,7 +193,12 @@ const scenarioOf = (
 ): Omit<Simulation.Scenario, "actors"> => {
   const steps = { ...Load.steps(ledger), purchase: (id: string) => purchases.step(id) }
   let lanes = 0
+  const poll = Effect.all([ledger.pollTrips, purchases.poll, ledger.pollOrders])
   return {
+    // Deploys can make the load outlast the retention of the first runs.
+    setup: isRemoved
+      ? Effect.forkDetach(Effect.forever(Effect.delay(poll, 0.75 * shortRetention.workflows)))
+      : undefined,
     load: Effect.fnUntraced(function*() {
       yield* Effect.sleep(yield* Random.nextBetween(0, pauseMillisMax))
       const kind = kinds[yield* Random.nextIntBetween(0, kinds.length - 1)]!
@@ -194,16 +206,9 @@ const scenarioOf = (
     }),
     always: ledger.always,
     eventually: Effect.gen(function*() {
-      yield* ledger.pollTrips
-      yield* purchases.poll
+      yield* poll
       purchases.check()
-      for (const id of [...ledger.orders]) {
-        const result = Option.getOrUndefined(yield* Program.Order.poll(yield* Program.Order.executionId({ id })))
-        const exit = result?._tag === "Complete" ? result.exit : undefined
-        const hasEnded = exit?._tag === "Success" && exit.value === `${id} approved`
-        ledger.check("workflow", hasEnded, () => `${id} is ${JSON.stringify(result ?? "running")}`)
-        ledger.orders.delete(id)
-      }
+      ledger.check("workflow", ledger.orders.size === 0, () => `${[...ledger.orders]} has not ended as approved`)
       yield* ledger.isComplete
       yield* Remains.isEmpty(ledger, "drained", "shard")
       ledger.checkTrips()

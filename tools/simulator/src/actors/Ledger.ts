@@ -114,6 +114,15 @@ export class Ledger {
     }
   })
 
+  /** Forgets each order that has ended as it should. */
+  readonly pollOrders: Effect.Effect<void, never, Actors.Services> = Effect.gen({ self: this }, function*() {
+    for (const id of [...this.orders]) {
+      const result = Option.getOrUndefined(yield* Program.Order.poll(yield* Program.Order.executionId({ id })))
+      const exit = result?._tag === "Complete" ? result.exit : undefined
+      if (exit?._tag === "Success" && exit.value === `${id} approved`) this.orders.delete(id)
+    }
+  })
+
   /** The inboxes must be empty. */
   checkTrips(): void {
     for (const [id, { exit, isStarted, mayFail }] of this.trips) {
