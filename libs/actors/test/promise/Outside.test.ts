@@ -1,8 +1,8 @@
 /** A body awaits work outside of its steps, beside a wait. That work ends with its process. */
 import { stat } from "node:fs/promises"
-import { setTimeout } from "node:timers/promises"
-import { expect, it } from "vitest"
-import { event, type WorkflowRun } from "../../src/promise.ts"
+import { setImmediate, setTimeout } from "node:timers/promises"
+import { expect, it, onTestFinished, vi } from "vitest"
+import { event, Failure, type WorkflowRun } from "../../src/promise.ts"
 import { Box, flowOf, Go, open } from "./Programs.ts"
 
 const lost = new Promise<never>(() => {})
@@ -63,4 +63,46 @@ it("a body that uses only its run and prints gets no wake-up", async () => {
 it("a tick whose argument cannot be read ends no process", async () => {
   const strict = new Proxy({}, { get: () => expect.unreachable() })
   expect(await courseOf(async () => process.nextTick(() => {}, strict))).toBe("completed 1")
+})
+
+/** One branch awaits `audit` before its undo, and the other one fails at an event. */
+const audited = async (audit: () => Promise<unknown>) => {
+  const [seen, paid, added] = [[] as Array<string>, Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const Flow = flowOf((run) =>
+    Promise.all([
+      run.step("pay", () => {}).then(paid.resolve).then(audit).then(() => {
+        run.undo(() => run.step("refund", () => seen.push("refund")))
+        added.resolve()
+      }),
+      run.wait(Go).then(() => Promise.reject(new Failure("no")))
+    ])
+  )
+  const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
+  const fail = async () => {
+    await app.skip("10 seconds")
+    await app.emit(Flow, "a", Go)
+    await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
+  }
+  await app.start(Flow, { id: "a" })
+  await paid.promise
+  return { added: added.promise, fail, seen }
+}
+
+it("a replay waits for an undo that the body has once added after a promise", async () => {
+  let passes = 0
+  const { added, fail, seen } = await audited(() => ++passes === 2 ? lost : setImmediate().then(() => setImmediate()))
+  await added
+  await fail()
+  expect(seen).toEqual(["refund"])
+})
+
+it("the log names an undo that comes after its run has failed", async () => {
+  const log = vi.spyOn(console, "log").mockImplementation(() => {})
+  onTestFinished(() => log.mockRestore())
+  const audit = Promise.withResolvers<void>()
+  const { fail } = await audited(() => audit.promise)
+  await fail()
+  audit.resolve()
+  await setImmediate()
+  expect(log.mock.calls.join("\n")).toContain("the run.undo behind that has no effect")
 })

@@ -245,6 +245,13 @@ export class Bridge implements AsyncDriver {
     this.controller?.abort()
   }
 
+  /** A branch goes on after the body has failed. With a further pass, it has another chance. */
+  reportLateUndo(): void {
+    const { exit, isTrial, outcome, state: { phase } } = this.body!
+    if (!this.isOver || isTrial || exit?._tag !== "Failure") return
+    if ((phase._tag === "Draining" ? phase.outcome : outcome)?._tag !== "Again") this.warn(lateUndo, true)
+  }
+
   /** A loss is logged for each run, because an operator has to find them all. */
   warn(warning: string, isLoss = false): void {
     const { id, name } = this.owner
@@ -307,6 +314,9 @@ const lateRejection =
   "has ended, and has not awaited a rejected promise, or has started the queue or timer in which other code left it"
 const ended = "this handler or step has ended, so it can change nothing: await its work before it returns"
 const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
+const lateUndo =
+  "has stopped while a branch awaited something that is no step, so the run.undo behind that has no effect. " +
+  "Undo its work by hand, and call run.undo directly after that work"
 const strayBranch =
   "has left the memory while a branch awaited something that is no step. The next replay repeats that work: move it into run.step"
 const leftStep = (name: string | undefined): string =>

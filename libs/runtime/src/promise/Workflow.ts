@@ -145,6 +145,7 @@ const drive = (
     wait: (event: Caller.EventType, options?: object) => Event.wait(body, caller(), event, options) as Promise<never>,
     undo: (compensation) => {
       if (caller() !== first) throw new Mistake("run.undo belongs in the body: give a step the option undo")
+      first.reportLateUndo()
       void perform(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
     },
     append: appendWith(performAnywhere),

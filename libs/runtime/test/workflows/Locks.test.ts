@@ -125,15 +125,16 @@ test("an interrupt cuts off a body that hangs, with a warning", function*(flows)
   assert.lengthOf(flows.logged("It is cut off there"), 1)
 })
 
-test("an interrupt waits for a replay that hangs before its undos, with a warning", function*(flows) {
-  const gate = Latch.makeUnsafe(true)
-  yield* flows.deploy(program(inOrder(gate.await, step("pay"), go)))
+test("an interrupt blocks a run whose replay hangs, and ends it once a replay gets through", function*(flows) {
+  let hangs = false
+  yield* flows.deploy(program(() => inOrder(hangs ? Effect.never : Effect.void, step("pay"), go)))
   yield* flows.suspend()
-  yield* gate.close
+  hangs = true
   yield* flows.repair(interrupt)
-  yield* Effect.delay(gate.open, 65_000)
+  yield* Effect.sleep(55_000)
+  hangs = false
+  yield* flows.reaches("blocked")
   yield* ends(flows, "interrupted; pay,undo pay")
-  assert.lengthOf(flows.logged("cannot be undone yet"), 1)
 }, 120_000)
 
 test("a race keeps its winner, however long that waits after its step", function*(flows) {

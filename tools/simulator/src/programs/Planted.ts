@@ -37,8 +37,15 @@ export const planted: ReadonlyArray<Bug> = [
     name: "forget the results that a body has not waited for",
     breaks: "undone",
     file: `${workflows}/core/Starting.ts`,
-    find: "state.unseen.add(key)",
+    find: "state.unseen.set(key, step)",
     replace: "void key"
+  },
+  {
+    name: "cut off a branch at the promise before its compensation",
+    breaks: "undone",
+    file: `${workflows}/core/Core.ts`,
+    find: "input.isInGap === true",
+    replace: "false"
   },
   {
     name: "let the loser of a race take an event",

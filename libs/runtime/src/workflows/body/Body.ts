@@ -12,9 +12,12 @@ import type { Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Branch } from "./Branch.ts"
+import { Debts } from "./Debts.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
+import { forStep, forTimer, Gaps, Trail } from "./Gaps.ts"
 import { Overtaking } from "./Overtaking.ts"
+import { Patience } from "./Patience.ts"
 import type { Races } from "./Races.ts"
 import { Readings } from "./Readings.ts"
 import { type Instance, Mistake, type Task, Within } from "./Task.ts"
@@ -77,6 +80,12 @@ export class Body {
   readonly instance: Instance
   readonly fibers: Fibers
   readonly finalizers: Finalizers = new Finalizers()
+  readonly gaps: Gaps
+  readonly debts: Debts = new Debts(this)
+  /** For the gap after the last result. */
+  readonly patience: Patience
+  /** That of the last result. */
+  trail: Trail | undefined
   /** By the keys of their steps. */
   readonly waiters: Map<string, Set<Waiter>> = new Map()
   /** Only a body with a `DurableDeferred.raceAll` has them. */
@@ -105,10 +114,13 @@ export class Body {
   private readonly context: Context.Context<never>
   private continued: BodyEnd | undefined
   private isEnding = false
+  /** A gap has not ended in its time, so the run waits for no further one. */
+  private isOverdue = false
 
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition, pacing } = this.dependencies = dependencies
-    const { finalizers } = this
+    const nextScope = (): Scope.Closeable =>
+      this.races?.scopeFor(this.instance, this.finalizers) ?? this.debts.scopeFor(Fiber.getCurrent()!)
     this.host = host
     this.state = host.state
     const readings = this.readings = new Readings(context, host.state, () => this.results === 0)
@@ -118,20 +130,25 @@ export class Body {
         this.state.journal.start!.envelope.address.entityId
       ),
       get scope() {
-        return finalizers.scope
+        return nextScope()
       }
     }
     const onRest = (): void => {
       this.overtaking?.onRest()
-      if (!this.isEnding && this.outcome === undefined) host.input({ _tag: "Rest" })
+      if (this.isEnding || this.outcome !== undefined) return
+      this.debts.onRest()
+      host.input({ _tag: "Rest", isInGap: this.waitForGap() })
     }
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
+    this.patience = new Patience(context, () => this.fibers.pokeLater())
+    this.gaps = new Gaps(this.fibers, () => this.patience.isInUse && this.fibers.pokeLater())
     this.overtaking = Overtaking.of(this.state)
     this.fibers.tree = this.overtaking?.tree
     this.context = readings.provide(context, withSleep(readings.clock, (millis) => this.sleep(millis))).pipe(
       Context.add(Current, this as Body),
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
-      Context.add(Scheduler.Scheduler, this.fibers)
+      Context.add(Scheduler.Scheduler, this.fibers),
+      (context) => this.gaps.provide(context)
     )
     this.fibers.scheduleTask(() => this.outcome !== undefined || this.begin())
   }
@@ -177,19 +194,22 @@ export class Body {
           const isSuspect = this.scope?.state._tag !== "Closed" && this.overtaking?.onWait(self, task)
           // In an uninterruptible region there is nothing to restore.
           const isProtected = restore(halt) === halt
+          this.gaps.onAsk(self, isProtected)
           return Effect.sync(this.ask({ ...task, context, isOptional }, waiter, isProtected, isSuspect))
-        })
+        }, task.wait?.isTimeout ? forTimer : forStep)
       ))
     )
   }
 
-  deliver({ entry, key, parent }: Step, exit: Exits.Json | undefined): void {
+  deliver(step: Step, exit: Exits.Json | undefined): void {
+    const { entry, key, parent } = step
     const waiters = this.waiters.get(key) ?? []
     if (parent === undefined) {
       const { _tag: phase } = this.state.phase
       const mayWinRace = phase === "Running" && this.style !== "async" && this.waiters.size > 1
       const hasBranch = mayWinRace || this.isTrial || phase === "Stopping"
-      this.fibers.branch = hasBranch ? new Branch(this.finalizers, entry.stopsAfter) : undefined
+      this.fibers.branch = hasBranch ? new Branch(this.finalizers.countFromNow(), entry.stopsAfter) : undefined
+      this.follow(step, waiters)
       this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
     this.waiters.delete(key)
@@ -199,12 +219,13 @@ export class Body {
   }
 
   /** The same for a result that the body has once gone on without. Its fiber only adds its compensations. */
-  compensate({ entry, key }: Step, count: number): void {
-    const [waiter] = this.waiters.get(key)!
-    this.waiters.delete(key)
-    this.fibers.branch = new Branch(this.finalizers, count)
+  compensate(step: Step, count: number): void {
+    const [waiter] = this.waiters.get(step.key)!
+    this.waiters.delete(step.key)
+    const trail = this.follow(step, [waiter!], count)
+    this.fibers.branch = new Branch(() => trail.compensations, count)
     this.fibers.pokeLater()
-    waiter!.take(entry.exit)
+    waiter!.take(step.entry.exit)
   }
 
   /** Decodes a recorded result. If it does not fit, the run is blocked. */
@@ -255,6 +276,7 @@ export class Body {
     instance.suspended = false
     instance.interrupted = state.journal.isInterrupted && ending._tag !== "Success"
     this.exit = own
+    this.debts.keepOrder()
     this.interrupt()
     if (hasEnded && finalizers.isEmpty && ending._tag !== "Held") return finish(Exit.void)
     const decoded = ending._tag === "Held"
@@ -295,6 +317,32 @@ export class Body {
     return all
   }
 
+  private follow(step: Step, waiters: Iterable<Waiter>, compensations?: number): Trail {
+    const trail = this.trail = new Trail(step)
+    this.patience.reset()
+    this.debts.onResult(trail, compensations)
+    for (const { fiber } of waiters) if (fiber !== undefined) this.gaps.onResult(fiber.self, trail)
+    return trail
+  }
+
+  /**
+   * Returns true while a run that stops lets a gap end. A held failure has interrupted those before it. Each result after it
+   * passes its gap before the next one comes, because `core/Branches.ts` must know which of them ends another branch.
+   */
+  private waitForGap(): boolean {
+    const { journal, phase, steps } = this.state
+    if (phase._tag !== "Stopping" || this.exit !== undefined || this.isTrial || this.isOverdue) return false
+    const hasNext = steps.ready.length > 0
+    if (this.style === "async" || (hasNext ? this.overtaking === undefined : steps.isWorking)) return false
+    const from = (this.overtaking?.cause ?? journal.heldCause)?.position ?? 0
+    if (hasNext && (this.trail?.step.entry.position ?? 0) < from) return false
+    const isMeant = (trail: Trail): boolean =>
+      hasNext ? trail === this.trail : trail.isUncompensated && trail.step.entry.position! >= from
+    if (!this.gaps.mayEnd(isMeant, steps.awaitsSome(({ entry }) => !entry.isHeld))) return false
+    this.isOverdue = !this.patience.lasts(Limits.slowMillis)
+    return !this.isOverdue
+  }
+
   private instanceOf(context: Context.Context<never>): Instance {
     return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
   }
@@ -303,6 +351,7 @@ export class Body {
     const waiters = this.takeWaiters()
     this.overtaking?.end()
     this.overtaking = undefined
+    this.patience.reset()
     this.fibers.endBranches()
     this.fiber?.interruptUnsafe()
     for (const { end } of waiters) end(halt)
@@ -328,7 +377,8 @@ export class Body {
   /** A long plain timer is a step. A short one becomes one when it ends. So a replay has the same timeouts, in the same order. */
   private sleep(millis: number): Effect.Effect<void> {
     const plain = this.readings.clock.sleep(Duration.millis(millis))
-    if (this.outcome !== undefined || millis === Infinity) return plain
+    if (millis === Infinity) return Effect.never
+    if (this.outcome !== undefined) return plain
     const readings = this.readings.take()
     const name = this.numbered("sleep", `${Format.timerPrefix}${millis} ms`)
     const timer = { ...nothing, kind: "sleep", name, readings, isOptional: true } as const
@@ -338,7 +388,11 @@ export class Body {
         ? Effect.void
         : Effect.asVoid(this.perform({ ...timer, wait: { millis, isElapsed, isTimeout: fiber !== this.fiber } }))
     )
-    const count = (change: number) => Effect.sync(() => this.timers += change)
+    const count = (change: number) =>
+      Effect.sync(() => {
+        this.timers += change
+        this.gaps.onTimer(Fiber.getCurrent()!, change > 0)
+      })
     const whole = isElapsed
       ? Effect.andThen(Effect.acquireUseRelease(count(1), () => plain, () => count(-1)), step)
       : step

@@ -4,7 +4,6 @@
  */
 import { Cause, type Fiber } from "effect"
 import type { Progress } from "../core/Input.ts"
-import type { Finalizers } from "./Finalizers.ts"
 
 /** Mutable. */
 export class Branch {
@@ -13,10 +12,9 @@ export class Branch {
   private readonly ends = new Set<"success" | "failure" | "interrupt">()
   private readonly compensations: () => number
   private stopsAfter: number | undefined
-  private ofFirstFiber: number | undefined
 
-  constructor(finalizers: Finalizers, stopsAfter: number | undefined) {
-    this.compensations = finalizers.countFromNow()
+  constructor(compensations: () => number, stopsAfter: number | undefined) {
+    this.compensations = compensations
     this.stopsAfter = stopsAfter
   }
 
@@ -36,14 +34,9 @@ export class Branch {
     return { compensations: this.compensations(), hasFailed }
   }
 
-  /** Those that were added before a second fiber ran. */
-  get ownCompensations(): number {
-    return this.ofFirstFiber ?? this.compensations()
-  }
-
   /** Called before each operation of a fiber. Returns true once: for the fiber that has added the last allowed compensation. */
   stops(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    if (this.fibers.add(fiber).size + this.ends.size > 1) this.ofFirstFiber ??= this.compensations()
+    this.fibers.add(fiber)
     if (this.stopsAfter === undefined || this.compensations() < this.stopsAfter) return false
     this.stopsAfter = undefined
     return true

@@ -1,17 +1,21 @@
 /** The undos and the finalizers of a body. Each finalizer has a scope of its own, so that its failure is known before the next. */
 import { Cause, Effect, Exit, Scope } from "effect"
 import type * as Exits from "../journal/Exits.ts"
+import * as Order from "./Order.ts"
 
 type Undo = (exit: Exits.Any) => Effect.Effect<void>
 
 /** Mutable. */
 export class Finalizers {
+  /** See `Order.ts`. */
+  readonly positions: Map<Scope.Closeable | Undo, number> = new Map()
   private readonly all: Array<Scope.Closeable | Undo> = []
+  private reserved: Scope.Closeable | undefined
 
   /** The scope for the next finalizer. */
   get scope(): Scope.Closeable {
     const last = this.all.at(-1)
-    if (typeof last === "object" && last.state._tag === "Empty") return last
+    if (typeof last === "object" && last.state._tag === "Empty" && last !== this.reserved) return last
     const scope = Scope.makeUnsafe()
     this.all.push(scope)
     return scope
@@ -31,6 +35,19 @@ export class Finalizers {
     // The last scope may still be empty.
     const from = Math.max(0, this.all.length - (isOpen(this.all.at(-1)) ? 0 : 1))
     return () => this.all.slice(from).filter(isOpen).length
+  }
+
+  get order(): ReadonlyArray<number> {
+    return this.all.flatMap((one) => this.positions.get(one) ?? [])
+  }
+
+  restore(order: ReadonlyArray<number>): void {
+    Order.restore(this.all, this.positions, order)
+  }
+
+  /** A scope that no other finalizer gets. */
+  reserve(): Scope.Closeable {
+    return this.reserved = this.scope
   }
 
   addUndo(undo: Undo): void {

@@ -7,13 +7,17 @@
  *
  * Effect gives the branches of a race a copy of the instance, with an `activityState` of their own. That copy takes the race along.
  */
+import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import type * as Format from "../journal/Format.ts"
+import type { Finalizers } from "./Finalizers.ts"
 import type { Instance } from "./Task.ts"
 
 interface Race {
   readonly numbers: Map<string, Array<[first: number, last: number]>>
   readonly outer: Race | undefined
+  /** That of its copy. */
+  scope?: Scope.Closeable
 }
 
 type Marked = Instance & { race?: Race | undefined }
@@ -40,6 +44,15 @@ export class Races {
       else ranges.push([first, last])
       if (race.numbers.size < Limits.raceNamesMax) race.numbers.set(key, ranges)
     }
+  }
+
+  /** The scope for that copy, if one is due. */
+  scopeFor({ race }: Marked, finalizers: Finalizers): Scope.Closeable | undefined {
+    return race === undefined || race.scope !== undefined ? undefined : race.scope = finalizers.reserve()
+  }
+
+  hasCompensation(name: string): boolean {
+    return this.byName.get(name)?.scope?.state._tag === "Open"
   }
 
   numbersOf(name: string): Format.Event["numbers"] {

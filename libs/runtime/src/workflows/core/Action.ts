@@ -39,7 +39,7 @@ export type Action =
   /** Stores that the run is undoing, and interrupts its children if it is interrupted. The answer is `Marked`. */
   | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined; readonly hasUnseen: boolean }
   /** See `Unseen.ts` for these two. The answer to the first is `UnseenTried`. */
-  | { readonly _tag: "TryUnseen"; readonly keys: ReadonlyArray<string> }
+  | { readonly _tag: "TryUnseen"; readonly steps: ReadonlyArray<Step> }
   | { readonly _tag: "Compensate"; readonly step: Step }
   /** Ends the body, and runs its finalizers. The answer is `FinalizersEnded`. */
   | { readonly _tag: "Finalize"; readonly ending: Ending }
@@ -52,7 +52,7 @@ export type Action =
 export type Idle =
   /** It waits for a time or a message. */
   | { readonly _tag: "Waiting" }
-  /** It waits for its body, which is busy with something that is no step. `isStopping`: it should end. */
+  /** It waits for its body, which is busy with something that is no step. `isStopping`: it may be cut off. */
   | { readonly _tag: "Busy"; readonly isStopping: boolean }
   /** Its code does not fit its journal, unless a busy branch of the body still asks for the missing step. */
   | { readonly _tag: "Mismatch"; readonly reason: string }

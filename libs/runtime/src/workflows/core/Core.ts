@@ -24,6 +24,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
 import * as Suspects from "./Suspects.ts"
+import * as Unseen from "./Unseen.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
 
@@ -63,7 +64,11 @@ const dispatch = (state: State, input: Input): void => {
     case "Mark":
       return onMark(state, input.marker)
     case "Rest":
-      return onRest(state)
+      return onRest(state, input.isInGap === true)
+    case "LateCompensation":
+      return Unseen.onLateCompensation(state, input.total, input.isAlone)
+    case "Ordered":
+      return state.note({ ...Format.orderStep, startedAt: state.now, order: input.order })
     case "BodyEnded":
       return phase._tag === "Running" || phase._tag === "Stopping" ? Ending.onBodyEnded(state, input.end) : undefined
     case "FinalizersEnded":
@@ -100,19 +105,20 @@ const dispatch = (state: State, input: Input): void => {
   }
 }
 
-const onRest = (state: State): void => {
+const onRest = (state: State, isInGap: boolean): void => {
   const { journal, phase, steps } = state
   Starting.clearDoubts(state)
   if (phase._tag === "Running" || phase._tag === "Undoing") {
     if (Following.follow(state)) Following.rest(state)
   } else if (phase._tag === "Stopping") {
+    if (isInGap && steps.ready.length > 0) return Following.idle(state, { _tag: "Busy", isStopping: false })
     const isSettled = Following.follow(state)
     // Effect's `interruptUnsafe` does not wait for the steps that work.
     const isCutOff = journal.events.has(Format.control.interruptNow) && state.phase === phase &&
       steps.ready.length + steps.in.storing.size === 0 && state.cursor.missing(false) === undefined &&
       !state.actions.some(({ _tag }) => _tag === "Deliver" || _tag === "Compensate")
     if (isCutOff) Ending.finalize(state, phase.end)
-    else if (isSettled) Ending.settle(state, phase)
+    else if (isSettled) Ending.settle(state, phase, isInGap)
   }
   if (state.phase._tag !== "Draining" || steps.isWorking) return
   const { outcome } = state.phase

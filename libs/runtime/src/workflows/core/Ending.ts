@@ -136,7 +136,7 @@ export const onJudged = (
 }
 
 /** A run that stops has all results, and no step works. */
-export const settle = (state: State, { end }: In<"Stopping">): void => {
+export const settle = (state: State, { end }: In<"Stopping">, isInGap: boolean): void => {
   const { journal, steps } = state
   if (steps.in.paused.size > 0 || steps.in.waiting.values().some(mustEnd)) return Following.rest(state)
   if (end !== undefined) return finalize(state, end)
@@ -147,26 +147,29 @@ export const settle = (state: State, { end }: In<"Stopping">): void => {
     .sort((one, other) => one.entry.position! - other.entry.position!)
   const success = held.find(({ entry }) => entry.exit?._tag === "Success")
   const next = success ?? (journal.isInterrupted ? undefined : held[0])
-  if (next !== undefined) Results.deliver(state, next)
-  else if (steps.isAwaited) finalize(state, undefined)
-  else Following.idle(state, { _tag: "Busy", isStopping: true })
+  if (next === undefined && !steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
+  else if (isInGap) Following.idle(state, { _tag: "Busy", isStopping: false })
+  else if (next !== undefined) Results.deliver(state, next)
+  else finalize(state, undefined)
 }
 
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  const marking = state.phase = { _tag: "Marking", ending, hasUnseen: false }
-  if (ending._tag === "Success" || ending._tag === "Continue") return onMarked(state, marking)
-  const keys = Unseen.candidates(state)
-  if (keys.length === 0) return mark(state, marking)
+  const isUndone = ending._tag !== "Success" && ending._tag !== "Continue"
+  const hasUnseen = isUndone && !state.journal.isUndoing && Unseen.lacksLateOnes(state)
+  const marking = state.phase = { _tag: "Marking", ending, hasUnseen }
+  if (!isUndone) return onMarked(state, marking)
+  const candidates = Unseen.candidates(state)
+  if (candidates.length === 0) return mark(state, marking)
   // After `interruptUnsafe`, steps may still work. They would keep the body and its locks beside the trial.
   for (const step of [...state.steps.in.working]) Starting.cut(state, step)
-  state.act({ _tag: "TryUnseen", keys })
+  state.act({ _tag: "TryUnseen", steps: candidates })
 }
 
 export const onUnseenTried = (state: State, marking: In<"Marking">, counts: ReadonlyMap<string, number>): void => {
   Unseen.record(state, counts)
-  mark(state, state.phase = { ...marking, hasUnseen: counts.size > 0 })
+  mark(state, state.phase = { ...marking, hasUnseen: marking.hasUnseen || counts.size > 0 })
 }
 
 const mark = (state: State, marking: In<"Marking">): void => {

@@ -26,7 +26,15 @@ export type Input =
   /** It has asked `since`, and the journal has no answer yet. */
   | { readonly _tag: "Mark"; readonly marker: string }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
-  | { readonly _tag: "Rest" }
+  | {
+    readonly _tag: "Rest"
+    /** In a run that stops: a branch waits for a lock or a promise, and may then add a compensation. */
+    readonly isInGap?: boolean
+  }
+  /** It adds a compensation after such a wait. `total` counts those. `isAlone`: it has no other branch. */
+  | { readonly _tag: "LateCompensation"; readonly total: number; readonly isAlone: boolean }
+  /** Its compensations have this order, which a replay may not repeat by itself. */
+  | { readonly _tag: "Ordered"; readonly order: ReadonlyArray<number> }
   /** The `Drop`s that its end causes come before, without a `Rest` between. */
   | { readonly _tag: "BodyEnded"; readonly end: BodyEnd }
   | { readonly _tag: "FinalizersEnded"; readonly hasFailed: boolean }

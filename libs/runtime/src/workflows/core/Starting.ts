@@ -6,7 +6,7 @@ import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
-import { Step } from "./Step.ts"
+import { isJob, Step } from "./Step.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
 
@@ -93,7 +93,7 @@ export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   step.hasLost = hasLost
   step.isProtected = false
   state.dropped.add(step)
-  if (step.request.wait === undefined && !step.isRepeat) state.unseen.add(key)
+  if ((step.request.wait === undefined || isJob(step.request)) && !step.isRepeat) state.unseen.set(key, step)
 }
 
 export const onStop = (state: State, key: string): void => {

@@ -39,8 +39,10 @@ export class State {
   askedBeforeNewest = 0
   /** The steps that it has stopped waiting for since `newest`, and that have left `dropped`. */
   readonly losers: Array<Step> = []
-  /** The keys of all steps that it has stopped waiting for, and whose results it has not got. */
-  readonly unseen: Set<string> = new Set()
+  /** By their keys: all steps that it has stopped waiting for, and whose results it has not got. */
+  readonly unseen: Map<string, Step> = new Map()
+  /** The compensations that it has added behind a lock or a promise. */
+  lateCompensations = 0
   /** The steps that it has asked for, and whose results are only for their compensations. */
   readonly uncompensated: Array<Step> = []
   /** The keys of the waits whose events the body has got. */

@@ -76,6 +76,15 @@ export const mustEnd = ({ request }: Step): boolean => request.wait === undefine
 export const runsWhileStopping = ({ isAlwaysWanted, kind }: Request): boolean =>
   kind === "read" || (kind === "send" && isAlwaysWanted === true)
 
+/** The wait for a job of a durable queue. */
+export const isJob = ({ kind, name }: Request): boolean => kind === "event" && name.startsWith(Format.jobPrefix)
+
+/** It has an effect, and no undo of its own. */
+export const mayNeedCompensation = (request: Request): boolean =>
+  request.wait === undefined
+    ? request.kind !== "read" && !(request.kind === "step" && request.outlastsBody)
+    : isJob(request)
+
 /** Mutable, owned by the core. */
 export class Step {
   readonly request: Request

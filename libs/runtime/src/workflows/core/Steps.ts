@@ -25,7 +25,11 @@ export class Steps {
 
   /** Whether the body waits for a step. A timeout does not count, because it may be that of any other work. */
   get isAwaited(): boolean {
-    return this.open.values().some(({ isAwaited, request }) => isAwaited && request.wait?.isTimeout !== true)
+    return this.awaitsSome(() => true)
+  }
+
+  awaitsSome(isMeant: (step: Step) => boolean): boolean {
+    return this.open.values().some((step) => step.isAwaited && step.request.wait?.isTimeout !== true && isMeant(step))
   }
 
   move(step: Step, state: StepState): void {

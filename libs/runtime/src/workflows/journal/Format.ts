@@ -48,6 +48,10 @@ export interface Entry {
   readonly stopsAfter?: number | undefined
   /** The body has gone on without this result. For the undoing, its fiber gets it, and stops after so many compensations. */
   readonly compensations?: number | undefined
+  /** Before the next result, the body has added so many compensations behind locks or promises. See `body/Debts.ts`. */
+  readonly lateCompensations?: number | undefined
+  /** Of `orderStep`. See `body/Order.ts`. */
+  readonly order?: ReadonlyArray<number> | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */
@@ -265,6 +269,9 @@ export const droppedPrefix = "dkv/Dropped/"
 export const timerPrefix = "timer of "
 /** The names of the events that decide a `DurableDeferred.raceAll`. */
 export const racePrefix = "raceAll/"
+
+/** The names of Effect's durable queues begin like this, and so do the events with the results of their jobs. */
+export const jobPrefix = "DurableQueue/"
 export const isRace = (name: string): boolean => name.startsWith(racePrefix)
 /** The step that has the generated fields of a payload. */
 export const payloadStep = { kind: "read", name: "payload" } as const
@@ -369,3 +376,6 @@ export const statusOf = (result: Result | undefined, head: Head | undefined): St
   if (result._tag === "Suspended") return head?.status === "paused" ? "paused" : "suspended"
   return result.exit._tag === "Success" ? "completed" : "failed"
 }
+
+/** It has the order of the compensations, if a lock or a promise may change that. */
+export const orderStep: Entry = memo("order", 0, {})

@@ -460,6 +460,8 @@ export class Run {
     return {
       isCrowded: this.place.isCrowded,
       patienceMillis: Math.min(this.hasStrayed ? Infinity : Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
+      // A new replay gets past a promise that has hung once. One that is only slow needs more time.
+      replayMillis: Limits.briefMillis * (1 + this.blocks),
       stayMillis: this.hasStrayed ? Limits.briefMillis : 0,
       ...Recording.of(loaded, onResult)
     }

@@ -61,6 +61,10 @@ export class Leaving {
   leave(): "cache" | "drop" | "stay" {
     const { body, dependencies: { isCrowded } } = this
     if (body.driver?.isBusy() === true || (body.timers > 0 && (this.mayBeBusy || !isCrowded()))) return "stay"
+    // The next result could overtake this gap in the replay.
+    if (body.gaps.mayEnd(({ isUncompensated }) => isUncompensated, true) && body.patience.lasts(Limits.slowMillis)) {
+      return "stay"
+    }
     this.hasTimer = body.timers > 0
     this.isKeptBusy = this.mayBeBusy
     if (body.driver?.hasOutsideWork === true) body.driver.warn(outsideWork)

@@ -16,6 +16,7 @@ import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as OpenSteps from "../journal/OpenSteps.ts"
 import { Alarm } from "./Alarm.ts"
+import * as Doubts from "./Doubts.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import { type Answers, Questions } from "./Questions.ts"
@@ -48,12 +49,17 @@ export interface Owner {
   readonly isCrowded: () => boolean
   /** How long a busy branch may take to ask for a recorded step, before the run is blocked. */
   readonly patienceMillis: number
+  /** The same for the whole body of a run that stops. */
+  readonly replayMillis: number
   /** A run that only waits stays at least so long. */
   readonly stayMillis: number
 }
 
 /** With `Asleep`, the pass has not ended. It does nothing until it runs again. */
 export type End = Outcome | { readonly _tag: "Asleep" }
+
+const lacksCompensation = "goes on without a compensation that its body has once added after a lock or a promise. " +
+  "Unless new code has removed that compensation, move the wait into a step"
 
 /** Mutable. */
 export class Pass {
@@ -136,6 +142,7 @@ export class Pass {
     if (this.hasEndedBody && input._tag === "Close") this.abandon({ _tag: "Again" })
     if (this.state.phase._tag === "Over" || (this.awake === undefined && input._tag === "Rest")) return
     try {
+      if (input._tag === "Rest" && this.waitForDebt()) return this.state.isClosing ? this.input(again) : undefined
       this.step(this.leaving.filter(input))
     } catch (error) {
       this.abandon({
@@ -150,6 +157,21 @@ export class Pass {
     this.questions.stop()
     this.endBody(outcome)
     this.pause(outcome)
+  }
+
+  /** Returns true while the body must get no result. */
+  private waitForDebt(): boolean {
+    const debt = this.body.debts.check()
+    if (debt === "overdue") {
+      const text = `the replay of ${Format.titleOf(this.state.journal.start!)} ${lacksCompensation}`
+      Effect.runForkWith(this.dependencies.context)(Effect.logWarning(text))
+    }
+    return debt === "open"
+  }
+
+  private reportGaps(): void {
+    const steps = this.body.gaps.unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
+    if (steps.length > 0) Effect.runForkWith(this.dependencies.context)(Doubts.report(this.state.journal, "gap", steps))
   }
 
   private endBody(outcome: Outcome): void {
@@ -253,6 +275,7 @@ export class Pass {
         return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
         this.progress()
+        if (action.ending._tag !== "Success" && action.ending._tag !== "Continue") this.reportGaps()
         return body.finalize(action.ending)
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`
@@ -270,7 +293,7 @@ export class Pass {
     }
   }
 
-  private onIdle(idle: Idle, { onWork, patienceMillis, stayMillis }: Owner): void {
+  private onIdle(idle: Idle, { onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
     const { body: { timers }, leaving, state } = this
     // A short timer may move the body on.
     const timerMillis = timers > 0 ? Limits.briefMillis : 0
@@ -281,8 +304,11 @@ export class Pass {
       if (state.isBeyondJournal) onWork(state.now)
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
       else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.cutOff()
-      else if (state.phase._tag === "Stopping" && this.isQuiet(Limits.briefMillis + timerMillis)) {
-        this.warn(`cannot be undone yet, because ${hanging}`)
+      else if (
+        state.phase._tag === "Stopping" && state.cursor.missing(false) !== undefined &&
+        this.isQuiet(replayMillis + timerMillis)
+      ) {
+        this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: `it cannot be undone, because ${hanging}` } })
       }
     } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()

@@ -79,8 +79,9 @@ export class Questions {
       }
       case "TryUnseen": {
         const lead = new Lead(state)
-        const trial = Unseen.compensations(dependencies, body, action.keys, lead)
-        return this.ask(this.beside(nameOf(action.keys), lead, trial), (counts) => ({ _tag: "UnseenTried", counts }))
+        const trial = Unseen.compensations(dependencies, body, action.steps, lead)
+        const name = nameOf(action.steps.map(({ key }) => key))
+        return this.ask(this.beside(name, lead, trial), (counts) => ({ _tag: "UnseenTried", counts }))
       }
     }
   }

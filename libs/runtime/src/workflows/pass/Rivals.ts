@@ -1,5 +1,6 @@
 /** The trial after a failure: which of the steps beside it have lost a race, and which may still lead to a compensation. */
-import { Effect } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Clock, Effect } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Warnings from "../../base/Warnings.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
@@ -7,6 +8,7 @@ import type { Action } from "../core/Action.ts"
 import type { Judgement } from "../core/Input.ts"
 import { runsWhileStopping, type Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
+import * as Doubts from "./Doubts.ts"
 import { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
@@ -61,11 +63,17 @@ const trial = Effect.fnUntraced(
     lead: Lead,
     { beside, cause, mayCutOff, mayHaveRivals }: Question
   ): Effect.fn.Return<Judgement> {
+    const clock = yield* Clock.Clock
+    /** All gaps share one time. */
+    let endAt: number | undefined
+    const gapMillis = (): number => (endAt ??= Monotonic.millis(clock) + Limits.slowMillis) - Monotonic.millis(clock)
+    let doubts: ReadonlyArray<Step> = []
     /** `verdict` is asked after each of these steps. */
     const replay = (
       samples: Samples,
       keys: ReadonlyArray<string>,
-      verdict: (round: Round<boolean>, before: number) => boolean
+      verdict: (round: Round<boolean>, before: number) => boolean,
+      followsGaps = true
     ) => {
       const round = new Round<boolean>(dependencies, failed.state.journal, samples, lead)
       const { body: { finalizers }, pretended, state: { steps } } = round
@@ -74,13 +82,18 @@ const trial = Effect.fnUntraced(
         if (verdict(round, before)) return true
         if (round.blocked !== undefined || round.end !== undefined) return false
         if (round.catchUp() || round.deliverNext(({ key }) => key !== cause && !beside.has(key))) return undefined
+        const next = steps.open.values().find(({ isAwaited, key }) => isAwaited && keys.includes(key))
+        if (followsGaps && (next === undefined || pretended.size >= keys.length)) {
+          const mayHoldLock = steps.awaitsSome(({ key }) => key !== cause)
+          if (round.awaitsGap(({ step }) => pretended.has(step.key), gapMillis(), mayHoldLock)) return undefined
+          doubts = round.body.gaps.unfinished.flatMap(({ step }) => pretended.has(step.key) ? step : [])
+        }
         if (pretended.size >= keys.length) {
           const further = steps.in.new.values().find((step) => !beside.has(step.key) && stillRuns(step))
           if (further !== undefined && pretended.size < keys.length + Limits.lateReadsMax) return round.pretend(further)
           // In a trial, a read goes on to the store.
           return [...pretended].at(-1)?.startsWith("read/") === true ? undefined : false
         }
-        const next = steps.open.values().find(({ isAwaited, key }) => isAwaited && keys.includes(key))
         if (next !== undefined) before = Math.min(before, finalizers.compensations)
         return next && round.pretend(next)
       }
@@ -103,7 +116,7 @@ const trial = Effect.fnUntraced(
     const candidates = isAlone ? beside : losers.length <= Limits.rivalsMax ? losers : []
     const rivals = new Set(yield* Effect.filter(candidates, isRival))
     const isCompensated = mayHaveRivals && compensations > 0 && rivals.size < beside.size &&
-      (yield* replay(new Samples(), [...beside], (_, before) => compensations > before))
+      (yield* replay(new Samples(), [...beside], (_, before) => compensations > before, false))
     const others = [...beside.difference(rivals)]
     if (others.length === 0) return { rivals, mayCompensate: true }
     const waiting = { rivals, isCompensated, mayCompensate: true }
@@ -112,8 +125,10 @@ const trial = Effect.fnUntraced(
     // If the body refuses a sample, the real result may still lead to a compensation.
     const compensates = (round: Round<boolean>, before: number): boolean =>
       round.blocked !== undefined || adds(round, before) || (samples.hasChosen && round.end?._tag === "Failure")
-    do if (yield* replay(samples, others, compensates)) return waiting
-    while (samples.next(false))
+    // Each sample would repeat the same slow promise.
+    if (yield* replay(samples, others, compensates)) return waiting
+    while (samples.next(false)) if (yield* replay(samples, others, compensates, false)) return waiting
+    yield* Doubts.report(failed.state.journal, "gap", doubts)
     return { rivals, mayCompensate: false }
   }
 )

@@ -3,6 +3,7 @@ import { Context, Effect, type Fiber, References } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Changes from "../../storage/Changes.ts"
 import { Body, type Dependencies } from "../body/Body.ts"
+import type { Trail } from "../body/Gaps.ts"
 import * as Core from "../core/Core.ts"
 import { isNamedSleep } from "../core/Cursor.ts"
 import type { Input, Progress } from "../core/Input.ts"
@@ -42,11 +43,14 @@ export class Round<A> {
   /** The mismatch before the first sample. What follows a sample would mislead. */
   private first: string | undefined
   private onRest: () => void = () => {}
-  /** Until the replay has caught up with it. */
-  private lead: Lead | undefined
+  private readonly lead: Lead | undefined
+  /** Whether the replay has caught up with its lead. */
+  private hasArrived: boolean
+  private isWaiting = false
 
   constructor(dependencies: Dependencies, journal: Journal, samples: Samples, lead: Lead | undefined) {
     this.lead = lead
+    this.hasArrived = lead === undefined
     // Writes and messages go to a transaction that never commits.
     const context = this.context = dependencies.context.pipe(
       Context.add(Changes.Current, new Changes.Changes()),
@@ -75,12 +79,13 @@ export class Round<A> {
     return Effect.callback<A>((resume) => {
       this.onRest = () => {
         const { results } = body
-        if (this.lead !== undefined) this.lead.straggler = undefined
-        const answer = decide()
+        this.isWaiting = body.debts.check() === "open"
+        if (this.lead !== undefined) this.lead.straggler = this.isWaiting ? state : undefined
+        const answer = this.isWaiting ? undefined : decide()
         stuck?.interruptUnsafe()
         if (answer !== undefined) return resume(Effect.succeed(answer))
         const isBusy = body.results > results || body.timers + body.reads > 0 || !state.steps.isAwaited
-        if (isBusy || this.lead !== undefined) return
+        if (isBusy || this.isWaiting || !this.hasArrived) return
         stuck = Effect.runForkWith(context)(Effect.map(whenStuck, (answer) => resume(Effect.succeed(answer))))
       }
       body.fibers.poke()
@@ -93,11 +98,17 @@ export class Round<A> {
   /** Gives the body the next result on the way to its lead. Returns false once it has arrived. */
   catchUp(): boolean {
     const { lead, state } = this
-    if (lead === undefined) return false
+    if (lead === undefined || this.hasArrived) return false
     if (this.deliverNext((step) => lead.isDue(state, step))) return true
     if (lead.isAheadOf(state)) lead.straggler = state
-    else this.lead = undefined
-    return this.lead !== undefined
+    else this.hasArrived = true
+    return !this.hasArrived
+  }
+
+  /** Whether one of these trails is in a gap that may end by itself, within this time after the last result. */
+  awaitsGap(isMeant: (trail: Trail) => boolean, millis: number, mayHoldLock = false): boolean {
+    const { gaps, patience } = this.body
+    return this.isWaiting = millis > 0 && gaps.mayEnd(isMeant, mayHoldLock) && patience.lasts(millis)
   }
 
   /** Gives the body a recorded result, if possible the next one of the journal. */

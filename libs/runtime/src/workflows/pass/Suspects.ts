@@ -42,8 +42,15 @@ export const judge = Effect.fnUntraced(
     const live = body.overtaking!
     const twins = new Twins(live)
     const round = new Round<Verdict>(dependencies, inTrueOrder(journal, live), new Samples(), lead)
+    const cause = Format.keyOf(live.cause)
     const decide = (): Verdict | undefined => {
-      const goesOn = (round.blocked ?? round.end) === undefined && (round.catchUp() || round.deliverNext(() => true))
+      const isOpen = (round.blocked ?? round.end) === undefined
+      // The cause has once ended the body before the next result came, also through a gap.
+      const isUndecided = isOpen && round.state.last?.key === cause && !twins.hasSpared
+      if (isUndecided && round.awaitsGap(({ step }) => step.key === cause, Infinity)) {
+        return void (lead.straggler = round.state)
+      }
+      const goesOn = isOpen && (round.catchUp() || round.deliverNext(() => true))
       return goesOn ? undefined : verdictOf(journal, live, twins, round.state.cursor.taken)
     }
     round.body.fibers.tree = new Tree(twins)
@@ -102,6 +109,10 @@ class Twins implements Observer {
 
   constructor(live: Overtaking) {
     this.live = live
+  }
+
+  get hasSpared(): boolean {
+    return this.spared!.size > 0
   }
 
   onRun(node: Node, isNew: boolean): void {

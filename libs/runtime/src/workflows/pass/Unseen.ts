@@ -1,11 +1,14 @@
 /** The trial before the undoing: which compensations follow from the results that the body has never got. */
-import { Effect } from "effect"
+import { Monotonic } from "@dkv/protocol"
+import { Clock, Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
-import type { Step } from "../core/Step.ts"
+import type { Trail } from "../body/Gaps.ts"
+import { mayNeedCompensation, type Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
+import * as Doubts from "./Doubts.ts"
 import type { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
@@ -28,12 +31,12 @@ interface Subject {
 export const compensations = Effect.fnUntraced(function*(
   dependencies: Dependencies,
   { state: { journal }, style }: Body,
-  keys: ReadonlyArray<string>,
+  candidates: ReadonlyArray<Step>,
   lead: Lead
 ): Effect.fn.Return<Counts> {
   const subject = { dependencies, journal, lead }
   // The branches of an async function are never interrupted.
-  const found = yield* count(subject, new Set(style === "async" ? [] : keys))
+  const found = yield* count(subject, style === "async" ? [] : candidates)
   if (found.size === 0) return found
   const usual = yield* courseOf(subject, new Map())
   const fit = (counts: Counts): Effect.Effect<boolean> =>
@@ -55,18 +58,41 @@ export const compensations = Effect.fnUntraced(function*(
 })
 
 /** Gives each step its result as soon as it is asked for. Only the waiting fiber counts, because the body has interrupted that one. */
-const count = Effect.fnUntraced(function*(subject: Subject, left: Set<string>) {
+const count = Effect.fnUntraced(function*(subject: Subject, candidates: ReadonlyArray<Step>) {
+  const { journal } = subject
+  const clock = yield* Clock.Clock
   const counts = new Map<string, number>()
+  const doubts = new Map(candidates.map((step) => [step.key, step]))
+  const isLate = ({ key }: Step): boolean => journal.entries.get(key)?.exit !== undefined
+  const isOpen = (step: Step): boolean => !isLate(step)
+  const reachable = candidates.filter(({ entry }) => !entry.isOptional)
+  // An open one gets a sample, which can only spare it a line in the log.
+  const left = new Set(
+    [...reachable.filter(isLate), ...reachable.filter(isOpen).slice(0, Limits.trialsMax)].map(({ key }) => key)
+  )
+  /** All gaps share one time. */
+  let endAt: number | undefined
+  /** Returns false while the trail is in a gap. */
+  const settle = (round: Round<boolean | undefined>, trail: Trail): boolean => {
+    const { compensations, hasProtectedStep, isInherited, step } = trail
+    const isUnfinished = compensations === 0 && !isInherited && round.body.gaps.unfinished.includes(trail)
+    if (isUnfinished && isLate(step) && mayNeedCompensation(step.request)) {
+      endAt ??= Monotonic.millis(clock) + Limits.slowMillis
+      if (round.awaitsGap((each) => each === trail, endAt - Monotonic.millis(clock))) return false
+    }
+    if (compensations > 0 && !isInherited && isLate(step)) counts.set(step.key, compensations)
+    if (counts.has(step.key) || (compensations === 0 && !isUnfinished && !hasProtectedStep)) doubts.delete(step.key)
+    return true
+  }
   /** Such a result may win a race, so a replay ends after the first steps that it finds. */
-  const findSome = replay(subject, (round) => {
+  const findSome = replay<boolean>(subject, (round) => {
     const { body, state: { steps } } = round
     const isDue = ({ key }: Step): boolean => left.has(key) && body.waiters.get(key)?.size === 1
     let due: ReadonlyArray<Step> = []
     let last: Step | undefined
     return () => {
-      const added = body.fibers.branch?.ownCompensations ?? 0
       if (last === undefined) due = steps.open.values().filter(isDue).toArray()
-      else if (added > 0) counts.set(last.key, added)
+      else if (!settle(round, body.trail!)) return undefined
       const next = due.find(isDue)
       if (next !== undefined) {
         left.delete(next.key)
@@ -77,6 +103,8 @@ const count = Effect.fnUntraced(function*(subject: Subject, left: Set<string>) {
     }
   })
   while (left.size > 0 && (yield* findSome)) continue
+  yield* Doubts.report(journal, "late", doubts.values().filter(isLate))
+  yield* Doubts.report(journal, "open", doubts.values().filter(isOpen))
   return counts
 })
 
@@ -101,13 +129,17 @@ const courseOf = (
       return void body.compensate(due, counts.get(due.key)!)
     }
     const end = round.blocked ?? round.end?._tag
-    const hasEnded = end !== undefined || steps.in.new.values().some(({ key }) => usual?.asked.has(key) === false)
+    const hasEnded = end !== undefined ||
+      steps.in.new.values().some(({ key }) => isNoTimer(key) && usual?.asked.has(key) === false)
     if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
       return undefined
     }
     const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
-    return { asked: new Set(cursor.taken), others, end }
+    return { asked: new Set(cursor.taken.values().filter(isNoTimer)), others, end }
   })
+
+/** A gap may have a timeout. */
+const isNoTimer = (key: string): boolean => !key.startsWith(Format.keyOf({ kind: "sleep", name: Format.timerPrefix }))
 
 /** Undefined if the body does not come to an answer. */
 const replay = <A>(

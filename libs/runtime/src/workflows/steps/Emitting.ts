@@ -27,12 +27,17 @@ export interface Definition extends Waits.Event {
   readonly idempotencyKey?: string | undefined
 }
 
+const inRace = "has added a compensation within DurableDeferred.raceAll. " +
+  "A replay skips that race, and loses the compensation: use Effect.race"
+
 /** An event that repeats may die with `ActorError`. */
 export const send = Effect.fnUntraced(
   function*(parts: Parts, address: Address, definition: Definition, { exit, name }: Format.Event) {
     const { executionId, workflowName } = Format.referenceOf(address)
     const repeats = Waits.repeats(definition)
-    const numbers = (yield* Effect.service(Current))?.races?.numbersOf(name)
+    const { races, state } = (yield* Effect.service(Current)) ?? {}
+    const numbers = races?.numbersOf(name)
+    if (races?.hasCompensation(name)) yield* Effect.logWarning(`${Format.titleOf(state!.journal.start!)} ${inRace}`)
     const signal = (warns: boolean) =>
       persistently("send an event to a workflow")(
         Requests.signal(parts, address, { name, exit, numbers }, address, warns)

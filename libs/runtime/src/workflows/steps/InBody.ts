@@ -8,6 +8,7 @@ import * as Task from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
 import { digestOf } from "../core/Payloads.ts"
 import * as Exits from "../journal/Exits.ts"
+import { jobPrefix } from "../journal/Format.ts"
 
 export const inRun = <A, E, R>(use: (body: Body) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
@@ -154,7 +155,7 @@ export const offer = <E extends { readonly message: string }>(
   Effect.withFiber((fiber) => {
     const body = fiber.getRef(Current)
     const name = `${queue}/${id}`
-    if (body === undefined || !queue.startsWith("DurableQueue/")) {
+    if (body === undefined || !queue.startsWith(jobPrefix)) {
       return body?.isTrial === true ? Effect.void : add(false)
     }
     const unlessAnswered = Effect.suspend(() => body.state.journal.events.has(name) ? Effect.void : add(true))

@@ -88,8 +88,11 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
       return Effect.as(Effect.forkChild(Effect.ignore(inner(op.body)), { startImmediately: true }), [])
     case "compensated": {
       const work = op.isForked ? Effect.raceFirst(inner([op.work]), Effect.never) : inner([op.work])
+      const checked = op.isChecked
+        ? Effect.filterOrFail(work, ([value]) => value!.endsWith("=ok"), () => failure)
+        : work
       return Workflow.withCompensation(
-        op.isChecked ? Effect.filterOrFail(work, ([value]) => value!.endsWith("=ok"), () => failure) : work,
+        op.hasGap ? Effect.tap(checked, Effect.promise(() => body.probe.host.recorder.delay(5))) : checked,
         () => Effect.ignore(inner(op.compensation, { ...place, isUndo: true }))
       )
     }

@@ -344,7 +344,8 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
         work: work as Any<Step>,
         compensation,
         isChecked: flag(50),
-        isForked: flag(50)
+        isForked: flag(50),
+        hasGap: flag(30)
       })
     }
     case "busy":

@@ -94,6 +94,7 @@ const options = [
   "inner",
   "isShared",
   "isChecked",
+  "hasGap",
   "isForked",
   "isLimited",
   "isInterruptible",

@@ -136,7 +136,8 @@ const statement = (op: Op, isAsync: boolean): Lines => {
       if (isAsync) return [...statement(op.work, true), ...around("run.undo(() => ", value(op.compensation, true), ")")]
       const forked = op.isForked ? `Effect.raceFirst(${leaf(op.work, false)}, Effect.never)` : leaf(op.work, false)
       const checked = op.isChecked ? `Effect.filterOrFail(${forked}, isReceipt)` : forked
-      return around(`yield* Workflow.withCompensation(${checked}, () => `, value(op.compensation, false), ")")
+      const audited = op.hasGap ? `Effect.tap(${checked}, Effect.promise(audit))` : checked
+      return around(`yield* Workflow.withCompensation(${audited}, () => `, value(op.compensation, false), ")")
     }
     case "label":
       return [`${isAsync ? "run" : "yield* Workflows"}.label({ stage: ${op.id} })`]

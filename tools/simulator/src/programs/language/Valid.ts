@@ -27,7 +27,8 @@ interface Place {
 
 export const program = (given: Program): Program => {
   const isBusy = allOps(given).some((op) => op.kind === "busy")
-  const hasFixedOrder = !isBusy && allOps(given).every((op) => changeOf(op) === undefined)
+  const hasGap = given.style === "effect" && allOps(given).some((op) => op.kind === "compensated" && op.hasGap)
+  const hasFixedOrder = !isBusy && !hasGap && allOps(given).every((op) => changeOf(op) === undefined)
   const scripts = given.scripts.map((script, run) => ({
     ...script,
     body: block(script.body, { program: given, run, around: [], hasFixedOrder, isBusy })
@@ -154,7 +155,9 @@ const operation = (op: Op, place: Place): Op => {
         work,
         compensation: block(op.compensation, within(op.kind)),
         isChecked: only(mayWrap, op.isChecked),
-        isForked: only(mayWrap, op.isForked)
+        isForked: only(mayWrap, op.isForked),
+        // The promise would decide a race. A step with an undo needs no compensation.
+        hasGap: only(mayWrap && work.undo === undefined && !isIn(place, "race", "any", "raceAll"), op.hasGap)
       }
     }
     default:

@@ -115,7 +115,7 @@ export class Facts {
   /** Whether a warning or an error has one of these names. That of a promise outside the steps reports no loss. */
   isReported(...names: ReadonlyArray<string | undefined>): boolean {
     return this.chronicle.log.some(({ text }) =>
-      !/outside of its steps|drops it at once|It is cut off there/.test(text) &&
+      !/outside of its steps|drops it at once|It is cut off there|without a compensation/.test(text) &&
       names.some((name) => name !== undefined && Names.isIn(text, name))
     )
   }

@@ -87,9 +87,21 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     )
   const isReplaced = run.mayHaveOtherRecord(inner[0]!) &&
     visits.flatMap(ancestorsOf).some(({ op }) => op.kind === "branch" && op.test.change === "added")
-  if (hasSucceeded && !hasEnded && !isKilled(run) && !isReplaced) {
+  if (hasSucceeded && !hasEnded && !isKilled(run) && !isReplaced && !isInterruptedInGap(run, visits)) {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
+}
+
+/** "If the program itself interrupts the branch, the log names the step." Source: `outside-steps.md`. */
+const isInterruptedInGap = (run: Facts, visits: ReadonlyArray<Visit>): boolean => {
+  const { address, op } = visits[0]!
+  if (op.kind !== "compensated" || !op.hasGap) return false
+  const failures = (pass: Visit["pass"]) => pass.visits.filter(({ ended }) => ended?.isOk === false)
+  const results = run.seen.filter(({ isUndo, parent }) => !isUndo && parent?.address === address)
+  return run.chronicle.log.some(({ text }) =>
+    text.includes("interrupted at a lock or a promise") && Names.isIn(text, run.key)
+  ) &&
+    results.some(({ ended, pass }) => failures(pass).some((failure) => failure.ended!.order > ended.order))
 }
 
 /** "If the run fails at once, the steps beside the failure end first." This holds for a healthy step that no race can cut off. */

@@ -1,0 +1,82 @@
+/**
+ * A replay _owes_ the compensations that the body has once added behind a gap:
+ *
+ *     In `all(withCompensation(tap(pay, audit), refund), cancel)`, `cancel` comes a day later. In a replay it overtakes `audit`.
+ *
+ * That matters only for the undoing. So a pass that lacks one leaves the undoing to the next, which waits for them between its results.
+ */
+import type { Scope } from "effect"
+import * as Limits from "../../base/Limits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Body } from "./Body.ts"
+import type { Trail } from "./Gaps.ts"
+import type { AnyFiber } from "./Tree.ts"
+
+/** Mutable. */
+export class Debts {
+  private readonly body: Body
+  /** The compensations that have followed a gap, and how many of them the next result waits for. */
+  private total = 0
+  private due = 0
+  /** The compensations that the last result still has to lead to, if the body has once gone on without it. */
+  private unseen: { readonly trail: Trail; readonly count: number } | undefined
+  /** What a wait has not brought. New code may have fewer compensations. */
+  private forgiven = 0
+  private hasRested = false
+
+  constructor(body: Body) {
+    this.body = body
+  }
+
+  onResult(trail: Trail, count: number | undefined): void {
+    const { isHeld, isInOrder, lateCompensations = 0 } = trail.step.entry
+    const isOwed = lateCompensations > 0 && !trail.step.isRepeat && this.body.state.journal.isUndoing &&
+      !this.body.isTrial
+    // A held result comes after others that have once followed it.
+    this.due = !isOwed ? 0 : isHeld && !isInOrder ? this.total + 1 : lateCompensations - this.forgiven
+    this.unseen = count === undefined ? undefined : { trail, count }
+    this.hasRested = false
+  }
+
+  onRest(): void {
+    this.hasRested = true
+  }
+
+  /** The scope for the next compensation of this fiber. */
+  scopeFor(fiber: AnyFiber): Scope.Closeable {
+    const { driver, fiber: first, finalizers, gaps, host, timers, waiters } = this.body
+    const trail = gaps.trailOf(fiber)
+    const { scope } = finalizers
+    if (trail?.step.entry.position !== undefined) finalizers.positions.set(scope, trail.step.entry.position)
+    if (trail?.scopes.at(-1) === scope) return scope
+    trail?.scopes.push(scope)
+    const isLate = trail?.hasGap === true || this.hasRested || driver?.hasOutsideWork === true
+    if (!isLate || (trail !== undefined && trail === this.unseen?.trail)) return scope
+    // No result can overtake a body that has only one branch.
+    const isAlone = waiters.size + timers === 0 && (driver !== undefined || fiber === first)
+    host.input({ _tag: "LateCompensation", total: ++this.total, isAlone })
+    return scope
+  }
+
+  /** Called before the finalizers run. */
+  keepOrder(): void {
+    const { finalizers, host, state: { journal } } = this.body
+    if (!journal.isUndoing) return
+    const stored = journal.entries.get(Format.keyOf(Format.orderStep))?.order
+    if (stored !== undefined) finalizers.restore(stored)
+    else if (this.total > 0 && finalizers.order.length > 1) host.input({ _tag: "Ordered", order: finalizers.order })
+  }
+
+  /** Whether the body must not get a result yet. It is `overdue` once. */
+  check(): "none" | "open" | "overdue" {
+    const { body: { driver, exit, gaps, patience, state: { phase } }, due, total, unseen } = this
+    if (total >= due && (unseen === undefined || unseen.trail.compensations >= unseen.count)) return "none"
+    const isOpen = exit === undefined && (phase._tag === "Running" || phase._tag === "Stopping") &&
+      (driver !== undefined || gaps.isOpen)
+    if (isOpen && patience.lasts(Limits.briefMillis)) return "open"
+    this.forgiven += Math.max(0, due - total)
+    this.due = 0
+    this.unseen = undefined
+    return isOpen ? "overdue" : "none"
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Follows each result through the fibers of a body. A _gap_ is a wait after a result, for something that is no step:
+ *
+ *     In `withCompensation(tap(pay, audit), refund)`, `audit` awaits a promise. An interrupt there would lose the refund.
+ *
+ * So dkv lets a gap end before it cuts off the body. If the program itself interrupts the branch, it may have a fallback or a retry
+ * with a refund of its own. dkv then adds nothing, and only reports the step.
+ *
+ * Source: Effect's `Supervisor`, "What a blocked fiber waits on".
+ */
+// @effect-diagnostics experimentalApiUsage:off
+import {
+  Context,
+  Effect,
+  Exit,
+  Fiber,
+  PartitionedSemaphore,
+  Pool,
+  PubSub,
+  Queue,
+  type Scheduler,
+  type Scope,
+  Semaphore,
+  Supervisor
+} from "effect"
+import { mayNeedCompensation, type Step } from "../core/Step.ts"
+import type { AnyFiber } from "./Tree.ts"
+
+/** Mutable. The way of one result, up to the next step. A fiber that ends leaves it to those that wait for that fiber. */
+export class Trail {
+  readonly step: Step
+  readonly scopes: Array<Scope.Scope> = []
+  hasGap = false
+  isInherited = false
+  /** It has led to a step of a finalizer, or of another uninterruptible part. */
+  hasProtectedStep = false
+
+  constructor(step: Step) {
+    this.step = step
+  }
+
+  /** Whether its step has succeeded, and nothing would undo it yet. */
+  get isUncompensated(): boolean {
+    return this.compensations === 0 && this.step.entry.exit?._tag === "Success" &&
+      mayNeedCompensation(this.step.request)
+  }
+
+  get compensations(): number {
+    return this.scopes.filter(({ state }) => state._tag === "Open").length
+  }
+}
+
+/** The waits of dkv itself. */
+export const forStep: { readonly blockedOn: object } = { blockedOn: {} }
+export const forTimer: { readonly blockedOn: object } = { blockedOn: {} }
+
+/** Stands for a wait without an object. */
+const outside = {}
+
+/** Mutable. */
+interface Watched {
+  parent: Watched | undefined
+  wait: object | undefined
+  trail: Trail | undefined
+  /** The trail of the gap that it has left last. Only its exit shows whether an interrupt was the reason. */
+  left: Trail | undefined
+  hasTimer: boolean
+}
+
+/** Mutable. */
+export class Gaps implements Supervisor.Supervisor {
+  private readonly scheduler: Scheduler.Scheduler
+  private readonly onChange: () => void
+  private readonly fibers = new WeakMap<AnyFiber, Watched>()
+  private readonly blocked = new Set<Watched>()
+  private readonly interrupted = new Set<Trail>()
+
+  /** The attempts of steps have another `scheduler`. `onChange` is called when a wait ends that is no step. */
+  constructor(scheduler: Scheduler.Scheduler, onChange: () => void) {
+    this.scheduler = scheduler
+    this.onChange = onChange
+  }
+
+  /** A supervisor of the program stays. */
+  provide(context: Context.Context<never>): Context.Context<never> {
+    const other = Context.get(context, Supervisor.Supervisor)
+    return Context.add(context, Supervisor.Supervisor, other === undefined ? this : Supervisor.combine(other, this))
+  }
+
+  /** Whether a fiber may go on without a result. */
+  get isOpen(): boolean {
+    return this.blocked.values().some((one) => this.gapOf(one).length > 0)
+  }
+
+  /** The trails whose fibers were interrupted in a gap, or are still in one. */
+  get unfinished(): ReadonlyArray<Trail> {
+    return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isInGap(one) ? one.trail! : [])]
+  }
+
+  /** Whether one of these trails is in a gap that may end by itself. A lock does not if another branch `mayHoldLock`. */
+  mayEnd(isMeant: (trail: Trail) => boolean, mayHoldLock: boolean): boolean {
+    const ends = (wait: object): boolean => isOutside(wait) || (isLock(wait) && !mayHoldLock)
+    return this.blocked.values().some((one) =>
+      one.trail !== undefined && isMeant(one.trail) && this.gapOf(one).some(ends)
+    )
+  }
+
+  trailOf(fiber: AnyFiber): Trail | undefined {
+    return this.fibers.get(fiber)?.trail
+  }
+
+  onResult(fiber: AnyFiber, trail: Trail): void {
+    const one = this.fibers.get(fiber)
+    if (one !== undefined) one.trail = trail
+  }
+
+  onAsk(fiber: AnyFiber, isProtected: boolean): void {
+    const one = this.fibers.get(fiber)
+    if (one === undefined) return
+    if (!isProtected) one.left = undefined
+    else if (one.trail?.isInherited === false) one.trail.hasProtectedStep = true
+    one.trail = undefined
+  }
+
+  /** A short timer waits on the real clock, and is no gap. */
+  onTimer(fiber: AnyFiber, isOpen: boolean): void {
+    const one = this.fibers.get(fiber)
+    if (one !== undefined) one.hasTimer = isOpen
+  }
+
+  onStart(fiber: AnyFiber, forker: AnyFiber | undefined): void {
+    if (fiber.cache.scheduler !== this.scheduler) return
+    const parent = forker && this.fibers.get(forker)
+    this.fibers.set(fiber, { parent, wait: undefined, trail: undefined, left: undefined, hasTimer: false })
+  }
+
+  onBlock(fiber: AnyFiber, blockedOn: object = outside): void {
+    const one = this.fibers.get(fiber)
+    if (one === undefined) return
+    const wait = one.wait = one.hasTimer ? forTimer.blockedOn : blockedOn
+    this.blocked.add(one)
+    if (isOfDkv(wait)) return
+    // A race starts its fibers without a parent.
+    for (const part of wait instanceof Set ? wait : []) {
+      const child = this.fibers.get(part as AnyFiber)
+      if (child !== undefined) child.parent = one
+    }
+    if (this.isInGap(one)) one.trail!.hasGap = true
+  }
+
+  onUnblock(fiber: AnyFiber): void {
+    const one = this.fibers.get(fiber)
+    if (one?.wait === undefined) return
+    const { wait } = one
+    if (!isOfDkv(wait)) {
+      if (this.isInGap(one)) one.left = one.trail
+      for (const part of partsOf(wait)) {
+        if (Fiber.isFiber(part) && part.pollUnsafe()) inherit(one, this.fibers.get(part))
+      }
+      this.onChange()
+    }
+    one.wait = undefined
+    this.blocked.delete(one)
+  }
+
+  onEnd(fiber: AnyFiber, exit: Exit.Exit<unknown, unknown>): void {
+    const one = this.fibers.get(fiber)
+    if (one === undefined) return
+    if (Exit.hasInterrupts(exit)) {
+      if (one.left !== undefined) this.interrupted.add(one.left)
+      one.trail = undefined
+    }
+    // A race takes the fiber out of its set before it goes on.
+    if (one.parent?.wait instanceof Set && one.parent.wait.has(fiber)) inherit(one.parent, one)
+  }
+
+  private isInGap(one: Watched): boolean {
+    return one.trail !== undefined && this.gapOf(one).length > 0
+  }
+
+  /** A fiber that also waits for a step is in no gap. One with a timeout is. */
+  private gapOf(one: Watched): ReadonlyArray<object> {
+    const waits = this.waitsOf(one)
+    return waits.has(forStep.blockedOn) ? [] : [...waits].filter(isGap)
+  }
+
+  /** What a fiber waits for, also through other fibers of the body. The search ends at the first step. */
+  private waitsOf(first: Watched): ReadonlySet<object> {
+    const waits = new Set<object>()
+    const seen = new Set([first])
+    for (const { wait } of seen) {
+      for (const part of wait === undefined ? [] : partsOf(wait)) {
+        const next = this.fibers.get(part as AnyFiber)
+        if (next === undefined) waits.add(part)
+        else if (next.wait === forStep.blockedOn) return waits.add(next.wait)
+        else seen.add(next)
+      }
+    }
+    return waits
+  }
+}
+
+const isOfDkv = (wait: object): boolean => wait === forStep.blockedOn || wait === forTimer.blockedOn
+
+const partsOf = (wait: object): Iterable<object> => wait instanceof Set || Array.isArray(wait) ? wait : [wait]
+
+/** I/O, a promise, or a fiber of other code. */
+const isOutside = (wait: object): boolean => wait === outside || Fiber.isFiber(wait)
+
+const isLock = (wait: object): boolean =>
+  Semaphore.isSemaphore(wait) || Pool.isPool(wait) || PartitionedSemaphore.isPartitionedSemaphore(wait)
+
+/** The fibers of each stream wait for their queues between two steps. */
+const isGap = (wait: object): boolean =>
+  !isOfDkv(wait) && wait !== Effect.never && !Queue.isQueue(wait) && !PubSub.isSubscription(wait)
+
+/** The timer of a timeout does not replace the trail of the work before it. */
+const inherit = (heir: Watched, ended: Watched | undefined): void => {
+  const trail = ended?.trail
+  if (trail === undefined || (trail.step.request.wait?.isTimeout === true && heir.trail !== undefined)) return
+  heir.trail = trail.compensations > 0 ? undefined : trail
+  trail.isInherited ||= heir.trail === trail
+}

@@ -1,0 +1,22 @@
+/** Names the work that an undone run may have left without its compensation. Each run gets its lines, because an operator has to find all. */
+import { Effect } from "effect"
+import * as Limits from "../../base/Limits.ts"
+import { mayNeedCompensation, type Step, titleOf } from "../core/Step.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+
+const advice = {
+  late: "Its result has come late: put withCompensation directly around it, and outside of DurableDeferred.raceAll",
+  gap: "Its branch was interrupted at a lock or a promise: put withCompensation before that wait",
+  open: "The run has not waited for its result: await it, or let it undo itself"
+} as const
+
+export const report = ({ start }: Journal, reason: keyof typeof advice, steps: Iterable<Step>): Effect.Effect<void> => {
+  const titles = [...new Set(steps)].filter(({ request }) => mayNeedCompensation(request)).map(titleOf)
+  if (titles.length === 0) return Effect.void
+  const more = titles.splice(Limits.batchMax).length
+  return Effect.logWarning(
+    `${Format.titleOf(start!)} may be undone without a compensation for ${titles.join(", ")}` +
+      `${more > 0 ? ` and ${more} more` : ""}. Check that, if such work has one. ${advice[reason]}`
+  )
+}
