@@ -69,14 +69,14 @@ for (const [name, make] of Object.entries(gaps)) {
       assert.isEmpty(flows.logged("without a compensation"))
     })
   }
-}
 
-test("an interrupt waits for a promise before a compensation", function*(flows) {
-  yield* deploy(flows, atOnce(pay(yield* promise), go))
-  yield* flows.start()
-  yield* Effect.delay(flows.repair(interrupt), 1000)
-  yield* ends(flows, "interrupted; pay,undo pay")
-})
+  test(`an interrupt waits for ${name} before a compensation`, function*(flows) {
+    yield* deploy(flows, atOnce(pay(yield* make), go))
+    yield* flows.start()
+    yield* Effect.delay(flows.repair(interrupt), 1000)
+    yield* ends(flows, "interrupted; pay,undo pay")
+  })
+}
 
 test("a branch that the program interrupts adds no compensation beside that of its fallback", function*(flows) {
   const orElse = () => compensated(Effect.succeed("fallback"))

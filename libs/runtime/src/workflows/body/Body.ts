@@ -338,7 +338,9 @@ export class Body {
     if (hasNext && (this.trail?.step.entry.position ?? 0) < from) return false
     const isMeant = (trail: Trail): boolean =>
       hasNext ? trail === this.trail : trail.isUncompensated && trail.step.entry.position! >= from
-    if (!this.gaps.mayEnd(isMeant, steps.awaitsSome(({ entry }) => !entry.isHeld))) return false
+    // A semaphore around steps is common, and must not delay each failure. An interrupt takes that time.
+    const mayHoldLock = (hasNext || !journal.isInterrupted) && steps.awaitsSome(({ entry }) => !entry.isHeld)
+    if (!this.gaps.mayEnd(isMeant, mayHoldLock)) return false
     this.isOverdue = !this.patience.lasts(Limits.slowMillis)
     return !this.isOverdue
   }
