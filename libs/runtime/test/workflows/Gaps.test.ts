@@ -103,6 +103,12 @@ test("a branch that fails after its promise costs no other one its compensation"
   yield* ends(flows, "failed: no; taxi,check,hotel,undo taxi,undo hotel")
 })
 
+test("nor does one whose promise has ended before the first failure", function*(flows) {
+  const failing = inOrder(atOnce(step("hotel", 4000), pay(yield* promise)), no)
+  yield* deploy(flows, atOnce(inOrder(compensated(act("taxi", 3000)), no), failing))
+  yield* ends(flows, "failed: no; pay,taxi,hotel,undo taxi,undo pay,undo hotel")
+})
+
 test("the loser of a race holds up no failure with its promise", function*(flows) {
   yield* deploy(flows, inOrder(Effect.race(Effect.tap(act("watch", 1e6), yield* promise), pay(Effect.void)), no))
   yield* ends(flows, "failed: no; pay,undo pay")

@@ -30,8 +30,10 @@ export class Debts {
 
   onResult(trail: Trail, count: number | undefined): void {
     const { isHeld, isInOrder, lateCompensations = 0 } = trail.step.entry
-    const isOwed = lateCompensations > 0 && !trail.step.isRepeat && this.body.state.journal.isUndoing &&
-      !this.body.isTrial
+    const { isTrial, overtaking, state: { journal } } = this.body
+    // A pass with a held failure decides where the branches stop, so it must take the same way as the undoing.
+    const isCareful = !isTrial && (journal.isUndoing || overtaking !== undefined)
+    const isOwed = isCareful && lateCompensations > 0 && !trail.step.isRepeat
     // A held result comes after others that have once followed it.
     this.due = !isOwed ? 0 : isHeld && !isInOrder ? this.total + 1 : lateCompensations - this.forgiven
     this.unseen = count === undefined ? undefined : { trail, count }
