@@ -109,6 +109,18 @@ test("nor does one whose promise has ended before the first failure", function*(
   yield* ends(flows, "failed: no; pay,taxi,hotel,undo taxi,undo pay,undo hotel")
 })
 
+test("nor does one whose promise fails after the result of another branch", function*(flows) {
+  const gap = yield* promise
+  yield* deploy(flows, atOnce(inOrder(act("check"), gap, no), step("mail", 1000), pay(gap, 5000)))
+  yield* ends(flows, "failed: no; check,mail,pay,undo pay,undo mail")
+})
+
+test("nor does one that holds a lock during its promise", function*(flows) {
+  const gap = Semaphore.makeUnsafe(1).withPermit(yield* promise)
+  yield* deploy(flows, atOnce(inOrder(act("check"), gap), refusal(1000), pay(gap, 5000)))
+  yield* ends(flows, "failed: no; check,pay,undo pay")
+})
+
 test("the loser of a race holds up no failure with its promise", function*(flows) {
   yield* deploy(flows, inOrder(Effect.race(Effect.tap(act("watch", 1e6), yield* promise), pay(Effect.void)), no))
   yield* ends(flows, "failed: no; pay,undo pay")

@@ -141,7 +141,14 @@ export class Body {
     }
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
     this.patience = new Patience(context, () => this.fibers.pokeLater())
-    this.gaps = new Gaps(this.fibers, () => this.patience.isInUse && this.fibers.pokeLater())
+    this.gaps = new Gaps(this.fibers, {
+      onChange: () => this.patience.isInUse && this.fibers.pokeLater(),
+      pauses: (fiber, { step }) => {
+        const isEarly = !this.isTrial && this.overtaking?.holdsBack(fiber, step.entry, this.debts.isOpen) === true
+        if (isEarly) this.fibers.pause(fiber)
+        return isEarly
+      }
+    })
     this.overtaking = Overtaking.of(this.state)
     this.fibers.tree = this.overtaking?.tree
     this.context = readings.provide(context, withSleep(readings.clock, (millis) => this.sleep(millis))).pipe(
@@ -210,6 +217,7 @@ export class Body {
       const hasBranch = mayWinRace || this.isTrial || phase === "Stopping"
       this.fibers.branch = hasBranch ? new Branch(this.finalizers.countFromNow(), entry.stopsAfter) : undefined
       this.follow(step, waiters)
+      if (entry.isHeld) this.fibers.resume()
       this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
     this.waiters.delete(key)
@@ -341,6 +349,8 @@ export class Body {
     // A semaphore around steps is common, and must not delay each failure. An interrupt takes that time.
     const mayHoldLock = (hasNext || !journal.isInterrupted) && steps.awaitsSome(({ entry }) => !entry.isHeld)
     if (!this.gaps.mayEnd(isMeant, mayHoldLock)) return false
+    // A fiber that pauses may hold the lock.
+    if (!this.gaps.mayEnd(isMeant, true)) this.fibers.resume()
     this.isOverdue = !this.patience.lasts(Limits.slowMillis)
     return !this.isOverdue
   }

@@ -28,6 +28,11 @@ export class Debts {
     this.body = body
   }
 
+  get isOpen(): boolean {
+    const { due, total, unseen } = this
+    return total < due || (unseen !== undefined && unseen.trail.compensations < unseen.count)
+  }
+
   onResult(trail: Trail, count: number | undefined): void {
     const { isHeld, isInOrder, lateCompensations = 0 } = trail.step.entry
     const { isTrial, overtaking, state: { journal } } = this.body
@@ -71,14 +76,14 @@ export class Debts {
 
   /** Whether the body must not get a result yet. It is `overdue` once. */
   check(): "none" | "open" | "overdue" {
-    const { body: { driver, exit, gaps, patience, state: { phase } }, due, total, unseen } = this
-    if (total >= due && (unseen === undefined || unseen.trail.compensations >= unseen.count)) return "none"
-    const isOpen = exit === undefined && (phase._tag === "Running" || phase._tag === "Stopping") &&
+    const { body: { driver, exit, gaps, patience, state: { phase } }, due, total } = this
+    if (!this.isOpen) return "none"
+    const mayCome = exit === undefined && (phase._tag === "Running" || phase._tag === "Stopping") &&
       (driver !== undefined || gaps.isOpen)
-    if (isOpen && patience.lasts(Limits.briefMillis)) return "open"
+    if (mayCome && patience.lasts(Limits.briefMillis)) return "open"
     this.forgiven += Math.max(0, due - total)
     this.due = 0
     this.unseen = undefined
-    return isOpen ? "overdue" : "none"
+    return mayCome ? "overdue" : "none"
   }
 }

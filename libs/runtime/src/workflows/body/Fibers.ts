@@ -23,6 +23,10 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   /** The fiber that its branch has just stopped. The next task would resume it. */
   private stopping: Fiber.Fiber<unknown, unknown> | undefined
   private stopped: Array<Fiber.Fiber<unknown, unknown>> | undefined
+  /** The same for a fiber that only pauses. */
+  private pausing: Fiber.Fiber<unknown, unknown> | undefined
+  private isTaskPaused = false
+  private paused: Array<() => void> | undefined
 
   /** @param onRest is called after each change, when no fiber can run. */
   constructor(base: Scheduler.Scheduler, turns: Scheduler.SchedulerDispatcher, onRest: () => void) {
@@ -32,6 +36,10 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   }
 
   readonly shouldYield: Scheduler.Scheduler["shouldYield"] = (fiber) => {
+    if (fiber === this.pausing) {
+      this.pausing = undefined
+      return this.isTaskPaused = true
+    }
     this.tree?.onRun(fiber)
     if (this.branch?.stops(fiber) !== true) return this.base.shouldYield(fiber)
     this.stopping = fiber
@@ -45,15 +53,27 @@ export class Fibers implements Scheduler.Scheduler, Scheduler.SchedulerDispatche
   }
 
   scheduleTask(task: () => void): void {
-    if (this.stopping === undefined) this.tasks.push(task)
+    if (this.isTaskPaused) (this.paused ??= []).push(task)
+    else if (this.stopping === undefined) this.tasks.push(task)
     else afterInterrupt(this.stopping, () => this.scheduleTask(task))
     this.stopping = undefined
+    this.isTaskPaused = false
     this.poke()
+  }
+
+  /** This fiber is about to run. It waits for `resume` first. */
+  pause(fiber: Fiber.Fiber<unknown, unknown>): void {
+    this.pausing = fiber
+  }
+
+  resume(): void {
+    for (const task of this.paused?.splice(0) ?? []) this.scheduleTask(task)
   }
 
   /** The interrupt of the body reaches no stopped fiber that is detached, or that has an uninterruptible parent. */
   endBranches(): void {
     this.branch = this.tree = undefined
+    this.resume()
     for (const fiber of this.stopped?.splice(0) ?? []) fiber.interruptUnsafe()
   }
 

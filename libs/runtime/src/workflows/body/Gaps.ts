@@ -50,6 +50,13 @@ export class Trail {
   }
 }
 
+export interface Listener {
+  /** A wait ends that is no step. */
+  readonly onChange: () => void
+  /** A promise on this trail ends. Returns true if its fiber does not go on. */
+  readonly pauses: (fiber: AnyFiber, trail: Trail) => boolean
+}
+
 /** The waits of dkv itself. */
 export const forStep: { readonly blockedOn: object } = { blockedOn: {} }
 export const forTimer: { readonly blockedOn: object } = { blockedOn: {} }
@@ -70,15 +77,15 @@ interface Watched {
 /** Mutable. */
 export class Gaps implements Supervisor.Supervisor {
   private readonly scheduler: Scheduler.Scheduler
-  private readonly onChange: () => void
+  private readonly listener: Listener
   private readonly fibers = new WeakMap<AnyFiber, Watched>()
   private readonly blocked = new Set<Watched>()
   private readonly interrupted = new Set<Trail>()
 
-  /** The attempts of steps have another `scheduler`. `onChange` is called when a wait ends that is no step. */
-  constructor(scheduler: Scheduler.Scheduler, onChange: () => void) {
+  /** The attempts of steps have another `scheduler`. */
+  constructor(scheduler: Scheduler.Scheduler, listener: Listener) {
     this.scheduler = scheduler
-    this.onChange = onChange
+    this.listener = listener
   }
 
   /** A supervisor of the program stays. */
@@ -157,7 +164,9 @@ export class Gaps implements Supervisor.Supervisor {
       for (const part of partsOf(wait)) {
         if (Fiber.isFiber(part) && part.pollUnsafe()) inherit(one, this.fibers.get(part))
       }
-      this.onChange()
+      const trail = wait === outside ? this.trailAround(one) : undefined
+      if (trail !== undefined && this.listener.pauses(fiber, trail)) this.interrupted.add(trail)
+      this.listener.onChange()
     }
     one.wait = undefined
     this.blocked.delete(one)
@@ -172,6 +181,11 @@ export class Gaps implements Supervisor.Supervisor {
     }
     // A race takes the fiber out of its set before it goes on.
     if (one.parent?.wait instanceof Set && one.parent.wait.has(fiber)) inherit(one.parent, one)
+  }
+
+  /** A promise under a timeout has a fiber of its own. */
+  private trailAround(one: Watched | undefined): Trail | undefined {
+    return one === undefined || this.gapOf(one).length === 0 ? undefined : one.trail ?? this.trailAround(one.parent)
   }
 
   private isInGap(one: Watched): boolean {

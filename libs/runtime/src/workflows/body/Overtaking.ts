@@ -72,6 +72,21 @@ export class Overtaking implements Observer {
     this.hasCause ||= failure !== undefined
   }
 
+  /**
+   * Whether a promise that has ended only now must wait for the held result. Its branch might end the others before their compensations:
+   *
+   *     Each branch pays and awaits `audit`. The first `audit` fails after the second payment, which thus counts as the cause.
+   */
+  holdsBack(fiber: AnyFiber, trail: Format.Entry, isInDebt: boolean): boolean {
+    const { cause, state: { cursor, steps } } = this
+    const node = this.tree.nodes.get(fiber)
+    const isEarlier = ({ position = Infinity }: Format.Entry): boolean => position < cause.position!
+    if (this.isOver || !isEarlier(trail) || node === undefined || this.isEnding(node)) return false
+    const isNext = cursor.taken.has(Format.keyOf(cause)) && !isInDebt &&
+      !steps.ready.some(({ entry }) => isEarlier(entry))
+    return (this.isDue || isNext) && cursor.missing(false) === undefined
+  }
+
   onRest(): void {
     this.ofTurn = none
   }
