@@ -7,10 +7,31 @@
  */
 import type { Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import type { Input } from "../core/Input.ts"
+import type { State } from "../core/State.ts"
+import type * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import type { Body } from "./Body.ts"
-import type { Trail } from "./Gaps.ts"
+import type { Finalizers } from "./Finalizers.ts"
+import type { Gaps, Trail } from "./Gaps.ts"
+import type { Overtaking } from "./Overtaking.ts"
+import type { Patience } from "./Patience.ts"
 import type { AnyFiber } from "./Tree.ts"
+
+/** What this file needs of `Body.ts`. */
+export interface Body {
+  readonly state: State
+  readonly host: { readonly input: (input: Input) => void }
+  readonly finalizers: Finalizers
+  readonly gaps: Gaps
+  readonly patience: Patience
+  readonly overtaking: Overtaking | undefined
+  readonly driver: { readonly hasOutsideWork: boolean } | undefined
+  readonly fiber: AnyFiber | undefined
+  readonly exit: Exits.Any | undefined
+  readonly waiters: ReadonlyMap<string, unknown>
+  readonly timers: number
+  readonly isTrial: boolean
+}
 
 /** Mutable. */
 export class Debts {
