@@ -1,4 +1,4 @@
-/** A lock or a promise between a result and its compensation loses nothing. Where dkv cannot add one, it says so. */
+/** A lock or a promise can lie between a step and its compensation. dkv then adds that compensation, or logs the step. */
 import { assert } from "@effect/vitest"
 import { Clock, Deferred, Duration, Effect, Fiber, Layer, Schema, Semaphore } from "effect"
 import { Rpc } from "effect/rpc"
