@@ -20,6 +20,9 @@ interface Started {
   readonly ended: Promise<unknown>
 }
 
+/** These lines would push the warnings out of a report. The last of each series stays. */
+const progress = /^(round \d+|at work)\n(?=round|at work)/gm
+
 /** `oldFolder` has the packages of the workspace of that release. */
 export const tryIt = (oldFolder: string, project: Shell.Options): Promise<void> => {
   const options = Project.below(project)
@@ -44,9 +47,8 @@ export const tryIt = (oldFolder: string, project: Shell.Options): Promise<void> 
       )
       Orders.check(options.cwd, killed, JSON.parse(listed))
     } catch (error) {
-      throw new Error([error, ...all.map(({ output }) => (output.text() + output.error()).slice(-1000))].join("\n"), {
-        cause: error
-      })
+      const logs = all.map(({ output }) => (output.text() + output.error()).replace(progress, "").slice(-2000))
+      throw new Error([error, ...logs].join("\n"), { cause: error })
     } finally {
       for (const { child } of all) Shell.signal(child, "SIGKILL")
       await Promise.all(all.map(({ ended }) => ended))
