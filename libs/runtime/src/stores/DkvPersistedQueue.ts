@@ -7,7 +7,7 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../base/Limits.ts"
 import { part } from "../storage/Layout.ts"
 import { InWorker, ranks, withRank } from "../storage/Overdraft.ts"
-import * as InBody from "../workflows/steps/InBody.ts"
+import * as Offers from "../workflows/steps/Offers.ts"
 import * as Entries from "./Entries.ts"
 import * as Elements from "./queue/Elements.ts"
 import * as Keys from "./queue/Keys.ts"
@@ -70,7 +70,7 @@ const make = Effect.fnUntraced(function*(
     offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
       Effect.flatMap(Effect.all([Clock.currentTimeMillis, isNewWork]), ([now, isNew]) => {
         const place = { dueAt: now + Duration.toMillis(delay), sequence: sequence++, attempts: 0, id: part(id) }
-        return InBody.offer(
+        return Offers.offer(
           name,
           id,
           (reopens) =>
@@ -78,7 +78,7 @@ const make = Effect.fnUntraced(function*(
               queueOf(name, isNew),
               place,
               { id, isCustomId, value: element },
-              reopens || deduplicate === "untilExecuted"
+              reopens ?? (deduplicate === "untilExecuted" ? Effect.succeed(true) : undefined)
             )
         )
       }).pipe(failed(`offer to the queue ${name}`)),

@@ -24,6 +24,7 @@ import { TermsOf } from "./owner/Admission.ts"
 import * as Activities from "./steps/Activities.ts"
 import * as Children from "./steps/Children.ts"
 import * as Emitting from "./steps/Emitting.ts"
+import { StoreOfRun } from "./steps/Offers.ts"
 import * as Steps from "./steps/Steps.ts"
 import { inRun } from "./steps/InBody.ts"
 import * as Waits from "./steps/Waits.ts"
@@ -145,7 +146,10 @@ export const make = (parts: Parts): Engine => {
         return parts.register({
           workflow,
           body,
-          context: Context.add(Digests.inOrder(services), WorkflowEngine.WorkflowEngine, engine)
+          context: Digests.inOrder(services).pipe(
+            Context.add(WorkflowEngine.WorkflowEngine, engine),
+            Context.add(StoreOfRun, store)
+          )
         })
       }),
     execute,

@@ -19,12 +19,12 @@ export const Offering: Context.Reference<InCommit | undefined> = Context.Referen
   { defaultValue: () => undefined }
 )
 
-/** Does nothing if the id is in use. With `reopens`, an id whose element has ended is free. */
+/** Does nothing if the id is in use. If its element has ended, `reopens` then decides whether it is free. */
 export const add = Effect.fnUntraced(function*(
   { client, keys }: Keys.Queue,
   place: Keys.Place,
   element: Keys.Element,
-  reopens: boolean
+  reopens: Effect.Effect<boolean> | undefined
 ): Effect.fn.Return<void, ClientError | Entries.InvalidValue> {
   const key = keys.element(place.id)
   const value = yield* Entries.encode(element)
@@ -34,7 +34,7 @@ export const add = Effect.fnUntraced(function*(
     offering.isTaken = true
     const old = element.isCustomId ? yield* changes.read(client, key) : Option.none()
     const end = Option.isSome(old) && reopens ? (yield* Keys.decodeElement(key, old.value)).end : undefined
-    if (Option.isSome(old) && end === undefined) return
+    if (Option.isSome(old) && (end === undefined || !(yield* reopens!))) return
     if (end !== undefined) changes.writes.set(keys.ended(place.id, end), undefined)
     return void changes.writes.set(key, value).set(keys.waiting(place), new Uint8Array())
   }
@@ -49,7 +49,7 @@ export const add = Effect.fnUntraced(function*(
     const old = Option.getOrUndefined(yield* client.get(key))
     if (old === undefined) continue
     const { end } = yield* Keys.decodeElement(key, old.value)
-    if (end === undefined) return
+    if (end === undefined || !(yield* reopens)) return
     const reopened = yield* client.transact({
       if: [Transaction.modRevision(key, "=", old.modRevision)],
       then: { ...puts, unlisted: Transaction.remove(keys.ended(place.id, end)) }

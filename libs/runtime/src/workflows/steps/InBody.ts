@@ -8,7 +8,6 @@ import * as Task from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
 import { digestOf } from "../core/Payloads.ts"
 import * as Exits from "../journal/Exits.ts"
-import { jobPrefix } from "../journal/Format.ts"
 
 export const inRun = <A, E, R>(use: (body: Body) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
@@ -142,22 +141,3 @@ export const send = <E, R>(
     Effect.orDie(sent) as Effect.Effect<void>,
     "transactional"
   )
-
-/**
- * `DurableQueue` offers its element at each replay, with an id that an earlier run with the same key has used too. So the journal decides
- * whether it was offered, and the queue takes the id again.
- */
-export const offer = <E extends { readonly message: string }>(
-  queue: string,
-  id: string,
-  add: (reopens: boolean) => Effect.Effect<void, E>
-): Effect.Effect<void, E> =>
-  Effect.withFiber((fiber) => {
-    const body = fiber.getRef(Current)
-    const name = `${queue}/${id}`
-    if (body === undefined || !queue.startsWith(jobPrefix)) {
-      return body?.isTrial === true ? Effect.void : add(false)
-    }
-    const unlessAnswered = Effect.suspend(() => body.state.journal.events.has(name) ? Effect.void : add(true))
-    return once(body, { name }, persistently("offer to a queue")(unlessAnswered), "plain")
-  })
