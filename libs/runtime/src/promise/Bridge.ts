@@ -4,9 +4,11 @@ import { Cause, type Context, Effect, Exit, Scheduler } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { shown } from "../base/Given.ts"
 import * as Warnings from "../base/Warnings.ts"
-import { type AsyncDriver, type Body, Current } from "../workflows/body/Body.ts"
+import type { AsyncDriver } from "../workflows/body/AsyncDriver.ts"
+import { type Body, Current } from "../workflows/body/Body.ts"
 import { Fibers } from "../workflows/body/Fibers.ts"
 import * as Format from "../workflows/journal/Format.ts"
+import { Awaits, type Environment } from "./Awaits.ts"
 import { Failure } from "./Failure.ts"
 import { type Kind, Operation } from "./Operation.ts"
 import * as Outside from "./Outside.ts"
@@ -45,6 +47,11 @@ const observeOutside = Outside.observer(current)
 
 /** Runs code of dkv that a function has called. Its timers and I/O are not those of the function. */
 export const apart = <A>(code: () => A): A => storage.run(undefined, code)
+
+const environment: Environment = {
+  current: () => current()?.gaps,
+  afterPromises: (next) => apart(() => process.nextTick(next))
+}
 
 type Code = (bridge: Bridge) => unknown
 type End<E = unknown> = (exit: Exit.Exit<unknown, E>) => void
@@ -95,6 +102,7 @@ export class Bridge implements AsyncDriver {
   private events: Map<string, Operation<unknown>> | undefined
   /** A body that was busy may now only wait. */
   private readonly poke = (): void => this.body && apart(() => this.body!.fibers.pokeLater())
+  readonly gaps: Awaits = new Awaits(environment, this.poke)
   private controller: AbortController | undefined
   private operations = 0
 
@@ -103,6 +111,7 @@ export class Bridge implements AsyncDriver {
     this.context = context
     this.onEnd = onEnd
     this.body = body
+    body?.driver?.gaps.end()
     if (body !== undefined) body.driver = this
   }
 
@@ -115,6 +124,11 @@ export class Bridge implements AsyncDriver {
 
   get takers(): Takers {
     return this.ownTakers ??= new Takers((text) => this.warn(text))
+  }
+
+  onOutsideWork(): void {
+    this.hasOutsideWork = true
+    this.gaps.onOutsideWork()
   }
 
   /** Aborts the signal, and lets the function go on. */
@@ -184,7 +198,7 @@ export class Bridge implements AsyncDriver {
     this.open.add(operation)
     operation.kind = kind
     operation.cancel = cutOff
-    operation.onAwait = this.poke
+    operation.onAwait = body && (() => this.onAwait(operation))
     try {
       const cancel = storage.run(undefined, begin, end)
       if (!operation.isSettled) operation.cancel = () => (cancel(), cutOff())
@@ -245,11 +259,13 @@ export class Bridge implements AsyncDriver {
     this.controller?.abort()
   }
 
-  /** A branch goes on after the body has failed. With a further pass, it has another chance. */
-  reportLateUndo(): void {
+  /** A branch may go on after the body has ended. The run waits for one in a gap. With a further pass, any other has another chance. */
+  addUndo(adding: Effect.Effect<void, never, unknown>): void {
     const { exit, isTrial, outcome, state: { phase } } = this.body!
-    if (!this.isOver || isTrial || exit?._tag !== "Failure") return
-    if ((phase._tag === "Draining" ? phase.outcome : outcome)?._tag !== "Again") this.warn(lateUndo, true)
+    if (this.isOver && this.gaps.trail?.hasGap === true) return void apart(() => this.fork(adding, this.poke))
+    const hasNextPass = (phase._tag === "Draining" ? phase.outcome : outcome)?._tag === "Again"
+    if (this.isOver && !isTrial && exit?._tag === "Failure" && !hasNextPass) this.warn(lateUndo, true)
+    void this.perform(adding)
   }
 
   /** A loss is logged for each run, because an operator has to find them all. */
@@ -260,15 +276,20 @@ export class Bridge implements AsyncDriver {
     apart(() => Effect.runForkWith(this.context())(line))
   }
 
-  private async follow(endOf: (operation: Operation<unknown>) => Promise<unknown> | undefined): Promise<void> {
-    for (let known = -1; known !== this.operations;) {
-      known = this.operations
-      for (const operation of this.open) if (operation.kind !== "wait") await endOf(operation)
-      await apart(() => {
+  private follow(endOf: (operation: Operation<unknown>) => Promise<unknown> | undefined): Promise<void> {
+    return apart(async () => {
+      for (let known = -1; known !== this.operations;) {
+        known = this.operations
+        for (const operation of this.open) if (operation.kind !== "wait") await endOf(operation)
         this.body?.fibers.expectPromise()
-        return new Promise((next) => process.nextTick(next))
-      })
-    }
+        await new Promise((next) => process.nextTick(next))
+      }
+    })
+  }
+
+  private onAwait({ isSettled }: Operation<unknown>): void {
+    if (!isSettled && current() === this) this.gaps.endTrail()
+    this.poke()
   }
 
   private onSettled(operation: Operation<unknown>, isSuccess: boolean): void {
@@ -306,6 +327,7 @@ export class Bridge implements AsyncDriver {
 
   /** A compensation awaits a promise that will stay pending. */
   private refuseAwait(): void {
+    if (current() === this) this.gaps.endTrail()
     if (current()?.owner === this.owner) current()!.end(Exit.die(new Error(lateAwait)))
   }
 }

@@ -7,11 +7,11 @@
 import { Result } from "effect"
 import { createHook } from "node:async_hooks"
 
-/** Returns what begins to mark the `current` function, for the rest of the process. An error in a hook would end that. */
-export const observer = (current: () => { hasOutsideWork: boolean } | undefined): () => void => {
+/** Returns what begins to tell the `current` function, for the rest of the process. An error in a hook would end that. */
+export const observer = (current: () => { readonly onOutsideWork: () => void } | undefined): () => void => {
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
     const owner = type === "PROMISE" ? undefined : current()
-    if (owner !== undefined) owner.hasOutsideWork ||= type !== "TickObject" || !isLogLine(resource)
+    if (owner !== undefined && (type !== "TickObject" || !isLogLine(resource))) owner.onOutsideWork()
   }
   const hook = createHook({ init, trackPromises: false })
   return () => void hook.enable()

@@ -145,8 +145,7 @@ const drive = (
     wait: (event: Caller.EventType, options?: object) => Event.wait(body, caller(), event, options) as Promise<never>,
     undo: (compensation) => {
       if (caller() !== first) throw new Mistake("run.undo belongs in the body: give a step the option undo")
-      first.reportLateUndo()
-      void perform(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
+      first.addUndo(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
     },
     append: appendWith(performAnywhere),
     label: (labels) => {
@@ -178,6 +177,7 @@ const drive = (
     try {
       return await code(run)
     } finally {
+      bridge.gaps.endTrail()
       // The losers of a race have yet to add their compensations.
       if (body.state.journal.heldFailure !== undefined) await bridge.settle()
     }

@@ -44,8 +44,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "cut off a branch at the promise before its compensation",
     breaks: "undone",
     file: `${workflows}/core/Core.ts`,
-    find: "input.isInGap === true",
-    replace: "false"
+    find: "input.gaps",
+    replace: "undefined"
   },
   {
     name: "let the loser of a race take an event",

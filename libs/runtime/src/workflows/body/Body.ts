@@ -5,22 +5,24 @@
 import { Cause, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
-import type { Input } from "../core/Input.ts"
+import type { Gaps as OpenGaps, Input } from "../core/Input.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import type { AsyncDriver } from "./AsyncDriver.ts"
 import { Branch } from "./Branch.ts"
 import { Debts } from "./Debts.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
-import { forStep, forTimer, Gaps, Trail } from "./Gaps.ts"
+import { forStep, forTimer, Gaps } from "./Gaps.ts"
 import { Overtaking } from "./Overtaking.ts"
 import { Patience } from "./Patience.ts"
 import type { Races } from "./Races.ts"
 import { Readings } from "./Readings.ts"
 import { type Instance, Mistake, type Task, Within } from "./Task.ts"
+import { Trail } from "./Trail.ts"
 
 export interface Definition {
   readonly workflow: Workflow.Any
@@ -53,19 +55,6 @@ export interface Waiter {
     readonly self: Fiber.Fiber<unknown, unknown>
     readonly end: (effect: Effect.Effect<never>) => void
   }
-}
-
-/** What only the driver of an async function knows, because a promise cannot be interrupted. */
-export interface AsyncDriver {
-  /** Whether the function awaits none of its operations. */
-  readonly isBusy: () => boolean
-  /** Whether it has started a timer or I/O outside of its steps. A branch may await that beside its operations. */
-  readonly hasOutsideWork: boolean
-  /** The same, or it may await a promise of other code beside its only operation. */
-  readonly mayBeBusy: () => boolean
-  readonly warn: (warning: string) => void
-  /** The keys of the waits whose results it has not used. */
-  readonly unread: () => ReadonlyArray<string>
 }
 
 /** The body that this fiber belongs to. */
@@ -114,8 +103,6 @@ export class Body {
   private readonly context: Context.Context<never>
   private continued: BodyEnd | undefined
   private isEnding = false
-  /** A gap has not ended in its time, so the run waits for no further one. */
-  private isOverdue = false
 
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition, pacing } = this.dependencies = dependencies
@@ -135,9 +122,10 @@ export class Body {
     }
     const onRest = (): void => {
       this.overtaking?.onRest()
+      this.driver?.gaps.onRest()
       if (this.isEnding || this.outcome !== undefined) return
       this.debts.onRest()
-      host.input({ _tag: "Rest", isInGap: this.waitForGap() })
+      host.input({ _tag: "Rest", gaps: this.state.phase._tag === "Stopping" ? this.openGaps : undefined })
     }
     this.fibers = new Fibers(Context.get(context, Scheduler.Scheduler), pacing.makeDispatcher(), onRest)
     this.patience = new Patience(context, () => this.fibers.pokeLater())
@@ -329,30 +317,17 @@ export class Body {
     const trail = this.trail = new Trail(step)
     this.patience.reset()
     this.debts.onResult(trail, compensations)
+    if (!this.isTrial) this.driver?.gaps.onResult(trail)
     for (const { fiber } of waiters) if (fiber !== undefined) this.gaps.onResult(fiber.self, trail)
     return trail
   }
 
-  /**
-   * Returns true while a run that stops lets a gap end. A held failure has interrupted those before it. Each result after it
-   * passes its gap before the next one comes, because `core/Branches.ts` must know which of them ends another branch.
-   */
-  private waitForGap(): boolean {
-    const { journal, phase, steps } = this.state
-    if (phase._tag !== "Stopping" || this.exit !== undefined || this.isTrial || this.isOverdue) return false
-    const hasNext = steps.ready.length > 0
-    if (this.style === "async" || (hasNext ? this.overtaking === undefined : steps.isWorking)) return false
-    const from = (this.overtaking?.cause ?? journal.heldCause)?.position ?? 0
-    if (hasNext && (this.trail?.step.entry.position ?? 0) < from) return false
-    const isMeant = (trail: Trail): boolean =>
-      hasNext ? trail === this.trail : trail.isUncompensated && trail.step.entry.position! >= from
-    // A semaphore around steps is common, and must not delay each failure. An interrupt takes that time.
-    const mayHoldLock = (hasNext || !journal.isInterrupted) && steps.awaitsSome(({ entry }) => !entry.isHeld)
-    if (!this.gaps.mayEnd(isMeant, mayHoldLock)) return false
-    // A fiber that pauses may hold the lock.
-    if (!this.gaps.mayEnd(isMeant, true)) this.fibers.resume()
-    this.isOverdue = !this.patience.lasts(Limits.slowMillis)
-    return !this.isOverdue
+  private get openGaps(): OpenGaps | undefined {
+    const { driver, exit, gaps, trail: last } = this
+    if (driver !== undefined) {
+      return { last, outlastFailure: true, mayEnd: (isMeant) => driver.gaps.unfinished.some(isMeant) }
+    }
+    return exit === undefined ? { last, outlastFailure: false, mayEnd: (...all) => gaps.mayEnd(...all) } : undefined
   }
 
   private instanceOf(context: Context.Context<never>): Instance {
@@ -361,6 +336,7 @@ export class Body {
 
   private interrupt(): void {
     const waiters = this.takeWaiters()
+    this.driver?.gaps.end()
     this.overtaking?.end()
     this.overtaking = undefined
     this.patience.reset()

@@ -11,10 +11,12 @@ import type { Input } from "../core/Input.ts"
 import type { State } from "../core/State.ts"
 import type * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
+import type { AsyncDriver } from "./AsyncDriver.ts"
 import type { Finalizers } from "./Finalizers.ts"
-import type { Gaps, Trail } from "./Gaps.ts"
+import type { Gaps } from "./Gaps.ts"
 import type { Overtaking } from "./Overtaking.ts"
 import type { Patience } from "./Patience.ts"
+import type { Trail } from "./Trail.ts"
 import type { AnyFiber } from "./Tree.ts"
 
 /** What this file needs of `Body.ts`. */
@@ -25,7 +27,7 @@ export interface Body {
   readonly gaps: Gaps
   readonly patience: Patience
   readonly overtaking: Overtaking | undefined
-  readonly driver: { readonly hasOutsideWork: boolean } | undefined
+  readonly driver: AsyncDriver | undefined
   readonly fiber: AnyFiber | undefined
   readonly exit: Exits.Any | undefined
   readonly waiters: ReadonlyMap<string, unknown>
@@ -73,7 +75,7 @@ export class Debts {
   /** The scope for the next compensation of this fiber. */
   scopeFor(fiber: AnyFiber): Scope.Closeable {
     const { driver, fiber: first, finalizers, gaps, host, timers, waiters } = this.body
-    const trail = gaps.trailOf(fiber)
+    const trail = driver === undefined ? gaps.trailOf(fiber) : driver.gaps.trail
     const { scope } = finalizers
     if (trail?.step.entry.position !== undefined) finalizers.positions.set(scope, trail.step.entry.position)
     if (trail?.scopes.at(-1) === scope) return scope
@@ -81,7 +83,7 @@ export class Debts {
     const isLate = trail?.hasGap === true || this.hasRested || driver?.hasOutsideWork === true
     if (!isLate || (trail !== undefined && trail === this.unseen?.trail)) return scope
     // No result can overtake a body that has only one branch.
-    const isAlone = waiters.size + timers === 0 && (driver !== undefined || fiber === first)
+    const isAlone = waiters.size + timers === 0 && (driver === undefined ? fiber === first : trail?.hasGap !== true)
     host.input({ _tag: "LateCompensation", total: ++this.total, isAlone })
     return scope
   }
@@ -92,7 +94,7 @@ export class Debts {
     if (!journal.isUndoing) return
     const stored = journal.entries.get(Format.keyOf(Format.orderStep))?.order
     if (stored !== undefined) finalizers.restore(stored)
-    else if (this.total > 0 && finalizers.order.length > 1) host.input({ _tag: "Ordered", order: finalizers.order })
+    else if (this.total > 0 && finalizers.order.length > 0) host.input({ _tag: "Ordered", order: finalizers.order })
   }
 
   /** Whether the body must not get a result yet. It is `overdue` once. */

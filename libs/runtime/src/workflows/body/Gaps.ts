@@ -1,10 +1,8 @@
 /**
- * Follows each result through the fibers of a body. A _gap_ is a wait after a result, for something that is no step:
+ * Follows each result through the fibers of a body, and finds its gaps (`core/Gaps.ts`).
  *
- *     In `withCompensation(tap(pay, audit), refund)`, `audit` awaits a promise. An interrupt there would lose the refund.
- *
- * So dkv lets a gap end before it cuts off the body. If the program itself interrupts the branch, it may have a fallback or a retry
- * with a refund of its own. dkv then adds nothing, and only reports the step.
+ * If the program itself interrupts a branch in a gap, it may have a fallback or a retry with a refund of its own. dkv then adds
+ * nothing, and only reports the step.
  *
  * Source: Effect's `Supervisor`, "What a blocked fiber waits on".
  */
@@ -19,36 +17,11 @@ import {
   PubSub,
   Queue,
   type Scheduler,
-  type Scope,
   Semaphore,
   Supervisor
 } from "effect"
-import { mayNeedCompensation, type Step } from "../core/Step.ts"
+import type { Trail } from "./Trail.ts"
 import type { AnyFiber } from "./Tree.ts"
-
-/** Mutable. The way of one result, up to the next step. A fiber that ends leaves it to those that wait for that fiber. */
-export class Trail {
-  readonly step: Step
-  readonly scopes: Array<Scope.Scope> = []
-  hasGap = false
-  isInherited = false
-  /** It has led to a step of a finalizer, or of another uninterruptible part. */
-  hasProtectedStep = false
-
-  constructor(step: Step) {
-    this.step = step
-  }
-
-  /** Whether its step has succeeded, and nothing would undo it yet. */
-  get isUncompensated(): boolean {
-    return this.compensations === 0 && this.step.entry.exit?._tag === "Success" &&
-      mayNeedCompensation(this.step.request)
-  }
-
-  get compensations(): number {
-    return this.scopes.filter(({ state }) => state._tag === "Open").length
-  }
-}
 
 export interface Listener {
   /** A wait ends that is no step. */
@@ -104,7 +77,6 @@ export class Gaps implements Supervisor.Supervisor {
     return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isInGap(one) ? one.trail! : [])]
   }
 
-  /** Whether one of these trails is in a gap that may end by itself. A lock does not if another branch `mayHoldLock`. */
   mayEnd(isMeant: (trail: Trail) => boolean, mayHoldLock: boolean): boolean {
     const ends = (wait: object): boolean => isOutside(wait) || (isLock(wait) && !mayHoldLock)
     return this.blocked.values().some((one) =>

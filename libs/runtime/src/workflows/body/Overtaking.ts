@@ -39,7 +39,7 @@ export class Overtaking implements Observer {
   }
 
   static of(state: State): Overtaking | undefined {
-    const cause = state.phase._tag === "Stopping" ? state.journal.heldCause : undefined
+    const cause = state.heldCause
     return cause === undefined || cause.isInOrder ? undefined : new Overtaking(state, cause)
   }
 

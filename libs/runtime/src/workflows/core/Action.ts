@@ -52,7 +52,7 @@ export type Action =
 export type Idle =
   /** It waits for a time or a message. */
   | { readonly _tag: "Waiting" }
-  /** It waits for its body, which is busy with something that is no step. `isStopping`: it may be cut off. */
-  | { readonly _tag: "Busy"; readonly isStopping: boolean }
+  /** It waits for its body, which is busy with something that is no step. `isStopping`: it may be cut off. For `gap`, see `Gaps.ts`. */
+  | { readonly _tag: "Busy"; readonly isStopping: boolean; readonly gap?: "promise" | "lock" }
   /** Its code does not fit its journal, unless a busy branch of the body still asks for the missing step. */
   | { readonly _tag: "Mismatch"; readonly reason: string }

@@ -19,7 +19,8 @@ import * as Attempts from "./Attempts.ts"
 import * as Branches from "./Branches.ts"
 import * as Ending from "./Ending.ts"
 import * as Following from "./Following.ts"
-import type { Input } from "./Input.ts"
+import * as Gaps from "./Gaps.ts"
+import type { Gaps as OpenGaps, Input } from "./Input.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
@@ -64,7 +65,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Mark":
       return onMark(state, input.marker)
     case "Rest":
-      return onRest(state, input.isInGap === true)
+      return onRest(state, input.gaps)
     case "LateCompensation":
       return Unseen.onLateCompensation(state, input.total, input.isAlone)
     case "Ordered":
@@ -98,6 +99,8 @@ const dispatch = (state: State, input: Input): void => {
       return Attempts.onSlow(state, input.step)
     case "Overdue":
       return phase._tag === "Stopping" && !state.steps.isWorking ? Ending.finalize(state, phase.end) : undefined
+    case "GapOverdue":
+      return void (state.isGapOverdue = true)
     case "Close":
       return void (state.isClosing = true)
     case "Drain":
@@ -105,20 +108,21 @@ const dispatch = (state: State, input: Input): void => {
   }
 }
 
-const onRest = (state: State, isInGap: boolean): void => {
+const onRest = (state: State, gaps: OpenGaps | undefined): void => {
   const { journal, phase, steps } = state
   Starting.clearDoubts(state)
   if (phase._tag === "Running" || phase._tag === "Undoing") {
     if (Following.follow(state)) Following.rest(state)
   } else if (phase._tag === "Stopping") {
-    if (isInGap && steps.ready.length > 0) return Following.idle(state, { _tag: "Busy", isStopping: false })
+    const gap = Gaps.beforeResult(state, gaps)
+    if (gap !== undefined) return Following.idle(state, gap)
     const isSettled = Following.follow(state)
     // Effect's `interruptUnsafe` does not wait for the steps that work.
     const isCutOff = journal.events.has(Format.control.interruptNow) && state.phase === phase &&
       steps.ready.length + steps.in.storing.size === 0 && state.cursor.missing(false) === undefined &&
       !state.actions.some(({ _tag }) => _tag === "Deliver" || _tag === "Compensate")
     if (isCutOff) Ending.finalize(state, phase.end)
-    else if (isSettled) Ending.settle(state, phase, isInGap)
+    else if (isSettled) Ending.settle(state, phase, Gaps.beforeEnd(state, gaps))
   }
   if (state.phase._tag !== "Draining" || steps.isWorking) return
   const { outcome } = state.phase

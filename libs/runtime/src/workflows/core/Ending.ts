@@ -1,5 +1,6 @@
 /** How a run ends: from the end of its body, or from an interrupt, to the end of its finalizers. */
 import * as Format from "../journal/Format.ts"
+import type { Idle } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
@@ -136,10 +137,12 @@ export const onJudged = (
 }
 
 /** A run that stops has all results, and no step works. */
-export const settle = (state: State, { end }: In<"Stopping">, isInGap: boolean): void => {
+export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefined): void => {
   const { journal, steps } = state
   if (steps.in.paused.size > 0 || steps.in.waiting.values().some(mustEnd)) return Following.rest(state)
-  if (end !== undefined) return finalize(state, end)
+  if (end !== undefined) {
+    return gap !== undefined && isUndone(endingOf(state, end)) ? Following.idle(state, gap) : finalize(state, end)
+  }
   // A held result comes last. In `race([a, b]).then(throwIfA)`, the held `a` has won, and may register a compensation
   // too. So successes come first, the earliest one first. A held failure only ends the body, as an interrupt does.
   // That of an aborted step is late too, so the body never gets it.
@@ -148,7 +151,7 @@ export const settle = (state: State, { end }: In<"Stopping">, isInGap: boolean):
   const success = held.find(({ entry }) => entry.exit?._tag === "Success")
   const next = success ?? (journal.isInterrupted ? undefined : held[0])
   if (next === undefined && !steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
-  else if (isInGap) Following.idle(state, { _tag: "Busy", isStopping: false })
+  else if (gap !== undefined) Following.idle(state, gap)
   else if (next !== undefined) Results.deliver(state, next)
   else finalize(state, undefined)
 }
@@ -156,10 +159,9 @@ export const settle = (state: State, { end }: In<"Stopping">, isInGap: boolean):
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  const isUndone = ending._tag !== "Success" && ending._tag !== "Continue"
-  const hasUnseen = isUndone && !state.journal.isUndoing && Unseen.lacksLateOnes(state)
+  const hasUnseen = isUndone(ending) && !state.journal.isUndoing && Unseen.lacksLateOnes(state)
   const marking = state.phase = { _tag: "Marking", ending, hasUnseen }
-  if (!isUndone) return onMarked(state, marking)
+  if (!isUndone(ending)) return onMarked(state, marking)
   const candidates = Unseen.candidates(state)
   if (candidates.length === 0) return mark(state, marking)
   // After `interruptUnsafe`, steps may still work. They would keep the body and its locks beside the trial.
@@ -177,6 +179,8 @@ const mark = (state: State, marking: In<"Marking">): void => {
   if (state.journal.isUndoing) onMarked(state, marking)
   else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined, hasUnseen })
 }
+
+export const isUndone = ({ _tag }: Ending): boolean => _tag !== "Success" && _tag !== "Continue"
 
 const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
   const exit = journal.heldFailure

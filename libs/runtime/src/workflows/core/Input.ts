@@ -26,12 +26,8 @@ export type Input =
   /** It has asked `since`, and the journal has no answer yet. */
   | { readonly _tag: "Mark"; readonly marker: string }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
-  | {
-    readonly _tag: "Rest"
-    /** In a run that stops: a branch waits for a lock or a promise, and may then add a compensation. */
-    readonly isInGap?: boolean
-  }
-  /** It adds a compensation after such a wait. `total` counts those. `isAlone`: it has no other branch. */
+  | { readonly _tag: "Rest"; readonly gaps?: Gaps | undefined }
+  /** It adds a compensation after a gap. `total` counts those. `isAlone`: it has no other branch. */
   | { readonly _tag: "LateCompensation"; readonly total: number; readonly isAlone: boolean }
   /** Its compensations have this order, which a replay may not repeat by itself. */
   | { readonly _tag: "Ordered"; readonly order: ReadonlyArray<number> }
@@ -65,6 +61,8 @@ export type Input =
   | { readonly _tag: "Slow"; readonly step: Step }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */
   | { readonly _tag: "Overdue" }
+  /** The same for a gap. The pass waits for no further one. */
+  | { readonly _tag: "GapOverdue" }
   /** The run moves to another owner. It may still finish, but starts no work. */
   | { readonly _tag: "Close" }
   | { readonly _tag: "Drain"; readonly outcome: Outcome }
@@ -77,6 +75,23 @@ export type Attempted =
   | { readonly _tag: "Wait"; readonly until?: number | undefined }
   /** It has no result in this pass. */
   | { readonly _tag: "Parked"; readonly pause?: Pause | undefined }
+
+/** The way of one result through the body, up to the next step. */
+export interface Trail {
+  readonly step: Step
+  /** Whether its step has succeeded, and nothing would undo it yet. */
+  readonly isUncompensated: boolean
+}
+
+/** Where the branches of a body at rest wait for something that is no step. See `Gaps.ts`. */
+export interface Gaps {
+  /** The trail of the last result. */
+  readonly last: Trail | undefined
+  /** The branches of an async function go on after it has failed. */
+  readonly outlastFailure: boolean
+  /** Whether one of these trails is in a gap that may end by itself. A lock does not if another branch `mayHoldLock`. */
+  readonly mayEnd: (isMeant: (trail: Trail) => boolean, mayHoldLock: boolean) => boolean
+}
 
 /** What the body has done since its last result. */
 export interface Progress {

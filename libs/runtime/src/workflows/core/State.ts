@@ -25,6 +25,8 @@ export class State {
   readonly steps: Steps = new Steps()
   readonly payloads: Payloads = new Payloads()
   phase: Phase
+  /** The step that has led to a failure in an earlier pass, if that is held. */
+  readonly heldCause: Format.Entry | undefined
   /** The time of the present input, a random number in [0, 1) for it, and its actions. */
   now = 0
   jitter = 0
@@ -43,6 +45,7 @@ export class State {
   readonly unseen: Map<string, Step> = new Map()
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
+  isGapOverdue = false
   /** The steps that it has asked for, and whose results are only for their compensations. */
   readonly uncompensated: Array<Step> = []
   /** The keys of the waits whose events the body has got. */
@@ -70,6 +73,7 @@ export class State {
     this.followsCrash = followsCrash && !journal.isUndoing
     const isStopping = journal.isInterrupted || journal.isUndoing ||
       journal.entries.values().some(({ isHeld }) => isHeld)
+    this.heldCause = isStopping ? journal.heldCause : undefined
     this.phase = isStopping ? { _tag: "Stopping", end: undefined } : { _tag: "Running" }
   }
 

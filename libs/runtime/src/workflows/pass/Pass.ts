@@ -8,6 +8,7 @@ import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
+import { isUndone } from "../core/Ending.ts"
 import type { Input } from "../core/Input.ts"
 import type { Outcome, Waits } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
@@ -170,8 +171,13 @@ export class Pass {
   }
 
   private reportGaps(): void {
-    const steps = this.body.gaps.unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
-    if (steps.length > 0) Effect.runForkWith(this.dependencies.context)(Doubts.report(this.state.journal, "gap", steps))
+    const { driver, gaps } = this.body
+    const steps = (driver?.gaps ?? gaps).unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
+    if (steps.length > 0) {
+      Effect.runForkWith(this.dependencies.context)(
+        Doubts.report(this.state.journal, driver ? "promise" : "gap", steps)
+      )
+    }
   }
 
   private endBody(outcome: Outcome): void {
@@ -275,7 +281,7 @@ export class Pass {
         return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
         this.progress()
-        if (action.ending._tag !== "Success" && action.ending._tag !== "Continue") this.reportGaps()
+        if (isUndone(action.ending)) this.reportGaps()
         return body.finalize(action.ending)
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`
@@ -294,7 +300,7 @@ export class Pass {
   }
 
   private onIdle(idle: Idle, { onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
-    const { body: { timers }, leaving, state } = this
+    const { body: { fibers, patience, timers }, leaving, state } = this
     // A short timer may move the body on.
     const timerMillis = timers > 0 ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
@@ -302,7 +308,10 @@ export class Pass {
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
     } else if (idle._tag === "Busy") {
       if (state.isBeyondJournal) onWork(state.now)
+      // A fiber that pauses may hold the lock.
+      if (idle.gap === "lock") fibers.resume()
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
+      else if (idle.gap !== undefined && !patience.lasts(Limits.slowMillis)) this.input({ _tag: "GapOverdue" })
       else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.cutOff()
       else if (
         state.phase._tag === "Stopping" && state.cursor.missing(false) !== undefined &&

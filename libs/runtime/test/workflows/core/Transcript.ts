@@ -6,7 +6,7 @@ import { expect, it } from "vitest"
 import type { Action } from "../../../src/workflows/core/Action.ts"
 import { defaults } from "../../../src/workflows/core/Attempts.ts"
 import * as Core from "../../../src/workflows/core/Core.ts"
-import type { Attempted, Input } from "../../../src/workflows/core/Input.ts"
+import type { Attempted, Gaps, Input, Trail } from "../../../src/workflows/core/Input.ts"
 import type { BodyEnd } from "../../../src/workflows/core/Phase.ts"
 import { State } from "../../../src/workflows/core/State.ts"
 import type { Request, Step } from "../../../src/workflows/core/Step.ts"
@@ -46,8 +46,9 @@ const plain: Record<string, Input> = {
   "marked": { _tag: "Marked" },
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
-  "handover": { _tag: "Close" },
-  "rest": { _tag: "Rest" }
+  "gap overdue": { _tag: "GapOverdue" },
+  "ordered": { _tag: "Ordered", order: [] },
+  "handover": { _tag: "Close" }
 }
 
 /** Mutable. */
@@ -57,6 +58,8 @@ class Player {
   private now = 0
   private revision = 0
   private lines: Array<string> = []
+  /** `await promise` and `await lock` open it behind the last result. */
+  private gap: Trail & { readonly isLock: boolean } | undefined
 
   constructor() {
     const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
@@ -94,6 +97,12 @@ class Player {
           isProtected: words[0] === "suspect",
           isSuspect: words[0] === "suspect"
         })
+      case "rest":
+        return this.input({ _tag: "Rest", gaps: this.gaps })
+      case "await":
+        return void (this.gap = { step: state.last!, isUncompensated: true, isLock: second === "lock" })
+      case "gap":
+        return void (this.gap = undefined)
       case "drop":
         return this.input({
           _tag: "Drop",
@@ -128,10 +137,20 @@ class Player {
         return void (state.phase = { _tag: "Over" })
       case "replay":
       case "crash":
+        this.gap = undefined
         this.state = new State(journal, first === "crash")
         return void this.lines.push(`[${this.state.phase._tag}]`)
     }
     throw new Error(`unknown input: ${text}`)
+  }
+
+  private get gaps(): Gaps | undefined {
+    const { gap, state } = this
+    return gap && {
+      last: gap.step === state.last ? gap : undefined,
+      outlastFailure: false,
+      mayEnd: (isMeant, mayHoldLock) => isMeant(gap) && !(gap.isLock && mayHoldLock)
+    }
   }
 
   private input(input: Input): void {
@@ -158,7 +177,7 @@ class Player {
       case "Finalize":
         return `finalize: ${action.ending._tag}`
       case "Idle":
-        return `idle: ${action.idle._tag}`
+        return `idle: ${"gap" in action.idle ? action.idle.gap : action.idle._tag}`
       case "End": {
         const { outcome } = action
         const kept = outcome._tag === "Continued" ? outcome.restart.untaken : undefined

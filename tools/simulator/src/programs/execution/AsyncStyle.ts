@@ -100,6 +100,7 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
       return []
     case "compensated": {
       const values = await inner([op.work])
+      if (op.hasGap) await body.probe.host.recorder.delay(5)
       body.run.undo(() => inner(op.compensation, { ...place, isUndo: true }))
       return values
     }

@@ -213,7 +213,7 @@ export interface Compensated extends Numbered {
   readonly isChecked?: boolean | undefined
   /** In Effect: the step has a fiber of its own, as under a timeout. */
   readonly isForked?: boolean | undefined
-  /** In Effect: a promise lies between the work and its compensation. */
+  /** A promise lies between the work and its compensation. */
   readonly hasGap?: boolean | undefined
 }
 

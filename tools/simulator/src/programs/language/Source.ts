@@ -133,7 +133,13 @@ const statement = (op: Op, isAsync: boolean): Lines => {
         ? around("void ", value(op.body, true))
         : around("yield* Effect.forkChild(", value(op.body, false), ")")
     case "compensated": {
-      if (isAsync) return [...statement(op.work, true), ...around("run.undo(() => ", value(op.compensation, true), ")")]
+      if (isAsync) {
+        return [
+          ...statement(op.work, true),
+          ...op.hasGap ? ["await audit()"] : [],
+          ...around("run.undo(() => ", value(op.compensation, true), ")")
+        ]
+      }
       const forked = op.isForked ? `Effect.raceFirst(${leaf(op.work, false)}, Effect.never)` : leaf(op.work, false)
       const checked = op.isChecked ? `Effect.filterOrFail(${forked}, isReceipt)` : forked
       const audited = op.hasGap ? `Effect.tap(${checked}, Effect.promise(audit))` : checked

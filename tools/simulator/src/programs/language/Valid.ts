@@ -27,11 +27,17 @@ interface Place {
 
 export const program = (given: Program): Program => {
   const isBusy = allOps(given).some((op) => op.kind === "busy")
-  const hasGap = given.style === "effect" && allOps(given).some((op) => op.kind === "compensated" && op.hasGap)
+  const hasGap = allOps(given).some((op) => op.kind === "compensated" && op.hasGap)
   const hasFixedOrder = !isBusy && !hasGap && allOps(given).every((op) => changeOf(op) === undefined)
   const scripts = given.scripts.map((script, run) => ({
     ...script,
-    body: block(script.body, { program: given, run, around: [], hasFixedOrder, isBusy })
+    body: block(script.body, {
+      program: given,
+      run,
+      around: [],
+      hasFixedOrder,
+      isBusy: isBusy || (hasGap && given.style === "async")
+    })
   }))
   const ops = allOps({ ...given, scripts })
   const actions = given.actions.flatMap((each) => action(each, ops, scripts.length))
@@ -157,7 +163,10 @@ const operation = (op: Op, place: Place): Op => {
         isChecked: only(mayWrap, op.isChecked),
         isForked: only(mayWrap, op.isForked),
         // The promise would decide a race. A step with an undo needs no compensation.
-        hasGap: only(mayWrap && work.undo === undefined && !isIn(place, "race", "any", "raceAll"), op.hasGap)
+        hasGap: only(
+          work.kind === "step" && work.undo === undefined && !isIn(place, "race", "any", "raceAll"),
+          op.hasGap
+        )
       }
     }
     default:

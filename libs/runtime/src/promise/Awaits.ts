@@ -1,0 +1,128 @@
+/**
+ * Follows each result through an async function, and finds its gaps (`workflows/core/Gaps.ts`).
+ *
+ * A gap begins when the code after a result starts a timer or I/O. Each `await` and each `then` of that code makes a promise, and so
+ * does the code that these lead to. The gap ends when all of those have settled, or when that code awaits a step.
+ *
+ * The hooks are on only while a gap is open, so a program without such work does not pay for them.
+ *
+ * Source: Node.js 24, "V8", section "Promise hooks".
+ */
+import { promiseHooks } from "node:v8"
+import type { AsyncGaps } from "../workflows/body/AsyncDriver.ts"
+import type { Trail } from "../workflows/body/Trail.ts"
+
+/** Mutable. */
+interface Gap {
+  readonly owner: Awaits
+  readonly trail: Trail
+  pending: number
+}
+
+export interface Environment {
+  /** Those of the function whose code is running. */
+  readonly current: () => Awaits | undefined
+  /** Calls `next` when no further callback of a promise is due. */
+  readonly afterPromises: (next: () => void) => void
+}
+
+const gapsOfPromises = new WeakMap<Promise<unknown>, Gap>()
+let openGaps = 0
+let stopHooks: Function | undefined
+
+/** Mutable. */
+export class Awaits implements AsyncGaps {
+  trail: Trail | undefined
+  private readonly environment: Environment
+  private readonly onChange: () => void
+  private gaps: Map<Trail, Gap> | undefined
+  /** Those whose promises have changed in the present turn. */
+  private touched: Set<Gap> | undefined
+
+  constructor(environment: Environment, onChange: () => void) {
+    this.environment = environment
+    this.onChange = onChange
+  }
+
+  get unfinished(): ReadonlyArray<Trail> {
+    return [...this.gaps?.keys() ?? []]
+  }
+
+  onResult(trail: Trail): void {
+    this.trail = trail
+  }
+
+  onRest(): void {
+    this.trail = undefined
+  }
+
+  onOutsideWork(): void {
+    const { trail } = this
+    if (trail === undefined || this.gaps?.has(trail)) return
+    const gap = { owner: this, trail, pending: 0 }
+    ;(this.gaps ??= new Map()).set(trail, gap)
+    if (openGaps++ === 0) stopHooks = Awaits.startHooks(this.environment)
+    this.touch(gap)
+  }
+
+  /** The running code awaits a step, or ends the function. */
+  endTrail(): void {
+    if (this.trail !== undefined) this.close(this.trail)
+    this.trail = undefined
+  }
+
+  end(): void {
+    for (const trail of this.unfinished) this.close(trail)
+    this.trail = undefined
+  }
+
+  private close(trail: Trail): void {
+    if (this.gaps?.delete(trail) === true && --openGaps === 0) stopHooks!()
+  }
+
+  /** A gap without promises lasts to the end of the turn, because an `await` from before its start may still go on. */
+  private touch(gap: Gap): void {
+    if (this.touched === undefined) this.environment.afterPromises(() => this.endTurn())
+    ;(this.touched ??= new Set()).add(gap)
+  }
+
+  private endTurn(): void {
+    for (const { pending, trail } of this.touched!) {
+      if (pending === 0) this.close(trail)
+      else trail.hasGap = true
+      if (this.trail === trail) this.trail = undefined
+    }
+    this.touched = undefined
+    this.onChange()
+  }
+
+  /** An error in a hook would end the process. */
+  private static startHooks({ current }: Environment): Function {
+    const openGapOf = (promise: Promise<unknown>): Gap | undefined => {
+      const gap = gapsOfPromises.get(promise)
+      return gap?.owner.gaps?.get(gap.trail) === gap ? gap : undefined
+    }
+    return promiseHooks.createHook({
+      init: (promise, parent: unknown) => {
+        const owner = parent === undefined ? undefined : current()
+        const gap = owner?.trail && owner.gaps?.get(owner.trail)
+        if (gap === undefined) return
+        gap.pending++
+        gapsOfPromises.set(promise, gap)
+      },
+      before: (promise) => {
+        const gap = openGapOf(promise)
+        if (gap === undefined) return
+        gap.owner.trail = gap.trail
+        gap.owner.touch(gap)
+      },
+      settled: (promise) => {
+        const gap = openGapOf(promise)
+        if (gap === undefined) return
+        gapsOfPromises.delete(promise)
+        gap.pending--
+        gap.owner.touch(gap)
+      }
+    })
+  }
+}
