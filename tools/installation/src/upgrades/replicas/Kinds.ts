@@ -57,6 +57,15 @@ export const all: Readonly<Record<string, Kind>> = {
       phase([emit("go")], "reserve, pay, undo pay, ask, undo reserve", "failed")
     ]
   },
+  // Its undo follows a promise, so today's runners store `lateCompensations` and `order`.
+  audited: {
+    ...refused,
+    phases: [
+      paid("audited"),
+      phase([emit("nudge")], "reserve, pay, ask"),
+      phase([emit("go")], "reserve, pay, ask, undo pay, undo reserve", "failed")
+    ]
+  },
   early: {
     ...shipped,
     phases: [

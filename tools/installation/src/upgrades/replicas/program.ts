@@ -98,6 +98,11 @@ const body = async (run: Run<Payload>, { id, kind, round = 1 }: Payload): Promis
       })
       await step(run, "pay")
       throw new Failure("refused")
+    case "audited": {
+      const addUndo = (): void => run.undo(() => step(run, "ask").then(() => run.wait(Go)))
+      await Promise.all([step(run, "pay").then(() => sleep(1)).then(addUndo), run.wait(Nudge)])
+      throw new Failure("refused")
+    }
     default:
       // This file stands for a deploy that adds the step.
       if (existsSync(`${id}.deployed`)) await step(run, "check")
