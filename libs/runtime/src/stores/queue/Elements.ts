@@ -19,13 +19,16 @@ export const Offering: Context.Reference<InCommit | undefined> = Context.Referen
   { defaultValue: () => undefined }
 )
 
-/** Does nothing if the id is in use. If its element has ended, `reopens` then decides whether it is free. */
+/**
+ * Does nothing if the id is in use. If its element has ended, `reopens` then decides whether it is free. With `reopens`, an element
+ * that has not ended gives `"open"`.
+ */
 export const add = Effect.fnUntraced(function*(
   { client, keys }: Keys.Queue,
   place: Keys.Place,
   element: Keys.Element,
   reopens: Effect.Effect<boolean> | undefined
-): Effect.fn.Return<void, ClientError | Entries.InvalidValue> {
+): Effect.fn.Return<"open" | void, ClientError | Entries.InvalidValue> {
   const key = keys.element(place.id)
   const value = yield* Entries.encode(element)
   const offering = yield* Offering
@@ -49,7 +52,8 @@ export const add = Effect.fnUntraced(function*(
     const old = Option.getOrUndefined(yield* client.get(key))
     if (old === undefined) continue
     const { end } = yield* Keys.decodeElement(key, old.value)
-    if (end === undefined || !(yield* reopens)) return
+    if (end === undefined) return "open"
+    if (!(yield* reopens)) return
     const reopened = yield* client.transact({
       if: [Transaction.modRevision(key, "=", old.modRevision)],
       then: { ...puts, unlisted: Transaction.remove(keys.ended(place.id, end)) }

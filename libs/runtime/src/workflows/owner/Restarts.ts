@@ -77,7 +77,8 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
       rows.removeEvent(changes, entry.event ?? entry.name)
     }
     // An event that a run has sent to itself stays for its next round, until a wait takes it.
-    const isOwn = entry.kind === "send" && (payload === undefined || entry.name.startsWith(Format.racePrefix))
+    const isOwn = entry.kind === "send" &&
+      (payload === undefined || [Format.racePrefix, Format.jobPrefix].some((prefix) => entry.name.startsWith(prefix)))
     if (isOwn && !needed.has(entry.name)) rows.removeEvent(changes, entry.name)
     if (entry.kind === "sleep") rows.removeEvent(changes, Format.clockPrefix + entry.name)
   }

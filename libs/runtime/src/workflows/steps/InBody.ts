@@ -41,7 +41,7 @@ export class Later {
 /** Makes a step of an effect, so that a replay does not repeat it. If it is `transactional`, its writes commit with its entry. */
 export const once = (
   body: Body,
-  task: Pick<Task.Task, "name" | "digest" | "isOptional" | "isAlwaysWanted">,
+  task: Pick<Task.Task, "name" | "topic" | "digest" | "isOptional" | "isAlwaysWanted">,
   effect: Effect.Effect<unknown>,
   way: "transactional" | "plain"
 ): Effect.Effect<void> => {

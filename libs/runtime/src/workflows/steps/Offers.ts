@@ -4,15 +4,18 @@
  *
  *     A runner offers a job, and ends before it records that. The next one loads the journal, the worker answers, and the replay offers.
  *
- * A worker stores its answer before it ends its job. So a read after that end shows whose job it was.
+ * A worker stores its answer before it ends its job. So a read after that end shows whose job it was. For the same reason, an
+ * open job may have given its answer to the round before. The step then waits for an answer, and looks again at growing intervals.
  */
-import { Context, Effect, Option } from "effect"
+import { Clock, Context, Effect, Option } from "effect"
+import * as Limits from "../../base/Limits.ts"
 import { persistently } from "../../base/Retries.ts"
 import type { Store } from "../../storage/Store.ts"
 import * as Stored from "../../storage/Stored.ts"
 import { Current } from "../body/Body.ts"
+import { Within } from "../body/Task.ts"
 import { jobPrefix } from "../journal/Format.ts"
-import { once } from "./InBody.ts"
+import { Later, once } from "./InBody.ts"
 
 /** Each body has it. The queue may be in another cluster. */
 export class StoreOfRun extends Context.Service<StoreOfRun, Store>()("@dkv/actors/StoreOfRun") {}
@@ -20,11 +23,13 @@ export class StoreOfRun extends Context.Service<StoreOfRun, Store>()("@dkv/actor
 export const offer = <E extends { readonly message: string }>(
   queue: string,
   id: string,
-  add: (reopens?: Effect.Effect<boolean>) => Effect.Effect<void, E>
+  add: (reopens?: Effect.Effect<boolean>) => Effect.Effect<"open" | void, E>
 ): Effect.Effect<void, E> =>
   Effect.withFiber((fiber) => {
     const body = fiber.getRef(Current)
-    if (body === undefined || !queue.startsWith(jobPrefix)) return body?.isTrial === true ? Effect.void : add()
+    if (body === undefined || !queue.startsWith(jobPrefix)) {
+      return body?.isTrial === true ? Effect.void : Effect.asVoid(add())
+    }
     const { context } = fiber
     const { events, start } = body.state.journal
     const name = `${queue}/${id}`
@@ -33,5 +38,10 @@ export const offer = <E extends { readonly message: string }>(
       const answer = Stored.request(Context.getUnsafe(context, StoreOfRun), start!.envelope.address, "deferred", name)
       return add(Effect.map(persistently("read the answer to a job")(answer), Option.isNone))
     })
-    return once(body, { name }, persistently("offer to a queue")(unlessAnswered), "plain")
+    const offered = Effect.gen(function*() {
+      if ((yield* persistently("offer to a queue")(unlessAnswered)) !== "open") return undefined
+      const now = yield* Clock.currentTimeMillis
+      return new Later(now + Math.max(now - (yield* Within)!.step.entry.startedAt, Limits.attemptPauseMillis))
+    })
+    return once(body, { name, topic: name }, offered, "plain")
   })
