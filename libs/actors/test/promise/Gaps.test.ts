@@ -67,6 +67,7 @@ it.each<[string, (run: WorkflowRun) => unknown, Array<string>]>([
   ["names a step whose promise never ends", hang, ["pay"]],
   ["does not wait for a branch that has ended", () => audit(1), []],
   ["does not wait for work that no code awaits", () => void hang(), []],
+  ["does not wait for the loser of a timeout", async () => void await Promise.race([audit(1), hang()]), []],
   ["does not wait for a branch that awaits its run", (run) => audit(1).then(() => run.wait(Go)), []]
 ])("a run that fails %s", async (_, next, doubts) => {
   const flow = await start((run) =>

@@ -2,7 +2,9 @@
  * Follows each result through an async function, and finds its gaps (`workflows/core/Gaps.ts`).
  *
  * A gap begins when the code after a result starts a timer or I/O. Each `await` and each `then` of that code makes a promise, and so
- * does the code that these lead to. The gap ends when all of those have settled, or when that code awaits a step.
+ * does the code that these lead to. Some never settle, such as those of a response that nobody reads. But the `await` of the branch
+ * itself comes last, when the functions that it has called have returned. That promise is a _tip_, and its callback may make the next.
+ * The gap ends with its tips, or when any of its code awaits a step.
  *
  * The hooks are on only while a gap is open, so a program without such work does not pay for them.
  *
@@ -16,7 +18,7 @@ import type { Trail } from "../workflows/body/Trail.ts"
 interface Gap {
   readonly owner: Awaits
   readonly trail: Trail
-  pending: number
+  readonly tips: Set<Promise<unknown>>
 }
 
 export interface Environment {
@@ -27,6 +29,8 @@ export interface Environment {
 }
 
 const gapsOfPromises = new WeakMap<Promise<unknown>, Gap>()
+/** A callback that returns a promise has a second turn, in which it begins to wait for that. */
+const pastTips = new WeakSet<Promise<unknown>>()
 let openGaps = 0
 let stopHooks: Function | undefined
 
@@ -48,6 +52,10 @@ export class Awaits implements AsyncGaps {
     return [...this.gaps?.keys() ?? []]
   }
 
+  find(isChosen: (trail: Trail) => boolean): "promise" | undefined {
+    return this.gaps?.keys().some(isChosen) ? "promise" : undefined
+  }
+
   onResult(trail: Trail): void {
     this.trail = trail
   }
@@ -59,7 +67,7 @@ export class Awaits implements AsyncGaps {
   onOutsideWork(): void {
     const { trail } = this
     if (trail === undefined || this.gaps?.has(trail)) return
-    const gap = { owner: this, trail, pending: 0 }
+    const gap = { owner: this, trail, tips: new Set<Promise<unknown>>() }
     ;(this.gaps ??= new Map()).set(trail, gap)
     if (openGaps++ === 0) stopHooks = Awaits.startHooks(this.environment)
     this.touch(gap)
@@ -80,15 +88,15 @@ export class Awaits implements AsyncGaps {
     if (this.gaps?.delete(trail) === true && --openGaps === 0) stopHooks!()
   }
 
-  /** A gap without promises lasts to the end of the turn, because an `await` from before its start may still go on. */
+  /** A gap without tips lasts to the end of the turn, because an `await` from before its start may still go on. */
   private touch(gap: Gap): void {
     if (this.touched === undefined) this.environment.afterPromises(() => this.endTurn())
     ;(this.touched ??= new Set()).add(gap)
   }
 
   private endTurn(): void {
-    for (const { pending, trail } of this.touched!) {
-      if (pending === 0) this.close(trail)
+    for (const { tips, trail } of this.touched!) {
+      if (tips.size === 0) this.close(trail)
       else trail.hasGap = true
       if (this.trail === trail) this.trail = undefined
     }
@@ -102,26 +110,29 @@ export class Awaits implements AsyncGaps {
       const gap = gapsOfPromises.get(promise)
       return gap?.owner.gaps?.get(gap.trail) === gap ? gap : undefined
     }
+    /** Of the running callback: whether it belongs to a called function, and its last promise. */
+    let isInner = false
+    let last: Promise<unknown> | undefined
     return promiseHooks.createHook({
       init: (promise, parent: unknown) => {
         const owner = parent === undefined ? undefined : current()
         const gap = owner?.trail && owner.gaps?.get(owner.trail)
         if (gap === undefined) return
-        gap.pending++
         gapsOfPromises.set(promise, gap)
+        if (isInner) return
+        gap.tips.delete(last!)
+        gap.tips.add(last = promise)
       },
       before: (promise) => {
         const gap = openGapOf(promise)
+        isInner = gap !== undefined && !gap.tips.has(promise) && !pastTips.has(promise)
+        last = undefined
         if (gap === undefined) return
         gap.owner.trail = gap.trail
         gap.owner.touch(gap)
       },
-      settled: (promise) => {
-        const gap = openGapOf(promise)
-        if (gap === undefined) return
-        gapsOfPromises.delete(promise)
-        gap.pending--
-        gap.owner.touch(gap)
+      after: (promise) => {
+        if (gapsOfPromises.get(promise)?.tips.delete(promise)) pastTips.add(promise)
       }
     })
   }

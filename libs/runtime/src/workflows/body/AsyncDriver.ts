@@ -1,4 +1,5 @@
 /** What only the driver of an async function knows, because a promise cannot be interrupted. */
+import type { OpenGaps } from "../core/Input.ts"
 import type { Trail } from "./Trail.ts"
 
 export interface AsyncDriver {
@@ -14,7 +15,7 @@ export interface AsyncDriver {
   readonly unread: () => ReadonlyArray<string>
 }
 
-export interface AsyncGaps {
+export interface AsyncGaps extends Pick<OpenGaps, "find"> {
   /** That of the code that is running, if it is known. */
   readonly trail: Trail | undefined
   /** The trails that are in a gap. */

@@ -5,7 +5,7 @@
 import { Cause, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope } from "effect"
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
-import type { Gaps as OpenGaps, Input } from "../core/Input.ts"
+import type { Input, OpenGaps } from "../core/Input.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
@@ -17,6 +17,7 @@ import { Debts } from "./Debts.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
 import { forStep, forTimer, Gaps } from "./Gaps.ts"
+import { Order } from "./Order.ts"
 import { Overtaking } from "./Overtaking.ts"
 import { Patience } from "./Patience.ts"
 import type { Races } from "./Races.ts"
@@ -71,6 +72,7 @@ export class Body {
   readonly finalizers: Finalizers = new Finalizers()
   readonly gaps: Gaps
   readonly debts: Debts = new Debts(this)
+  readonly order: Order = new Order(this)
   /** For the gap after the last result. */
   readonly patience: Patience
   /** That of the last result. */
@@ -152,6 +154,11 @@ export class Body {
     return this.host.sample !== undefined
   }
 
+  /** The trails that have not passed their gaps. */
+  get unfinished(): ReadonlyArray<Trail> {
+    return (this.driver?.gaps ?? this.gaps).unfinished
+  }
+
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
   numbered(kind: Format.Kind, given: string): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
@@ -167,6 +174,7 @@ export class Body {
     const key = Format.keyOf(task)
     const waiters = this.waiters.get(key) ?? new Set()
     this.waiters.set(key, waiters.add(waiter))
+    this.order.hasBranches ||= this.waiters.size + this.timers > 1
     const parent = Context.get(task.context, Within)?.step
     this.host.input({ _tag: "Ask", request: task, parent, isProtected, isSuspect })
     return () => {
@@ -235,6 +243,12 @@ export class Body {
     )
   }
 
+  block(reason: string): void {
+    // A compensation that cannot go on must not let the next one run.
+    this.instance.abandoned = true
+    this.host.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason } })
+  }
+
   orBlock<A, R>(effect: Effect.Effect<A, unknown, R>, what: string): Effect.Effect<A, never, R> {
     return Effect.catchCause(effect, (cause) => {
       this.block(`${what}: ${Exits.reasonOf(cause)}`)
@@ -272,7 +286,8 @@ export class Body {
     instance.suspended = false
     instance.interrupted = state.journal.isInterrupted && ending._tag !== "Success"
     this.exit = own
-    this.debts.keepOrder()
+    this.order.hasGaps ||= this.unfinished.length > 0
+    if (state.journal.isUndoing) this.order.keep()
     this.interrupt()
     if (hasEnded && finalizers.isEmpty && ending._tag !== "Held") return finish(Exit.void)
     const decoded = ending._tag === "Held"
@@ -323,11 +338,14 @@ export class Body {
   }
 
   private get openGaps(): OpenGaps | undefined {
-    const { driver, exit, gaps, trail: last } = this
-    if (driver !== undefined) {
-      return { last, outlastFailure: true, mayEnd: (isMeant) => driver.gaps.unfinished.some(isMeant) }
+    const { driver, exit, gaps, order, trail: last } = this
+    if (driver === undefined && exit !== undefined) return undefined
+    return {
+      last,
+      outlastFailure: driver !== undefined,
+      find: (isChosen) => (driver?.gaps ?? gaps).find(isChosen),
+      lacking: () => order.lacking
     }
-    return exit === undefined ? { last, outlastFailure: false, mayEnd: (...all) => gaps.mayEnd(...all) } : undefined
   }
 
   private instanceOf(context: Context.Context<never>): Instance {
@@ -343,12 +361,6 @@ export class Body {
     this.fibers.endBranches()
     this.fiber?.interruptUnsafe()
     for (const { end } of waiters) end(halt)
-  }
-
-  private block(reason: string): void {
-    // A compensation that cannot go on must not let the next one run.
-    this.instance.abandoned = true
-    this.host.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason } })
   }
 
   /**

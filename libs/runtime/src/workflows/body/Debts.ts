@@ -5,15 +5,16 @@
  *
  * That matters only for the undoing. So a pass that lacks one leaves the undoing to the next, which waits for them between its results.
  */
-import type { Scope } from "effect"
+import { Fiber, type Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import type { Input } from "../core/Input.ts"
 import type { State } from "../core/State.ts"
 import type * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
 import type { AsyncDriver } from "./AsyncDriver.ts"
-import type { Finalizers } from "./Finalizers.ts"
+import type { Fibers } from "./Fibers.ts"
+import type { Finalizers, Undo } from "./Finalizers.ts"
 import type { Gaps } from "./Gaps.ts"
+import type { Order } from "./Order.ts"
 import type { Overtaking } from "./Overtaking.ts"
 import type { Patience } from "./Patience.ts"
 import type { Trail } from "./Trail.ts"
@@ -24,7 +25,10 @@ export interface Body {
   readonly state: State
   readonly host: { readonly input: (input: Input) => void }
   readonly finalizers: Finalizers
+  readonly fibers: Fibers
   readonly gaps: Gaps
+  readonly order: Order
+  readonly trail: Trail | undefined
   readonly patience: Patience
   readonly overtaking: Overtaking | undefined
   readonly driver: AsyncDriver | undefined
@@ -74,13 +78,14 @@ export class Debts {
 
   /** The scope for the next compensation of this fiber. */
   scopeFor(fiber: AnyFiber): Scope.Closeable {
-    const { driver, fiber: first, finalizers, gaps, host, timers, waiters } = this.body
-    const trail = driver === undefined ? gaps.trailOf(fiber) : driver.gaps.trail
+    const { driver, fiber: first, finalizers, gaps, host, order, timers, trail: last, waiters } = this.body
+    const trail = this.trailOf(fiber)
     const { scope } = finalizers
-    if (trail?.step.entry.position !== undefined) finalizers.positions.set(scope, trail.step.entry.position)
+    order.origins.set(scope, (driver === undefined ? gaps.originOf(fiber) : (trail ?? last)?.step.entry.position) ?? 0)
+    order.hasGaps ||= this.followsGap(trail)
     if (trail?.scopes.at(-1) === scope) return scope
     trail?.scopes.push(scope)
-    const isLate = trail?.hasGap === true || this.hasRested || driver?.hasOutsideWork === true
+    const isLate = this.followsGap(trail) || driver?.hasOutsideWork === true
     if (!isLate || (trail !== undefined && trail === this.unseen?.trail)) return scope
     // No result can overtake a body that has only one branch.
     const isAlone = waiters.size + timers === 0 && (driver === undefined ? fiber === first : trail?.hasGap !== true)
@@ -88,19 +93,20 @@ export class Debts {
     return scope
   }
 
-  /** Called before the finalizers run. */
-  keepOrder(): void {
-    const { finalizers, host, state: { journal } } = this.body
-    if (!journal.isUndoing) return
-    const stored = journal.entries.get(Format.keyOf(Format.orderStep))?.order
-    if (stored !== undefined) finalizers.restore(stored)
-    else if (this.total > 0 && finalizers.order.length > 0) host.input({ _tag: "Ordered", order: finalizers.order })
+  /** Adds the option `undo` of the step with this key. */
+  addUndo(key: string, undo: Undo): void {
+    const { finalizers, order } = this.body
+    finalizers.addUndo(undo)
+    order.origins.set(undo, key)
+    order.hasGaps ||= this.followsGap(this.trailOf(Fiber.getCurrent()))
   }
 
   /** Whether the body must not get a result yet. It is `overdue` once. */
   check(): "none" | "open" | "overdue" {
-    const { body: { driver, exit, gaps, patience, state: { phase } }, due, total } = this
+    const { body: { driver, exit, fibers, gaps, patience, state: { phase }, trail: last }, due, total } = this
     if (!this.isOpen) return "none"
+    const gap = gaps.find((trail) => trail === last)
+    if (gap === "paused" || gap === "lock") fibers.resume()
     const mayCome = exit === undefined && (phase._tag === "Running" || phase._tag === "Stopping") &&
       (driver !== undefined || gaps.isOpen)
     if (mayCome && patience.lasts(Limits.briefMillis)) return "open"
@@ -108,5 +114,14 @@ export class Debts {
     this.due = 0
     this.unseen = undefined
     return mayCome ? "overdue" : "none"
+  }
+
+  private trailOf(fiber: AnyFiber | undefined): Trail | undefined {
+    const { driver, gaps } = this.body
+    return driver === undefined ? fiber && gaps.trailOf(fiber) : driver.gaps.trail
+  }
+
+  private followsGap(trail: Trail | undefined): boolean {
+    return trail?.hasGap === true || this.hasRested
   }
 }

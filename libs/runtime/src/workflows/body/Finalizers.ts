@@ -1,15 +1,13 @@
 /** The undos and the finalizers of a body. Each finalizer has a scope of its own, so that its failure is known before the next. */
 import { Cause, Effect, Exit, Scope } from "effect"
 import type * as Exits from "../journal/Exits.ts"
-import * as Order from "./Order.ts"
 
-type Undo = (exit: Exits.Any) => Effect.Effect<void>
+export type Undo = (exit: Exits.Any) => Effect.Effect<void>
+export type Finalizer = Scope.Closeable | Undo
 
 /** Mutable. */
 export class Finalizers {
-  /** See `Order.ts`. */
-  readonly positions: Map<Scope.Closeable | Undo, number> = new Map()
-  private readonly all: Array<Scope.Closeable | Undo> = []
+  private all: Array<Finalizer> = []
   private reserved: Scope.Closeable | undefined
 
   /** The scope for the next finalizer. */
@@ -37,12 +35,10 @@ export class Finalizers {
     return () => this.all.slice(from).filter(isOpen).length
   }
 
-  get order(): ReadonlyArray<number> {
-    return this.all.flatMap((one) => this.positions.get(one) ?? [])
-  }
-
-  restore(order: ReadonlyArray<number>): void {
-    Order.restore(this.all, this.positions, order)
+  /** The others keep their places. The first of `sorted` get new ones, if it is longer. */
+  replace(old: ReadonlySet<Finalizer>, sorted: ReadonlyArray<Finalizer>): void {
+    let next = sorted.length - old.size
+    this.all = [...sorted.slice(0, next), ...this.all.map((one) => old.has(one) ? sorted[next++]! : one)]
   }
 
   /** A scope that no other finalizer gets. */
@@ -69,5 +65,4 @@ export class Finalizers {
   }
 }
 
-const isOpen = (one: Scope.Closeable | Undo | undefined): boolean =>
-  typeof one === "object" && one.state._tag === "Open"
+const isOpen = (one: Finalizer | undefined): boolean => typeof one === "object" && one.state._tag === "Open"

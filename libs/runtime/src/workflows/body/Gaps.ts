@@ -20,6 +20,7 @@ import {
   Semaphore,
   Supervisor
 } from "effect"
+import type { Gap } from "../core/Input.ts"
 import type { Trail } from "./Trail.ts"
 import type { AnyFiber } from "./Tree.ts"
 
@@ -36,6 +37,8 @@ export const forTimer: { readonly blockedOn: object } = { blockedOn: {} }
 
 /** Stands for a wait without an object. */
 const outside = {}
+/** The wait of a fiber that is held back, for those that wait for it. */
+const paused = {}
 
 /** Mutable. */
 interface Watched {
@@ -45,6 +48,8 @@ interface Watched {
   /** The trail of the gap that it has left last. Only its exit shows whether an interrupt was the reason. */
   left: Trail | undefined
   hasTimer: boolean
+  /** That of the last result that it has got itself. */
+  position?: number | undefined
 }
 
 /** Mutable. */
@@ -77,11 +82,22 @@ export class Gaps implements Supervisor.Supervisor {
     return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isInGap(one) ? one.trail! : [])]
   }
 
-  mayEnd(isMeant: (trail: Trail) => boolean, mayHoldLock: boolean): boolean {
-    const ends = (wait: object): boolean => isOutside(wait) || (isLock(wait) && !mayHoldLock)
-    return this.blocked.values().some((one) =>
-      one.trail !== undefined && isMeant(one.trail) && this.gapOf(one).some(ends)
-    )
+  find(isChosen: (trail: Trail) => boolean): Gap | undefined {
+    let found: Gap | undefined
+    for (const one of this.blocked) {
+      for (const wait of one.trail !== undefined && isChosen(one.trail) ? this.gapOf(one) : []) {
+        if (isOutside(wait)) return "promise"
+        if (wait === paused) found = "paused"
+        else if (isLock(wait)) found ??= "lock"
+      }
+    }
+    return found
+  }
+
+  /** See `Order.ts`. A trail from a join comes second, because it depends on which fiber ends last. */
+  originOf(fiber: AnyFiber): number | undefined {
+    const one = this.fibers.get(fiber)
+    return one?.position ?? one?.trail?.step.entry.position
   }
 
   trailOf(fiber: AnyFiber): Trail | undefined {
@@ -90,7 +106,9 @@ export class Gaps implements Supervisor.Supervisor {
 
   onResult(fiber: AnyFiber, trail: Trail): void {
     const one = this.fibers.get(fiber)
-    if (one !== undefined) one.trail = trail
+    if (one === undefined) return
+    one.trail = trail
+    one.position = trail.step.entry.position ?? one.position
   }
 
   onAsk(fiber: AnyFiber, isProtected: boolean): void {
@@ -129,24 +147,27 @@ export class Gaps implements Supervisor.Supervisor {
 
   onUnblock(fiber: AnyFiber): void {
     const one = this.fibers.get(fiber)
-    if (one?.wait === undefined) return
+    if (one?.wait === undefined || one.wait === paused) return
     const { wait } = one
+    let isPaused = false
     if (!isOfDkv(wait)) {
       if (this.isInGap(one)) one.left = one.trail
       for (const part of partsOf(wait)) {
         if (Fiber.isFiber(part) && part.pollUnsafe()) inherit(one, this.fibers.get(part))
       }
       const trail = wait === outside ? this.trailAround(one) : undefined
-      if (trail !== undefined && this.listener.pauses(fiber, trail)) this.interrupted.add(trail)
+      isPaused = trail !== undefined && this.listener.pauses(fiber, trail)
+      if (isPaused) this.interrupted.add(trail!)
       this.listener.onChange()
     }
-    one.wait = undefined
+    one.wait = isPaused ? paused : undefined
     this.blocked.delete(one)
   }
 
   onEnd(fiber: AnyFiber, exit: Exit.Exit<unknown, unknown>): void {
     const one = this.fibers.get(fiber)
     if (one === undefined) return
+    if (one.wait === paused) one.wait = undefined
     if (Exit.hasInterrupts(exit)) {
       if (one.left !== undefined) this.interrupted.add(one.left)
       one.trail = undefined

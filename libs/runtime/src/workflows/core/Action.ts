@@ -3,7 +3,7 @@ import type * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { Ending, Outcome } from "./Phase.ts"
 import type { Step } from "./Step.ts"
-import type { Input } from "./Input.ts"
+import type { Gap, Input } from "./Input.ts"
 
 export type Action =
   /** Gives the body the result in the entry of the step. */
@@ -52,7 +52,9 @@ export type Action =
 export type Idle =
   /** It waits for a time or a message. */
   | { readonly _tag: "Waiting" }
-  /** It waits for its body, which is busy with something that is no step. `isStopping`: it may be cut off. For `gap`, see `Gaps.ts`. */
-  | { readonly _tag: "Busy"; readonly isStopping: boolean; readonly gap?: "promise" | "lock" }
+  /** It waits for its body, which is busy with something that is no step. `isStopping`: it may be cut off. */
+  | { readonly _tag: "Busy"; readonly isStopping: boolean }
+  /** See `Gaps.ts`. Unless it is a promise, the fibers that the driver holds back must go on, because it may need them. */
+  | { readonly _tag: "InGap"; readonly gap: Gap }
   /** Its code does not fit its journal, unless a busy branch of the body still asks for the missing step. */
   | { readonly _tag: "Mismatch"; readonly reason: string }

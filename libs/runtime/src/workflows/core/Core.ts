@@ -20,7 +20,7 @@ import * as Branches from "./Branches.ts"
 import * as Ending from "./Ending.ts"
 import * as Following from "./Following.ts"
 import * as Gaps from "./Gaps.ts"
-import type { Gaps as OpenGaps, Input } from "./Input.ts"
+import type { Input, OpenGaps } from "./Input.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
@@ -69,7 +69,7 @@ const dispatch = (state: State, input: Input): void => {
     case "LateCompensation":
       return Unseen.onLateCompensation(state, input.total, input.isAlone)
     case "Ordered":
-      return state.note({ ...Format.orderStep, startedAt: state.now, order: input.order })
+      return state.note({ ...Format.orderStep, startedAt: state.now, order: input.order, hasGaps: input.hasGaps })
     case "BodyEnded":
       return phase._tag === "Running" || phase._tag === "Stopping" ? Ending.onBodyEnded(state, input.end) : undefined
     case "FinalizersEnded":

@@ -96,7 +96,7 @@ export const rest = (state: State): void => {
 
 /** A run that moves does not wait here. But plain code between two steps may end, because the next pass would repeat it. */
 export const idle = (state: State, idle: Idle): void => {
-  if (state.isClosing && idle._tag !== "Busy") state.drain({ _tag: "Again" })
+  if (state.isClosing && idle._tag !== "Busy" && idle._tag !== "InGap") state.drain({ _tag: "Again" })
   else state.act({ _tag: "Idle", idle })
 }
 

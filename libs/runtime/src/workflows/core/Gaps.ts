@@ -3,43 +3,43 @@
  *
  *     A branch pays, awaits the promise `audit`, and then adds `refund`. To cut it off at `audit` would lose the refund.
  *
- * The driver shows the gaps with each `Rest`. The runtime bounds the wait with `GapOverdue`, because a gap may never end.
+ * Each `Rest` shows the gaps. The rules here return what to wait for, or undefined to go on. The runtime bounds the wait with
+ * `GapOverdue`, because a gap may never end. `Ending.onJudged` explains how a failure is held.
  */
 import * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
-import type { Gaps, Trail } from "./Input.ts"
+import type { Gap, OpenGaps, Trail } from "./Input.ts"
 import type { State } from "./State.ts"
 
-/** Each result beside a held failure passes its gap before the next one comes. `Branches.ts` must know which of them ends another branch. */
-export const beforeResult = (state: State, gaps: Gaps | undefined): Idle | undefined => {
+/** Each result after a held failure passes its gap before the next one comes. `Branches.ts` must know which of them ends another branch. */
+export const beforeResult = (state: State, gaps: OpenGaps | undefined): Idle | undefined => {
   const { heldCause: cause, steps } = state
   if (gaps?.last === undefined || cause === undefined || cause.isInOrder || steps.ready.length === 0) return undefined
-  if ((gaps.last.step.entry.position ?? 0) < cause.position!) return undefined
-  return waitFor(state, gaps, (trail) => trail === gaps.last, awaitsOthers(state))
+  if (positionOf(gaps.last) < cause.position!) return undefined
+  return waitFor(state, gaps.find((trail) => trail === gaps.last), false)
 }
 
-/** The body has all results but the held ones. In Effect, a held failure has interrupted the gaps before it. */
-export const beforeEnd = (state: State, gaps: Gaps | undefined): Idle | undefined => {
-  if (gaps === undefined) return undefined
+/** A body that has all results but the held ones passes each gap that may lead to a compensation. A replay of the undoing knows which do. */
+export const beforeEnd = (state: State, gaps: OpenGaps | undefined): Idle | undefined => {
+  const lacking = hasOrder(state) ? gaps?.lacking() : undefined
+  if (gaps === undefined || lacking?.size === 0) return undefined
+  // In Effect, a held failure has interrupted the gaps before it.
   const from = gaps.outlastFailure ? 0 : state.heldCause?.position ?? 0
-  const isMeant = ({ isUncompensated, step }: Trail): boolean => isUncompensated && step.entry.position! >= from
-  // A semaphore around steps is common, and must not delay each failure. An interrupt takes that time.
-  return waitFor(state, gaps, isMeant, !state.journal.isInterrupted && awaitsOthers(state))
+  const mayCompensate = (trail: Trail): boolean =>
+    (trail.isUncompensated && positionOf(trail) >= from) || lacking?.has(positionOf(trail)) === true
+  return waitFor(state, gaps.find(mayCompensate), state.journal.isInterrupted)
 }
 
-const waitFor = (
-  state: State,
-  gaps: Gaps,
-  isMeant: (trail: Trail) => boolean,
-  mayHoldLock: boolean
-): Idle | undefined =>
-  state.isGapOverdue || !gaps.mayEnd(isMeant, mayHoldLock) || hasUndoneWithoutGaps(state)
-    ? undefined
-    : { _tag: "Busy", isStopping: false, gap: gaps.mayEnd(isMeant, true) ? "promise" : "lock" }
+const waitFor = (state: State, gap: Gap | undefined, waitsForAnyLock: boolean): Idle | undefined => {
+  const { isGapOverdue, journal, steps } = state
+  if (gap === undefined || isGapOverdue) return undefined
+  // A branch that awaits a step may hold the lock for good. A semaphore around steps is common, and must not delay each failure.
+  if (gap === "lock" && !waitsForAnyLock && steps.awaitsSome(({ entry }) => !entry.isHeld)) return undefined
+  // Version 0.2.0 has begun this undoing without waiting. A further compensation would take the records of another (`body/Order.ts`).
+  return journal.isUndoing && !hasOrder(state) && journal.hasUndoSteps ? undefined : { _tag: "InGap", gap }
+}
 
-/** Such a branch may hold a lock, and never release it. */
-const awaitsOthers = ({ steps }: State): boolean => steps.awaitsSome(({ entry }) => !entry.isHeld)
+const hasOrder = ({ journal }: State): boolean => journal.entries.has(Format.keyOf(Format.orderStep))
 
-/** A further compensation would come before the recorded ones, and take the numbers of their calls. Version 0.2.0 waits for no gap. */
-const hasUndoneWithoutGaps = ({ journal: { entries, isUndoing } }: State): boolean =>
-  isUndoing && !entries.has(Format.keyOf(Format.orderStep)) && entries.values().some(({ isUndo }) => isUndo)
+/** A short timer may have none. */
+const positionOf = ({ step }: Trail): number => step.entry.position ?? 0

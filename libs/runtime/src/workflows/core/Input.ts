@@ -26,11 +26,11 @@ export type Input =
   /** It has asked `since`, and the journal has no answer yet. */
   | { readonly _tag: "Mark"; readonly marker: string }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
-  | { readonly _tag: "Rest"; readonly gaps?: Gaps | undefined }
+  | { readonly _tag: "Rest"; readonly gaps?: OpenGaps | undefined }
   /** It adds a compensation after a gap. `total` counts those. `isAlone`: it has no other branch. */
   | { readonly _tag: "LateCompensation"; readonly total: number; readonly isAlone: boolean }
   /** Its compensations have this order, which a replay may not repeat by itself. */
-  | { readonly _tag: "Ordered"; readonly order: ReadonlyArray<number> }
+  | { readonly _tag: "Ordered"; readonly order: Format.Order; readonly hasGaps: boolean }
   /** The `Drop`s that its end causes come before, without a `Rest` between. */
   | { readonly _tag: "BodyEnded"; readonly end: BodyEnd }
   | { readonly _tag: "FinalizersEnded"; readonly hasFailed: boolean }
@@ -83,14 +83,19 @@ export interface Trail {
   readonly isUncompensated: boolean
 }
 
+/** `paused` is a fiber that its driver holds back. A wait that only another branch can end, as at a latch, has none of these. */
+export type Gap = "promise" | "paused" | "lock"
+
 /** Where the branches of a body at rest wait for something that is no step. See `Gaps.ts`. */
-export interface Gaps {
+export interface OpenGaps {
   /** The trail of the last result. */
   readonly last: Trail | undefined
   /** The branches of an async function go on after it has failed. */
   readonly outlastFailure: boolean
-  /** Whether one of these trails is in a gap that may end by itself. A lock does not if another branch `mayHoldLock`. */
-  readonly mayEnd: (isMeant: (trail: Trail) => boolean, mayHoldLock: boolean) => boolean
+  /** What the chosen trails wait for. A promise comes before the other answers. */
+  readonly find: (isChosen: (trail: Trail) => boolean) => Gap | undefined
+  /** The positions of the results whose compensations an earlier pass of the undoing had, and this one lacks. */
+  readonly lacking: () => ReadonlySet<number>
 }
 
 /** What the body has done since its last result. */

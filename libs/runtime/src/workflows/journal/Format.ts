@@ -51,7 +51,8 @@ export interface Entry {
   /** Before the next result, the body has added so many compensations behind locks or promises. See `body/Debts.ts`. */
   readonly lateCompensations?: number | undefined
   /** Of `orderStep`. See `body/Order.ts`. */
-  readonly order?: ReadonlyArray<number> | undefined
+  readonly order?: Order | undefined
+  readonly hasGaps?: boolean | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */
@@ -70,6 +71,8 @@ export interface Entry {
   readonly waitsFor?: string | undefined
   readonly child?: Reference & { readonly isLinked: boolean }
 }
+
+export type Order = ReadonlyArray<readonly [origin: number, number: number]>
 
 /** What a body has read just before a plain timer. See `body/Readings.ts`. */
 export interface Readings {

@@ -68,6 +68,10 @@ export class Journal {
       (this.isUndoing || (this.hasLayout1Steps && Format.statusOf(this.result, this.head) === "failed"))
   }
 
+  get hasUndoSteps(): boolean {
+    return this.entries.values().some(({ isUndo }) => isUndo)
+  }
+
   /** How the body has failed in a pass that has left steps beside the failure. It is the result of the run. */
   get heldFailure(): Exits.Json | undefined {
     return this.heldCause?.failure

@@ -62,7 +62,9 @@ export class Leaving {
     const { body, dependencies: { isCrowded } } = this
     if (body.driver?.isBusy() === true || (body.timers > 0 && (this.mayBeBusy || !isCrowded()))) return "stay"
     // The next result could overtake this gap in the replay.
-    if (body.gaps.mayEnd(({ isUncompensated }) => isUncompensated, true) && body.patience.lasts(Limits.slowMillis)) {
+    if (
+      body.gaps.find(({ isUncompensated }) => isUncompensated) === "promise" && body.patience.lasts(Limits.slowMillis)
+    ) {
       return "stay"
     }
     this.hasTimer = body.timers > 0

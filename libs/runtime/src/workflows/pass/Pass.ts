@@ -6,6 +6,7 @@ import * as Time from "../../base/Time.ts"
 import * as Warnings from "../../base/Warnings.ts"
 import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
+import { lacksCompensation } from "../body/Order.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
 import { isUndone } from "../core/Ending.ts"
@@ -58,9 +59,6 @@ export interface Owner {
 
 /** With `Asleep`, the pass has not ended. It does nothing until it runs again. */
 export type End = Outcome | { readonly _tag: "Asleep" }
-
-const lacksCompensation = "goes on without a compensation that its body has once added after a lock or a promise. " +
-  "Unless new code has removed that compensation, move the wait into a step"
 
 /** Mutable. */
 export class Pass {
@@ -171,8 +169,8 @@ export class Pass {
   }
 
   private reportGaps(): void {
-    const { driver, gaps } = this.body
-    const steps = (driver?.gaps ?? gaps).unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
+    const { driver, unfinished } = this.body
+    const steps = unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
     if (steps.length > 0) {
       Effect.runForkWith(this.dependencies.context)(
         Doubts.report(this.state.journal, driver ? "promise" : "gap", steps)
@@ -306,12 +304,13 @@ export class Pass {
     if (idle._tag === "Mismatch") {
       if (!this.isQuiet(patienceMillis + timerMillis)) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
+    } else if (idle._tag === "InGap") {
+      if (idle.gap !== "promise") fibers.resume()
+      if (state.isClosing && timers > 0) this.input(again)
+      else if (!patience.lasts(Limits.slowMillis)) this.input({ _tag: "GapOverdue" })
     } else if (idle._tag === "Busy") {
       if (state.isBeyondJournal) onWork(state.now)
-      // A fiber that pauses may hold the lock.
-      if (idle.gap === "lock") fibers.resume()
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
-      else if (idle.gap !== undefined && !patience.lasts(Limits.slowMillis)) this.input({ _tag: "GapOverdue" })
       else if (idle.isStopping && this.isQuiet(Limits.slowMillis + timerMillis)) this.cutOff()
       else if (
         state.phase._tag === "Stopping" && state.cursor.missing(false) !== undefined &&

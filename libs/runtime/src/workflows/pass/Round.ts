@@ -108,7 +108,8 @@ export class Round<A> {
   /** Whether one of these trails is in a gap that may end by itself, within this time after the last result. */
   awaitsGap(isMeant: (trail: Trail) => boolean, millis: number, mayHoldLock = false): boolean {
     const { gaps, patience } = this.body
-    return this.isWaiting = millis > 0 && gaps.mayEnd(isMeant, mayHoldLock) && patience.lasts(millis)
+    const gap = millis > 0 ? gaps.find(isMeant) : undefined
+    return this.isWaiting = gap !== undefined && (gap !== "lock" || !mayHoldLock) && patience.lasts(millis)
   }
 
   /** Gives the body a recorded result, if possible the next one of the journal. */

@@ -98,7 +98,7 @@ const replay = `
   > await promise`
 
 transcript(
-  "the replay of an undoing waits for no gap if the first pass has added nothing behind one",
+  "the replay of an undoing waits for no gap if it has begun without a stored order",
   `${undoing}${replay}
   [Undoing]
   cut Cancel

@@ -6,7 +6,7 @@ import { expect, it } from "vitest"
 import type { Action } from "../../../src/workflows/core/Action.ts"
 import { defaults } from "../../../src/workflows/core/Attempts.ts"
 import * as Core from "../../../src/workflows/core/Core.ts"
-import type { Attempted, Gaps, Input, Trail } from "../../../src/workflows/core/Input.ts"
+import type { Attempted, Input, OpenGaps, Trail } from "../../../src/workflows/core/Input.ts"
 import type { BodyEnd } from "../../../src/workflows/core/Phase.ts"
 import { State } from "../../../src/workflows/core/State.ts"
 import type { Request, Step } from "../../../src/workflows/core/Step.ts"
@@ -47,7 +47,7 @@ const plain: Record<string, Input> = {
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
   "gap overdue": { _tag: "GapOverdue" },
-  "ordered": { _tag: "Ordered", order: [] },
+  "ordered": { _tag: "Ordered", order: [[1, 1]], hasGaps: true },
   "handover": { _tag: "Close" }
 }
 
@@ -144,12 +144,13 @@ class Player {
     throw new Error(`unknown input: ${text}`)
   }
 
-  private get gaps(): Gaps | undefined {
+  private get gaps(): OpenGaps | undefined {
     const { gap, state } = this
     return gap && {
       last: gap.step === state.last ? gap : undefined,
       outlastFailure: false,
-      mayEnd: (isMeant, mayHoldLock) => isMeant(gap) && !(gap.isLock && mayHoldLock)
+      find: (isChosen) => !isChosen(gap) ? undefined : gap.isLock ? "lock" : "promise",
+      lacking: () => new Set([1])
     }
   }
 
