@@ -31,7 +31,8 @@ const start = async (code: Code) => {
   await app.start(Flow, { id: "a" })
   const end = async () => {
     await expect(app.execute(Flow, { id: "a" })).rejects.toThrow()
-    const doubts = log.mock.calls.join("\n").match(/(?<=without a compensation for the step ")\w+/g) ?? []
+    const doubts = log.mock.calls.join("\n").match(/(?<=without a compensation for the step ")\w+|goes on without/g) ??
+      []
     return { refunds: (await app.state(Box, "refunds")).items, doubts }
   }
   return { end, interrupt: () => app.workflows.repair(Flow, "a", { action: "interrupt" }) }
@@ -50,6 +51,13 @@ it("an interrupt lets a gap end beside a wait", async () => {
   const flow = await start((run) => Promise.all([pay(run, "pay", () => (paid.resolve(), audit())), run.wait(Go)]))
   await paid.promise
   await flow.interrupt()
+  expect(await flow.end()).toEqual({ refunds: ["pay"], doubts: [] })
+})
+
+it("a replay with a warm cache does not wait for the gap of the first pass", async () => {
+  let isWarm = false
+  const load = () => isWarm || audit(20).then(() => isWarm = true)
+  const flow = await start((run) => Promise.all([pay(run, "pay", load), run.step("ship", () => audit().then(refuse))]))
   expect(await flow.end()).toEqual({ refunds: ["pay"], doubts: [] })
 })
 

@@ -163,7 +163,7 @@ const apply = Effect.fnUntraced(
       }
       case "skip":
         if (status !== "blocked") return yield* refused(which, `is ${status}: only a blocked one can skip a step`)
-        return (yield* send(Format.control.skip, yield* skippedOf(yield* load(store, which), which, action.step)))
+        return (yield* send(Format.control.skip, yield* stepOf(yield* load(store, which), which, action.step)))
           ? undefined
           : yield* refused(which, "is skipping another step: try again")
       case "restart": {
@@ -239,14 +239,6 @@ const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.E
   return found === undefined
     ? Effect.fail(refused(which, `has no step "${given}": dkvctl workflows show lists its steps`))
     : Effect.succeed(Format.keyOf(found))
-}
-
-/** The stored order of the compensations can block a run too. */
-const skippedOf = (journal: Journal, which: Execution, given: string): Effect.Effect<string, AdminError> => {
-  const key = Format.keyOf(Format.orderStep)
-  return given === Format.orderStep.name && journal.entries.has(key)
-    ? Effect.succeed(key)
-    : stepOf(journal, which, given)
 }
 
 /** Removes a finished run with its steps. After that, the same payload starts a new one. */

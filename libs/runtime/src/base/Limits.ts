@@ -352,6 +352,9 @@ export const sharedStartBytesMax = 4096
 
 /** The journal of a run. At either limit the run pauses before its next step. It can still be interrupted and undone. */
 export const journalStepsMax = 100_000
+
+/** The undos of a run whose order is stored. That takes one entry of up to 15 bytes for each. */
+export const orderedUndosMax = 50_000
 export const journalBytesMax: number = 128 * 1024 * 1024
 
 /** A run that only waits leaves the memory after the first time. Each step adds the second, because it makes the replay dearer. */

@@ -34,11 +34,17 @@ const refunded = (name: string, work: Body): Body =>
 const pay = (name: string, millis: number, gap: Body = Effect.void): Body =>
   refunded(name, inOrder(act(name, millis), gap))
 
+const cleaned = (gap: Body): Body => Effect.ignore(inOrder(gap, Workflow.addFinalizer(() => Effect.void)))
+
 /** Returns how to go back to the first course. */
 const replayed = Effect.fnUntraced(function*({ deploy, signal, start }: Effect.Success<typeof open>, code: Code) {
   const clock = yield* Clock.Clock
   const take = (course: Course): Effect.Effect<void, string> =>
-    course === "fails" ? no : course === "at once" ? Effect.void : clock.sleep(Duration.millis(course))
+    course === "fails"
+      ? Effect.andThen(take(10), no)
+      : course === "at once"
+      ? Effect.void
+      : clock.sleep(Duration.millis(course))
   const first = deploy(program(code(take)))
   yield* Effect.all([first, start(), Effect.sleep(15_000), deploy(program(code((_, later) => take(later)))), signal()])
   return { first }
@@ -57,9 +63,25 @@ const cases: Record<string, readonly [Code, string]> = {
     (gap) => inOrder(atOnce(inOrder(act("x"), gap(500, 500), step("a", 2000)), pay("b", 1000)), no),
     "x,b,a,undo b,undo a"
   ],
+  "a promise has failed the run, and succeeds in the replay": [
+    (gap) => inOrder(pay("a", 0), pay("b", 0, gap("fails", 10)), act("ship")),
+    "a,b,undo a,undo b"
+  ],
   "the replay adds a second compensation for a step": [
-    (gap) => inOrder(pay("a", 0, gap(10, 10)), Effect.ignore(refunded("more", gap("fails", 10))), pay("b", 0), no),
+    (gap) => inOrder(pay("a", 0), Effect.ignore(refunded("more", gap("fails", 10))), pay("b", 0), no),
     "a,b,undo b,undo a,undo more"
+  ],
+  "the replay adds a finalizer before a compensation": [
+    (gap) => inOrder(pay("a", 0), pay("b", 0, cleaned(gap("fails", 10))), no),
+    "a,b,undo b,undo a"
+  ],
+  "the replay lacks a finalizer before a compensation": [
+    (gap) => inOrder(pay("a", 0), pay("b", 0, cleaned(gap(10, "fails"))), no),
+    "a,b,undo b,undo a"
+  ],
+  "the replay lacks a finalizer after another step": [
+    (gap) => inOrder(pay("a", 0), act("x"), cleaned(gap(10, "fails")), no),
+    "a,x,undo a"
   ],
   "two branches share a promise beside a failure": [
     (gap) =>
@@ -88,13 +110,4 @@ test("a replay that lacks an open compensation goes on with a warning", function
   yield* replayed(flows, (gap) => inOrder(pay("a", 0), Effect.ignore(pay("b", 0, gap(10, "fails"))), pay("c", 0), no))
   yield* ends(flows, "failed: no; a,b,c,undo c,undo a")
   assert.lengthOf(flows.logged("goes on without a compensation"), 1)
-})
-
-test("an operator can skip a compensation without steps", function*(flows) {
-  yield* replayed(
-    flows,
-    (gap) => inOrder(pay("a", 0), Workflow.withCompensation(gap(10, "fails"), () => Effect.void), no)
-  )
-  yield* Effect.andThen(flows.reaches("blocked"), flows.repair({ action: "skip", step: "dkv/order" }))
-  yield* ends(flows, "failed: no; a,undo a")
 })

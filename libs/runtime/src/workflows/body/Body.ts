@@ -176,7 +176,7 @@ export class Body {
     this.waiters.set(key, waiters.add(waiter))
     this.order.hasBranches ||= this.waiters.size + this.timers > 1
     const parent = Context.get(task.context, Within)?.step
-    this.host.input({ _tag: "Ask", request: task, parent, isProtected, isSuspect })
+    this.host.input({ _tag: "Ask", request: task, parent, isProtected, isSuspect, origin: this.order.origin })
     return () => {
       if (!waiters.delete(waiter) || waiters.size > 0 || this.waiters.get(key) !== waiters) return
       this.waiters.delete(key)
@@ -286,7 +286,7 @@ export class Body {
     instance.suspended = false
     instance.interrupted = state.journal.isInterrupted && ending._tag !== "Success"
     this.exit = own
-    this.order.hasGaps ||= this.unfinished.length > 0
+    this.order.hasGaps ||= this.trail?.hasGap === true || this.unfinished.length > 0
     if (state.journal.isUndoing) this.order.keep()
     this.interrupt()
     if (hasEnded && finalizers.isEmpty && ending._tag !== "Held") return finish(Exit.void)
@@ -329,6 +329,7 @@ export class Body {
   }
 
   private follow(step: Step, waiters: Iterable<Waiter>, compensations?: number): Trail {
+    this.order.hasGaps ||= this.trail?.hasGap === true
     const trail = this.trail = new Trail(step)
     this.patience.reset()
     this.debts.onResult(trail, compensations)

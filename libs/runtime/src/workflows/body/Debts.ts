@@ -81,15 +81,16 @@ export class Debts {
     const { driver, fiber: first, finalizers, gaps, host, order, timers, trail: last, waiters } = this.body
     const trail = this.trailOf(fiber)
     const { scope } = finalizers
-    order.origins.set(scope, (driver === undefined ? gaps.originOf(fiber) : (trail ?? last)?.step.entry.position) ?? 0)
-    order.hasGaps ||= this.followsGap(trail)
+    const origin = driver === undefined ? gaps.originOf(fiber) : (trail ?? last)?.step.entry.position
+    order.add(scope, origin ?? 0, this.followsGap(trail))
     if (trail?.scopes.at(-1) === scope) return scope
     trail?.scopes.push(scope)
     const isLate = this.followsGap(trail) || driver?.hasOutsideWork === true
-    if (!isLate || (trail !== undefined && trail === this.unseen?.trail)) return scope
+    // An async function counts all, because nothing shows that a replay has had no need to wait.
+    if ((!isLate && driver === undefined) || (trail !== undefined && trail === this.unseen?.trail)) return scope
     // No result can overtake a body that has only one branch.
     const isAlone = waiters.size + timers === 0 && (driver === undefined ? fiber === first : trail?.hasGap !== true)
-    host.input({ _tag: "LateCompensation", total: ++this.total, isAlone })
+    host.input({ _tag: "LateCompensation", total: ++this.total, isSafe: isAlone || !isLate })
     return scope
   }
 
@@ -97,8 +98,7 @@ export class Debts {
   addUndo(key: string, undo: Undo): void {
     const { finalizers, order } = this.body
     finalizers.addUndo(undo)
-    order.origins.set(undo, key)
-    order.hasGaps ||= this.followsGap(this.trailOf(Fiber.getCurrent()))
+    order.add(undo, key, this.followsGap(this.trailOf(Fiber.getCurrent())))
   }
 
   /** Whether the body must not get a result yet. It is `overdue` once. */

@@ -7,6 +7,7 @@ export type Finalizer = Scope.Closeable | Undo
 
 /** Mutable. */
 export class Finalizers {
+  running: Finalizer | undefined
   private all: Array<Finalizer> = []
   private reserved: Scope.Closeable | undefined
 
@@ -55,6 +56,7 @@ export class Finalizers {
     return Effect.gen({ self: this }, function*() {
       let failures: Cause.Cause<never> = Cause.empty
       for (let last = this.all.pop(); last !== undefined; last = this.all.pop()) {
+        this.running = last
         const closed = yield* Effect.exit(typeof last === "object" ? Scope.close(last, exit) : last(exit))
         if (Exit.isSuccess(closed)) continue
         onFailure?.(closed.cause)

@@ -4,13 +4,15 @@
  *     Two branches pay, await a promise, and add a call that refunds. A swap after the first refund would repeat it, and skip the second.
  *
  * A finalizer is known by its _origin_. That is the position of the result before it, or 0. For the option `undo`, it is the negative
- * position of its step. Finalizers with the same origin have a number.
+ * position of its step. The entries of its own steps note that origin.
  */
 import { Effect } from "effect"
+import * as Limits from "../../base/Limits.ts"
 import type { Input } from "../core/Input.ts"
 import type { State } from "../core/State.ts"
 import * as Format from "../journal/Format.ts"
 import type { Finalizer, Finalizers } from "./Finalizers.ts"
+import * as Slots from "./Slots.ts"
 
 /** What this file needs of `Body.ts`. */
 export interface Body {
@@ -21,12 +23,7 @@ export interface Body {
   readonly block: (reason: string) => void
 }
 
-/** Without a finalizer, this replay lacks one that is stored. */
-interface Slot {
-  readonly origin: number
-  readonly number: number
-  readonly finalizer?: Finalizer
-}
+type Slot = Slots.Slot<Finalizer>
 
 export const lacksCompensation: string =
   "goes on without a compensation that its body has once added after a lock or a promise. " +
@@ -34,12 +31,14 @@ export const lacksCompensation: string =
 
 /** Mutable. */
 export class Order {
-  /** A text is the key of a step with the option `undo`. */
-  readonly origins: Map<Finalizer, number | string> = new Map()
   hasBranches = false
   /** Whether a gap has had a part in the order. If it has not in either pass, the body repeats that by itself. */
   hasGaps = false
   private readonly body: Body
+  private readonly added = new Map<Finalizer, { readonly origin: number | string; readonly isLate: boolean }>()
+  private origins: ReadonlyMap<Finalizer | undefined, number> | undefined
+  /** The stored slots that remain, by their indexes. */
+  private remaining: Map<number, Format.Order[number]> | undefined
 
   constructor(body: Body) {
     this.body = body
@@ -47,43 +46,53 @@ export class Order {
 
   /** The stored origins that this pass has yet to come to. */
   get lacking(): ReadonlySet<number> {
-    const { slots } = match(this.present, this.stored?.order ?? [])
+    const slots = Slots.match(this.present, this.stored?.order ?? [])
     return new Set(slots.flatMap(({ finalizer, origin }) => finalizer === undefined ? origin : []))
+  }
+
+  /** That of the finalizer that runs, if the order is stored. */
+  get origin(): number | undefined {
+    return this.origins?.get(this.body.finalizers.running)
+  }
+
+  /** A text is the key of a step with the option `undo`. */
+  add(finalizer: Finalizer, origin: number | string, isLate: boolean): void {
+    this.added.set(finalizer, { origin, isLate })
+    this.hasGaps ||= isLate
   }
 
   /** Called before the finalizers of an undoing run. */
   keep(): void {
     const { body: { finalizers, state: { journal } }, present, stored } = this
+    this.hasGaps ||= stored?.hasGaps === true
     if (stored === undefined) {
-      if ((this.hasBranches || this.hasGaps) && present.length > 0 && !journal.hasUndoSteps) this.store(present)
-      return
+      if (!(this.hasBranches || this.hasGaps) || present.length === 0 || journal.hasUndoSteps) return
+      if (present.length > Limits.orderedUndosMax) return
+      this.store(present.map(({ isLate, origin }) => [origin, isLate]))
     }
-    this.hasGaps ||= stored.hasGaps === true
-    if (!this.hasGaps || stored.isSkipped) return
-    const slots = new Set(arrange(present, stored.order!))
-    if (slots.size > stored.order!.length) this.store(slots)
-    finalizers.replace(
-      new Set(present.map(({ finalizer }) => finalizer!)),
-      Array.from(slots, (slot) => slot.finalizer ?? (() => this.passBy(slot, slots)))
-    )
+    const slots = stored !== undefined && this.hasGaps ? Slots.arrange(present, stored.order!) : present
+    const sorted = slots.map((slot, at) => slot.finalizer ?? (() => this.passBy(slot, slots[at - 1])))
+    this.origins = new Map(sorted.map((finalizer, at) => [finalizer, slots[at]!.origin]))
+    if (slots !== present) finalizers.replace(new Set(present.map(({ finalizer }) => finalizer!)), sorted)
   }
 
-  /** It is the turn of a compensation that is missing. If that has begun before, the next one would take its records. */
-  private passBy(slot: Slot, slots: Set<Slot>): Effect.Effect<void> {
-    const { body, body: { instance, state: { isBeyondJournal, journal } } } = this
-    if (instance.abandoned || slot.origin < 0) return Effect.void
-    if (!isBeyondJournal) return Effect.sync(() => body.block(unfit))
-    slots.delete(slot)
-    this.store(slots)
+  /** It is the turn of a compensation that is missing. If that has recorded steps, the `next` one would take them. */
+  private passBy({ at, origin }: Slot, next: Slot | undefined): Effect.Effect<void> {
+    const { body, body: { instance, state: { cursor, journal } } } = this
+    if (instance.abandoned || origin < 0) return Effect.void
+    const recorded = cursor.missing(true)
+    if (recorded !== undefined) {
+      if (recorded.origin === origin && next?.origin !== origin) body.block(cursor.mismatch(true)!)
+      return Effect.void
+    }
+    this.remaining ??= new Map(this.stored!.order!.entries())
+    this.remaining.delete(at!)
+    this.store([...this.remaining.values()])
     return Effect.logWarning(`the replay of ${Format.titleOf(journal.start!)} ${lacksCompensation}`)
   }
 
-  private store(slots: Iterable<Slot>): void {
-    this.body.host.input({
-      _tag: "Ordered",
-      order: Array.from(slots, ({ number, origin }) => [origin, number] as const),
-      hasGaps: this.hasGaps
-    })
+  private store(order: Format.Order): void {
+    this.body.host.input({ _tag: "Ordered", order, hasGaps: this.hasGaps })
   }
 
   private get stored(): Format.Entry | undefined {
@@ -91,40 +100,11 @@ export class Order {
   }
 
   private get present(): ReadonlyArray<Slot> {
-    const { entries } = this.body.state.journal
-    const counts = new Map<number, number>()
-    return [...this.origins].flatMap(([finalizer, given]) => {
+    return [...this.added].flatMap(([finalizer, { isLate, origin }]) => {
       if (typeof finalizer === "object" && finalizer.state._tag !== "Open") return []
-      if (typeof given === "string" && entries.get(given)?.position === undefined) return []
-      const origin = typeof given === "string" ? -entries.get(given)!.position! : given
-      const number = (counts.get(origin) ?? 0) + 1
-      counts.set(origin, number)
-      return { origin, number, finalizer }
+      if (typeof origin === "number") return { origin, isLate, finalizer }
+      const position = this.body.state.journal.entries.get(origin)?.position
+      return position === undefined ? [] : { origin: -position, isLate, finalizer }
     })
   }
 }
-
-/**
- * Puts finalizers into the stored order. An origin may change, as after a deploy, so unknown compensations fill the empty slots.
- * Those that remain come first. They thus run last, and take the number of no recorded call.
- */
-const arrange = (present: ReadonlyArray<Slot>, order: Format.Order): Array<Slot> => {
-  const { slots, unknown } = match(present, order)
-  const compensations = unknown.values().filter(({ origin }) => origin >= 0)
-  const filled = slots.map((slot) =>
-    slot.finalizer !== undefined || slot.origin < 0 ? slot : compensations.next().value ?? slot
-  )
-  return [...unknown.difference(new Set(filled)), ...filled]
-}
-
-const match = (
-  present: ReadonlyArray<Slot>,
-  order: Format.Order
-): { readonly slots: Array<Slot>; readonly unknown: Set<Slot> } => {
-  const byId = new Map(present.map((slot) => [`${slot.origin}#${slot.number}`, slot]))
-  const slots = order.map(([origin, number]) => byId.get(`${origin}#${number}`) ?? { origin, number })
-  return { slots, unknown: new Set(present).difference(new Set(slots)) }
-}
-
-const unfit = "its replay lacks a compensation that its undoing has begun with. A promise before it may have failed, " +
-  `and dkv tries again. Deploy code that comes to it. If it has had no step, you can instead skip the step "${Format.orderStep.name}"`

@@ -67,7 +67,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Rest":
       return onRest(state, input.gaps)
     case "LateCompensation":
-      return Unseen.onLateCompensation(state, input.total, input.isAlone)
+      return Unseen.onLateCompensation(state, input.total, input.isSafe)
     case "Ordered":
       return state.note({ ...Format.orderStep, startedAt: state.now, order: input.order, hasGaps: input.hasGaps })
     case "BodyEnded":

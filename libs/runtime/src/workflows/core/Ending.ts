@@ -150,9 +150,9 @@ export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefi
     .sort((one, other) => one.entry.position! - other.entry.position!)
   const success = held.find(({ entry }) => entry.exit?._tag === "Success")
   const next = success ?? (journal.isInterrupted ? undefined : held[0])
-  if (next === undefined && !steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
-  else if (gap !== undefined) Following.idle(state, gap)
+  if (gap !== undefined) Following.idle(state, gap)
   else if (next !== undefined) Results.deliver(state, next)
+  else if (!steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
   else finalize(state, undefined)
 }
 

@@ -15,6 +15,8 @@ export type Input =
     readonly isProtected: boolean
     /** The body may have come here only because a failure is held back. See `Suspects.ts`. */
     readonly isSuspect?: boolean
+    /** It only goes into the entry. */
+    readonly origin?: number | undefined
   }
   /** It has stopped waiting for a step, as for the loser of `Effect.race`. */
   | { readonly _tag: "Drop"; readonly key: string; readonly by?: Progress | undefined }
@@ -27,8 +29,8 @@ export type Input =
   | { readonly _tag: "Mark"; readonly marker: string }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
   | { readonly _tag: "Rest"; readonly gaps?: OpenGaps | undefined }
-  /** It adds a compensation after a gap. `total` counts those. `isAlone`: it has no other branch. */
-  | { readonly _tag: "LateCompensation"; readonly total: number; readonly isAlone: boolean }
+  /** It adds a compensation after a gap. `total` counts those. `isSafe`: no result can overtake it. */
+  | { readonly _tag: "LateCompensation"; readonly total: number; readonly isSafe: boolean }
   /** Its compensations have this order, which a replay may not repeat by itself. */
   | { readonly _tag: "Ordered"; readonly order: Format.Order; readonly hasGaps: boolean }
   /** The `Drop`s that its end causes come before, without a `Rest` between. */

@@ -23,6 +23,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
       name,
       digest,
       readings,
+      origin: ask.origin,
       startedAt: state.now,
       isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || undefined,
       isUndo: state.isUndoing || undefined

@@ -31,10 +31,10 @@ export const record = (state: State, counts: ReadonlyMap<string, number>): void 
 }
 
 /** The last result notes it, unless an earlier pass has come as far. See `body/Debts.ts`. */
-export const onLateCompensation = (state: State, total: number, isAlone: boolean): void => {
+export const onLateCompensation = (state: State, total: number, isSafe: boolean): void => {
   const { journal, last, newest, phase } = state
   const step = last?.isRepeat ? newest : last
-  const isNew = !isAlone && phase._tag !== "Undoing" && phase._tag !== "Draining" && !lacksLateOnes(state)
+  const isNew = !isSafe && phase._tag !== "Undoing" && phase._tag !== "Draining" && !lacksLateOnes(state)
   state.lateCompensations = total
   if (isNew && step?.entry.position !== undefined) {
     state.save(step, { ...journal.entries.get(step.key), lateCompensations: total })

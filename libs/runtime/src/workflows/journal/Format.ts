@@ -53,6 +53,8 @@ export interface Entry {
   /** Of `orderStep`. See `body/Order.ts`. */
   readonly order?: Order | undefined
   readonly hasGaps?: boolean | undefined
+  /** That of the finalizer that it belongs to, if their order is stored. */
+  readonly origin?: number | undefined
   /** How the body has failed when it got this result first. */
   readonly failure?: Exits.Json | undefined
   /** The end of a sleep or a wait, or the time of the next attempt. */
@@ -72,7 +74,7 @@ export interface Entry {
   readonly child?: Reference & { readonly isLinked: boolean }
 }
 
-export type Order = ReadonlyArray<readonly [origin: number, number: number]>
+export type Order = ReadonlyArray<readonly [origin: number, isLate: boolean]>
 
 /** What a body has read just before a plain timer. See `body/Readings.ts`. */
 export interface Readings {

@@ -47,7 +47,7 @@ const plain: Record<string, Input> = {
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
   "gap overdue": { _tag: "GapOverdue" },
-  "ordered": { _tag: "Ordered", order: [[1, 1]], hasGaps: true },
+  "ordered": { _tag: "Ordered", order: [[1, true]], hasGaps: true },
   "handover": { _tag: "Close" }
 }
 
