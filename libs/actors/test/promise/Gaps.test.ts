@@ -61,6 +61,21 @@ it("a replay with a warm cache does not wait for the gap of the first pass", asy
   expect(await flow.end()).toEqual({ refunds: ["pay"], doubts: [] })
 })
 
+it("no later result overtakes a failure behind a gap in the replay", async () => {
+  const [errors, failed] = [new Set<string>(), Promise.withResolvers<void>()]
+  const flow = await start((run) =>
+    Promise.all([
+      pay(run, "pay", () => audit(20)).then(refuse),
+      run.step("ship", () => failed.promise).then(() => Promise.reject(new Failure("later")))
+    ]).catch((error: Failure) => {
+      errors.add(error.message)
+      failed.resolve()
+      throw error
+    })
+  )
+  expect([await flow.end(), ...errors]).toEqual([{ refunds: ["pay"], doubts: [] }, "no"])
+})
+
 it("each call refunds once if the gaps end in another order in a replay", async () => {
   let passes = 0
   const flow = await start((run) => {

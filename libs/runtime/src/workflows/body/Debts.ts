@@ -64,7 +64,8 @@ export class Debts {
     const { isHeld, isInOrder, lateCompensations = 0 } = trail.step.entry
     const { isTrial, overtaking, state: { journal } } = this.body
     // A pass with a held failure decides where the branches stop, so it must take the same way as the undoing.
-    const isCareful = !isTrial && (journal.isUndoing || overtaking !== undefined)
+    // If it gets all results in their order, it is enough that none overtakes the failure.
+    const isCareful = !isTrial && (journal.isUndoing || overtaking !== undefined || isHeld === true)
     const isOwed = isCareful && lateCompensations > 0 && !trail.step.isRepeat
     // A held result comes after others that have once followed it.
     this.due = !isOwed ? 0 : isHeld && !isInOrder ? this.total + 1 : lateCompensations - this.forgiven
