@@ -8,7 +8,10 @@ import type { Store } from "../../storage/Store.ts"
 import type * as Format from "./Format.ts"
 import { listingOf } from "./Requests.ts"
 
-/** Returns false if it has written nothing: the start is large, or the run has a key already. `Requests.start` handles those. */
+/**
+ * Returns false if it has written nothing: the start is large, or the run has a key already. `Requests.start` handles those.
+ * It is interrupted when the runtime closes.
+ */
 export type Start = (row: Format.Row) => Effect.Effect<boolean, ClientError>
 
 interface Wish {
@@ -20,7 +23,10 @@ export const make = Effect.fnUntraced(
   function*({ client, layout }: Store): Effect.fn.Return<Start, never, Scope.Scope> {
     const wishes = yield* Queue.unbounded<Wish>()
     /** A transaction cannot put a key twice. */
-    const open = new Set<string>()
+    const open = new Map<string, Wish["resume"]>()
+    yield* Effect.addFinalizer(() =>
+      Effect.map(Queue.shutdown(wishes), () => open.forEach((resume) => resume(Effect.interrupt)))
+    )
     const commit = (some: ReadonlyArray<Wish>): Effect.Effect<void> =>
       Effect.map(
         Effect.exit(client.transact({ then: stepsOf(some.map(({ step }) => step)) })),
@@ -48,8 +54,9 @@ export const make = Effect.fnUntraced(
           listing: Transaction.put(listingOf(layout, row, "running"), "")
         }
       })
-      open.add(key)
-      Queue.offerUnsafe(wishes, { step, resume: (result) => (open.delete(key), resume(result)) })
+      const wish: Wish = { step, resume: (result) => (open.delete(key), resume(result)) }
+      open.set(key, wish.resume)
+      if (!Queue.offerUnsafe(wishes, wish)) wish.resume(Effect.interrupt)
     })
   }
 )
