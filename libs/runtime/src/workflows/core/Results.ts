@@ -56,6 +56,7 @@ export const deliver = (state: State, step: Step): void => {
   if (!step.isAwaited) return
   if (step.parent === undefined) {
     state.last = step
+    state.isPastHeld ||= step.entry.isHeld === true && step.entry.failure === undefined
     state.unseen.delete(step.key)
     state.cursor.advance(step.entry)
     state.payloads.onResult(step)

@@ -25,7 +25,8 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
       readings,
       origin: ask.origin,
       startedAt: state.now,
-      isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || undefined,
+      isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || followsHeld(state) ||
+        undefined,
       isUndo: state.isUndoing || undefined
     },
     parent
@@ -50,7 +51,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
     }
   }
   step.after = state.newest?.key
-  step.isInDoubt = state.followsCrash && !state.hasRecorded
+  step.isInDoubt = state.followsCrash && !state.hasRecorded && !followsHeld(state)
   step.isSuspect = ask.isSuspect === true
   steps.move(step, "new")
   if (parent !== undefined) start(state, step)
@@ -86,6 +87,13 @@ const hidden = "does not begin, because the body drops it at once. Its run has h
  */
 const mayEndOtherwise = ({ phase }: State): boolean =>
   phase._tag === "Undoing" && (phase.ending._tag === "Success" || phase.ending._tag === "Continue")
+
+/**
+ * A replay gets a held result only after all required steps. So a step behind one is optional, and no crash puts it in doubt:
+ *
+ *     `ship` has failed the run. Beside it, `pay` fails too. Its branch catches that, and asks for `mail`.
+ */
+const followsHeld = ({ isPastHeld, phase }: State): boolean => isPastHeld && phase._tag === "Stopping"
 
 export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   const step = state.steps.open.get(key)

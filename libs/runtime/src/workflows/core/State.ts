@@ -46,6 +46,8 @@ export class State {
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
   isGapOverdue = false
+  /** Whether it has got a held result other than the cause of its failure. Only a run that stops comes so far. */
+  isPastHeld = false
   /** The steps that it has asked for, and whose results are only for their compensations. */
   readonly uncompensated: Array<Step> = []
   /** The keys of the waits whose events the body has got. */

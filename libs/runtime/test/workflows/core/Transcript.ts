@@ -43,6 +43,7 @@ const plain: Record<string, Input> = {
   "no rivals": { _tag: "Judged", judgement: { rivals: new Set(), mayCompensate: true } },
   "nap is a rival": { _tag: "Judged", judgement: { rivals: new Set(["sleep/nap"]), mayCompensate: true } },
   "astray is ship": { _tag: "SuspectsTried", astray: new Set(["step/ship"]) },
+  "async fails": { _tag: "BodyEnded", end: { ...failed, defect: undefined, style: "async" } },
   "marked": { _tag: "Marked" },
   "finalizers end": { _tag: "FinalizersEnded", hasFailed: false },
   "overdue": { _tag: "Overdue" },
@@ -94,7 +95,7 @@ class Player {
           _tag: "Ask",
           request: requestOf(first, second, words),
           parent: undefined,
-          isProtected: words[0] === "suspect",
+          isProtected: words[0] === "suspect" || words[0] === "uninterruptible",
           isSuspect: words[0] === "suspect"
         })
       case "rest":
