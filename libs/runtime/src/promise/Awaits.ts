@@ -1,10 +1,9 @@
 /**
  * Follows each result through an async function, and finds its gaps (`workflows/core/Gaps.ts`).
  *
- * A gap begins when the code after a result starts a timer or I/O. Each `await` and each `then` of that code makes a promise, and so
- * does the code that these lead to. Some never settle, such as those of a response that nobody reads. But the `await` of the branch
- * itself comes last, when the functions that it has called have returned. That promise is a _tip_, and its callback may make the next.
- * The gap ends with its tips, or when any of its code awaits a step.
+ * A gap begins when the code after a result starts a timer or I/O. Each later `await` or `then` makes a promise. Some promises never
+ * settle, as in a response that nobody reads. So only the last promise of a callback counts: it is usually the `await` of the branch.
+ * That promise is a _tip_, and its callback may make the next tip. The gap ends when no tip is left, or when its code awaits a step.
  *
  * The hooks are on only while a gap is open, so a program without such work does not pay for them.
  *
