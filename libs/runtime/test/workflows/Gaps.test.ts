@@ -11,6 +11,7 @@ import {
   child,
   compensated,
   ends,
+  event,
   go,
   inOrder,
   interrupt,
@@ -222,4 +223,14 @@ test("the log names a compensation within a durable race, and none beside one", 
   )
   yield* ends(flows, "ok; book,slow,pay")
   assert.lengthOf(flows.logged("within DurableDeferred.raceAll"), 1)
+})
+
+test("a replay that a short promise holds up gets no made-up result", function*(flows) {
+  const clock = yield* Clock.Clock
+  const audit = clock.sleep(Duration.millis(5))
+  const approval = Effect.flatMap(DurableDeferred.await(event("approval")), note)
+  yield* deploy(flows, ok(atOnce(approval, inOrder(audit, step("pay"), go, step("ship", 5000)))))
+  yield* flows.suspend()
+  yield* Effect.all([flows.signal(), Effect.sleep(10_000), flows.signal("approval")])
+  yield* ends(flows, "ok; pay,ship,approval")
 })

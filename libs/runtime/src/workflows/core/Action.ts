@@ -26,6 +26,8 @@ export type Action =
   | Extract<Input, { readonly _tag: "Label" }>
   /** Starts a trial of the code. The answer is `Tried`. */
   | { readonly _tag: "Try" }
+  /** Ends that trial without an answer. */
+  | { readonly _tag: "CancelTrial" }
   /** Asks about the steps `beside` a failure: for its rivals, for compensations, or for both. The answer is `Judged`. */
   | {
     readonly _tag: "Judge"

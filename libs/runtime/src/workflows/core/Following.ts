@@ -26,6 +26,7 @@ export const follow = (state: State): boolean => {
     catchUp(state)
     return false
   }
+  cancelTrial(state)
   if (Suspects.beginTrial(state)) return false
   Starting.startAll(state, steps.in.new)
   if (steps.isWorking) return false
@@ -42,11 +43,21 @@ const deliverNext = (state: State): boolean => {
   const step = mayReorder || cursor.isNext(first.entry, isUndoing) ? first : steps.ready.find(Results.isUnsaved)
   // A timeout must not overtake a result that a replay would have at once.
   if (step === undefined || (Results.isUnsaved(step) && steps.in.storing.size > 0)) return false
-  // A trial that still runs would answer for a point that the body has left.
-  if (state.trial?.finding === undefined && !Results.isUnsaved(step)) state.trial = undefined
+  if (!Results.isUnsaved(step)) cancelTrial(state)
   cursor.moveTo(step.entry, isUndoing)
   Results.deliver(state, step)
   return step.isAwaited || deliverNext(state)
+}
+
+/**
+ * The body has gone on by itself, so a trial that has no answer yet is needless. It would give samples to unchanged code:
+ *
+ *     In `all(wait "Paid", audit().then(pay))`, a replay lacks the recorded `pay` only until the promise `audit` ends.
+ */
+const cancelTrial = (state: State): void => {
+  if (state.trial === undefined || state.trial.finding !== undefined) return
+  state.trial = undefined
+  state.act({ _tag: "CancelTrial" })
 }
 
 /** The journal has steps that the code has not asked for. Until it does, only added steps may work. */

@@ -273,6 +273,8 @@ export class Pass {
       case "TrySuspects":
       case "TryUnseen":
         return questions.beginTrial(action, owner.patienceMillis)
+      case "CancelTrial":
+        return questions.stop()
       case "MarkUndoing":
         return questions.ask(owner.markUndoing(body, action), () => ({ _tag: "Marked" }))
       case "Compensate":

@@ -106,10 +106,29 @@ transcript(
   > step b
       try
   > step a
+      canceltrial
       deliver a
   > rest
       deliver b
       idle: Busy
+  `
+)
+
+transcript(
+  "a trial ends when a slow branch has asked for the last recorded step",
+  `
+  > step pay with undo
+      note pay (running)
+      attempt 1 of pay
+  > replay
+      [Running]
+  > wait Paid
+      try
+  > step pay with undo
+      canceltrial
+      note pay (1 lost, due at 0)
+      warn of pay
+      idle: Waiting
   `
 )
 
