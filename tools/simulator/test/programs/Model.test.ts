@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Execution from "../../src/programs/execution/Execution.ts"
 import type { Chronicle, History } from "../../src/programs/execution/History.ts"
+import type { Block } from "../../src/programs/language/Program.ts"
 import * as Model from "../../src/programs/model/Model.ts"
 import type { Rule } from "../../src/programs/model/Rules.ts"
 import { chat, order, programOf, scenarioOf } from "./Examples.ts"
@@ -107,4 +108,24 @@ it.live("an added test may work before its run is blocked, if the body throws be
     assert.deepStrictEqual(rulesOf(chronicle), [])
     set(passes[0]!.visits.find(({ path }) => path === "4"), { ended: { ...works[0]!.ended, isOk: true, text: "4=ok" } })
     assert.include(rulesOf(chronicle), "blockedLate")
+  }))
+
+it.live("an interrupt may pass a child that ends with an error of its own", () =>
+  Effect.gen(function*() {
+    const bodies: ReadonlyArray<Block> = [
+      [{ kind: "start", id: 1, run: 1 }, { kind: "sleep", id: 2, millis: 3_600_000 }],
+      [{ kind: "start", id: 3, run: 2 }, { kind: "busy", id: 4, millis: 2500 }, { kind: "fail", id: 5 }],
+      [{ kind: "sleep", id: 6, millis: 3_600_000 }]
+    ]
+    const chronicle = yield* Execution.run(scenarioOf(programOf("effect", [], {
+      scripts: bodies.map((body) => ({ body, continues: 0 })),
+      actions: [{ kind: "interrupt", run: 0, atMillis: 2000 }]
+    })))
+    const history = chronicle.histories[0]!
+    const errors = history.inspections.rested!.runs.map((run) => run?.error)
+    assert.deepStrictEqual(errors, ["interrupted", "failure 5", "interrupted"])
+    assert.deepStrictEqual(rulesOf(chronicle), [])
+    set(history, { requests: history.requests.filter(({ action }) => action.kind !== "interrupt") })
+    show(history, { status: "completed", result: [] })
+    assert.include(rulesOf(chronicle), "foreign")
   }))

@@ -91,19 +91,28 @@ function* outcome(run: Facts): Breaches {
 const hasFailedUndoing = (run: Facts): boolean =>
   mayBeStopped(run) && run.visits.some(({ ended, isUndo }) => isUndo && ended?.isOk === false)
 
-const mayBeStopped = (run: Facts): boolean => {
+const mayBeStopped = (run: Facts): boolean =>
+  mayBeReached(run) || run.visits.some(({ op }) => op.kind === "execute" && isStopped(run.family[op.run]!))
+
+/**
+ * Whether an interrupt may have come from a caller or through a parent. `below` are the runs that this one leads to.
+ * A parent passes an interrupt on even if it then ends with an error of its own:
+ *
+ *     A is interrupted, and so is its child B. B fails before it stops. Its child C is still interrupted.
+ */
+const mayBeReached = (run: Facts, below: ReadonlyArray<Facts> = []): boolean => {
   if (run.accepted("interrupt", "kill").length > 0) return true
-  const executed = run.visits.flatMap(({ op }) => op.kind === "execute" ? [run.family[op.run]!] : [])
-  if (executed.some(isStopped)) return true
+  if (below.includes(run)) return false
   return run.family.some((parent) =>
     parent.visits.filter((visit) => isChild(run, visit)).some((visit) => {
-      const isInterrupted = isStopped(parent) || parent.accepted("interrupt", "kill").length > 0
+      const hasFailed = parent.final?.status === "failed"
+      const isInterrupted = isStopped(parent) || parent.accepted("interrupt", "kill").length > 0 ||
+        (hasFailed && mayBeReached(parent, [...below, run]))
       // `start` starts nothing if the key has a run.
       if (visit.op.kind === "start") {
         return isInterrupted && visit.begun.order < (run.passes[0]?.begun.order ?? Infinity)
       }
-      return isInterrupted || !parent.isAsync || parent.final?.status === "failed" ||
-        visit.pass.round < parent.lastRound
+      return isInterrupted || !parent.isAsync || hasFailed || visit.pass.round < parent.lastRound
     })
   )
 }
