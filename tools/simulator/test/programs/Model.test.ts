@@ -129,3 +129,20 @@ it.live("an interrupt may pass a child that ends with an error of its own", () =
     show(history, { status: "completed", result: [] })
     assert.include(rulesOf(chronicle), "foreign")
   }))
+
+it.live.each(["async", "effect"] as const)(
+  "a child that fails by itself passes no interrupt on: %s",
+  (style) =>
+    Effect.gen(function*() {
+      const bodies: ReadonlyArray<Block> = [
+        [{ kind: "execute", id: 1, run: 1 }],
+        [{ kind: "start", id: 2, run: 2 }, { kind: "sleep", id: 3, millis: 2500 }, { kind: "fail", id: 4 }],
+        [{ kind: "sleep", id: 5, millis: 3_600_000 }]
+      ]
+      const scripts = bodies.map((body) => ({ body, continues: 0 }))
+      const chronicle = yield* Execution.run(scenarioOf(programOf(style, [], { scripts })))
+      assert.deepStrictEqual(rulesOf(chronicle), [])
+      set(chronicle.histories[0]!.inspections.interrupted!.runs[2], { status: "failed", error: "interrupted" })
+      assert.include(rulesOf(chronicle), "foreign")
+    })
+)

@@ -1,7 +1,7 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
 import { type Inspection, isFinished, type Visit, type Work } from "../execution/History.ts"
 import { changeOf } from "../language/Program.ts"
-import { crashes, type Facts, jumps, titleOf } from "./Facts.ts"
+import { abandonmentOf, crashes, type Facts, jumps, titleOf } from "./Facts.ts"
 import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
 import { breach, type Breaches } from "./Rules.ts"
@@ -112,7 +112,9 @@ const mayBeReached = (run: Facts, below: ReadonlyArray<Facts> = []): boolean => 
       if (visit.op.kind === "start") {
         return isInterrupted && visit.begun.order < (run.passes[0]?.begun.order ?? Infinity)
       }
-      return isInterrupted || !parent.isAsync || hasFailed || visit.pass.round < parent.lastRound
+      // A child that has ended with an error of its own was not interrupted, unless its parent had left it by then.
+      const mayBeLeft = below.length === 0 || abandonmentOf(visit) !== undefined
+      return isInterrupted || (mayBeLeft && (!parent.isAsync || hasFailed || visit.pass.round < parent.lastRound))
     })
   )
 }
