@@ -138,22 +138,32 @@ export const onJudged = (
 
 /** A run that stops has all results, and no step works. */
 export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefined): void => {
-  const { journal, steps } = state
+  const { steps } = state
   if (steps.in.paused.size > 0 || steps.in.waiting.values().some(mustEnd)) return Following.rest(state)
   if (end !== undefined) {
     return gap !== undefined && isUndone(endingOf(state, end)) ? Following.idle(state, gap) : finalize(state, end)
   }
-  // A held result comes last. In `race([a, b]).then(throwIfA)`, the held `a` has won, and may register a compensation
-  // too. So successes come first, the earliest one first. A held failure only ends the body, as an interrupt does.
-  // That of an aborted step is late too, so the body never gets it.
-  const held = [...steps.in.parked].filter(({ entry, isAwaited }) => isAwaited && entry.isHeld && !entry.isLate)
-    .sort((one, other) => one.entry.position! - other.entry.position!)
-  const success = held.find(({ entry }) => entry.exit?._tag === "Success")
-  const next = success ?? (journal.isInterrupted ? undefined : held[0])
+  const next = nextHeld(state)
   if (gap !== undefined) Following.idle(state, gap)
   else if (next !== undefined) Results.deliver(state, next)
   else if (!steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
   else finalize(state, undefined)
+}
+
+/**
+ * Held successes come first, the earliest one first, because they may register compensations:
+ *
+ *     In `race([a, b]).then(throwIfA)`, `a` has won and is held.
+ *
+ * An interrupt runs no `catch`, so an interrupted run gets no held failure. But a run that has failed before gets them in each pass:
+ *
+ *     A `catch` has added `refund`, and the undoing has begun. Now an interrupt comes. The replay still needs `refund`.
+ */
+const nextHeld = ({ journal, steps }: State): Step | undefined => {
+  const held = [...steps.in.parked].filter(({ entry, isAwaited }) => isAwaited && entry.isHeld && !entry.isLate)
+    .sort((one, other) => one.entry.position! - other.entry.position!)
+  const getsFailures = !journal.isInterrupted || (journal.heldFailure !== undefined && !journal.isUnorderedUndoing)
+  return held.find(({ entry }) => entry.exit?._tag === "Success") ?? (getsFailures ? held[0] : undefined)
 }
 
 /** Without an `end`, the body is cut off where it waits. */

@@ -6,7 +6,6 @@
  * Each `Rest` shows the gaps. The rules here return what to wait for, or undefined to go on. The runtime bounds the wait with
  * `GapOverdue`, because a gap may never end. `Ending.onJudged` explains how a failure is held.
  */
-import * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
 import type { Gap, OpenGaps, Trail } from "./Input.ts"
 import type { State } from "./State.ts"
@@ -21,7 +20,7 @@ export const beforeResult = (state: State, gaps: OpenGaps | undefined): Idle | u
 
 /** A body that has all results but the held ones passes each gap that may lead to a compensation. A replay of the undoing knows which do. */
 export const beforeEnd = (state: State, gaps: OpenGaps | undefined): Idle | undefined => {
-  const lacking = hasOrder(state) ? gaps?.lacking() : undefined
+  const lacking = state.journal.hasOrder ? gaps?.lacking() : undefined
   if (gaps === undefined || lacking?.size === 0) return undefined
   // In Effect, a held failure has interrupted the gaps before it.
   const from = gaps.outlastFailure ? 0 : state.heldCause?.position ?? 0
@@ -36,10 +35,8 @@ const waitFor = (state: State, gap: Gap | undefined, waitsForAnyLock: boolean): 
   // A branch that awaits a step may hold the lock for good. A semaphore around steps is common, and must not delay each failure.
   if (gap === "lock" && !waitsForAnyLock && steps.awaitsSome(({ entry }) => !entry.isHeld)) return undefined
   // Version 0.2.0 has begun this undoing without waiting. A further compensation would take the records of another (`body/Order.ts`).
-  return journal.isUndoing && !hasOrder(state) && journal.hasUndoSteps ? undefined : { _tag: "InGap", gap }
+  return journal.isUnorderedUndoing ? undefined : { _tag: "InGap", gap }
 }
-
-const hasOrder = ({ journal }: State): boolean => journal.entries.has(Format.keyOf(Format.orderStep))
 
 /** A short timer may have none. */
 const positionOf = ({ step }: Trail): number => step.entry.position ?? 0

@@ -44,11 +44,14 @@ export const onCommitted = (state: State, step: Step): void => {
 
 /** A step has a committed result. One within another step goes to that at once, because a replay skips both. */
 export const offer = (state: State, step: Step): void => {
-  const { isHeld, isInOrder, isLate, stopsAfter } = step.entry
-  const isParked = isLate === true || stopsAfter === 0 || (isHeld === true && isInOrder !== true)
+  const { isLate, stopsAfter } = step.entry
+  const isParked = isLate === true || stopsAfter === 0 || comesLast(step)
   if (step.parent !== undefined) deliver(state, step)
   else state.steps.move(step, isParked ? "parked" : "ready")
 }
+
+/** Whether the body gets this result only after all others, in `Ending.settle`. */
+const comesLast = ({ entry }: Step): boolean => entry.isHeld === true && entry.isInOrder !== true
 
 export const deliver = (state: State, step: Step): void => {
   invariant(step.entry.exit !== undefined, `the body gets ${step.key}, which has no result`)
@@ -56,7 +59,7 @@ export const deliver = (state: State, step: Step): void => {
   if (!step.isAwaited) return
   if (step.parent === undefined) {
     state.last = step
-    state.isPastHeld ||= step.entry.isHeld === true && step.entry.failure === undefined
+    state.isPastHeld ||= comesLast(step)
     state.unseen.delete(step.key)
     state.cursor.advance(step.entry)
     state.payloads.onResult(step)

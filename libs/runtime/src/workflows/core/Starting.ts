@@ -91,7 +91,7 @@ const mayEndOtherwise = ({ phase }: State): boolean =>
 /**
  * A replay gets a held result only after all required steps. So a step behind one is optional, and no crash puts it in doubt:
  *
- *     `ship` has failed the run. Beside it, `pay` fails too. Its branch catches that, and asks for `mail`.
+ *     In `all(ensuring(ship, unlock), cancel)`, the failure of `cancel` is held. Only that result leads to `unlock`.
  */
 const followsHeld = ({ isPastHeld, phase }: State): boolean => isPastHeld && phase._tag === "Stopping"
 

@@ -46,7 +46,7 @@ export class State {
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
   isGapOverdue = false
-  /** Whether it has got a held result other than the cause of its failure. Only a run that stops comes so far. */
+  /** Whether it has got a held result after all others. Only a run that stops comes so far. */
   isPastHeld = false
   /** The steps that it has asked for, and whose results are only for their compensations. */
   readonly uncompensated: Array<Step> = []

@@ -72,6 +72,15 @@ export class Journal {
     return this.entries.values().some(({ isUndo }) => isUndo)
   }
 
+  get hasOrder(): boolean {
+    return this.entries.has(Format.keyOf(Format.orderStep))
+  }
+
+  /** Version 0.2.0 stores no order of the undos. A replay of its undoing must add the same ones as that version did. */
+  get isUnorderedUndoing(): boolean {
+    return this.isUndoing && !this.hasOrder && this.hasUndoSteps
+  }
+
   /** How the body has failed in a pass that has left steps beside the failure. It is the result of the run. */
   get heldFailure(): Exits.Json | undefined {
     return this.heldCause?.failure
