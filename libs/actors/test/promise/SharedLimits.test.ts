@@ -88,3 +88,13 @@ it("a run that is interrupted in a queue does not wait for its limit while it un
   undone.resolve()
   expect(waitsFor).toBeUndefined()
 })
+
+it("the limited steps of one moment keep their order", async () => {
+  const [order, numbers] = [[] as Array<number>, [...Array(12).keys()]]
+  const Batch = workflow("Batch", {
+    key,
+    run: (run) => Promise.all(numbers.map((at) => run.step(`item ${at}`, () => order.push(at), { limit: place })))
+  })
+  await (await open({ workflows: [Batch] })).execute(Batch, { id: "a" })
+  expect(order).toEqual(numbers)
+})

@@ -43,9 +43,9 @@ export const run = (state: State, step: Step): void => {
   if (policy?.limit === undefined) return begin(state, step)
   // The ticket is in the journal before it is in the queue, so the run gives it up however it ends.
   if (step.entry.ticket === undefined) {
-    state.save(step, {
-      ticket: Rules.ticketOf(policy.limit, `${state.now.toFixed()}-${state.keyOf(step).slice(0, 16)}`)
-    })
+    // The journal grows with each ticket, so the steps of one moment keep their order.
+    const turn = `${state.now.toFixed()}-${String(state.journal.entries.size).padStart(6, "0")}`
+    state.save(step, { ticket: Rules.ticketOf(policy.limit, `${turn}-${state.keyOf(step).slice(0, 16)}`) })
   }
   state.steps.listen(step, Rules.topicOf(step.entry.ticket!.id))
   state.act({ _tag: "Admit", step, needsTurn: Rules.needsTurn(policy.limit, step.entry, state.now) })
