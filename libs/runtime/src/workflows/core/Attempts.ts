@@ -120,7 +120,8 @@ const begin = (state: State, step: Step): void => {
  *     "charge" times out after the bank has booked it, and then the run is interrupted.
  *
  * So a step with an undo that has begun gets a few more attempts, and is undone if one succeeds. Any other step gets one
- * only after a crash, because the body may still register a compensation for its result.
+ * only after a crash, because the body may still register a compensation for its result. With `atEnd: "fail"`, the last
+ * attempt of the policy stays the last.
  */
 const isGivenUp = (state: State, step: Step): boolean => {
   const { attempts } = step.entry
@@ -134,7 +135,10 @@ const isGivenUp = (state: State, step: Step): boolean => {
     : outlastsBody === true
     ? Limits.lateAttemptsMax
     : Number(step.isInDoubt)
-  return attempts === undefined || (attempts.late ?? 0) >= lateMax || (attempts.lost ?? 0) >= Limits.lostAttemptsMax
+  if (attempts === undefined) return true
+  const { count, late = 0, lost = 0, series } = attempts
+  const isUsedUp = policy.atEnd === "fail" && series !== undefined && count - series[1] >= policy.attemptsMax
+  return isUsedUp || late >= lateMax || lost >= Limits.lostAttemptsMax
 }
 
 const giveUp = (state: State, step: Step): void => {

@@ -53,7 +53,7 @@ function* repeats(run: Facts, works: ReadonlyArray<Work>): Breaches {
   if (works.length > Service.crashesMax && !isResumed) {
     yield breach("bounded", `${title} has had ${works.length} attempts`)
   }
-  if (step.trouble === "breaks and fails" && step.undo === undefined && works.length > Service.attemptsMax) {
+  if (step.trouble === "breaks and fails" && undoes === undefined && works.length > Service.attemptsMax) {
     const isCut = works.some(({ ended }) => ended?.how !== "threw") || run.has(crashes) || isInParallel(visit)
     if (!isCut && !isResumed) yield breach("bounded", `${title} has had ${works.length} attempts`)
   }
