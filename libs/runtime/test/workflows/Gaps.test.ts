@@ -234,3 +234,10 @@ test("a replay that a short promise holds up gets no made-up result", function*(
   yield* Effect.all([flows.signal(), Effect.sleep(10_000), flows.signal("approval")])
   yield* ends(flows, "ok; pay,ship,approval")
 })
+
+test("the log names a run that waits for something that is no step", function*(flows) {
+  yield* Effect.all([flows.deploy(program(inOrder(step("pay"), Effect.never))), flows.start(), Effect.sleep(50_000)])
+  assert.isEmpty(flows.logged("something that is no step"))
+  yield* Effect.sleep(20_000)
+  assert.lengthOf(flows.logged("something that is no step"), 1)
+}, 200_000)

@@ -319,6 +319,8 @@ export class Pass {
         this.isQuiet(replayMillis + timerMillis)
       ) {
         this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: `it cannot be undone, because ${hanging}` } })
+      } else if (state.phase._tag === "Running" && timers === 0 && !Time.isTestClock(this.clock)) {
+        if (this.isQuiet(Limits.briefMillis)) this.warn(stalled)
       }
     } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()
@@ -357,3 +359,7 @@ export class Pass {
     this.quietSince = Monotonic.millis(this.clock)
   }
 }
+
+const stalled =
+  "has waited for a minute for something that is no step. A run that leaves the memory runs no finally block, " +
+  "so it may have kept a place in a limiter or a mutex that runs share: use the option limit of a step"
