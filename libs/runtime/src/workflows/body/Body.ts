@@ -213,6 +213,7 @@ export class Body {
       const hasBranch = mayWinRace || this.isTrial || phase === "Stopping"
       this.fibers.branch = hasBranch ? new Branch(this.finalizers.countFromNow(), entry.stopsAfter) : undefined
       this.follow(step, waiters)
+      if (phase === "Undoing") this.finalizers.onResult(step)
       if (entry.isHeld) this.fibers.resume()
       this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
@@ -365,14 +366,20 @@ export class Body {
   }
 
   /**
-   * A defect in the code of a compensation waits for a fix. A body of plain Effect fails as it does on Effect's engine,
+   * A defect in the code of a compensation waits for a fix, and that of its call is retried. A body of plain Effect fails as it does on Effect's engine,
    * because its compensations may not expect a replay.
    */
   private onFailedFinalizer(cause: Cause.Cause<never>): void {
     const { entry } = this.state.last ?? {}
-    const isRecorded = entry?.isUndo === true && entry.exit?._tag === "Failure"
-    if (!Cause.hasDies(cause) || isRecorded || this.style === "plain") return
-    this.block(`a compensation has died: ${Exits.reasonOf(cause)}`)
+    if (!Cause.hasDies(cause) || this.style === "plain") return
+    const reason = Exits.reasonOf(cause)
+    const call = this.finalizers.deadCallFor(reason)
+    if (call !== undefined) {
+      this.instance.abandoned = true
+      this.host.input({ _tag: "CompensationDied", call, reason })
+    } else if (entry?.isUndo !== true || entry.exit?._tag !== "Failure") {
+      this.block(`a compensation has died: ${reason}`)
+    }
   }
 
   /** A long plain timer is a step. A short one becomes one when it ends. So a replay has the same timeouts, in the same order. */

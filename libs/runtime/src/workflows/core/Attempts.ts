@@ -87,6 +87,18 @@ export const onAttempted = (state: State, step: Step, attempted: Attempted): voi
   }
 }
 
+/**
+ * A compensation has died of the defect of a call. That result becomes a failed attempt, because each replay would die of it again:
+ *
+ *     The handler of `putBack` throws once. Without a further attempt, the stock would stay wrong.
+ */
+export const onCompensationDied = (state: State, step: Step, reason: string): void => {
+  const { endedAt: _, position: __, ...open } = step.entry
+  step.entry = { ...open, exit: undefined }
+  onError(state, step, { _tag: "Error", reason, isMistake: false })
+  state.drain(step.pause === undefined ? { _tag: "Again" } : { _tag: "Suspended", pause: step.pause })
+}
+
 /** An attempt ends in order without a result, so the next pass must not count it as lost. */
 export const forgetRunning = (state: State, step: Step): void => {
   const { attempts } = step.entry

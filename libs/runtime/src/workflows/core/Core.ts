@@ -72,6 +72,8 @@ const dispatch = (state: State, input: Input): void => {
       return state.note({ ...Format.orderStep, startedAt: state.now, order: input.order, hasGaps: input.hasGaps })
     case "BodyEnded":
       return phase._tag === "Running" || phase._tag === "Stopping" ? Ending.onBodyEnded(state, input.end) : undefined
+    case "CompensationDied":
+      return phase._tag === "Undoing" ? Attempts.onCompensationDied(state, input.call, input.reason) : undefined
     case "FinalizersEnded":
       return phase._tag === "Undoing" ? Ending.onFinalizersEnded(state, phase, input.hasFailed) : undefined
     case "Admitted":

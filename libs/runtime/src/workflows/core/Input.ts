@@ -35,6 +35,8 @@ export type Input =
   | { readonly _tag: "Ordered"; readonly order: Format.Order; readonly hasGaps: boolean }
   /** The `Drop`s that its end causes come before, without a `Rest` between. */
   | { readonly _tag: "BodyEnded"; readonly end: BodyEnd }
+  /** A compensation has not caught the defect that its `call` has returned. */
+  | { readonly _tag: "CompensationDied"; readonly call: Step; readonly reason: string }
   | { readonly _tag: "FinalizersEnded"; readonly hasFailed: boolean }
   // The answers to actions.
   | { readonly _tag: "Admitted"; readonly step: Step; readonly turn: Turn }

@@ -98,3 +98,43 @@ transcript(
       attempt 1 of mail
   `
 )
+
+const undoing = `
+  > body fails
+      [Stopping]
+      [Marking]
+      markundoing
+  > marked
+      [Undoing]
+      finalize: Failure
+      idle: Busy`
+
+transcript(
+  "a call of which a compensation dies is tried again, and pauses the run after its last attempt",
+  `${undoing}
+  > call refund 2 times
+      attempt 1 of refund
+  > refund fails, commit
+      store refund
+      deliver refund
+  > compensation dies
+      [Draining]
+      note refund (due at 100)
+      warn of refund
+      end: Again
+  > at 100, replay
+      [Stopping]
+  > body fails
+      [Undoing]
+      finalize: Failure
+  > call refund 2 times
+      attempt 2 of refund
+  > refund fails, commit
+      store refund
+      deliver refund
+  > compensation dies
+      [Draining]
+      note refund
+      end: Paused
+  `
+)

@@ -104,6 +104,8 @@ class Player {
         return void (this.gap = { step: state.last!, isUncompensated: true, isLock: second === "lock" })
       case "gap":
         return void (this.gap = undefined)
+      case "compensation":
+        return this.input({ _tag: "CompensationDied", call: state.last!, reason: "down" })
       case "drop":
         return this.input({
           _tag: "Drop",
