@@ -20,7 +20,7 @@ export const onDrop = (state: State, key: string, { compensations, hasFailed }: 
   const cause = journal.heldCause
   if (cause === undefined || cause.isInOrder || (last.entry.position ?? 0) <= cause.position!) return
   const { stopsAfter } = last.entry
-  // If two fibers share the result, stopping one is not enough. The number then falls, which bounds the passes.
+  // If two fibers share the result, stopping one is not enough. Each further pass lowers `stopsAfter`, so the passes end.
   if (stopsAfter !== undefined) {
     state.act({ _tag: "Warn", step: last, text: "ends several branches, and one gets no compensation", isLoss: true })
   }

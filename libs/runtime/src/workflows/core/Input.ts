@@ -59,13 +59,13 @@ export type Input =
   // From the owner.
   /** The journal has the events of these topics, or a time has come. */
   | { readonly _tag: "Wake"; readonly topics: ReadonlyArray<string> }
-  /** An interrupt waits for the next pass. So this one must not wait for interruptible steps. */
+  /** An interrupt has come while the pass drains. The next pass takes it, so this one aborts its interruptible steps. */
   | { readonly _tag: "Hurry" }
   /** An attempt has run for a while, so it is worth a commit to note that it has begun. */
   | { readonly _tag: "Slow"; readonly step: Step }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */
   | { readonly _tag: "Overdue" }
-  /** The same for a gap. The pass waits for no further one. */
+  /** The time for a gap is over. The pass waits for no further one. */
   | { readonly _tag: "GapOverdue" }
   /** The run moves to another owner. It may still finish, but starts no work. */
   | { readonly _tag: "Close" }

@@ -5,14 +5,17 @@
  *        │        │   ▲                               ▲
  *        └─────► Failing ─────────────────────────────┘
  *
- * A run that succeeds skips `Marking`. `Failing` usually ends the pass, and the next one begins in `Stopping`. Each phase can go
- * to `Draining` early: when the run pauses or is blocked, or when it needs another pass.
+ * A run that succeeds or continues skips `Marking`. `Failing` usually ends the pass, and the next one begins in `Stopping`. Each
+ * phase can go to `Draining` early: when the run pauses or is blocked, or when it needs another pass.
  *
  * The core never decides by time that a pass ends. It reports that it is `Idle`, and its runtime may answer with `Drain`: to take
  * a waiting run out of the memory, or to block one whose code does not fit.
  *
- * A replay is no phase. In `Running`, `Stopping` and `Undoing`, the body first gets the recorded results, and new work
- * begins only after it has asked for all recorded steps (`Following.ts`).
+ * A replay is no phase. In `Running`, `Stopping` and `Undoing`, the body first gets the recorded results. Except for added steps,
+ * new work begins only after it has asked for all recorded ones (`Following.ts`).
+ *
+ * The _cause_ of a failure is the last result before it. A _held_ result is stored, but the body gets it only after all others, so
+ * that the steps beside it can add their compensations. With `isInOrder`, the body still gets it in its turn (`Ending.ts`).
  */
 import type * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
@@ -21,7 +24,7 @@ import type { Pause, Step } from "./Step.ts"
 export type Phase =
   /** The body runs, and its new steps work. */
   | { readonly _tag: "Running" }
-  /** The body has failed while these steps worked beside the `cause`. The driver finds out whether they must end first. */
+  /** The body has failed while these steps worked beside the `cause`. A trial decides whether they must end first. */
   | {
     readonly _tag: "Failing"
     readonly end: Failure
@@ -57,7 +60,7 @@ export interface Failure {
   readonly error: unknown
   /** The text of its defect, if it has one. */
   readonly defect: string | undefined
-  /** Effect's annotations can ask for the last two. */
+  /** `suspend` and `block` come from Effect's annotations. */
   readonly next: "undo" | "suspend" | "block"
   readonly style: Style
 }

@@ -25,7 +25,7 @@ export const store = (state: State, step: Step, exit: Exits.Json): void => {
     isLate: (!step.isAwaited && !dropped.has(step)) || isLate,
     isAdded: step.isAdded || undefined,
     isAddedLate: (step.isAdded && journal.isUndoing) || undefined,
-    // It would end the body before the steps beside it have registered their compensations.
+    // This failure must not end the body before the steps beside it have registered their compensations.
     isHeld: (hasFailed && isEnding(state) && state.isUnwanted(step)) || undefined
   }
   state.steps.move(step, "storing")

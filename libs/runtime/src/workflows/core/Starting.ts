@@ -67,7 +67,7 @@ export const clearDoubts = (state: State): void => {
   for (const step of state.newDoubts.splice(0)) if (!step.isAwaited) clearDoubt(state, step)
 }
 
-/** Other code may have begun it, though, and the journal does not show which code has crashed. */
+/** Another release may have begun this step before the crash, so the log names it. */
 export const clearDoubt = (state: State, step: Step): void => {
   const { kind, policy } = step.request
   const mayBeHidden = kind === "activity" || (policy !== undefined && policy.isStoredFirst !== true)
@@ -81,7 +81,7 @@ const hidden = "does not begin, because the body drops it at once. Its run has h
   "if the code has changed since, check whether it has taken effect before"
 
 /**
- * The finalizers of a body that has succeeded are not the last word, so a replay need not take their steps first:
+ * A run whose body has succeeded can still be interrupted, so the steps of its finalizers are optional:
  *
  *     A round undoes the loser of its race. An interrupt comes before it continues. Now the winner must be undone, and before the loser.
  */

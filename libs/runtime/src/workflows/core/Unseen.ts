@@ -30,7 +30,7 @@ export const record = (state: State, counts: ReadonlyMap<string, number>): void 
   for (const [key, compensations] of counts) state.note({ ...state.journal.entries.get(key)!, compensations })
 }
 
-/** The last result notes it, unless an earlier pass has come as far. See `body/Debts.ts`. */
+/** Stores the number of late compensations with the last result, unless an earlier pass has had more. See `body/Debts.ts`. */
 export const onLateCompensation = (state: State, total: number, isSafe: boolean): void => {
   const { journal, last, newest, phase } = state
   const step = last?.isRepeat ? newest : last
