@@ -1,4 +1,5 @@
 /** Deploys that change the order or the payloads of the calls for one target. */
+import { setImmediate } from "node:timers/promises"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { actor, event, stream, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, Go, open } from "./Programs.ts"
@@ -155,4 +156,28 @@ it.each<[string, Code]>([
 it("a replaced call is reported also by a later pass than the one that has added the step", async () => {
   const after = (amount: number): Code => async (run) => (await run.step("is member", () => true), call(run, amount))
   expect((await deployed(inTurn(call, 5), after(4), after(5))).isReported).toBe(true)
+})
+
+/** Each branch checks that it gets the result of its own call. */
+const fanOut = (before: (run: WorkflowRun, amount: number) => Promise<unknown>): Code => (run) =>
+  Promise.all([1, 2, 3].map(async (amount) => {
+    await before(run, amount)
+    expect(await call(run, amount)).toBe(amount)
+  }))
+
+const slowly = async (turns: number) => {
+  for (let turn = 0; turn < 100 * turns; turn++) await setImmediate()
+}
+const microtasks = async (count: number) => {
+  for (let turn = 0; turn < count; turn++) await Promise.resolve()
+}
+const price = (run: WorkflowRun, amount: number) => run.step(`price ${amount}`, () => slowly(10 * amount))
+const audit = (run: WorkflowRun, amount: number) => run.step(`audit ${amount}`, () => slowly(4 - amount))
+
+it.each<[string, Code, Code]>([
+  ["added steps", fanOut(async () => {}), fanOut(audit)],
+  ["promises", fanOut(async () => {}), fanOut((_, amount) => microtasks(4 - amount))],
+  ["steps that are added after others", fanOut(price), fanOut((run, at) => price(run, at).then(() => audit(run, at)))]
+])("parallel calls keep their results behind %s", async (_, first, next) => {
+  expect(await deployed(first, next)).toEqual({ amounts: [1, 2, 3], status: "completed", isReported: false })
 })

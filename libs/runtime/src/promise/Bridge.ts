@@ -263,7 +263,8 @@ export class Bridge implements AsyncDriver {
   addUndo(adding: Effect.Effect<void, never, unknown>): void {
     const { exit, isTrial, outcome, state: { phase } } = this.body!
     if (this.isOver && this.gaps.trail?.hasGap === true) return void apart(() => this.fork(adding, this.poke))
-    const hasNextPass = (phase._tag === "Draining" ? phase.outcome : outcome)?._tag === "Again"
+    const next = (phase._tag === "Draining" ? phase.outcome : outcome)?._tag
+    const hasNextPass = next === "Again" || next === "Blocked"
     if (this.isOver && !isTrial && exit?._tag === "Failure" && !hasNextPass) this.warn(lateUndo, true)
     void this.perform(adding)
   }

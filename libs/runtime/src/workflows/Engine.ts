@@ -221,7 +221,7 @@ const deferredResult = (
       return Option.none()
     }
     for (const [key, ranges] of Object.entries(stored.numbers ?? {})) {
-      body.state.cursor.skip(key, ranges)
+      body.state.numbering.skip(key, ranges)
       for (const range of ranges) body.races?.use(instance, key, range)
     }
     return yield* Format.isRace(name)

@@ -6,6 +6,7 @@ import { Cause, Context, Duration, Effect, Exit, Fiber, Scheduler, Schema, Scope
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
 import type { Input, OpenGaps } from "../core/Input.ts"
+import { nameOf } from "../core/Numbering.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
@@ -37,6 +38,8 @@ export interface Dependencies {
   readonly context: Context.Context<never>
   /** Shares the event loop among the runs. */
   readonly pacing: Scheduler.Scheduler
+  /** See `core/Cursor.ts`. */
+  readonly isStrict?: boolean
 }
 
 /** A pass, or a trial. */
@@ -160,13 +163,13 @@ export class Body {
   }
 
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
-  numbered(kind: Format.Kind, given: string): string {
+  numbered(kind: Format.Kind, given: string, digest?: string): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
     const key = Format.keyOf({ kind, name })
-    const next = this.state.cursor.nextNumber(key)
+    const next = this.state.numbering.next({ kind, name }, digest)
     const number = this.fibers.tree?.number(Fiber.getCurrent(), key, next) ?? next
     this.races?.use(this.instanceOf(Fiber.getCurrent()?.context ?? this.context), key, [number, number])
-    return number === 1 && !/#\d+$/.test(name) ? name : `${name}#${number}`
+    return nameOf(name, number)
   }
 
   /** Returns how to stop waiting. */
@@ -480,7 +483,7 @@ export class Body {
 export const nothing: Exits.Schemas = { successSchema: Schema.Void, errorSchema: Schema.Never }
 
 /** Ends the present fiber, also if it is uninterruptible. */
-export const halt: Effect.Effect<never> = Effect.interruptible(Effect.withFiber((fiber) => {
+const halt: Effect.Effect<never> = Effect.interruptible(Effect.withFiber((fiber) => {
   fiber.interruptUnsafe(fiber.id)
   return Effect.never
 }))

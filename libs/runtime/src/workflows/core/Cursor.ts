@@ -1,6 +1,12 @@
 /**
- * How far a body has followed its journal. A step is known by its kind and its name, and a repeated name by its number.
- * Each result has a _position_, and the body gets the results in that order. So a race has the same winner in each replay.
+ * How far a body has followed its journal. A step is known by its kind and its name, and a repeated name by its number
+ * (`Numbering.ts`). Each result has a _position_, and the body gets the results in that order. So a race has the same winner in
+ * each replay.
+ *
+ * A result may still _overtake_ a step that had begun before it, so that new code can run parallel steps in turn. That may end
+ * the branch of this step too early. The run then gets a _strict_ pass, in which each result waits for all such steps:
+ *
+ *     In `all(audit().then(pay), ship)`, `ship` has failed while `pay` worked. In a replay, that failure overtakes the promise `audit`.
  */
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
@@ -22,8 +28,13 @@ export class Cursor {
   delivered = 0
   /** Whether it has got one before its turn. */
   isReordered = false
+  /** Whether it has got one before a step that had begun earlier. */
+  hasOvertaken = false
+  readonly isStrict: boolean
   /** The entries that the code must take, the last one first. */
   private readonly required: Record<"body" | "undo", Array<Format.Entry>>
+  /** Those of the body that have `askedAfter`, the highest one first. */
+  private readonly parallel: Array<Format.Entry>
   /** The sleeps of the body that have ended, the last one first. */
   private sleeps: Array<Format.Entry>
   /** The last result of the body, if that is the end of a sleep. */
@@ -36,17 +47,17 @@ export class Cursor {
   /** The highest position that the body has got or an added step has taken, and how many added steps in a row have led to it. */
   private highest = 0
   private addedInRow = 0
-  private readonly counts = new Map<string, number>()
-  /** The numbers that skipped steps have used, the highest ones first. */
-  private readonly skipped = new Map<string, Array<Format.Range>>()
 
-  constructor(journal: Journal) {
+  constructor(journal: Journal, isStrict: boolean) {
     const all = journal.inOrder.reverse()
     const required = all.filter(isRequired)
     this.required = {
       body: required.filter(({ isUndo }) => isUndo !== true),
       undo: required.filter(({ isUndo }) => isUndo)
     }
+    this.isStrict = isStrict
+    this.parallel = this.required.body.filter(({ askedAfter }) => askedAfter !== undefined)
+      .sort((one, other) => other.askedAfter! - one.askedAfter!)
     this.lastPosition = all.find(({ position }) => position !== undefined)?.position ?? 0
     const ofBody = all.filter(({ isUndo, kind }) => isUndo !== true && kind !== "marker" && kind !== "limit")
     const ended = ofBody.find(({ exit }) => exit !== undefined)
@@ -133,14 +144,27 @@ export class Cursor {
   }
 
   /** Whether a recorded result is the next one. If not, the body has yet to ask for an earlier one. */
-  isNext({ position }: Format.Entry, isUndo: boolean): boolean {
-    return position === undefined || position <= (this.missing(isUndo)?.position ?? Infinity)
+  isNext(entry: Format.Entry, isUndo: boolean): boolean {
+    if (this.isStrict && this.wouldOvertake(entry)) return false
+    return entry.position === undefined || entry.position <= (this.missing(isUndo)?.position ?? Infinity)
+  }
+
+  /** Whether the body has yet to ask for a step that had begun before this result. An added result is newer than its position. */
+  wouldOvertake({ isAdded, position = 0 }: Format.Entry): boolean {
+    return isAdded !== true && (this.firstUntaken(this.parallel)?.askedAfter ?? Infinity) < position
   }
 
   /** It is the turn of this result, or the body gets it early. */
   moveTo(entry: Format.Entry, isUndo: boolean): void {
     this.isReordered ||= !this.isNext(entry, isUndo)
+    this.hasOvertaken ||= this.wouldOvertake(entry)
     this.delivered = entry.position ?? this.delivered
+  }
+
+  /** The value for `askedAfter`. The `newest` result may be a short timer, which gets its position only afterwards. */
+  askedAfter(newest: Format.Entry | undefined): number | undefined {
+    if (newest === undefined) return this.highest
+    return newest.position === undefined ? undefined : Math.max(this.highest, newest.position)
   }
 
   /** The position of a new result of the body. */
@@ -180,20 +204,6 @@ export class Cursor {
   labelPosition(isInStep: boolean, isUndo: boolean): number {
     if (!isInStep) this.progress += labelSpacing
     return this.progress + (isUndo ? undoOffset : 0)
-  }
-
-  /** The number of the next step with this kind and name. */
-  nextNumber(key: string): number {
-    const skipped = this.skipped.get(key) ?? []
-    let number = (this.counts.get(key) ?? 0) + 1
-    while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
-    this.counts.set(key, number)
-    return number
-  }
-
-  /** The body skips the steps with these numbers, so no other step gets them. */
-  skip(key: string, ranges: ReadonlyArray<Format.Range>): void {
-    this.skipped.set(key, [...this.skipped.get(key) ?? [], ...ranges].sort(([one], [other]) => other - one))
   }
 
   private firstUntaken(entries: Array<Format.Entry>): Format.Entry | undefined {

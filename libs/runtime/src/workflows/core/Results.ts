@@ -7,17 +7,19 @@ import type { Step } from "./Step.ts"
 /** Gives a step its result, and its place among the others. */
 export const store = (state: State, step: Step, exit: Exits.Json): void => {
   const { cursor, dropped, journal, now } = state
-  const { attempts, isLate, isOptional, isUndo } = step.entry
+  const { askedAfter, attempts, isLate, isOptional, isUndo } = step.entry
   const hasFailed = exit._tag === "Failure"
+  const position = step.parent !== undefined
+    ? cursor.innerPosition()
+    : step.isAdded
+    ? cursor.addedPosition(isUndo === true)
+    : cursor.nextPosition()
   step.entry = {
     ...step.entry,
     exit,
     endedAt: now,
-    position: step.parent !== undefined
-      ? cursor.innerPosition()
-      : step.isAdded
-      ? cursor.addedPosition(isUndo === true)
-      : cursor.nextPosition(),
+    position,
+    askedAfter: askedAfter !== undefined && askedAfter + 1 < position ? askedAfter : undefined,
     attempts: attempts && { ...attempts, isRunning: undefined },
     ticket: undefined,
     // The code before can go on without an added step that has failed.

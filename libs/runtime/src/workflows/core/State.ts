@@ -8,6 +8,7 @@ import type { Journal } from "../journal/Journal.ts"
 import type { Action } from "./Action.ts"
 import { Cursor } from "./Cursor.ts"
 import type { Finding } from "./Input.ts"
+import { Numbering } from "./Numbering.ts"
 import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
@@ -22,6 +23,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
 export class State {
   readonly journal: Journal
   readonly cursor: Cursor
+  readonly numbering: Numbering
   readonly steps: Steps = new Steps()
   readonly payloads: Payloads = new Payloads()
   phase: Phase
@@ -69,9 +71,10 @@ export class State {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, followsCrash: boolean) {
+  constructor(journal: Journal, followsCrash: boolean, isStrict = false) {
     this.journal = journal
-    this.cursor = new Cursor(journal)
+    this.cursor = new Cursor(journal, isStrict)
+    this.numbering = new Numbering(journal)
     this.followsCrash = followsCrash && !journal.isUndoing
     const isStopping = journal.isInterrupted || journal.isUndoing ||
       journal.entries.values().some(({ isHeld }) => isHeld)
@@ -157,8 +160,12 @@ export class State {
     this.steps.move(step, "waiting")
   }
 
-  /** The first outcome counts. */
+  /** The first outcome counts. A run that lacks a step after an overtaking is blocked only if a strict pass lacks it too. */
   drain(outcome: Outcome): void {
-    if (this.phase._tag !== "Draining") this.phase = { _tag: "Draining", outcome }
+    const { cursor, phase } = this
+    if (phase._tag === "Draining") return
+    const isStrict = outcome._tag === "Blocked" && cursor.hasOvertaken && !cursor.isStrict &&
+      cursor.missing(false) !== undefined
+    this.phase = { _tag: "Draining", outcome: isStrict ? { _tag: "Again", isStrict } : outcome }
   }
 }

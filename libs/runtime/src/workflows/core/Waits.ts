@@ -2,6 +2,7 @@
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as Unread from "../journal/Unread.ts"
+import { numberOf } from "./Numbering.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
@@ -79,12 +80,10 @@ export const inOrder = (state: State, steps: Iterable<Step>): Array<Step> => {
   if (state.journal.unread.size === 0) return all
   const takes = (step: Step): boolean => unreadOf(state, step)?.sentAt === timeOf(step)
   const takers = all.filter(takes).sort((one, other) =>
-    Unread.inOrder(unreadOf(state, one)!, unreadOf(state, other)!) || numberOf(one) - numberOf(other)
+    Unread.inOrder(unreadOf(state, one)!, unreadOf(state, other)!) || numberOf(one.request) - numberOf(other.request)
   )
   return all.map((step) => takes(step) ? takers.shift()! : step)
 }
-
-const numberOf = ({ request }: Step): number => Number(/#(\d+)$/.exec(request.name)?.[1] ?? 1)
 
 const sentAtOf = (state: State, step: Step): number | undefined =>
   (singleOf(state, step) ?? unreadOf(state, step))?.sentAt

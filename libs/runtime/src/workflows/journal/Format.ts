@@ -24,6 +24,8 @@ export interface Entry {
   readonly endedAt?: number
   /** The body gets its results in this order. */
   readonly position?: number
+  /** The highest position that the body had got when it asked for this step. It is left out if the next result is its own. */
+  readonly askedAfter?: number | undefined
   /** A replay need not take it. */
   readonly isOptional?: true | undefined
   /** An operator has let the code pass it. */
@@ -339,6 +341,9 @@ export const referenceOf = (address: Address): Reference => ({
 
 export const titleOf = ({ envelope: { address }, ownKey }: Row): string =>
   `the workflow ${nameOf(address)} ${JSON.stringify(ownKey ?? address.entityId)}`
+
+/** An entry without the field has followed the result before its own. */
+export const askedAfterOf = ({ askedAfter, position = Infinity }: Entry): number => askedAfter ?? position - 1
 
 /** False for steps that have worked side by side. A body may ask for those in any order. */
 export const hasFollowed = ({ startedAt }: Entry, earlier: Entry): boolean => startedAt >= (earlier.endedAt ?? Infinity)

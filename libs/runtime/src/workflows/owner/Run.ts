@@ -50,6 +50,9 @@ export interface Place {
   readonly leaveFor: (wait: (blocked: number) => Effect.Effect<unknown>, isBlocked?: boolean) => Effect.Effect<void>
 }
 
+/** `strict`: the next round must have a strict pass. */
+type RoundEnd = "blocked" | "strict" | void
+
 const { control } = Format
 
 /** The topic of the message by which an async function that has left wakes its run. */
@@ -86,6 +89,8 @@ export class Run {
   /** See `Questions`. A repair or a deploy outdates them. */
   private answers: Answers | undefined
   private hasStrayed = false
+  /** See `core/Cursor.ts`. It lasts until the run is blocked, so the tries of a blocked run have both kinds of pass. */
+  private isStrict = false
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
 
@@ -120,7 +125,8 @@ export class Run {
             exit.cause
           )
         } else if (Exit.isFailure(exit) || exit.value !== "blocked") {
-          this.blocks = 0
+          // Only the strict pass shows whether the run is still blocked.
+          if (Exit.isFailure(exit) || exit.value !== "strict") this.blocks = 0
           continue
         }
         const millis = Math.min(Limits.tickMillis * 2 ** this.blocks++, Limits.blockedMillisMax)
@@ -144,6 +150,7 @@ export class Run {
   /** The code of its type has come or gone. */
   onDeploy(): void {
     this.answers = undefined
+    this.isStrict = false
     this.replayIfOutdated()
     this.changed.raise()
   }
@@ -194,7 +201,7 @@ export class Run {
     return Messages.claimed(this.mailbox)
   }
 
-  private round(): Effect.Effect<"blocked" | void> {
+  private round(): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
       const { address, lock, shared } = this
       const { fork, gate, store, store: { layout } } = shared
@@ -328,7 +335,7 @@ export class Run {
     if (this.suspected !== undefined) Deferred.doneUnsafe(this.suspected, Effect.succeed(isCleared))
   }
 
-  private act(loaded: Stops.Loaded, verdict: string | undefined): Effect.Effect<"blocked" | void> {
+  private act(loaded: Stops.Loaded, verdict: string | undefined): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
       const { journal, journal: { events, head, result, start }, rows, shared, writer } = loaded
       const known = this.messages.filter(({ created }) => this.asleep !== undefined || created <= journal.revision)
@@ -408,13 +415,13 @@ export class Run {
     )
   }
 
-  private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<"blocked" | void> {
+  private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
-      const { answers, busyAfter, shared, shared: { limiter, pacing } } = this
+      const { answers, busyAfter, isStrict, shared, shared: { limiter, pacing } } = this
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
-        { answers, busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
-        new State(loaded.journal, this.isInDoubt === true)
+        { answers, busyAfter, context: yield* Effect.context(), definition, isStrict, limiter, lock, pacing },
+        new State(loaded.journal, this.isInDoubt === true, isStrict)
       )
       this.live = { loaded, pass }
       this.hasStrayed ||= topics.includes(strayTopic)
@@ -433,8 +440,10 @@ export class Run {
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
         case "Again":
-          return
+          this.isStrict ||= end.isStrict === true
+          return end.isStrict && "strict" as const
         case "Blocked":
+          this.isStrict = false
           return yield* Effect.as(Stops.block(loaded, end.reason), "blocked" as const)
         case "Suspended":
           return yield* this.leave(loaded, Stops.suspend(loaded, end, pass.waits))

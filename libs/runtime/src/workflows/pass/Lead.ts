@@ -23,6 +23,8 @@ export interface Point {
 export class Lead {
   /** The replay that is behind, and has no result to get. */
   straggler: State | undefined
+  /** A strict replay cannot follow such a body. */
+  readonly hasOvertaken: boolean
   /** The keys that the body has asked for, each with the highest position that it had got then. */
   private readonly asked: ReadonlyMap<string, number>
   /** The entries of its open steps, which the journal may lack. */
@@ -39,11 +41,13 @@ export class Lead {
     this.open = new Map(steps.open.values().map(({ entry, key }) => [key, entry]))
     this.isEarlier = isEarlier
     this.isReordered = cursor.isReordered
+    this.hasOvertaken = cursor.hasOvertaken
   }
 
   /** Whether a replay gets this result on its way to the point. */
   isDue({ cursor }: State, { entry }: Step): boolean {
-    return this.isEarlier(entry) && (this.isReordered || cursor.isNext(entry, false))
+    const isNext = cursor.isNext(entry, false) && (this.hasOvertaken || !cursor.wouldOvertake(entry))
+    return this.isEarlier(entry) && (this.isReordered || isNext)
   }
 
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */

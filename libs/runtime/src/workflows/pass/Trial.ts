@@ -8,13 +8,38 @@ import type { Dependencies } from "../body/Body.ts"
 import { mismatchOf } from "../core/Ending.ts"
 import type { Finding } from "../core/Input.ts"
 import type { Suspect } from "../core/Payloads.ts"
+import type { Step } from "../core/Step.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
 
 /**
- * Whether the code fits the journal. A new step before recorded ones may be added, or may replace one of them:
+ * Whether the code fits the journal. The body may get a result before its turn, because new code may have moved a step. But such
+ * a result may also overtake a branch that only has an added step:
+ *
+ *     journal:  all(step "pay", step "ship" (has failed))
+ *     code:     all(step "screen" and then step "pay", step "ship")
+ *
+ * So a strict trial follows, and counts if the code fits in that one.
+ */
+export const check = Effect.fnUntraced(
+  function*(
+    dependencies: Dependencies,
+    journal: Journal,
+    patienceMillis: number,
+    lead?: Lead
+  ): Effect.fn.Return<Report> {
+    const first = yield* withSamples(dependencies, journal, patienceMillis, lead)
+    const onlyMoves = first.mismatch === undefined && first.added.size === 0
+    if (!first.wasEarly || onlyMoves || lead?.hasOvertaken === true) return first
+    const strict = yield* withSamples({ ...dependencies, isStrict: true }, journal, patienceMillis, lead)
+    return strict.mismatch === undefined ? strict : first
+  }
+)
+
+/**
+ * Replays the body once for each sample. A new step before recorded ones may be added, or may replace one of them:
  *
  *     journal:  step "charge"
  *     code:     if (!await step("charge at new bank")) await step("charge")
@@ -30,12 +55,12 @@ import { Samples } from "./Samples.ts"
  * The code does not fit if one sample takes that record in its turn with the recorded payload, and another takes it late with another
  * payload. Without "ship", this looks like a changed payload. That is only reported.
  */
-export const check = Effect.fnUntraced(
+const withSamples = Effect.fnUntraced(
   function*(
     dependencies: Dependencies,
     journal: Journal,
     patienceMillis: number,
-    lead?: Lead
+    lead: Lead | undefined
   ): Effect.fn.Return<Report> {
     const samples = new Samples()
     const added = new Set<string>()
@@ -46,6 +71,8 @@ export const check = Effect.fnUntraced(
     let suspect: Suspect | undefined
     let fits = false
     let refusal: string | undefined
+    let wasEarly = false
+    const unfit = (mismatch: string): Report => ({ mismatch, added: new Set(), isReordered: false, wasEarly })
     do {
       const round = new Round<Verdict>(dependencies, journal, samples, lead)
       const whenStuck = Effect.delay(Effect.sync(() => ({ mismatch: round.mismatch })), patienceMillis)
@@ -54,6 +81,7 @@ export const check = Effect.fnUntraced(
         duration: Limits.briefMillis,
         orElse: () => Effect.succeed<Verdict>({ mismatch: hanging })
       })
+      wasEarly ||= round.state.cursor.isReordered || round.state.cursor.hasOvertaken
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
@@ -68,15 +96,15 @@ export const check = Effect.fnUntraced(
     } while (samples.next(refusal !== undefined))
     const [replaced] = changed.intersection(matched)
     if (replaced !== undefined) suspect ??= { step: journal.entries.get(replaced)!, sign: "replaced" }
-    return fits ? { mismatch: undefined, added, isReordered, suspect } : unfit(refusal!)
+    return fits ? { mismatch: undefined, added, isReordered, suspect, wasEarly } : unfit(refusal!)
   }
 )
 
 export interface Report extends Finding {
   readonly suspect?: Suspect | undefined
+  /** The body has got a result before it had asked for an earlier step. */
+  readonly wasEarly: boolean
 }
-
-const unfit = (mismatch: string): Report => ({ mismatch, added: new Set(), isReordered: false })
 
 interface Verdict {
   readonly mismatch: string | undefined
@@ -95,7 +123,8 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
     const mismatch = mismatchOf(state, end)
     return { mismatch: mismatch && (pretended.size > 0 ? round.mismatch : mismatch), isRefusal }
   }
-  if (round.catchUp() || round.deliverNext(() => true) || !steps.isAwaited) return undefined
+  const isDue = ({ entry }: Step): boolean => !cursor.isStrict || cursor.isNext(entry, false)
+  if (round.catchUp() || round.deliverNext(isDue) || !steps.isAwaited) return undefined
   if (isComplete) return { mismatch: undefined }
   const open = [...steps.in.new].filter(({ isAwaited }) => isAwaited)
   // An added step keeps its turn after it has begun. Otherwise code that has fitted might be blocked after a pause.

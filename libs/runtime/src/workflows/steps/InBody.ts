@@ -71,7 +71,7 @@ export interface Outgoing {
 /** A call without a timeout of its own is repeated until the actor answers. */
 export const call = <R>(
   body: Body,
-  { name, payload }: Outgoing,
+  outgoing: Outgoing,
   { errorSchema, successSchema }: Exits.Schemas,
   hasTimeout: boolean,
   withKey: (idempotencyKey: string) => Effect.Effect<unknown, unknown, R>
@@ -91,8 +91,7 @@ export const call = <R>(
   return Effect.flatten(body.perform({
     ...schemas,
     kind: "call",
-    name: body.numbered("call", name),
-    digest: digestOf(payload),
+    ...numbered(body, "call", outgoing),
     outlastsBody: true,
     policy: Attempts.defaults,
     work
@@ -132,12 +131,16 @@ export const read = <A, E extends { readonly message: string }>(
 /** The message commits with its entry. */
 export const send = <E, R>(
   body: Body,
-  { name, payload }: Outgoing,
+  outgoing: Outgoing,
   sent: Effect.Effect<void, E, R>
 ): Effect.Effect<void, never, R> =>
-  once(
-    body,
-    { name: body.numbered("send", name), digest: digestOf(payload) },
-    Effect.orDie(sent) as Effect.Effect<void>,
-    "transactional"
-  )
+  once(body, numbered(body, "send", outgoing), Effect.orDie(sent) as Effect.Effect<void>, "transactional")
+
+const numbered = (
+  body: Body,
+  kind: "call" | "send",
+  { name, payload }: Outgoing
+): Pick<Task.Task, "name" | "digest"> => {
+  const digest = digestOf(payload)
+  return { name: body.numbered(kind, name, digest), digest }
+}

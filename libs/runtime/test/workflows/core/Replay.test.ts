@@ -183,3 +183,30 @@ transcript(
       end: Again
   `
 )
+
+transcript(
+  "a result that overtakes a slow branch, and ends it, leads to a strict pass",
+  `
+  > step quote, step taxi with undo
+      attempt 1 of quote
+      note taxi (running)
+      attempt 1 of taxi
+  > quote returns, commit
+      store quote
+      deliver quote
+  > replay
+      [Running]
+  > step quote
+      deliver quote
+  > body returns
+      [Draining]
+      end: Again, strict
+  > strict replay
+      [Running]
+  > step quote
+      try
+  > step taxi with undo
+      canceltrial
+      deliver quote
+  `
+)

@@ -138,10 +138,11 @@ class Player {
       case "down":
         this.now = Number(words[0])
         return void (state.phase = { _tag: "Over" })
+      case "strict":
       case "replay":
       case "crash":
         this.gap = undefined
-        this.state = new State(journal, first === "crash")
+        this.state = new State(journal, first === "crash", first === "strict")
         return void this.lines.push(`[${this.state.phase._tag}]`)
     }
     throw new Error(`unknown input: ${text}`)
@@ -186,6 +187,7 @@ class Player {
         const { outcome } = action
         const kept = outcome._tag === "Continued" ? outcome.restart.untaken : undefined
         const isPaused = outcome._tag === "Suspended" && outcome.pause !== undefined
+        if (outcome._tag === "Again" && outcome.isStrict) return "end: Again, strict"
         return `end: ${isPaused ? "Paused" : outcome._tag}${kept === undefined ? "" : `, keeping ${kept.join()}`}`
       }
       default:

@@ -1,0 +1,62 @@
+/** Steps with one kind and name get numbers, in the order in which the body asks for them. */
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+
+export const nameOf = (name: string, number: number): string =>
+  number === 1 && !/#\d+$/.test(name) ? name : `${name}#${number}`
+
+type Name = Pick<Format.Entry, "kind" | "name">
+
+/** Mutable. */
+export class Numbering {
+  private readonly journal: Journal
+  private readonly counts = new Map<string, number>()
+  /** The numbers that are given away out of turn, the highest ones first. */
+  private readonly skipped = new Map<string, Array<Format.Range>>()
+  /** The recorded steps by their digests. Only a replay with another payload needs them. */
+  private byDigest: Map<string | undefined, Array<Format.Entry>> | undefined
+
+  constructor(journal: Journal) {
+    this.journal = journal
+  }
+
+  /**
+   * The number of the next step with this name. Parallel calls have no fixed order, so one with a `digest` finds its own record:
+   *
+   *     journal:  all(book("tea"), book("cup"))
+   *     code:     a promise or an added step holds up the first branch, and `book("cup")` comes first.
+   */
+  next(step: Name, digest?: string): number {
+    const key = Format.keyOf(step)
+    const skipped = this.skipped.get(key) ?? []
+    let number = (this.counts.get(key) ?? 0) + 1
+    while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
+    const own = digest === undefined ? undefined : this.takeParallel(step, number, digest)
+    this.counts.set(key, own === undefined ? number : number - 1)
+    return own ?? number
+  }
+
+  /** The body skips the steps with these numbers, so no other step gets them. */
+  skip(key: string, ranges: ReadonlyArray<Format.Range>): void {
+    this.skipped.set(key, [...this.skipped.get(key) ?? [], ...ranges].sort(([one], [other]) => other - one))
+  }
+
+  /** A later number with this digest, if its step had begun before the result of the one that is due. */
+  private takeParallel({ kind, name }: Name, number: number, digest: string): number | undefined {
+    const { entries } = this.journal
+    const due = entries.get(Format.keyOf({ kind, name: nameOf(name, number) }))
+    if (due?.digest === undefined || due.digest === digest) return undefined
+    this.byDigest ??= Map.groupBy(this.journal.inOrder, (entry) => entry.digest)
+    const candidates = this.byDigest.get(digest) ?? []
+    const at = candidates.findIndex((entry) =>
+      entry.kind === kind && numberOf(entry) > number && entry.name === nameOf(name, numberOf(entry)) &&
+      Format.askedAfterOf(entry) < (due.position ?? Infinity)
+    )
+    if (at < 0) return undefined
+    const own = numberOf(candidates.splice(at, 1)[0]!)
+    this.skip(Format.keyOf({ kind, name }), [[own, own]])
+    return own
+  }
+}
+
+export const numberOf = ({ name }: Name): number => Number(/#(\d+)$/.exec(name)?.[1] ?? 1)
