@@ -79,7 +79,7 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
     case "any":
       return Promise.any(op.lanes.map((lane) => rival(body, lane, place))).catch(() => Promise.reject(failure()))
     case "try":
-      return inner(op.body).catch(() => inner(op.otherwise))
+      return inner(op.body)[op.isFinally ? "finally" : "catch"](() => inner(op.otherwise))
     case "branch": {
       const test = await inner([op.test])
       return [...test, ...await inner(test[0]!.endsWith("true") ? op.body : op.otherwise)]

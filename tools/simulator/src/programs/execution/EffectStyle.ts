@@ -69,6 +69,7 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
       return Effect.catchCause(race, (cause) => Cause.hasInterrupts(cause) ? Effect.interrupt : Effect.fail(failure))
     }
     case "try":
+      if (op.isFinally) return Effect.ensuring(inner(op.body), Effect.ignore(inner(op.otherwise)))
       return Effect.catch(inner(op.body), () => inner(op.otherwise))
     case "branch":
       return Effect.flatMap(inner([op.test]), (test) => choose(test, test[0]!.endsWith("true"), op))

@@ -7,7 +7,7 @@
  * Source: Groce and others, "Swarm Testing", ISSTA 2012.
  */
 import { Arbitrary, Effect, Schema } from "effect"
-import type { Action, Block, Change, EventName, Fault, Op, Program, Scenario, Step, Trouble } from "./Program.ts"
+import type { Action, Block, Change, EventName, Fault, Group, Op, Program, Scenario, Step, Trouble } from "./Program.ts"
 import { allOps, changeOf, faultKinds, opsOf } from "./Program.ts"
 import * as Valid from "./Valid.ts"
 
@@ -76,7 +76,7 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   return map(programs, (programs) => ({ hasTwoRunners, cacheBytes, faults, programs }))
 }
 
-type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals" | "cancel"
+type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals" | "cancel" | "finally" | "cleanups" | "audited"
 
 /** A feature is a list of kinds of operations. */
 const features: ReadonlyArray<ReadonlyArray<Kind>> = [
@@ -88,6 +88,7 @@ const features: ReadonlyArray<ReadonlyArray<Kind>> = [
   ["all"],
   ["race", "race", "any", "sleep"],
   ["try", "fail"],
+  ["finally"],
   ["branch", "loop"],
   ["compensated", "compensated"],
   ["detach"],
@@ -140,6 +141,8 @@ interface Palette {
 
 /** The last programs of each scenario have features that chance combines too seldom. */
 const themes: ReadonlyArray<Partial<Palette>> = [
+  { kinds: ["all", "race", "try", "audited", "audited", "step"], troubles: ["declines"], stepMillis: [10, 100, 2500] },
+  { kinds: ["cleanups"], compensated: ["step", "call"], troubles: ["declines"], stepMillis: [0, 40, 300] },
   { style: "effect", kinds: ["cancel"], compensated: ["step", "call"], troubles: [], stepMillis: [40, 300, 2500] },
   {
     style: "effect",
@@ -221,7 +224,7 @@ const withIds = <A>(scripts: A): A => {
 }
 
 const block = (palette: Palette, depth: number, count: Any<number> = pick(1, 1, 2)): Any<Block> => {
-  const nested = ["all", "race", "any", "try", "branch", "loop", "detach"]
+  const nested = ["all", "race", "any", "try", "finally", "branch", "loop", "detach"]
   const kinds = palette.kinds.filter((kind) => depth > 0 || !nested.includes(kind))
   return several(count, flatMap(pick(...kinds), (kind) => operation(kind, palette, depth - 1)))
 }
@@ -290,6 +293,27 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
         times: 1,
         body: [{ ...lanes, kind: "race" } as Op, { kind: "step", id: 0, millis: 0, isOwn, isUninterruptible: true }]
       }))
+    // A step fails beside a branch that cleans up, or that catches a failure. The undoing sleeps, so it has a replay.
+    case "cleanups": {
+      const plain: Palette = { ...palette, kinds: ["step", "step", "wait", "compensated"] }
+      const compensation: Block = [{ kind: "sleep", id: 0, millis: 2000 }]
+      const first: Op = { kind: "compensated", id: 0, work: { kind: "call", id: 0 }, compensation }
+      const guarded = flatMap(pick("finally", "finally", "try"), (kind) => operation(kind, plain, 0))
+      return map(all([operation("refusal", palette, 0), guarded]), ([group, guarded]): Op => {
+        const [work, refusal] = (group as Group).lanes
+        const lanes = [[...work!, guarded], refusal!]
+        return { kind: "loop", id: 0, times: 1, body: [first, { kind: "all", id: 0, lanes }] }
+      })
+    }
+    case "audited":
+      return all({
+        kind: Constant("loop"),
+        id,
+        times: Constant(1),
+        body: all([operation("busy", palette, 0), step(palette)])
+      })
+    case "finally":
+      return all({ kind: Constant("try"), id, body: inner, otherwise: all([step(palette)]), isFinally: Constant(true) })
     case "rivals":
       return all({
         kind: Constant("race"),

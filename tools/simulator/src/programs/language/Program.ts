@@ -183,6 +183,8 @@ export interface Try extends Numbered {
   readonly kind: "try"
   readonly body: Block
   readonly otherwise: Block
+  /** `otherwise` cleans up after any end of `body`, and catches nothing. */
+  readonly isFinally?: boolean | undefined
 }
 
 /** If its test is added, the first release has only `otherwise`. */

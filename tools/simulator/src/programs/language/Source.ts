@@ -117,10 +117,10 @@ const statement = (op: Op, isAsync: boolean): Lines => {
       return wrap(`${wait}${isAsync ? `Promise.${op.kind}` : name[op.kind]}([`, lanes, `]${options}) /* ${op.id} */`)
     }
     case "try":
-      if (isAsync) return choice("try {", "} catch {", op)
-      return wrap("yield* Effect.catch(", [
+      if (isAsync) return choice("try {", op.isFinally ? "} finally {" : "} catch {", op)
+      return wrap(`yield* Effect.${op.isFinally ? "ensuring" : "catch"}(`, [
         ...around("", value(op.body, false), ","),
-        ...around("() => ", value(op.otherwise, false))
+        ...around(op.isFinally ? "" : "() => ", value(op.otherwise, false))
       ], ")")
     case "branch":
       return choice(`if (${wait}${leaf(op.test, isAsync)}) {`, "} else {", op)

@@ -61,13 +61,14 @@ const action = (given: Action, ops: Block, runs: number): Array<Action> => {
 }
 
 const block = (ops: Block, place: Place): Block =>
-  ops.filter((op) => isAllowed(op, place)).map((op) => operation(op, place))
+  ops.filter((op, at) => isAllowed(op, place, ops[at + 1])).map((op) => operation(op, place))
 
 const isIn = ({ around }: Place, ...kinds: Place["around"]): boolean => kinds.some((kind) => around.includes(kind))
 
+const isInParallel = (place: Place): boolean => isIn(place, "all", "race", "any", "detach")
+
 /** "Await only what comes from `run`." Otherwise a replay may swap the labels of the body and those of a branch that it has left. */
-const mayLabel = (place: Place): boolean =>
-  !(place.isBusy && place.program.style === "async" && isIn(place, "all", "race", "any", "detach"))
+const mayLabel = (place: Place): boolean => !(place.isBusy && place.program.style === "async" && isInParallel(place))
 
 const inRaceAll: ReadonlyArray<Op["kind"]> = [
   "step",
@@ -81,7 +82,7 @@ const inRaceAll: ReadonlyArray<Op["kind"]> = [
   "uuid"
 ]
 
-const isAllowed = (op: Op, place: Place): boolean => {
+const isAllowed = (op: Op, place: Place, next?: Op): boolean => {
   // "Guard a new one with `since` if it comes before the others." An added test would lead to a new one.
   const isNumbered = op.kind === "append" || op.kind === "uuid" || ("event" in op && op.event === "Note")
   if (isNumbered && !place.hasFixedOrder && isIn(place, "branch", "compensated")) return false
@@ -101,9 +102,9 @@ const isAllowed = (op: Op, place: Place): boolean => {
       return isAllowed(op.work, place)
     case "never":
       return place.around.at(-1) === "later lane"
-    // It would decide a race, and no journal has its time.
+    // No journal has its time. So it must not decide a race, and only a step with its own name may follow it.
     case "busy":
-      return !isIn(place, "all", "race", "any", "detach")
+      return next?.kind === "step" || !isInParallel(place)
     case "throw":
       return place.around.length === 0
     default:
@@ -145,6 +146,12 @@ const operation = (op: Op, place: Place): Op => {
       const shape = lanes.map((lane) => lane.map(({ kind }) => kind).join()).join(" ")
       return { ...op, isOwn, isUntil: only(!isEffect && /^step (wait|sleep)$/.test(shape), op.isUntil), lanes }
     }
+    // Beside other branches, a slow promise blocks its run for a few tries. The model would take that for good.
+    case "busy":
+      return { ...op, millis: Math.min(op.millis!, isInParallel(place) ? 30 : Infinity) }
+    case "try":
+      if (!op.isFinally) return mapBlocks(op, (inner) => block(inner, within(op.kind)))
+      return { ...op, body: block(op.body, within(op.kind)), otherwise: op.otherwise.flatMap(cleanup(isEffect)) }
     case "branch": {
       const { change, id, millis, value } = op.test
       const test = step(
@@ -173,6 +180,10 @@ const operation = (op: Op, place: Place): Op => {
       return mapBlocks(op, (inner) => block(inner, within(op.kind)))
   }
 }
+
+/** Only a healthy step cleans up. */
+const cleanup = (isEffect: boolean) => (op: Op): Block =>
+  op.kind === "step" ? [{ kind: "step", id: op.id, millis: op.millis, isOwn: only(isEffect, op.isOwn) }] : []
 
 /** A change within a race would change its winner. */
 const mayChange = (place: Place): boolean =>

@@ -143,7 +143,12 @@ export class Facts {
     }
     const pass = this.passes.toSorted((one, other) => activity(one) - activity(other)).at(-1)
     const isOpen = ({ begun, ended }: Visit | Pass) => begun.order < order && (ended?.order ?? Infinity) > order
+    // Effect also begins a finalizer when the run leaves the memory. The code before it is still open then.
+    const isLeaving = ({ op, parent }: Visit, all: ReadonlyArray<Visit>): boolean =>
+      parent?.op.kind === "try" && parent.op.otherwise.includes(op) &&
+      all.some((other) => other.parent === parent && other.op !== op)
     const open = (pass?.visits ?? []).filter((visit) => [visit, ...ancestorsOf(visit), visit.pass].every(isOpen))
+      .filter((visit, _, all) => !isLeaving(visit, all))
     return open.filter((visit) => !open.some(({ parent }) => parent === visit))
   }
 

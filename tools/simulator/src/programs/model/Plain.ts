@@ -88,6 +88,7 @@ class Interpreter {
       }
       case "try": {
         const outcome = this.block(op.body, turns)
+        if (op.isFinally) return this.block(op.otherwise, turns) === "open" ? "open" : outcome
         return outcome === "fails" ? this.block(op.otherwise, turns) : outcome
       }
       case "branch":
