@@ -60,6 +60,12 @@ it("a body that uses only its run and prints gets no wake-up", async () => {
   expect(await courseOf(code)).toBe("suspended 1")
 })
 
+it("a body that queues a microtask gets no wake-up, unless that starts a timer", async () => {
+  const after = (task: () => unknown) => (run: WorkflowRun) => (queueMicrotask(task), run.wait(Go))
+  expect(await courseOf(after(() => {}))).toBe("suspended 1")
+  expect(await courseOf(after(() => setTimeout(1)))).toBe("suspended 10")
+})
+
 it("a tick whose argument cannot be read ends no process", async () => {
   const strict = new Proxy({}, { get: () => expect.unreachable() })
   expect(await courseOf(async () => process.nextTick(() => {}, strict))).toBe("completed 1")
