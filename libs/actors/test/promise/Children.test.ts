@@ -1,4 +1,6 @@
 /** Children that outlast their retention, belong to others, or wait for their parents. */
+import { Effect, Schema } from "effect"
+import { Workflow } from "effect/workflow"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { actor, event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, Go, open } from "./Programs.ts"
@@ -227,4 +229,19 @@ it.for([true, false])("a handler starts a run and sends it an event after a remo
     expect(await app.execute(Flow, { id: "a" })).toBe(text)
     await app.skip("10 days")
   }
+})
+
+it("an interrupted child is an Error with its key for an async parent, and a text for one with Effect", async () => {
+  const Child = workflow("Child", { key, run: (run) => run.sleep("work", "1 day") })
+  const Flow = flowOf((run) => run.execute(Child, { id: "c" }))
+  const Plain = Workflow.make("Plain", { payload: { id: Schema.String }, idempotencyKey: key })
+  const layer = Plain.toLayer(() => Effect.orDie(Child.effect.execute({ id: "c" })))
+  const app = await open({ workflows: [Flow, Child], layer })
+  const errors = Promise.all([Flow, Plain].map((parent) => app.execute(parent, { id: "p" }).catch((error) => error)))
+  await app.skip("1 minute")
+  await app.workflows.repair(Child, "c", interrupt)
+  expect(await errors).toEqual([
+    new Error(`the workflow Child "c" was interrupted, so it has no result`),
+    expect.stringMatching(/^Child.execute: execution "\w+" was interrupted$/)
+  ])
 })

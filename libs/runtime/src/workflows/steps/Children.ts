@@ -64,7 +64,11 @@ export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<
     result,
     (exit) =>
       Exit.isFailure(exit) && Exit.hasInterrupts(exit) && !Exit.hasDies(exit) && !Exit.hasFails(exit)
-        ? Effect.die(`${reference.workflowName}.execute: execution "${reference.executionId}" was interrupted`)
+        ? Effect.die(
+          body.style === "async"
+            ? new Error(`${Format.titleOf(child.start)} was interrupted, so it has no result`)
+            : `${reference.workflowName}.execute: execution "${reference.executionId}" was interrupted`
+        )
         : exit
   )
 }
