@@ -1,7 +1,8 @@
 /** An error keeps its causes, its codes and its inner errors. */
 import { expect, it } from "vitest"
-import { actor, Failure } from "../../src/promise.ts"
-import { flowOf, open } from "./Programs.ts"
+import { client } from "../../src/browser.ts"
+import { actor, Failure, workflow } from "../../src/promise.ts"
+import { Box, flowOf, open } from "./Programs.ts"
 
 const refused = (host: string): Error => Object.assign(new Error(`connect to ${host}`), { code: "ECONNREFUSED" })
 const unreachable = (): Error =>
@@ -44,4 +45,159 @@ it("the defect of a handler or a step reaches its caller whole, and its reason h
   await app.start(Flow, { id: "pause" })
   await app.skip("1 second")
   expect((await app.workflows.show(Flow, "pause")).error).toBe(`the step "buy" has failed in attempt 1: ${line}`)
+})
+
+class Declined extends Failure {
+  readonly code = "card_declined"
+  readonly status = 402
+  readonly headers = "secret"
+}
+
+const funds = { reason: "funds", at: new Date(5) }
+const declined = { _tag: "Failure", message: "no", code: "card_declined", status: 402, data: funds }
+const decline = (): never => {
+  throw new Declined("no", funds)
+}
+const wrapped = (): Failure => new Failure("outer", { cause: new AggregateError([new Declined("no", funds)]) })
+const key = ({ id }: { id: string }) => id
+const caught = (promise: Promise<unknown>): Promise<any> => promise.then(() => expect.unreachable(), (error) => error)
+
+/** Returns an error as each kind of caller gets it. */
+const arrivalsOf = async (make: () => unknown) => {
+  const raise = async () => Promise.reject(make())
+  const seen: Array<any> = []
+  const Thrower = actor("Thrower", { initial: 0, calls: { raise } })
+  const Child = workflow("Child", { key, run: raise })
+  const Flow = flowOf(async (run) => {
+    const step = run.step("raise", raise, { retry: { attempts: 1, then: "fail" } })
+    const errors = await Promise.all(
+      [step, run.call(Thrower, "a").raise(), run.execute(Child, { id: "a" })].map(caught)
+    )
+    await run.sleep("replay", "1 hour")
+    seen.push(make() instanceof Failure ? errors[0] : errors[0].cause, ...errors.slice(1))
+  })
+  const expose = [Thrower, Child]
+  const app = await open({ actors: [Thrower], workflows: [Flow, Child], expose, workflowCacheBytes: 0 })
+  await app.start(Flow, { id: "a" })
+  await app.skip("2 hours")
+  seen.push(await caught(app.call(Thrower, "a").raise()), await caught(app.execute(Child, { id: "a" })))
+  expect(seen).toHaveLength(5)
+  const bodies: Array<string> = []
+  const api = client<{ Thrower: typeof Thrower; Child: typeof Child }>("http://localhost/", {
+    async fetch(url, init) {
+      const response = await app.fetch(new Request(url, init))
+      bodies.push(await response.clone().text())
+      return response
+    }
+  })
+  const remote = await Promise.all([api.call("Thrower", "a").raise(), api.execute("Child", { id: "a" })].map(caught))
+  return { seen, remote, text: bodies.join() }
+}
+
+it("a Failure keeps its codes, and no other field", async () => {
+  const { remote, seen, text } = await arrivalsOf(() => new Declined("no", funds))
+  for (const error of seen) expect({ ...error, message: error.message }).toEqual({ ...declined, name: "Failure" })
+  for (const error of remote) expect(error).toMatchObject({ code: "failed", status: 422, data: funds, cause: declined })
+  expect(text).not.toMatch(/secret|stack/)
+})
+
+it("a Failure within a Failure keeps its data", async () => {
+  const { remote, seen, text } = await arrivalsOf(wrapped)
+  const cause = { errors: [declined] }
+  for (const error of [...seen, ...remote.map(({ cause }) => cause)]) {
+    expect(error).toMatchObject({ cause, data: { cause } })
+  }
+  for (const error of seen) expect(error.cause.errors[0]).toBeInstanceOf(Failure)
+  expect(text).not.toMatch(/secret|stack/)
+})
+
+it("a Failure within a defect keeps its data, which callers over HTTP do not get", async () => {
+  const { remote, seen, text } = await arrivalsOf(() => new Error("broken", { cause: wrapped() }))
+  for (const error of seen) expect(error).toMatchObject({ message: "broken", cause: { cause: { errors: [declined] } } })
+  for (const error of remote) expect(error).toMatchObject({ status: 500 })
+  expect(text).not.toMatch(/broken|funds|card/)
+})
+
+it.each([
+  ["cannot be stored", { retry: () => {} }],
+  ["is too long", "x".repeat(2_000_000)]
+])("an inner Failure loses only its data if that %s", async (_, data) => {
+  const inner = () => Object.assign(new Declined("no", data), { cause: refused("a") })
+  const { seen } = await arrivalsOf(() => new Failure("outer", { cause: inner() }))
+  const cause = { ...declined, data: undefined, cause: { code: "ECONNREFUSED" } }
+  for (const error of seen) expect(error).toMatchObject({ _tag: "Failure", cause })
+})
+
+it("a defect that is too long with the data of its inner Failures arrives without that", async () => {
+  const large = () => new Failure("large", "x".repeat(100_000))
+  const { seen } = await arrivalsOf(() => new AggregateError([large(), large()], "all"))
+  for (const { errors, message } of seen) {
+    expect([message, errors.join()]).toEqual(["all", "Failure: large,Failure: large"])
+  }
+})
+
+it("a long chain of Failures keeps the data of each", async () => {
+  const chain = (level: number): Failure => new Failure("no", { level, cause: level > 0 ? chain(level - 1) : circular })
+  const levelsOf = (error: any): Array<number> => error.data ? [error.data.level, ...levelsOf(error.cause)] : []
+  const { seen } = await arrivalsOf(() => chain(25))
+  for (const error of seen) expect(levelsOf(error)).toHaveLength(26)
+})
+
+it("a run that returns Promise.allSettled completes, and undoes nothing", async () => {
+  const undone: Array<string> = []
+  const Flow = flowOf((run) =>
+    Promise.allSettled([
+      run.step("pay", () => "paid", { undo: (result) => undone.push(result) }),
+      run.step("decline", decline),
+      run.call(Shop, "a").die()
+    ])
+  )
+  const app = await open({ actors: [Shop], workflows: [Flow], expose: [Flow] })
+  const fetch = (url: string, init: RequestInit) => app.fetch(new Request(url, init))
+  const api = client<{ Flow: typeof Flow }>("http://localhost/", { fetch })
+  for (const result of [await app.execute(Flow, { id: "a" }), await api.result("Flow", "a")]) {
+    expect(result).toMatchObject([{ value: "paid" }, { reason: declined }, { reason: whole }])
+    expect(result).toMatchObject([{}, { reason: expect.any(Error) }, { reason: { cause: { name: "TypeError" } } }])
+  }
+  expect(await (await fetch("http://localhost/result/Flow/a", {})).text()).not.toMatch(/secret|stack/)
+  expect(undone).toEqual([])
+})
+
+it("an error is a value in the result of a step, in a payload and in a state", async () => {
+  const Flow = flowOf(async (run) => {
+    const errors = await run.step("list", () => [new Declined("no", funds), unreachable(), circular])
+    await run.call(Box, "a").put(errors)
+  })
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  await app.execute(Flow, { id: "a" })
+  const { items } = await app.state(Box, "a")
+  expect(items).toMatchObject([[declined, whole, { cause: { message: "circular" } }]])
+  expect(items).toEqual([[expect.any(Failure), expect.any(Error), expect.any(Error)]])
+})
+
+it("an error is stored as its fields, with a mark that version 0.2.0 reads as undefined", async () => {
+  const Flow = flowOf(async () => new Declined("no", { at: new Date(5) }))
+  const app = await open({ workflows: [Flow] })
+  await app.execute(Flow, { id: "a" })
+  expect((await app.workflows.show(Flow, "a")).result).toEqual({
+    ...declined,
+    name: "Failure",
+    data: { at: { $date: "1970-01-01T00:00:00.005Z" } },
+    $error: { $undefined: true }
+  })
+})
+
+it("plain data that looks like a stored error stays plain", async () => {
+  const box = (await open({ actors: [Box] })).call(Box, "a")
+  for (const $error of [true, null, { $undefined: true }, { $undefined: true, other: 1 }]) {
+    for (const value of [{ $error }, { _tag: "Failure", name: "Failure", message: "no", $error }]) {
+      expect(await box.put(value)).toStrictEqual(value)
+    }
+  }
+})
+
+it("a cause that looks like a tag stays plain", async () => {
+  const box = (await open({ actors: [Box] })).call(Box, "a")
+  const cause = { $set: { paid: true } }
+  expect(await box.put(new Error("no update", { cause }))).toMatchObject({ cause })
 })

@@ -1,48 +1,43 @@
 /** An error with its causes, its codes and the inner errors of an `AggregateError`: as JSON, and as one line. */
-import { Cause, Predicate, Schema } from "effect"
+import { Cause, Predicate, Result } from "effect"
+import * as Errors from "./Errors.ts"
+import { Failure } from "./Failure.ts"
 import * as Limits from "./Limits.ts"
+import * as Values from "./Values.ts"
 
-/** Effect's form has the name, the message and the cause. It ignores the other fields. */
-const Defect = Schema.toCodecJson(Schema.Defect())
-const encodeOther = Schema.encodeExit(Defect)
-
-/** Other fields may have secrets, such as the headers of a request. */
-const codes = ["code", "status", "statusCode"]
-
-const codesOf = (error: object): Record<string, unknown> =>
-  Object.fromEntries(
-    codes.map((name) => [name, Reflect.get(error, name)]).filter(([, code]) =>
-      typeof code === "string" || Number.isFinite(code)
-    )
-  )
-
-/** Takes any value. An error that it has written already is only named. */
-export const encode = (error: unknown, seen: Set<unknown> = new Set()): unknown => {
-  if (!(error instanceof Error)) {
-    const exit = encodeOther(error)
-    return exit._tag === "Success" ? exit.value : { name: "Error", message: "a value that is no JSON" }
+/**
+ * Takes any value. An error that it has written already is only named. Effect reads the name, the message and the cause.
+ *
+ * With `keepsFailures`, an inner `Failure` is written as a value, with its data. The defect itself never is: code that passes it on
+ * would make it an expected error, which callers from outside see.
+ */
+export const encode = (defect: unknown, keepsFailures = false): unknown => {
+  const seen = new Set<Error>()
+  const write = (error: unknown): unknown => {
+    if (!(error instanceof Error)) return Errors.encodeOther(error)
+    if (seen.has(error) || seen.add(error).size > Limits.innerErrorsMax) return Errors.ownOf(error)
+    if (keepsFailures && error !== defect && error instanceof Failure) return Values.encode(error)
+    return { ...Errors.ownOf(error), ...Errors.innerOf(error, write) }
   }
-  const { cause, errors } = error as Error & { readonly errors?: unknown }
-  const own = { name: error.name, message: typeof error.message === "string" ? error.message : "", ...codesOf(error) }
-  if (seen.has(error) || seen.add(error).size > Limits.innerErrorsMax) return own
-  const inner = Array.isArray(errors) && (error instanceof AggregateError || errors.some(Predicate.isError))
-  return {
-    ...own,
-    ...cause !== undefined && { cause: encode(cause, seen) },
-    ...inner && { errors: errors.slice(0, Limits.innerErrorsMax).map((one) => encode(one, seen)) }
-  }
+  return write(defect)
 }
 
 export const decode = (json: unknown): unknown => {
   if (!Predicate.isObject(json) || typeof json.message !== "string") return json
-  const { cause, errors, message, name, stack } = json
-  const options = "cause" in json ? { cause: decode(cause) } : undefined
-  const error = Array.isArray(errors)
-    ? new AggregateError(errors.map(decode), message, options)
-    : new Error(message, options)
-  if (typeof name === "string" && name !== error.name) error.name = name
+  const { cause, errors, stack } = json
+  const error = Errors.restore({
+    ...json,
+    cause: decodeInner(cause),
+    errors: Array.isArray(errors) ? errors.map(decodeInner) : undefined
+  })
   if (typeof stack === "string") error.stack = stack
-  return Object.assign(error, codesOf(json))
+  return error
+}
+
+/** A cause may be any JSON of the program, which only looks like a value. */
+const decodeInner = (json: unknown): unknown => {
+  const value = Predicate.hasProperty(json, "$error") && Result.getOrNull(Result.try(() => Values.decode(json)))
+  return value instanceof Failure ? value : decode(json)
 }
 
 /** Such as `fetch failed: connect ECONNREFUSED ::1:80; connect ECONNREFUSED 127.0.0.1:80`. */

@@ -2,23 +2,27 @@
 // @effect-diagnostics globalDate:off
 
 type Path = Array<string | number>
-type Plain = (error: Error) => unknown
+type EncodeError = (error: Error) => unknown
+type DecodeError = (fields: Record<string, unknown>) => Error
 
 /** A value that cannot be stored. */
 export class Refused extends Error {
   readonly path: Path = []
 }
 
-/** Effect stores "nothing" as `null`, so a `null` at the top needs a tag. */
-export const encode = (value: unknown): unknown =>
-  value === undefined ? null : value === null ? { $null: true } : write(value, [])
+/** Stands beside the fields of an error. No other object has it, because a field that is `undefined` is left out. */
+export const errorMark = { $error: { $undefined: true } } as const
 
-/** A copy of a value in which each error is plain data. */
-export const withoutErrors = (value: unknown, plain: Plain): unknown => read(write(value, [], plain))
+/** Effect stores "nothing" as `null`, so a `null` at the top needs a tag. Without `encodeError`, an error is refused. */
+export const encode = (value: unknown, encodeError?: EncodeError): unknown =>
+  value === undefined ? null : value === null ? { $null: true } : write(value, [], encodeError)
 
-export const decode = (json: unknown): unknown => json === null ? undefined : read(json)
+export const decode = (json: unknown, decodeError: DecodeError = errorOf): unknown =>
+  json === null ? undefined : read(json, decodeError)
 
-const write = (value: unknown, parents: Array<object>, plain?: Plain): unknown => {
+export const errorOf: DecodeError = (fields) => Object.assign(new Error(), fields)
+
+const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError): unknown => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value
   if (value === undefined) return { $undefined: true }
   // JSON has no -0, and a replay must get what the first pass has got.
@@ -26,12 +30,12 @@ const write = (value: unknown, parents: Array<object>, plain?: Plain): unknown =
   if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
   if (typeof value === "bigint") return { $bigint: String(value) }
   if (typeof value !== "object") throw refusal(`a ${typeof value}`)
-  if (plain !== undefined && value instanceof Error) return write(plain(value), [])
+  if (encodeError !== undefined && value instanceof Error) return encodeError(value)
   if (parents.includes(value)) throw refusal("a circular reference")
   parents.push(value)
   const json = writeObject(value, (part, name) => {
     try {
-      return write(part, parents, plain)
+      return write(part, parents, encodeError)
     } catch (error) {
       if (error instanceof Refused) error.path.unshift(name)
       throw error
@@ -58,12 +62,14 @@ const writeObject = (value: object, part: (value: unknown, name: Path[number]) =
 
 const refusal = (what: string): Refused => new Refused(`${what} cannot be stored: use plain data in its place`)
 
-const read = (json: unknown): unknown => {
-  if (Array.isArray(json)) return json.map(read)
+const read = (json: unknown, decodeError: DecodeError): unknown => {
+  if (Array.isArray(json)) return json.map((part) => read(part, decodeError))
   if (typeof json !== "object" || json === null) return json
-  const fields = Object.entries(json).map(([name, field]) => [name, read(field)] as const)
+  const fields = Object.entries(json).map(([name, field]) => [name, read(field, decodeError)] as const)
   const tag = fields.length === 1 ? tags.get(fields[0]![0]) : undefined
-  return tag === undefined ? Object.fromEntries(fields) : tag(fields[0]![1] as never)
+  if (tag !== undefined) return tag(fields[0]![1] as never)
+  const object = Object.fromEntries(fields)
+  return "$error" in object && object.$error === undefined ? decodeError(object) : object
 }
 
 const tags = new Map<string, (content: never) => unknown>([

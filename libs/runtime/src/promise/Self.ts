@@ -7,7 +7,7 @@ import * as Exits from "../workflows/journal/Exits.ts"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import type { Failure } from "./Failure.ts"
-import * as Json from "../base/Json.ts"
+import * as Values from "../base/Values.ts"
 import * as Schemas from "./Schemas.ts"
 import { type Append, appendWith } from "./Stream.ts"
 import * as Changes from "../storage/Changes.ts"
@@ -96,7 +96,7 @@ class Turn implements ActorSelf<unknown> {
     this.#own = own
     this.#bridge = bridge
     this.id = own.id
-    this.state = Json.decode(this.#before = Json.encode(own.state))
+    this.state = Values.decode(this.#before = Values.encode(own.state))
     this.send = caller.send
     this.start = caller.start
     this.emit = caller.emit
@@ -118,7 +118,7 @@ class Turn implements ActorSelf<unknown> {
 
   readonly clear = (): void => {
     this.#isCleared = true
-    this.state = Json.decode(this.#before = this.#type.initial)
+    this.state = Values.decode(this.#before = this.#type.initial)
   }
 
   readonly timer: ActorSelf<unknown>["timer"] = (actor, name) => {
@@ -150,7 +150,7 @@ class Turn implements ActorSelf<unknown> {
     return Effect.flatMap(Exits.codecOf(Schemas.any).encode(this.state), (after) =>
       Effect.andThen(
         this.#isCleared ? this.#own.clear : Effect.void,
-        JSON.stringify(after) === JSON.stringify(this.#before) ? Effect.void : this.#own.set(Json.decode(after))
+        JSON.stringify(after) === JSON.stringify(this.#before) ? Effect.void : this.#own.set(Values.decode(after))
       ))
   }
 }

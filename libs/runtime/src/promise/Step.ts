@@ -8,7 +8,7 @@ import * as Exits from "../workflows/journal/Exits.ts"
 import * as Steps from "../workflows/steps/Steps.ts"
 import * as Bridge from "./Bridge.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
-import * as Json from "../base/Json.ts"
+import * as Values from "../base/Values.ts"
 import * as Schemas from "./Schemas.ts"
 import type { Limits } from "../WorkflowSettings.ts"
 import * as Format from "../workflows/journal/Format.ts"
@@ -83,7 +83,7 @@ export const ask = <A>(
         const rejection = stop?.()
         hasReturned = exit?._tag === "Success" && rejection === undefined
         if (rejection !== undefined) end(rejection)
-        else if (exit?._tag === "Success") end(Exit.succeed(Json.decode(exit.value ?? null)))
+        else if (exit?._tag === "Success") end(Exit.succeed(Values.decode(exit.value ?? null)))
         else bridge.fork(Effect.flatten(body.decode(task, exit)), end)
       }
     })
@@ -133,7 +133,7 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
 
 const endOf = (exit: Exit.Exit<unknown, Failure>): Task.Ended => {
   if (Exit.isFailure(exit) && !Cause.hasFails(exit.cause)) return Task.failure(exit.cause)
-  const plain = Exit.isSuccess(exit) ? Result.try(() => Json.encode(exit.value)) : undefined
+  const plain = Exit.isSuccess(exit) ? Result.try(() => Values.encode(exit.value)) : undefined
   if (plain?._tag === "Success") return Task.result(Exits.success(plain.success))
   // The schema says which part of a value cannot be stored.
   const encoded = Effect.runSyncExit(Steps.encode(schemas, exit))

@@ -6,7 +6,7 @@ import { Mistake } from "../workflows/body/Task.ts"
 import * as Appends from "../workflows/steps/Appends.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Fields from "./Fields.ts"
-import * as Json from "../base/Json.ts"
+import * as Values from "../base/Values.ts"
 import * as Schemas from "./Schemas.ts"
 
 export interface StreamType<Input = never, Output = unknown> {
@@ -46,7 +46,7 @@ export const entryOf = <Input>(stream: StreamType<Input>, value: Input): Appende
   }
   const { keep, name } = stream.effect
   try {
-    return { name, keep, json: JSON.stringify(Json.encode(stream.parse(value))) }
+    return { name, keep, json: JSON.stringify(Values.encode(stream.parse(value))) }
   } catch (cause) {
     throw new Mistake(`a value does not fit the stream ${name}: ${(cause as Error).message}`)
   }

@@ -21,16 +21,24 @@ export class RequestError extends Error {
   readonly code: Problem["code"] | undefined
   /** The fields of a payload that do not fit its schema. */
   readonly issues: Problem["issues"]
-  /** The data of a `Failure`, whose message this error has. */
+  /** The data of a `Failure`, whose message this error has. The `cause` has all its fields. */
   readonly data: unknown
 
   constructor(status: number, { code, error, issues, message }: Partial<Problem>) {
-    const failure = (error ?? {}) as { readonly message?: string; readonly data?: unknown }
+    const failure = (error ?? {}) as Record<string, unknown> & { readonly message?: string }
     super(failure.message ?? message ?? `the server has answered with the status ${status}`)
     this.status = status
     this.code = code
     this.issues = issues
     this.data = Json.decode(failure.data)
+    if (failure._tag === "Failure") {
+      this.cause = Json.errorOf({
+        ...failure,
+        name: "Failure",
+        data: this.data,
+        cause: Json.decode(failure.cause ?? null)
+      })
+    }
   }
 }
 

@@ -2,6 +2,7 @@
 import { Effect, Schema } from "effect"
 import type { Rpc } from "effect/rpc"
 import * as Causes from "../../base/Causes.ts"
+import * as Errors from "../../base/Errors.ts"
 import * as Limits from "../../base/Limits.ts"
 import { Blocked } from "./Blocked.ts"
 import type { Message } from "./Message.ts"
@@ -48,9 +49,11 @@ export const payloadOf = (
 
 /** A very long one is cut, so that it can be stored. */
 export const encodeDefect = (defect: unknown): unknown => {
+  const whole = Causes.encode(defect, true)
+  if (Errors.fits(whole)) return whole
+  // Callers from outside may see the message, so it must not get the data of a Failure.
   const json = Causes.encode(defect)
-  const text = JSON.stringify(json)
-  return text.length > Limits.defectLengthMax ? { name: "Error", message: text.slice(0, Limits.defectLengthMax) } : json
+  return Errors.fits(json) ? json : { name: "Error", message: JSON.stringify(json).slice(0, Limits.defectLengthMax) }
 }
 
 /** For an answer that is not stored. The caller then sees where the handler has thrown. */
