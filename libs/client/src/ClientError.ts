@@ -2,7 +2,8 @@
 import { Schema } from "effect"
 
 /**
- * - `Unavailable`: nothing took effect before the deadline; try again, or look at the cluster.
+ * - `Unavailable`: nothing took effect before the deadline; try again, or look at the cluster. With the detail `Closed`, the
+ *   client has closed: make a new one.
  * - `Unknown`: a write was sent, and its outcome is not known at the deadline: read before you repeat it.
  * - `Invalid`: the request breaks a rule, which the message names; do not repeat it.
  * - `Busy`: too many calls wait, or others kept changing the key of an update; nothing was written, try again later.
@@ -34,6 +35,10 @@ export class ClientError extends Schema.TaggedError<ClientError>()("ClientError"
 }) {}
 
 export const unavailable = (message: string): ClientError => new ClientError({ reason: "Unavailable", message })
+
+/** The client has closed. That is final, so it is of no use to repeat the call. */
+export const closed = (message = "the client is closed"): ClientError =>
+  new ClientError({ reason: "Unavailable", detail: "Closed", message })
 
 /** The same error, with the endpoint in its message. */
 export const at = (endpoint: string, { detail, message, reason }: ClientError): ClientError =>

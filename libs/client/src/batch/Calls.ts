@@ -10,7 +10,7 @@ import { Effect, Exit } from "effect"
 import { Call, lanes } from "./Call.ts"
 import type { Failure, Lane, Read } from "./Call.ts"
 import { isTimeout, invalidTimeout } from "../arguments/CallOptions.ts"
-import { ClientError } from "../ClientError.ts"
+import { ClientError, closed } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 import { RunCount, WriteSession } from "./WriteSession.ts"
 
@@ -367,7 +367,7 @@ export class Calls {
   close(why = "the client is closed"): void {
     this.closedFor = why
     for (const call of [...this.queued(), ...this.parked]) {
-      this.fail(call, "Unavailable", call.isDoubtful ? why : `${why}; nothing was written`)
+      this.fail(call, "Unavailable", call.isDoubtful ? why : `${why}; nothing was written`, "Closed")
     }
   }
 
@@ -381,9 +381,7 @@ export class Calls {
   }
 
   private refusal(timeoutMillis: number): Effect.Effect<never, ClientError> | undefined {
-    if (this.closedFor !== undefined) {
-      return Effect.fail(new ClientError({ reason: "Unavailable", message: `${this.closedFor}; nothing was written` }))
-    }
+    if (this.closedFor !== undefined) return Effect.fail(closed(`${this.closedFor}; nothing was written`))
     if (this.count >= Limits.callsMax) return Effect.fail(new ClientError({ reason: "Busy", message: busy }))
     return isTimeout(timeoutMillis) ? undefined : Effect.fail(invalidTimeout(timeoutMillis))
   }

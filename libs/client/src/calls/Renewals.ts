@@ -4,7 +4,7 @@ import type { Operation } from "@dkv/protocol"
 import { Array as Arrays, Effect, Exit } from "effect"
 import type { Scope } from "effect"
 import { invalidTimeout, isTimeout } from "../arguments/CallOptions.ts"
-import { ClientError, unavailable } from "../ClientError.ts"
+import { type ClientError, closed, unavailable } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 
 interface Renewal {
@@ -21,9 +21,7 @@ export interface Timeouts {
 
 export type Renew = (id: Operation.LeaseId, timeoutMillis: number) => Effect.Effect<number, ClientError>
 
-const closed = Exit.fail(
-  new ClientError({ reason: "Unavailable", message: "the client is closed; the lease was not renewed" })
-)
+const notRenewed = Exit.fail(closed("the client is closed; the lease was not renewed"))
 
 /**
  * `send` returns the time of each lease in milliseconds. A caller only adds
@@ -40,7 +38,7 @@ export const make = Effect.fnUntraced(function*(
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       isClosed = true
-      for (const { resume } of open) resume(closed)
+      for (const { resume } of open) resume(notRenewed)
     })
   )
 
@@ -77,7 +75,7 @@ export const make = Effect.fnUntraced(function*(
 
   return (id, timeoutMillis) =>
     Effect.callback((resume) => {
-      if (isClosed) return resume(closed)
+      if (isClosed) return resume(notRenewed)
       // It would fail the renewals that travel with this one.
       if (!isTimeout(timeoutMillis)) return resume(Effect.fail(invalidTimeout(timeoutMillis)))
       const renewal = { id, timeoutMillis, resume }

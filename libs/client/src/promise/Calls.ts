@@ -3,7 +3,7 @@ import { Deferred, Effect, Option, Stream } from "effect"
 import type { Duration, Scope } from "effect"
 import * as Is from "../arguments/Arguments.ts"
 import * as Effects from "../Client.ts"
-import { ClientError } from "../ClientError.ts"
+import { ClientError, closed as closedError } from "../ClientError.ts"
 import { deleteAll } from "../recipes/DeleteAll.ts"
 import * as Election from "../recipes/Election.ts"
 import { update } from "../recipes/Update.ts"
@@ -25,10 +25,7 @@ export const make = (
   /** A stream without an end of its own ends with the client, and that is no error. */
   const endless = <A, E>(stream: Stream.Stream<A, E>, options?: Abortable) =>
     iterable(Stream.interruptWhen(stream, Deferred.await(closing)), options)
-  const closed = Effect.andThen(
-    Deferred.await(closing),
-    Effect.fail(new ClientError({ reason: "Unavailable", message: "the client is closed" }))
-  )
+  const closed = Effect.andThen(Deferred.await(closing), Effect.fail(closedError()))
   const calls = strict({
     put: (key, value, options) => call(client.put(key, value, options), options),
     get: (key, options) => call(client.get(key, options), options),

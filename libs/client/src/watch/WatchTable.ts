@@ -5,7 +5,7 @@
 import { Signal, WatchCodec } from "@dkv/protocol"
 import type { Watch as Wire } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
-import { ClientError, unavailable } from "../ClientError.ts"
+import { ClientError, closed } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 import { OpenWatch, type Request } from "./OpenWatch.ts"
 import { ProgressRequests } from "./ProgressRequests.ts"
@@ -58,7 +58,7 @@ export class WatchTable {
 
   close(): void {
     this.isClosed = true
-    for (const watch of this.all) watch.fail(unavailable("the client was closed"))
+    for (const watch of this.all) watch.fail(closed("the client was closed"))
   }
 
   /** There is a new connection. All served watches begin again on it. */
@@ -75,7 +75,7 @@ export class WatchTable {
 
   /** Asks a member to serve the watch from its next revision on. */
   private readonly begin = (watch: OpenWatch): void => {
-    if (this.isClosed) return watch.fail(unavailable("the client is closed"))
+    if (this.isClosed) return watch.fail(closed())
     watch.id = this.nextId
     this.nextId = this.nextId === 0xffff_ffff ? 1 : this.nextId + 1
     watch.isParked = false

@@ -5,7 +5,7 @@
 import { Bytes, KeyBounds, Signal } from "@dkv/protocol"
 import { Deferred, Effect } from "effect"
 import type { Scope } from "effect"
-import { ClientError, unavailable } from "../ClientError.ts"
+import { ClientError, closed, unavailable } from "../ClientError.ts"
 import type { EndpointHealth } from "../connection/EndpointHealth.ts"
 import { Failover } from "../connection/Failover.ts"
 import type { Greeter } from "../connection/Greeter.ts"
@@ -78,14 +78,14 @@ export const make = Effect.fnUntraced(function*(
 
   const whenClosed = Deferred.makeUnsafe<never, ClientError>()
   yield* Effect.addFinalizer(() =>
-    Effect.andThen(Effect.sync(() => table.close()), Deferred.fail(whenClosed, unavailable("the client is closed")))
+    Effect.andThen(Effect.sync(() => table.close()), Deferred.fail(whenClosed, closed()))
   )
   yield* Effect.forkScoped(serve)
   yield* Effect.forkScoped(Effect.forever(endUnconfirmed))
 
   const open: Watches["open"] = (request, { silenceMillisMax, timeoutMillis }) =>
     Effect.gen(function*() {
-      if (table.isClosed) return yield* unavailable("the client is closed")
+      if (table.isClosed) return yield* closed()
       const watch = yield* Effect.acquireRelease(
         Effect.sync(() => {
           const watch = table.add(request)
