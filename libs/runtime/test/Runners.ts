@@ -67,6 +67,8 @@ export const make = Effect.gen(function*() {
       run: <A, E2>(effect: Effect.Effect<A, E2, Actors.Services | Scope.Scope>) =>
         Effect.provideContext(Effect.scoped(effect), context),
       stop: Scope.close(scope, Exit.void),
+      client: connected.client,
+      closeClient: connected.close,
       /** From now on, no answer of a member reaches it. Its connections stay open. */
       deafen: Effect.sync(() => {
         for (const name of members) connected.deaf.add(name)

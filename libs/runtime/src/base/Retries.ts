@@ -1,4 +1,9 @@
-/** Which failures are repeated, and after which pauses. */
+/**
+ * Which failures are repeated, and after which pauses.
+ *
+ * A client that has closed never answers again. So each loop without a limit ends then, with an interrupt. An earlier attempt of its
+ * step may still have been stored.
+ */
 import { ClientError } from "@dkv/client"
 import { Effect, Exit, Random, Schedule, Scope } from "effect"
 import { ActorsError } from "./ActorsError.ts"
@@ -31,9 +36,16 @@ export const isTemporary = ({ reason }: ClientError): boolean =>
 export const isOutage = (error: unknown): boolean =>
   error instanceof ClientError ? isTemporary(error) : error instanceof Error && isOutage(error.cause)
 
+const isClosed = (error: unknown): boolean =>
+  error instanceof ClientError ? error.detail === "Closed" : error instanceof Error && isClosed(error.cause)
+
+/** The pause before a step is repeated after this error. It is an interrupt if the client has closed. */
+export const pauseAfter = (error: unknown): Effect.Effect<void> =>
+  isClosed(error) ? Effect.interrupt : Effect.sleep(Limits.retryMillis)
+
 /** Repeats a step until the cluster answers. */
 export const untilAnswered = <A, E, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.catchIf(step, isOutage, () => Effect.delay(untilAnswered(step), Limits.retryMillis))
+  Effect.catchIf(step, isOutage, (error) => Effect.andThen(pauseAfter(error), untilAnswered(step)))
 
 /** The same for a read. Any other failure is a defect. */
 export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect<A> => Effect.orDie(untilAnswered(read))
@@ -41,12 +53,13 @@ export const patiently = <A>(read: Effect.Effect<A, ClientError>): Effect.Effect
 /** Repeats a step of a background task until it succeeds. It logs the first failure. */
 export const persistently =
   (task: string) =>
-  <A, E extends { readonly message: string }, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> =>
-    Effect.catch(step, (error) =>
-      Effect.andThen(
-        Warnings.warn(error, `could not ${task}, and tries again: ${error.message}`),
-        Effect.eventually(Effect.delay(step, Limits.retryMillis))
-      ))
+  <A, E extends { readonly message: string }, R>(step: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> => {
+    const again = (error: E): Effect.Effect<A, never, R> => Effect.andThen(pauseAfter(error), Effect.catch(step, again))
+    return Effect.catch(step, (error) =>
+      isClosed(error)
+        ? Effect.interrupt
+        : Effect.andThen(Warnings.warn(error, `could not ${task}, and tries again: ${error.message}`), again(error)))
+  }
 
 /** Whether the store refuses puts. It still takes deletes. */
 export const isFull = (error: unknown): boolean =>

@@ -43,6 +43,8 @@ export interface EmitOptions {
  * Sends an event to the run with this key. In a handler or a body, it is part of the commit.
  *
  * One that repeats fails with `ActorError` if its run has finished or has too many unread ones, or if the cluster does not answer.
+ * A single one waits for the cluster. Both may be interrupted when the layer of `Actors` or its client closes. The event may still have
+ * been stored then.
  */
 export const emit = <Success extends Schema.Top, Error extends Schema.Top>(
   { _tag }: { readonly _tag: string },

@@ -10,7 +10,7 @@ import { listingOf } from "./Requests.ts"
 
 /**
  * Returns false if it has written nothing: the start is large, or the run has a key already. `Requests.start` handles those.
- * It is interrupted when the runtime closes.
+ * It is interrupted when the runtime closes, and the run may still have been stored then.
  */
 export type Start = (row: Format.Row) => Effect.Effect<boolean, ClientError>
 

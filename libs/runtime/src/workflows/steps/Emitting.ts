@@ -30,7 +30,7 @@ export interface Definition extends Waits.Event {
 const inRace = "has added a compensation within DurableDeferred.raceAll. " +
   "A replay skips that race, and loses the compensation: use Effect.race"
 
-/** An event that repeats may die with `ActorError`. */
+/** An event that repeats may die with `ActorError`. A send that is interrupted by a close may still have been stored. */
 export const send = Effect.fnUntraced(
   function*(parts: Parts, address: Address, definition: Definition, { exit, name }: Format.Event) {
     const { executionId, workflowName } = Format.referenceOf(address)
