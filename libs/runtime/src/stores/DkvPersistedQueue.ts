@@ -1,6 +1,6 @@
 /** Effect's `PersistedQueue` over a dkv cluster, and so `DurableQueue`. `docs/guides/actors/effect-stores.md` has an example. */
 import { Client } from "@dkv/client"
-import { Clock, Context, Duration, Effect, Layer, RcMap } from "effect"
+import { Cause, Clock, Context, Duration, Effect, Layer, RcMap } from "effect"
 import type { Scope } from "effect"
 import { Entity } from "effect/cluster"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
@@ -21,7 +21,10 @@ export interface Options {
   readonly leaseTtl?: Duration.Input | undefined
 }
 
-/** The store alone. `take` waits while the cluster does not answer. An `offer` that fails may still have added its element. */
+/**
+ * The store alone. `take` waits while the cluster does not answer, and interrupts its fiber when this layer or its client has closed. An
+ * `offer` that fails may still have added its element.
+ */
 export const layerStore = (options: Options): Layer.Layer<PersistedQueue.PersistedQueueStore, never, Client.Client> =>
   Layer.effect(PersistedQueue.PersistedQueueStore, make(options))
 
@@ -84,7 +87,7 @@ const make = Effect.fnUntraced(function*(
       }).pipe(failed(`offer to the queue ${name}`)),
     take: (taking) =>
       Effect.flatMap(RcMap.get(workers, taking.name), (worker) => Taking.take(queueOf(taking.name), worker, taking))
-        .pipe(failed(`take from the queue ${taking.name}`)),
+        .pipe(failed(`take from the queue ${taking.name}`), endingFiber),
     cleanup: Effect.fnUntraced(function*({ failedTimeToLive, timeToLive }) {
       const now = yield* Clock.currentTimeMillis
       yield* Elements.removeEnded(client, prefix, "completed", now - Duration.toMillis(timeToLive))
@@ -93,6 +96,17 @@ const make = Effect.fnUntraced(function*(
     }, failed(`clean up the queues of ${prefix}`))
   }
 })
+
+/**
+ * Turns the interrupt of a close into one that cannot be caught. The worker of a `DurableQueue` catches each cause of `take`, logs it,
+ * and takes again at once.
+ */
+const endingFiber = <A, E, R>(take: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchCauseIf(take, Cause.hasInterruptsOnly, (cause) =>
+    Effect.withFiber((fiber) => {
+      fiber.interruptUnsafe(fiber.id)
+      return Effect.failCause(cause)
+    }))
 
 const isNewWork: Effect.Effect<boolean> = Effect.withFiber(({ context }) =>
   Effect.succeed(

@@ -1,13 +1,14 @@
 /** Nothing waits for a runtime that has closed. */
 import { Client } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Effect, Exit, Fiber, Layer, Record, Schema, Scope, Stream } from "effect"
+import { Effect, Exit, Fiber, Layer, Logger, Record, Schema, Scope, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
+import { DurableQueue } from "effect/workflow"
 import { type Actors, Workflows } from "../../src/index.ts"
 import { DkvPersistedQueue } from "../../src/persistence.ts"
-import { Counter, Flow, go, note, ok, type open, program, send, step, test } from "./Flows.ts"
+import { Counter, Flow, go, Jobs, note, ok, type open, program, send, step, test } from "./Flows.ts"
 
 const Message = Workflows.event("Message", { success: Schema.String, repeats: true })
 const Single = Workflows.event("Single", { success: Schema.String })
@@ -33,7 +34,8 @@ const operations = {
   call: Counter.call("one").Add(),
   callAfterSend: Effect.andThen(Counter.send("two").Add(), Counter.call("two").Add()),
   storedRequest: Effect.flatMap(Absent.client, (make) => make("one").Stored()),
-  volatileRequest: Effect.flatMap(Absent.client, (make) => make("one").Volatile())
+  volatileRequest: Effect.flatMap(Absent.client, (make) => make("one").Volatile()),
+  take
 }
 
 /** A process that only calls, with queues. Each of its commits takes 100 ms. */
@@ -76,6 +78,20 @@ for (const client of ["stays open", "closes after it", "closes before it"]) {
       assert.deepStrictEqual(yield* waiting(fibers), [])
     })
   }
+}
+
+for (const [what, close] of [["layer", "closeQueues"], ["client", "closeClient"]] as const) {
+  test(`the workers of a queue end, and do not spin, when its ${what} closes`, function*(flows) {
+    const own = yield* caller(flows)
+    let lines = 0
+    // A worker that spins logs in each round. It is ended here, because it would keep virtual time from passing.
+    const logger = Logger.make(({ fiber }) => ++lines > 9 && fiber.interruptUnsafe())
+    const worker = Effect.provide(DurableQueue.makeWorker(Jobs, () => Effect.succeed("")), Logger.layer([logger]))
+    const fibers = { early: yield* own.fork(worker), late: yield* own.fork(Effect.delay(worker, 20_000)) }
+    yield* Effect.delay(own[close], 1000)
+    assert.deepStrictEqual(yield* waiting(fibers), [])
+    assert.isAtMost(lines, 1)
+  })
 }
 
 test("a runner that stops in order lets a step finish with all that it calls", function*(flows) {

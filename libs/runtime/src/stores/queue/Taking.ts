@@ -1,10 +1,10 @@
 /** One `take`: from a claim to its element, and from the exit of the handler to the outcome. */
 import type { ClientError } from "@dkv/client"
-import { Cause, Clock, Duration, Effect, Exit, Option, Schedule } from "effect"
+import { Cause, Clock, Duration, Effect, Exit, Option } from "effect"
 import type { Scope } from "effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Limits from "../../base/Limits.ts"
-import { isTemporary } from "../../base/Retries.ts"
+import { untilAnswered } from "../../base/Retries.ts"
 import * as Claims from "./Claims.ts"
 import * as Keys from "./Keys.ts"
 import type { Restore, Worker } from "./Worker.ts"
@@ -45,10 +45,7 @@ export const take = (
 /** Undefined if the element was deleted or overwritten by hand, or if another worker has ended it since the claim. */
 const read = Effect.fnUntraced(function*({ client, keys }: Keys.Queue, { id }: Keys.Place) {
   const key = keys.element(id)
-  const stored = yield* Effect.retry(client.get(key), {
-    while: isTemporary,
-    schedule: Schedule.spaced(Limits.retryMillis)
-  })
+  const stored = yield* untilAnswered(client.get(key))
   if (Option.isNone(stored)) return undefined
   const element = yield* Effect.catch(
     Keys.decodeElement(key, stored.value.value),

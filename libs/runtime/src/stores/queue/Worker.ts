@@ -9,7 +9,10 @@ import { Head } from "./Head.ts"
 import type { Queue } from "./Keys.ts"
 
 export interface Worker {
-  /** Waits for a claim, also while the cluster does not answer. Only the wait runs in `restore`, so an interrupt loses none. */
+  /**
+   * Waits for a claim, also while the cluster does not answer. Only the wait runs in `restore`, so an interrupt loses none. It is
+   * interrupted when the worker or its client closes.
+   */
   readonly next: (restore: Restore) => Effect.Effect<Claims.Claim, ClientError>
   readonly settle: (claim: Claims.Claim, outcome: Claims.Outcome) => Effect.Effect<void>
   /** Returns an element to its place, and does not count the attempt. */
@@ -70,14 +73,17 @@ export const make = Effect.fnUntraced(function*(
     yield* Effect.forEach(unwanted, release, { concurrency: "unbounded", discard: true })
   })
 
+  const endTakers = (end: Effect.Effect<never, ClientError>): void => {
+    const ended = [...takers]
+    takers.clear()
+    for (const taker of ended) Deferred.doneUnsafe(taker, end)
+  }
+
   /** The takers get a failure that waiting does not mend, such as a missing permission or a full store. */
   const repeating = <A, R>(step: Effect.Effect<A, ClientError | Watch.Compacted, R>) =>
     persistently(`take from the queue ${keys.name}`)(Effect.tapError(step, (error) =>
       Effect.sync(() => {
-        if (error._tag !== "ClientError" || isTemporary(error)) return
-        const failed = [...takers]
-        takers.clear()
-        for (const taker of failed) Deferred.doneUnsafe(taker, Exit.fail(error))
+        if (error._tag === "ClientError" && !isTemporary(error)) endTakers(Effect.fail(error))
       })))
 
   /** Returns why the lease is over. */
@@ -90,14 +96,17 @@ export const make = Effect.fnUntraced(function*(
     return yield* Effect.raceFirst(repeating(dispatching), Effect.flip(lease.lost))
   }).pipe(Effect.scoped)
 
-  yield* repeating(serve).pipe(
+  const serving = yield* repeating(serve).pipe(
     Effect.flatMap(({ message }) => Effect.logWarning(`the queue ${keys.name} takes a new lease: ${message}`)),
     Effect.forever,
     Effect.forkScoped
   )
+  // That fiber ends when this worker or its client closes.
+  serving.addObserver(() => endTakers(Effect.interrupt))
 
   const next: Worker["next"] = (restore) =>
     Effect.suspend(() => {
+      if (serving.pollUnsafe() !== undefined) return Effect.interrupt
       const taker: Taker = Deferred.makeUnsafe()
       takers.add(taker)
       hasTakers.openUnsafe()
