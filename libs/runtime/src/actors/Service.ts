@@ -28,6 +28,8 @@ export interface Parts {
   readonly exposed: Local
   readonly ready: Effect.Effect<void>
   readonly isReady: () => boolean
+  /** Waits until the runtime has closed, and is interrupted then. */
+  readonly closed: Effect.Effect<never>
 }
 
 /** What `Actor` and `Commit` need. The layers of `Actors` provide it. Its fields are not for programs. */

@@ -2,7 +2,7 @@
 import * as Starts from "../workflows/journal/Starts.ts"
 import { Client } from "@dkv/client"
 import { Address, Loopback } from "@dkv/protocol"
-import { Clock, Context, Effect, Layer, Option, References, type Scope } from "effect"
+import { Clock, Context, Deferred, Effect, Layer, Option, References, type Scope } from "effect"
 import {
   Entity,
   EntityId,
@@ -124,6 +124,8 @@ export const make = Effect.fnUntraced(function*(
   // `Sharding` gets its generator of ids from a layer. With a map of its own, it shares that with this runner and no other.
   const [layers, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
   const build = <A, E>(layer: Layer.Layer<A, E>) => Layer.buildWithMemoMap(layer, layers, scope)
+  // It is released last, so the steps that a runner finishes during its stop are not interrupted.
+  const closed = Deferred.await(yield* Effect.acquireRelease(Deferred.make<never>(), Deferred.interrupt))
   const clock = yield* SteadyClock.make
   const ids = yield* Effect.provideServiceEffect(
     build(Snowflake.layerGenerator),
@@ -245,7 +247,8 @@ export const make = Effect.fnUntraced(function*(
       sender,
       router,
       register,
-      ready,
+      ready: Effect.raceFirst(ready, closed),
+      closed,
       isReady: () => Readiness.isReady(sender.owners, session, isReached),
       isRunner: options.runner !== undefined,
       exposed: yield* Target.local(store),

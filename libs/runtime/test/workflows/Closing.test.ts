@@ -6,7 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { DurableQueue } from "effect/workflow"
-import { type Actors, Workflows } from "../../src/index.ts"
+import { Actors, Workflows } from "../../src/index.ts"
 import { DkvPersistedQueue } from "../../src/persistence.ts"
 import { Counter, Flow, go, Jobs, note, ok, type open, program, send, step, test } from "./Flows.ts"
 
@@ -35,6 +35,7 @@ const operations = {
   callAfterSend: Effect.andThen(Counter.send("two").Add(), Counter.call("two").Add()),
   storedRequest: Effect.flatMap(Absent.client, (make) => make("one").Stored()),
   volatileRequest: Effect.flatMap(Absent.client, (make) => make("one").Volatile()),
+  ready: Actors.ready,
   take
 }
 
