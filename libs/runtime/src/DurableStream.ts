@@ -62,7 +62,7 @@ export const append = <Value extends Schema.Top>(
 
 /**
  * Follows the stream of an actor or a run. That of a run ends when the run has finished. It fails with the reason `NotFound` if there is
- * no such run, and with `Invalid` for a wrong position.
+ * no such run, and with `Invalid` for a wrong position. It is interrupted when the layer of `Actors` closes.
  */
 export const read = <Value extends Schema.Top>(
   owner: { readonly name: string } | { readonly _tag: string },

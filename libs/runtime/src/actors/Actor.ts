@@ -148,7 +148,10 @@ export interface Actor<S extends Schema.Top, Calls extends Rpc.Any, More = unkno
   readonly send: (id: string) => Sender<Calls>
   /** The committed state, from the store. It starts no actor. */
   readonly state: (id: string) => Effect.Effect<S["Type"], ClientError, Actors | S["DecodingServices"]>
-  /** The state now, and after each change. A slow reader gets only the newest. It starts no actor. */
+  /**
+   * The state now, and after each change. A slow reader gets only the newest. It starts no actor. It is interrupted when the layer of
+   * `Actors` closes.
+   */
   readonly changes: (id: string) => Stream.Stream<S["Type"], ClientError, Actors | S["DecodingServices"]>
   /** Runs these actors on this runner. `build` is called each time that one of them comes into memory. */
   readonly toLayer: <H extends Handlers<Calls>>(
@@ -312,7 +315,11 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
       changes: (id) =>
         Stream.unwrap(Actors.useSync((actors) => {
           const key = keyOf(actors, id)
-          return Stream.mapEffect(actors.store.client.follow({ key }), (keys) => state.decode(keys.get(key)))
+          const followed = Stream.transformPull(
+            actors.store.client.follow({ key }),
+            (pull) => Effect.succeed(Effect.raceFirst(actors.closed, pull))
+          )
+          return Stream.mapEffect(followed, (keys) => state.decode(keys.get(key)))
         })),
       list,
       toLayer

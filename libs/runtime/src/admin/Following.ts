@@ -2,7 +2,7 @@
 import { type Client, ClientError } from "@dkv/client"
 import { Cause, Effect, Option, Schedule, type Scope, Stream } from "effect"
 import { Actors } from "../actors/Service.ts"
-import { isOutage, untilAnswered } from "../base/Retries.ts"
+import { isOutage, pauseAfter, untilAnswered } from "../base/Retries.ts"
 import type { Problem } from "../delivery/relay/Problem.ts"
 import type { Target } from "../delivery/relay/Target.ts"
 import { indexKeyOf } from "../streams/Format.ts"
@@ -13,7 +13,6 @@ import * as Requests from "../workflows/journal/Requests.ts"
 import { AdminError } from "./AdminError.ts"
 import type { Failure } from "./Application.ts"
 import * as Executions from "./Executions.ts"
-import * as Limits from "../base/Limits.ts"
 
 export type Source = Pick<Target, "follow" | "store">
 
@@ -23,7 +22,10 @@ export interface Progress {
   readonly labels: Labels.Values
 }
 
-/** The status and the labels of a run: now, and after each change. A slow reader gets only the newest. It ends with the run. */
+/**
+ * The status and the labels of a run: now, and after each change. A slow reader gets only the newest. It ends with the run, and is
+ * interrupted when the layer of `Actors` closes.
+ */
 export const changes = (
   workflow: string | { readonly _tag: string },
   key: string
@@ -38,7 +40,10 @@ export const changes = (
 export const throughOutages = <A, R>(
   open: Effect.Effect<Stream.Stream<A, Failure>, Failure, R>
 ): Stream.Stream<A, Failure, Exclude<R, Scope.Scope>> =>
-  Stream.retry(Stream.unwrap(open), Schedule.while(Schedule.spaced(Limits.retryMillis), ({ input }) => isOutage(input)))
+  Stream.retry(
+    Stream.unwrap(open),
+    Schedule.while(Schedule.forever, ({ input }) => isOutage(input) && Effect.as(pauseAfter(input), true))
+  )
 
 /** Fails at once if there is no such run. */
 export const progress = Effect.fnUntraced(

@@ -6,10 +6,11 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { DurableQueue } from "effect/workflow"
-import { Actors, Workflows } from "../../src/index.ts"
+import { Actors, DurableStream, Workflows } from "../../src/index.ts"
 import { DkvPersistedQueue } from "../../src/persistence.ts"
 import { Counter, Flow, go, Jobs, note, ok, type open, program, send, step, test } from "./Flows.ts"
 
+const Tokens = DurableStream.make("Tokens", { value: Schema.String })
 const Message = Workflows.event("Message", { success: Schema.String, repeats: true })
 const Single = Workflows.event("Single", { success: Schema.String })
 /** No runner has it, so its calls wait. */
@@ -31,6 +32,10 @@ const operations = {
   interrupt: Effect.flatMap(runId("other"), (id) => Flow.interrupt(id)),
   resume: Effect.flatMap(runId("one"), (id) => Flow.resume(id)),
   repair: Workflows.repair(Flow, "one", { action: "resume" }),
+  changesOfRun: Stream.runDrain(Workflows.changes(Flow, "one")),
+  streamOfRun: Stream.runDrain(DurableStream.read(Flow, "one", Tokens)),
+  streamOfActor: Stream.runDrain(DurableStream.read(Counter, "one", Tokens)),
+  changesOfActor: Stream.runDrain(Counter.changes("one")),
   call: Counter.call("one").Add(),
   callAfterSend: Effect.andThen(Counter.send("two").Add(), Counter.call("two").Add()),
   storedRequest: Effect.flatMap(Absent.client, (make) => make("one").Stored()),
