@@ -200,7 +200,13 @@ export const appOf = (
   const iterate = <A, E>(
     stream: Stream.Stream<A, E, Services>,
     end: Effect.Effect<void, ActorError>
-  ): AsyncIterable<A> => Stream.toAsyncIterableWith(Stream.interruptWhen(stream, end), context)
+  ): AsyncIterable<A> =>
+    stream.pipe(
+      // The runtime interrupts its streams before the application has closed.
+      Stream.catchCauseIf((cause) => isClosing() && Cause.hasInterruptsOnly(cause), () => Stream.never),
+      Stream.interruptWhen(end),
+      Stream.toAsyncIterableWith(context)
+    )
   let handler: Promise<Handler.Handler> | undefined
   return {
     ...Caller.make(perform),

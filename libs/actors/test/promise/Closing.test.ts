@@ -1,0 +1,26 @@
+/** What the readers of an application get when it closes. */
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { expect, it, onTestFinished } from "vitest"
+import { actor, serve, stream } from "../../src/promise.ts"
+import { flowOf, Go } from "./Programs.ts"
+
+const Idle = actor("Idle", { initial: 0, calls: {} })
+const Tokens = stream<string>("Tokens")
+
+it("a close ends changes without an error, and fails a read with its own message", async () => {
+  const Flow = flowOf(async (run) => void await run.wait(Go))
+  const dataDirectory = mkdtempSync(join(tmpdir(), "dkv-closing-"))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const app = await serve({ actors: [Idle], workflows: [Flow], dataDirectory, handleSignals: false })
+  await app.start(Flow, { id: "one" })
+  const all = [app.changes(Idle, "one"), app.changes(Flow, "one"), app.read(Flow, "one", Tokens)]
+  const ends = all.map((one) => Array.fromAsync<unknown>(one).then(() => "ends", ({ message }: Error) => message))
+  // The readers begin while this run works.
+  await app.start(Flow, { id: "two" })
+  await app.emit(Flow, "two", Go)
+  await app.execute(Flow, { id: "two" })
+  await app.close()
+  expect(await Promise.all(ends)).toEqual(["ends", "ends", expect.stringContaining("the application is closed")])
+}, 30_000)
