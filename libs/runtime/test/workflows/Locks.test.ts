@@ -163,3 +163,11 @@ test("added sleeps do not make a trial seem to hang", function*(flows) {
   yield* Effect.sleep(150_000)
   yield* ends(flows, "ok; charge,screen")
 }, 200_000)
+
+test("a trial needs only one permit for steps that have had two", function*(flows) {
+  const lock = Semaphore.makeUnsafe(2)
+  const pair = atOnce(lock.withPermit(act("a", 100)), lock.withPermit(act("b", 200)))
+  yield* flows.deploy(program(inOrder(pair, atOnce(compensated(act("pay", 6000)), refusal(5000)))))
+  yield* Effect.all([flows.start(), Effect.sleep(3000), lock.take(1)])
+  yield* ends(flows, "failed: no; a,b,pay,undo pay")
+})

@@ -1,7 +1,9 @@
 /** A promise or an added step holds up a branch in a replay. The result of another branch must not end it before its recorded steps. */
 import { assert } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
-import { act, atOnce, type Body, ends, go, inOrder, ok, program, refusal, step, test } from "./Flows.ts"
+import { DurableDeferred } from "effect/workflow"
+import { Workflows } from "../../src/index.ts"
+import { act, atOnce, type Body, ends, event, go, inOrder, ok, program, refusal, step, test } from "./Flows.ts"
 
 const promise = Effect.map(Clock.Clock, (clock) => clock.sleep(Duration.millis(30)))
 
@@ -33,3 +35,30 @@ test("the trial after a failure waits for a loser behind a promise", function*(f
   yield* flows.deploy(program(inOrder(race, atOnce(act("mail", 1000), refusal(200)))))
   yield* ends(flows, "failed: no; bus,taxi,mail,undo taxi")
 })
+
+const rivals: Record<string, Body> = {
+  "a short timer": Effect.sleep(5000),
+  "a sleep": Workflows.sleep("deadline", 20_000),
+  "an event": DurableDeferred.await(event("cancel"))
+}
+
+for (const [name, rival] of Object.entries(rivals)) {
+  const race = (quote: Body): Body => Effect.raceFirst(quote, inOrder(rival, act("cancel order")))
+
+  test(`${name} does not win against a result that a strict pass holds back`, function*(flows) {
+    const first = ok(atOnce(race(act("quote", 100)), act("ship", 200)), go)
+    const next = ok(race(inOrder(act("quote"), Effect.die(new Error("a typo")))), act("ship"), go)
+    yield* Effect.all([flows.deploy(program(first)), flows.suspend(), flows.deploy(program(next)), flows.signal()])
+    yield* Effect.all([flows.signal("cancel"), Effect.sleep(30_000)])
+    const { error } = yield* flows.reaches("blocked")
+    assert.match(String(error), /a typo/)
+    assert.deepStrictEqual(flows.seen, ["quote", "ship"])
+  })
+
+  test(`a race against ${name} keeps its winner if a deploy moves it, and adds a step`, function*(flows) {
+    const quote = race(act("quote", 100))
+    yield* Effect.all([flows.deploy(program(ok(act("mail"), quote, go))), flows.suspend()])
+    yield* Effect.all([flows.deploy(program(ok(act("screen"), quote, act("mail"), go))), flows.signal()])
+    yield* ends(flows, "ok; mail,quote,screen")
+  })
+}

@@ -14,6 +14,7 @@ import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { AsyncDriver } from "./AsyncDriver.ts"
 import { Branch } from "./Branch.ts"
+import { DeadCalls } from "./DeadCalls.ts"
 import { Debts } from "./Debts.ts"
 import { Fibers, withSleep } from "./Fibers.ts"
 import { Finalizers } from "./Finalizers.ts"
@@ -107,6 +108,7 @@ export class Body {
   private readonly readings: Readings
   private readonly context: Context.Context<never>
   private continued: BodyEnd | undefined
+  private deadCalls: DeadCalls | undefined
   private isEnding = false
 
   constructor(dependencies: Dependencies, host: Host) {
@@ -216,7 +218,7 @@ export class Body {
       const hasBranch = mayWinRace || this.isTrial || phase === "Stopping"
       this.fibers.branch = hasBranch ? new Branch(this.finalizers.countFromNow(), entry.stopsAfter) : undefined
       this.follow(step, waiters)
-      if (phase === "Undoing") this.finalizers.onResult(step)
+      if (phase === "Undoing") (this.deadCalls ??= new DeadCalls(this.state)).onResult(step)
       if (entry.isHeld) this.fibers.resume()
       this.overtaking?.onResult(entry, [...waiters].flatMap(({ fiber }) => fiber?.self ?? []))
     }
@@ -376,7 +378,7 @@ export class Body {
     const { entry } = this.state.last ?? {}
     if (!Cause.hasDies(cause) || this.style === "plain") return
     const reason = Exits.reasonOf(cause)
-    const call = this.finalizers.deadCallFor(reason)
+    const call = this.deadCalls?.find(reason)
     if (call !== undefined) {
       this.instance.abandoned = true
       this.host.input({ _tag: "CompensationDied", call, reason })

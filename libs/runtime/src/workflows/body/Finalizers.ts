@@ -1,8 +1,6 @@
 /** The undos and the finalizers of a body. Each finalizer has a scope of its own, so that its failure is known before the next. */
 import { Cause, Effect, Exit, Scope } from "effect"
-import * as Causes from "../../base/Causes.ts"
-import type { Step } from "../core/Step.ts"
-import * as Exits from "../journal/Exits.ts"
+import type * as Exits from "../journal/Exits.ts"
 
 export type Undo = (exit: Exits.Any) => Effect.Effect<void>
 export type Finalizer = Scope.Closeable | Undo
@@ -12,8 +10,6 @@ export class Finalizers {
   running: Finalizer | undefined
   private all: Array<Finalizer> = []
   private reserved: Scope.Closeable | undefined
-  /** The calls of the running one whose handlers have died, with the messages of those defects. */
-  private readonly deadCalls = new Map<Step, string>()
 
   /** The scope for the next finalizer. */
   get scope(): Scope.Closeable {
@@ -55,25 +51,12 @@ export class Finalizers {
     this.all.push(undo)
   }
 
-  onResult(step: Step): void {
-    const { exit, kind } = step.entry
-    for (const reason of kind === "call" && exit?._tag === "Failure" ? exit.cause : []) {
-      if (reason._tag === "Die") this.deadCalls.set(step, Exits.reasonOf(Cause.die(Causes.decode(reason.defect))))
-    }
-  }
-
-  /** The call that the running one has died of. It may have wrapped that defect, or have caught it and died of another. */
-  deadCallFor(reason: string): Step | undefined {
-    return this.deadCalls.entries().find(([, own]) => reason.includes(own))?.[0]
-  }
-
   /** Runs all, the last one first. */
   close(exit: Exits.Any, onFailure?: (cause: Cause.Cause<never>) => void): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       let failures: Cause.Cause<never> = Cause.empty
       for (let last = this.all.pop(); last !== undefined; last = this.all.pop()) {
         this.running = last
-        this.deadCalls.clear()
         const closed = yield* Effect.exit(typeof last === "object" ? Scope.close(last, exit) : last(exit))
         if (Exit.isSuccess(closed)) continue
         onFailure?.(closed.cause)

@@ -149,11 +149,6 @@ export class Cursor {
     return entry.position === undefined || entry.position <= (this.missing(isUndo)?.position ?? Infinity)
   }
 
-  /** Whether the body has yet to ask for a step that had begun before this result. An added result is newer than its position. */
-  wouldOvertake({ isAdded, position = 0 }: Format.Entry): boolean {
-    return isAdded !== true && (this.firstUntaken(this.parallel)?.askedAfter ?? Infinity) < position
-  }
-
   /** It is the turn of this result, or the body gets it early. */
   moveTo(entry: Format.Entry, isUndo: boolean): void {
     this.isReordered ||= !this.isNext(entry, isUndo)
@@ -204,6 +199,11 @@ export class Cursor {
   labelPosition(isInStep: boolean, isUndo: boolean): number {
     if (!isInStep) this.progress += labelSpacing
     return this.progress + (isUndo ? undoOffset : 0)
+  }
+
+  /** Whether the body has yet to ask for a step that had begun before this result. An added result is newer than its position. */
+  private wouldOvertake({ isAdded, position = 0 }: Format.Entry): boolean {
+    return isAdded !== true && (this.firstUntaken(this.parallel)?.askedAfter ?? Infinity) < position
   }
 
   private firstUntaken(entries: Array<Format.Entry>): Format.Entry | undefined {

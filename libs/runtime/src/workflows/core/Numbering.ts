@@ -11,10 +11,12 @@ type Name = Pick<Format.Entry, "kind" | "name">
 export class Numbering {
   private readonly journal: Journal
   private readonly counts = new Map<string, number>()
-  /** The numbers that are given away out of turn, the highest ones first. */
+  /** The numbers that skipped steps have used, the highest ones first. */
   private readonly skipped = new Map<string, Array<Format.Range>>()
-  /** The recorded steps by their digests. Only a replay with another payload needs them. */
-  private byDigest: Map<string | undefined, Array<Format.Entry>> | undefined
+  /** The keys of the steps that have got their numbers out of turn. */
+  private readonly early = new Set<string>()
+  /** The required steps by `groupOf`, the highest numbers first. Only a replay with another payload needs them. */
+  private groups: Map<string, Array<Format.Entry>> | undefined
 
   constructor(journal: Journal) {
     this.journal = journal
@@ -29,8 +31,11 @@ export class Numbering {
   next(step: Name, digest?: string): number {
     const key = Format.keyOf(step)
     const skipped = this.skipped.get(key) ?? []
-    let number = (this.counts.get(key) ?? 0) + 1
-    while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
+    let number = this.counts.get(key) ?? 0
+    do {
+      number++
+      while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
+    } while (this.early.size > 0 && this.early.has(keyOf(step, number)))
     const own = digest === undefined ? undefined : this.takeParallel(step, number, digest)
     this.counts.set(key, own === undefined ? number : number - 1)
     return own ?? number
@@ -42,21 +47,27 @@ export class Numbering {
   }
 
   /** A later number with this digest, if its step had begun before the result of the one that is due. */
-  private takeParallel({ kind, name }: Name, number: number, digest: string): number | undefined {
+  private takeParallel(step: Name, number: number, digest: string): number | undefined {
     const { entries } = this.journal
-    const due = entries.get(Format.keyOf({ kind, name: nameOf(name, number) }))
+    const due = entries.get(keyOf(step, number))
     if (due?.digest === undefined || due.digest === digest) return undefined
-    this.byDigest ??= Map.groupBy(this.journal.inOrder, (entry) => entry.digest)
-    const candidates = this.byDigest.get(digest) ?? []
-    const at = candidates.findIndex((entry) =>
-      entry.kind === kind && numberOf(entry) > number && entry.name === nameOf(name, numberOf(entry)) &&
-      Format.askedAfterOf(entry) < (due.position ?? Infinity)
+    this.groups ??= Map.groupBy(
+      [...entries.values()].filter(({ isOptional }) => !isOptional).sort((one, other) =>
+        numberOf(other) - numberOf(one)
+      ),
+      groupOf
     )
-    if (at < 0) return undefined
-    const own = numberOf(candidates.splice(at, 1)[0]!)
-    this.skip(Format.keyOf({ kind, name }), [[own, own]])
-    return own
+    const group = this.groups.get(groupOf({ ...due, digest })) ?? []
+    while (group.length > 0 && numberOf(group.at(-1)!) < number) group.pop()
+    const own = group.at(-1)
+    if (own === undefined || Format.askedAfterOf(own) >= (due.position ?? Infinity)) return undefined
+    this.early.add(Format.keyOf(group.pop()!))
+    return numberOf(own)
   }
 }
+
+const keyOf = ({ kind, name }: Name, number: number): string => Format.keyOf({ kind, name: nameOf(name, number) })
+
+const groupOf = ({ digest, kind, name }: Format.Entry): string => `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
 
 export const numberOf = ({ name }: Name): number => Number(/#(\d+)$/.exec(name)?.[1] ?? 1)

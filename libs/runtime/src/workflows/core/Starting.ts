@@ -103,6 +103,7 @@ export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   step.hasLost = hasLost
   step.isProtected = false
   state.dropped.add(step)
+  if (state.last !== undefined && !state.droppedBy.has(key)) state.droppedBy.set(key, state.last)
   if ((step.request.wait === undefined || isJob(step.request)) && !step.isRepeat) state.unseen.set(key, step)
 }
 

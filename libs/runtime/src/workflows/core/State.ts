@@ -45,6 +45,8 @@ export class State {
   readonly losers: Array<Step> = []
   /** By their keys: all steps that it has stopped waiting for, and whose results it has not got. */
   readonly unseen: Map<string, Step> = new Map()
+  /** By their keys: the result that has first ended the wait for a step. */
+  readonly droppedBy: Map<string, Step> = new Map()
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
   isGapOverdue = false
@@ -96,6 +98,15 @@ export class State {
   get isReplaying(): boolean {
     return !this.isBeyondJournal ||
       (!this.hasRecorded && this.steps.ready.some(({ entry }) => entry.position !== undefined))
+  }
+
+  /**
+   * Whether a recorded result waits in a strict pass. No timer and no wait may end meanwhile, because it could win against that result:
+   *
+   *     In `timeout(quote)`, `quote` has won. New code asks for `ship` only afterwards, so `quote` waits in vain.
+   */
+  get isHoldingBack(): boolean {
+    return this.cursor.isStrict && this.steps.ready[0]?.entry.position !== undefined
   }
 
   /** Whether steps may start. In `Stopping`, most then find that they are unwanted. A step within another one always may, because that one needs it to end. */
@@ -164,8 +175,8 @@ export class State {
   drain(outcome: Outcome): void {
     const { cursor, phase } = this
     if (phase._tag === "Draining") return
-    const isStrict = outcome._tag === "Blocked" && cursor.hasOvertaken && !cursor.isStrict &&
+    const needsStrict = outcome._tag === "Blocked" && cursor.hasOvertaken && !cursor.isStrict &&
       cursor.missing(false) !== undefined
-    this.phase = { _tag: "Draining", outcome: isStrict ? { _tag: "Again", isStrict } : outcome }
+    this.phase = { _tag: "Draining", outcome: needsStrict ? { _tag: "Again", strictFor: outcome.reason } : outcome }
   }
 }

@@ -89,8 +89,8 @@ export class Run {
   /** See `Questions`. A repair or a deploy outdates them. */
   private answers: Answers | undefined
   private hasStrayed = false
-  /** See `core/Cursor.ts`. It lasts until the run is blocked, so the tries of a blocked run have both kinds of pass. */
-  private isStrict = false
+  /** Why its passes are strict. It lasts until the run is blocked, so each try of a blocked run has both kinds of pass. */
+  private strictFor: string | undefined
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
 
@@ -150,7 +150,7 @@ export class Run {
   /** The code of its type has come or gone. */
   onDeploy(): void {
     this.answers = undefined
-    this.isStrict = false
+    this.strictFor = undefined
     this.replayIfOutdated()
     this.changed.raise()
   }
@@ -417,7 +417,8 @@ export class Run {
 
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
-      const { answers, busyAfter, isStrict, shared, shared: { limiter, pacing } } = this
+      const { answers, busyAfter, shared, shared: { limiter, pacing }, strictFor } = this
+      const isStrict = strictFor !== undefined
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
         { answers, busyAfter, context: yield* Effect.context(), definition, isStrict, limiter, lock, pacing },
@@ -440,11 +441,14 @@ export class Run {
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
         case "Again":
-          this.isStrict ||= end.isStrict === true
-          return end.isStrict && "strict" as const
-        case "Blocked":
-          this.isStrict = false
-          return yield* Effect.as(Stops.block(loaded, end.reason), "blocked" as const)
+          this.strictFor ??= end.strictFor
+          return end.strictFor === undefined ? undefined : "strict" as const
+        case "Blocked": {
+          // A strict pass also stops at a change that other passes accept, so its reason would mislead.
+          const reason = pass.state.cursor.missing(false) === undefined ? end.reason : strictFor ?? end.reason
+          this.strictFor = undefined
+          return yield* Effect.as(Stops.block(loaded, reason), "blocked" as const)
+        }
         case "Suspended":
           return yield* this.leave(loaded, Stops.suspend(loaded, end, pass.waits))
         case "Asleep":

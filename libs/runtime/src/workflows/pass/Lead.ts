@@ -30,24 +30,30 @@ export class Lead {
   /** The entries of its open steps, which the journal may lack. */
   private readonly open: ReadonlyMap<string, Format.Entry>
   private readonly expected: ReadonlySet<string>
+  /** The expected steps that a result has ended the wait for, by the key of that result. */
+  private readonly losers: ReadonlyMap<string, ReadonlyArray<string>>
   private readonly isEarlier: (entry: Format.Entry) => boolean
   private readonly isReordered: boolean
 
-  constructor({ cursor, journal, steps }: State, { askedCount, isEarlier = () => true, isNeeded }: Point = {}) {
+  constructor(
+    { cursor, droppedBy, journal, steps }: State,
+    { askedCount, isEarlier = () => true, isNeeded }: Point = {}
+  ) {
     const isExpected = (key: string): boolean =>
       isNeeded?.(key) === true || (journal.entries.has(key) && isRequired(journal.entries.get(key)!))
     this.asked = new Map(cursor.taken.values().map((key, at) => [key, cursor.takenAfter[at]!]))
     this.expected = new Set([...cursor.taken].slice(0, askedCount).filter(isExpected))
     this.open = new Map(steps.open.values().map(({ entry, key }) => [key, entry]))
+    this.losers = Map.groupBy(this.expected.intersection(droppedBy), (key) => droppedBy.get(key)!.key)
     this.isEarlier = isEarlier
     this.isReordered = cursor.isReordered
     this.hasOvertaken = cursor.hasOvertaken
   }
 
-  /** Whether a replay gets this result on its way to the point. */
-  isDue({ cursor }: State, { entry }: Step): boolean {
-    const isNext = cursor.isNext(entry, false) && (this.hasOvertaken || !cursor.wouldOvertake(entry))
-    return this.isEarlier(entry) && (this.isReordered || isNext)
+  /** Whether a replay gets this result on its way to the point. The winner of a race waits for a loser that a promise holds up. */
+  isDue({ cursor }: State, { entry, key }: Step): boolean {
+    if (this.losers.get(key)?.some((loser) => !cursor.taken.has(loser)) === true) return false
+    return this.isEarlier(entry) && (this.isReordered || cursor.isNext(entry, false))
   }
 
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */

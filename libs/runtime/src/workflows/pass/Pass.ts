@@ -302,7 +302,7 @@ export class Pass {
   private onIdle(idle: Idle, { onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
     const { body: { fibers, patience, timers }, leaving, state } = this
     // A short timer may move the body on.
-    const timerMillis = timers > 0 ? Limits.briefMillis : 0
+    const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
       if (!this.isQuiet(patienceMillis + timerMillis)) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })

@@ -84,7 +84,8 @@ export class Round<A> {
         const answer = this.isWaiting ? undefined : decide()
         stuck?.interruptUnsafe()
         if (answer !== undefined) return resume(Effect.succeed(answer))
-        const isBusy = body.results > results || body.timers + body.reads > 0 || !state.steps.isAwaited
+        const hasTimer = body.timers > 0 && !state.isHoldingBack
+        const isBusy = body.results > results || hasTimer || body.reads > 0 || !state.steps.isAwaited
         if (isBusy || this.isWaiting || !this.hasArrived) return
         stuck = Effect.runForkWith(context)(Effect.map(whenStuck, (answer) => resume(Effect.succeed(answer))))
       }
@@ -116,7 +117,7 @@ export class Round<A> {
   deliverNext(isAllowed: (step: Step) => boolean): boolean {
     const { cursor, steps } = this.state
     const first = steps.ready.find(isAllowed)
-    if (first === undefined) return false
+    if (first === undefined || (isUnsaved(first) && this.state.isHoldingBack)) return false
     const step = cursor.isNext(first.entry, false) ? first : steps.ready.find(isUnsaved) ?? first
     cursor.moveTo(step.entry, false)
     this.state.last = step

@@ -34,7 +34,9 @@ export const check = Effect.fnUntraced(
     const onlyMoves = first.mismatch === undefined && first.added.size === 0
     if (!first.wasEarly || onlyMoves || lead?.hasOvertaken === true) return first
     const strict = yield* withSamples({ ...dependencies, isStrict: true }, journal, patienceMillis, lead)
-    return strict.mismatch === undefined ? strict : first
+    // A further sample may only have let the loser of a race win.
+    const hasNoMore = first.mismatch !== undefined || strict.added.isSubsetOf(first.added)
+    return strict.mismatch === undefined && hasNoMore ? strict : first
   }
 )
 
@@ -129,7 +131,8 @@ const follow = (round: Round<Verdict>): Verdict | undefined => {
   const open = [...steps.in.new].filter(({ isAwaited }) => isAwaited)
   // An added step keeps its turn after it has begun. Otherwise code that has fitted might be blocked after a pause.
   const unknown = open.filter(({ entry, key }) => entry.isAdded === true || !journal.entries.has(key))
-  const next = unknown.find(({ request }) => request.wait === undefined) ?? unknown[0] ?? open[0]
+  const work = unknown.find(({ request }) => request.wait === undefined)
+  const next = work ?? (state.isHoldingBack ? undefined : unknown[0] ?? open[0])
   if (next === undefined) return undefined
   return pretended.size < Limits.addedStepsMax ? round.pretend(next) : { mismatch: round.mismatch }
 }

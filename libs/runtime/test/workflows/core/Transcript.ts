@@ -187,7 +187,7 @@ class Player {
         const { outcome } = action
         const kept = outcome._tag === "Continued" ? outcome.restart.untaken : undefined
         const isPaused = outcome._tag === "Suspended" && outcome.pause !== undefined
-        if (outcome._tag === "Again" && outcome.isStrict) return "end: Again, strict"
+        if (outcome._tag === "Again" && outcome.strictFor !== undefined) return "end: Again, strict"
         return `end: ${isPaused ? "Paused" : outcome._tag}${kept === undefined ? "" : `, keeping ${kept.join()}`}`
       }
       default:
