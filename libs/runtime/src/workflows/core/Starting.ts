@@ -52,7 +52,8 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
     }
   }
   step.after = state.newest?.key
-  step.isInDoubt = state.followsCrash && !state.hasRecorded && !followsHeld(state)
+  step.isInDoubt = state.followsCrash && !state.hasRecorded && !followsHeld(state) &&
+    (step.isProtected || !followsFailure(state))
   step.isSuspect = ask.isSuspect === true
   steps.move(step, "new")
   if (parent !== undefined) start(state, step)
@@ -95,6 +96,14 @@ const mayEndOtherwise = ({ phase }: State): boolean =>
  *     In `all(ensuring(ship, unlock), cancel)`, the failure of `cancel` is held. Only that result leads to `unlock`.
  */
 const followsHeld = ({ isPastHeld, phase }: State): boolean => isPastHeld && phase._tag === "Stopping"
+
+/**
+ * Only a run that stops gets the results after the cause of its failure. It starts no ordinary step, so no crash has hidden one:
+ *
+ *     In `race(pack and then ship, quote)`, `quote` has won, and the body has failed. `pack` ends later, and `ship` has never begun.
+ */
+const followsFailure = ({ heldCause, newest }: State): boolean =>
+  (newest?.entry.position ?? 0) > (heldCause?.position ?? Infinity)
 
 export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   const step = state.steps.open.get(key)

@@ -43,3 +43,32 @@ transcript(
   deliver unlock${caught}
   `
 )
+
+transcript(
+  "a step behind a result that has followed the failure cannot have begun before a crash (programs, seed 92120)",
+  `
+  > step pay
+  attempt 1 of pay
+  > step ship
+  attempt 1 of ship
+  > ship fails, commit
+  store ship
+  deliver ship
+  > drop pay, async fails
+  [Draining]
+  note ship (held)
+  > pay returns, commit
+  store pay
+  end: Again
+  > crash
+  [Stopping]
+  > step pay, step ship
+  deliver ship
+  > rest
+  deliver pay
+  idle: Busy
+  > step mail
+  [Marking]
+  markundoing
+  `
+)
