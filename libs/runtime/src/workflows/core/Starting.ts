@@ -34,6 +34,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   )
   step.isRepeat = cursor.taken.has(key)
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
+  if (step.state === "done") step.askedIndex = cursor.taken.size
   cursor.take(key)
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
@@ -112,7 +113,9 @@ export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   step.hasLost = hasLost
   step.isProtected = false
   state.dropped.add(step)
-  if (state.last !== undefined && !state.droppedBy.has(key)) state.droppedBy.set(key, state.last)
+  if (state.newest !== undefined && step.askedIndex < state.askedBeforeNewest && !state.droppedBy.has(key)) {
+    state.droppedBy.set(key, state.newest)
+  }
   if ((step.request.wait === undefined || isJob(step.request)) && !step.isRepeat) state.unseen.set(key, step)
 }
 

@@ -45,7 +45,7 @@ export class State {
   readonly losers: Array<Step> = []
   /** By their keys: all steps that it has stopped waiting for, and whose results it has not got. */
   readonly unseen: Map<string, Step> = new Map()
-  /** By their keys: the result that has first ended the wait for a step. */
+  /** By their keys: the result that has first ended the wait for an earlier step. */
   readonly droppedBy: Map<string, Step> = new Map()
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0

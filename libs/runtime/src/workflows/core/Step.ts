@@ -100,6 +100,8 @@ export class Step {
   hasLost = false
   /** The body has asked for its key before. */
   isRepeat = false
+  /** How many steps the body had asked for before. */
+  askedIndex = 0
   /** The key of the newest result that the body had when it asked for this step. */
   after: string | undefined
   /** A finalizer, or another uninterruptible part of the body, waits for it. */
