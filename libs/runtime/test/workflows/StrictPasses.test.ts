@@ -21,6 +21,21 @@ for (const [name, around] of Object.entries(bodies)) {
   })
 }
 
+test("a slow promise at the top of a body does not use up the time for one in a branch", function*(flows) {
+  const slow = (yield* Clock.Clock).sleep(Duration.millis(2500))
+  yield* flows.deploy(program(inOrder(slow, atOnce(refusal(500), inOrder(yield* promise, step("pay", 1000))))))
+  yield* Effect.andThen(flows.start(), Effect.sleep(60_000))
+  yield* ends(flows, "failed: no; pay,undo pay")
+  assert.isEmpty(flows.logged("is blocked"))
+}, 120_000)
+
+test("a trial that hangs after a sample names the step that the code lacks", function*(flows) {
+  yield* Effect.all([flows.deploy(program(ok(act("pay"), go))), flows.suspend()])
+  yield* Effect.all([flows.deploy(program(ok(act("screen"), Effect.never))), flows.signal()])
+  const { error } = yield* Effect.delay(flows.reaches("blocked"), 65_000)
+  assert.match(String(error), /does not take the recorded activity "pay.*its replay has not ended/)
+}, 120_000)
+
 for (const [when, millis] of [["before", 100], ["after", 1000]] as const) {
   test(`a step can be added before one that has ended ${when} the failure beside it`, function*(flows) {
     const order = (first: Body) => ok(Effect.ignore(atOnce(inOrder(first, step("pay", millis)), refusal(500))), go)

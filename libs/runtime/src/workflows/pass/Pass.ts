@@ -13,7 +13,7 @@ import { isUndone } from "../core/Ending.ts"
 import type { Input } from "../core/Input.ts"
 import type { Outcome, Waits } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
-import { titleOf } from "../core/Step.ts"
+import { type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as OpenSteps from "../journal/OpenSteps.ts"
@@ -142,6 +142,7 @@ export class Pass {
     if (this.state.phase._tag === "Over" || (this.awake === undefined && input._tag === "Rest")) return
     try {
       if (input._tag === "Rest" && this.waitForDebt()) return this.state.isClosing ? this.input(again) : undefined
+      if (input._tag === "Ask" && this.isUntaken(input.request)) this.progress()
       this.step(this.leaving.filter(input))
     } catch (error) {
       this.abandon({
@@ -156,6 +157,14 @@ export class Pass {
     this.questions.stop()
     this.endBody(outcome)
     this.pause(outcome)
+  }
+
+  /** Whether this is a recorded step that the replay had not reached. */
+  private isUntaken(request: Step["request"]): boolean {
+    const { cursor, journal } = this.state
+    if (!cursor.isReplaying) return false
+    const key = Format.keyOf(request)
+    return journal.entries.has(key) && !cursor.taken.has(key)
   }
 
   /** Returns true while the body must get no result. */

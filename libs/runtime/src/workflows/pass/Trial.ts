@@ -81,7 +81,7 @@ const withSamples = Effect.fnUntraced(
       // Each sample has this time, because each repeats a short sleep that new code has added.
       const verdict = yield* Effect.timeoutOrElse(round.run(() => follow(round), whenStuck), {
         duration: Limits.briefMillis,
-        orElse: () => Effect.succeed<Verdict>({ mismatch: hanging })
+        orElse: () => Effect.succeed<Verdict>({ mismatch: reasonOfHang(round) })
       })
       wasEarly ||= round.state.cursor.isReordered || round.state.cursor.hasOvertaken
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
@@ -112,6 +112,10 @@ interface Verdict {
   readonly mismatch: string | undefined
   readonly isRefusal?: boolean
 }
+
+/** A sample may have led the body to a wait that it would never come to. */
+const reasonOfHang = ({ mismatch, pretended }: Round<Verdict>): string =>
+  pretended.size > 0 && mismatch !== undefined ? `${mismatch}. Its trial has no answer, because ${hanging}` : hanging
 
 const follow = (round: Round<Verdict>): Verdict | undefined => {
   const { blocked, end, pretended, state, state: { cursor, journal, steps } } = round
