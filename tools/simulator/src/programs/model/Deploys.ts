@@ -13,12 +13,17 @@ export function* check(run: Facts): Breaches {
     text.includes("its replay has not ended") &&
     [run.key, run.final?.id].some((name) => name !== undefined && Names.isIn(text, name))
   )
-  if (hang !== undefined) yield breach("hang", hang.text)
+  if (hang !== undefined && !run.visits.some(waitsForEver)) yield breach("hang", hang.text)
   for (const inspection of Object.values(run.history.inspections)) {
     if (inspection.runs[run.index]?.status === "blocked") yield* blocked(run, inspection)
   }
   if (run.restarts === 0) yield* [...rollback(run), ...markers(run), ...sleeps(run)]
 }
+
+/** An `any` whose other lanes have failed. */
+const waitsForEver = ({ op, parent, pass }: Visit): boolean =>
+  op.kind === "never" && parent?.op.kind === "any" && parent.ended === undefined &&
+  pass.visits.some((visit) => visit.parent === parent && visit.ended?.isOk === false)
 
 const passesBefore = (run: Facts, { at }: Inspection): Array<Pass> => {
   const passes = run.passes.filter(({ begun }) => begun.order < at.order)

@@ -2,7 +2,7 @@
 import type { Work } from "../execution/History.ts"
 import * as Service from "../execution/Service.ts"
 import * as Names from "../language/Names.ts"
-import { byAddress, commitMillis, crashes, type Facts, isInParallel, stops, titleOf } from "./Facts.ts"
+import { byAddress, commitMillis, crashes, type Facts, isInParallel, jumps, stops, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 import { signalOf } from "./Stops.ts"
 
@@ -18,7 +18,8 @@ export function* check(run: Facts): Breaches {
     if (run.restarts === 0) yield* repeats(run, works)
   }
   // A blocked run has a trial from time to time, with a replay for each sample.
-  if (run.passes.length > passesMax * (run.hasChanges ? 10 : 1)) {
+  // One with a promise outside its steps wakes once a minute while the date of its last result lies in the future.
+  if (run.passes.length > passesMax * (run.hasChanges || run.has(jumps) ? 10 : 1)) {
     yield breach("bounded", `${run.key} has begun its body ${run.passes.length} times`)
   }
   yield* messages(run)
