@@ -135,3 +135,13 @@ it("a call keeps its error if a later compensation has begun, as after an upgrad
   await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
   expect(await app.state(Stock, "lamp")).toBe(0)
 })
+
+it("a compensation that throws an error of its own after that of a handler blocks its run", async () => {
+  defects = 1
+  const { app, Flow } = await start(failsAfter((run) => putBack(run).catch(() => Promise.reject(new Error("a typo")))))
+  await app.skip("1 minute")
+  expect(await app.workflows.show(Flow, "a")).toMatchObject({
+    status: "blocked",
+    error: expect.stringMatching(/a typo/)
+  })
+})

@@ -28,10 +28,11 @@ export class DeadCalls {
     }
   }
 
-  /** The compensation may have wrapped the defect of that call. It may also have caught it, and died of another one. */
-  find(reason: string): Step | undefined {
+  /** The compensation may have wrapped the defect of that call. It may also have caught it, and died of its `own` error. */
+  find(reason: string): Step | "own" | undefined {
     const { cursor } = this.state
-    if (cursor.missing(true) !== undefined) return undefined
-    return this.calls.find((each) => each.askedCount === cursor.taken.size && reason.includes(each.reason))?.call
+    const last = this.calls.filter(({ askedCount }) => askedCount === cursor.taken.size)
+    if (cursor.missing(true) !== undefined || last.length === 0) return undefined
+    return last.find((each) => reason.includes(each.reason))?.call ?? "own"
   }
 }
