@@ -181,3 +181,8 @@ it.each<[string, Code, Code]>([
 ])("parallel calls keep their results behind %s", async (_, first, next) => {
   expect(await deployed(first, next)).toEqual({ amounts: [1, 2, 3], status: "completed", isReported: false })
 })
+
+it("a call may move behind a later step although its payload changes", async () => {
+  const next: Code = async (run) => (await run.step("ship", () => {}), call(run, 4))
+  expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", isReported: false })
+})

@@ -149,6 +149,11 @@ export class Cursor {
     return entry.position === undefined || entry.position <= (this.missing(isUndo)?.position ?? Infinity)
   }
 
+  /** Whether the body has got a result that came only after this step had begun, and has got one too early. */
+  isOvertaken(entry: Format.Entry): boolean {
+    return (this.hasOvertaken || this.isReordered) && isRequired(entry) && Format.askedAfterOf(entry) < this.highest
+  }
+
   /** It is the turn of this result, or the body gets it early. */
   moveTo(entry: Format.Entry, isUndo: boolean): void {
     this.isReordered ||= !this.isNext(entry, isUndo)

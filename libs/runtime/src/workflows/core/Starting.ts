@@ -40,6 +40,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
   if (step.state !== "done") return
+  if (isDoubtful(state, step)) return state.drain({ _tag: "Again", isStrict: true })
   const warning = state.payloads.compare(request, journal.entries.get(key))
   if (warning !== undefined) state.act({ _tag: "Warn", step, text: warning, isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)
@@ -60,6 +61,16 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (parent !== undefined) start(state, step)
   else if (step.isInDoubt) state.newDoubts.push(step)
 }
+
+/**
+ * A call with another payload may take the record of a branch that it has overtaken. Only a strict pass shows that:
+ *
+ *     journal:  all(take("tea"), take("cup"))
+ *     code:     all(step "screen" and then take("tea"), take("cup") and then take("saucer"))
+ */
+const isDoubtful = ({ cursor, mode, phase }: State, { entry, isRepeat, request: { digest } }: Step): boolean =>
+  digest !== undefined && (entry.digest ?? digest) !== digest && !isRepeat && mode === "usual" &&
+  (phase._tag === "Running" || phase._tag === "Stopping") && cursor.isOvertaken(entry)
 
 /**
  * Steps start at a rest. So one that the body drops before its first rest has not begun in an earlier pass of this code:

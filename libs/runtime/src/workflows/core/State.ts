@@ -13,6 +13,7 @@ import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import { Steps } from "./Steps.ts"
+import type { Mode } from "./Strictness.ts"
 
 /** If a rule of the core is broken, the pass ends, and its run is blocked. */
 export function invariant(condition: boolean, message: string): asserts condition {
@@ -22,6 +23,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
 /** Mutable. */
 export class State {
   readonly journal: Journal
+  readonly mode: Mode
   readonly cursor: Cursor
   readonly numbering: Numbering
   readonly steps: Steps = new Steps()
@@ -73,9 +75,10 @@ export class State {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, followsCrash: boolean, isStrict = false) {
+  constructor(journal: Journal, followsCrash: boolean, mode: Mode = "usual") {
     this.journal = journal
-    this.cursor = new Cursor(journal, isStrict)
+    this.mode = mode
+    this.cursor = new Cursor(journal, mode === "strict")
     this.numbering = new Numbering(journal)
     this.followsCrash = followsCrash && !journal.isUndoing
     const isStopping = journal.isInterrupted || journal.isUndoing ||
@@ -177,6 +180,6 @@ export class State {
     if (phase._tag === "Draining") return
     const needsStrict = outcome._tag === "Blocked" && cursor.hasOvertaken && !cursor.isStrict &&
       cursor.missing(false) !== undefined
-    this.phase = { _tag: "Draining", outcome: needsStrict ? { _tag: "Again", strictFor: outcome.reason } : outcome }
+    this.phase = { _tag: "Draining", outcome: needsStrict ? { ...outcome, _tag: "Again", isStrict: true } : outcome }
   }
 }

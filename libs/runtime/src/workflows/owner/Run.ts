@@ -20,6 +20,7 @@ import * as Loading from "../journal/Loading.ts"
 import * as Requests from "../journal/Requests.ts"
 import { type Definition, nothing } from "../body/Body.ts"
 import { State } from "../core/State.ts"
+import { Strictness } from "../core/Strictness.ts"
 import { again } from "../pass/Leaving.ts"
 import { type Owner, Pass } from "../pass/Pass.ts"
 import type { Answers } from "../pass/Questions.ts"
@@ -50,8 +51,8 @@ export interface Place {
   readonly leaveFor: (wait: (blocked: number) => Effect.Effect<unknown>, isBlocked?: boolean) => Effect.Effect<void>
 }
 
-/** `strict`: the next round must have a strict pass. */
-type RoundEnd = "blocked" | "strict" | void
+/** `undecided`: the next round has another kind of pass, which shows whether the run is blocked. */
+type RoundEnd = "blocked" | "undecided" | void
 
 const { control } = Format
 
@@ -89,8 +90,7 @@ export class Run {
   /** See `Questions`. A repair or a deploy outdates them. */
   private answers: Answers | undefined
   private hasStrayed = false
-  /** Why its passes are strict. It lasts until the run is blocked, so each try of a blocked run has both kinds of pass. */
-  private strictFor: string | undefined
+  private strictness = new Strictness()
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
 
@@ -125,8 +125,7 @@ export class Run {
             exit.cause
           )
         } else if (Exit.isFailure(exit) || exit.value !== "blocked") {
-          // Only the strict pass shows whether the run is still blocked.
-          if (Exit.isFailure(exit) || exit.value !== "strict") this.blocks = 0
+          if (Exit.isFailure(exit) || exit.value !== "undecided") this.blocks = 0
           continue
         }
         const millis = Math.min(Limits.tickMillis * 2 ** this.blocks++, Limits.blockedMillisMax)
@@ -150,7 +149,7 @@ export class Run {
   /** The code of its type has come or gone. */
   onDeploy(): void {
     this.answers = undefined
-    this.strictFor = undefined
+    this.strictness = new Strictness()
     this.replayIfOutdated()
     this.changed.raise()
   }
@@ -417,12 +416,12 @@ export class Run {
 
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
-      const { answers, busyAfter, shared, shared: { limiter, pacing }, strictFor } = this
-      const isStrict = strictFor !== undefined
+      const { answers, busyAfter, shared, shared: { limiter, pacing }, strictness } = this
+      const isStrict = strictness.mode === "strict"
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
         { answers, busyAfter, context: yield* Effect.context(), definition, isStrict, limiter, lock, pacing },
-        new State(loaded.journal, this.isInDoubt === true, isStrict)
+        new State(loaded.journal, this.isInDoubt === true, strictness.mode)
       )
       this.live = { loaded, pass }
       this.hasStrayed ||= topics.includes(strayTopic)
@@ -441,12 +440,10 @@ export class Run {
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
         case "Again":
-          this.strictFor ??= end.strictFor
-          return end.strictFor === undefined ? undefined : "strict" as const
+          return strictness.onAgain(end) ? "undecided" as const : undefined
         case "Blocked": {
-          // A strict pass also stops at a change that other passes accept, so its reason would mislead.
-          const reason = pass.state.cursor.missing(false) === undefined ? end.reason : strictFor ?? end.reason
-          this.strictFor = undefined
+          const reason = strictness.onBlocked(end.reason, pass.state.cursor.missing(false) !== undefined)
+          if (reason === undefined) return "undecided" as const
           return yield* Effect.as(Stops.block(loaded, reason), "blocked" as const)
         }
         case "Suspended":

@@ -56,7 +56,7 @@ export class Round<A> {
       Context.add(Changes.Current, new Changes.Changes()),
       Context.add(References.MinimumLogLevel, "None")
     )
-    const state = this.state = new State(journal, false, dependencies.isStrict)
+    const state = this.state = new State(journal, false, dependencies.isStrict ? "strict" : "lenient")
     this.body = new Body(
       { ...dependencies, context },
       { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }

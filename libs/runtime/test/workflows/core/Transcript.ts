@@ -142,7 +142,7 @@ class Player {
       case "replay":
       case "crash":
         this.gap = undefined
-        this.state = new State(journal, first === "crash", first === "strict")
+        this.state = new State(journal, first === "crash", first === "strict" ? first : "usual")
         return void this.lines.push(`[${this.state.phase._tag}]`)
     }
     throw new Error(`unknown input: ${text}`)
@@ -187,7 +187,7 @@ class Player {
         const { outcome } = action
         const kept = outcome._tag === "Continued" ? outcome.restart.untaken : undefined
         const isPaused = outcome._tag === "Suspended" && outcome.pause !== undefined
-        if (outcome._tag === "Again" && outcome.strictFor !== undefined) return "end: Again, strict"
+        if (outcome._tag === "Again" && outcome.isStrict) return "end: Again, strict"
         return `end: ${isPaused ? "Paused" : outcome._tag}${kept === undefined ? "" : `, keeping ${kept.join()}`}`
       }
       default:
