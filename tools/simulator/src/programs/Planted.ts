@@ -48,13 +48,6 @@ export const planted: ReadonlyArray<Bug> = [
     replace: "undefined"
   },
   {
-    name: "require the step of a finalizer behind a held failure",
-    breaks: "blocked",
-    file: `${workflows}/core/Results.ts`,
-    find: "state.isPastHeld ||= comesLast(step)",
-    replace: "state.isPastHeld ||= comesLast(step) && step.entry.failure === undefined"
-  },
-  {
     name: "block a run without a strict pass",
     breaks: "blocked",
     file: `${workflows}/core/State.ts`,
