@@ -1,9 +1,23 @@
 /** A promise or an added step holds up a branch in a replay. The result of another branch must not end it before its recorded steps. */
 import { assert } from "@effect/vitest"
-import { Clock, Duration, Effect } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { Clock, Duration, Effect, Schema } from "effect"
+import { Activity, DurableDeferred } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, type Body, ends, event, go, inOrder, ok, program, refusal, step, test } from "./Flows.ts"
+import {
+  act,
+  atOnce,
+  type Body,
+  compensated,
+  ends,
+  event,
+  go,
+  inOrder,
+  ok,
+  program,
+  refusal,
+  step,
+  test
+} from "./Flows.ts"
 
 const promise = Effect.map(Clock.Clock, (clock) => clock.sleep(Duration.millis(30)))
 
@@ -50,6 +64,25 @@ test("the trial after a failure waits for a loser behind a promise", function*(f
   yield* flows.deploy(program(inOrder(race, atOnce(act("mail", 1000), refusal(200)))))
   yield* ends(flows, "failed: no; bus,taxi,mail,undo taxi")
 })
+
+test(
+  "after a crash, an activity behind a promise is compensated although a late result overtakes it",
+  function*(flows) {
+    const pay = Activity.make({
+      name: "pay",
+      success: Schema.String,
+      execute: Effect.delay(Effect.succeed("pay"), 5000)
+    })
+    const late = inOrder(yield* promise, atOnce(compensated(pay), step("car", 5000)))
+    const code = program(atOnce(late, refusal(500), compensated(act("hotel", 700))))
+    const crashed = yield* flows.add(code)
+    yield* Effect.andThen(flows.start(), Effect.sleep(1500))
+    yield* Effect.acquireRelease(crashed.setCut(true), () => crashed.setCut(false))
+    yield* Effect.andThen(flows.add(code), Effect.sleep(60_000))
+    assert.include(flows.seen, "undo pay")
+  },
+  200_000
+)
 
 const rivals: Record<string, Body> = {
   "a short timer": Effect.sleep(5000),

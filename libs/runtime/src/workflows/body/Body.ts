@@ -371,18 +371,18 @@ export class Body {
   }
 
   /**
-   * The defect of a call is retried, and one in the code of a compensation waits for a fix. With that, a body of plain Effect
-   * fails as it does on Effect's engine.
+   * A defect in the code of a compensation waits for a fix, and that of its call is retried. Both need a replay. A body of plain Effect
+   * fails instead, as on Effect's engine, because its compensations may have effects outside of steps.
    */
   private onFailedFinalizer(cause: Cause.Cause<never>): void {
     const { entry } = this.state.last ?? {}
-    if (!Cause.hasDies(cause)) return
+    if (!Cause.hasDies(cause) || this.style === "plain") return
     const reason = Exits.reasonOf(cause)
     const call = this.deadCalls?.find(reason)
     if (call !== undefined && call !== "own") {
       this.instance.abandoned = true
       this.host.input({ _tag: "CompensationDied", call, reason })
-    } else if (this.style !== "plain" && (call === "own" || entry?.isUndo !== true || entry.exit?._tag !== "Failure")) {
+    } else if (call === "own" || entry?.isUndo !== true || entry.exit?._tag !== "Failure") {
       this.block(`a compensation has died: ${reason}`)
     }
   }

@@ -30,9 +30,10 @@ export class DeadCalls {
 
   /** The compensation may have wrapped the defect of that call. It may also have caught it, and died of its `own` error. */
   find(reason: string): Step | "own" | undefined {
-    const { cursor } = this.state
-    const last = this.calls.filter(({ askedCount }) => askedCount === cursor.taken.size)
-    if (cursor.missing(true) !== undefined || last.length === 0) return undefined
-    return last.find((each) => reason.includes(each.reason))?.call ?? "own"
+    const { cursor, last } = this.state
+    if (cursor.missing(true) !== undefined) return undefined
+    const calls = this.calls.filter(({ askedCount }) => askedCount === cursor.taken.size)
+    const cause = calls.find((each) => reason.includes(each.reason))
+    return cause?.call ?? (calls.some(({ call }) => call === last) ? "own" : undefined)
   }
 }

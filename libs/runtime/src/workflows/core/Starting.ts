@@ -63,14 +63,18 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
 }
 
 /**
- * A call with another payload may take the record of a branch that it has overtaken. Only a strict pass shows that:
+ * A call with another payload may take the record of a branch that a new step holds up. Only a strict pass shows that:
  *
  *     journal:  all(take("tea"), take("cup"))
  *     code:     all(step "screen" and then take("tea"), take("cup") and then take("saucer"))
  */
-const isDoubtful = ({ cursor, mode, phase }: State, { entry, isRepeat, request: { digest } }: Step): boolean =>
-  digest !== undefined && (entry.digest ?? digest) !== digest && !isRepeat && mode === "usual" &&
-  (phase._tag === "Running" || phase._tag === "Stopping") && cursor.isOvertaken(entry)
+const isDoubtful = ({ cursor, journal, mode, phase, steps }: State, { entry, isRepeat, request }: Step): boolean => {
+  const isSame = request.digest === undefined || entry.digest === undefined || entry.digest === request.digest
+  if (isSame || isRepeat || mode !== "usual" || (phase._tag !== "Running" && phase._tag !== "Stopping")) return false
+  const mayBeAdded = (step: Step): boolean =>
+    step.isAwaited && step.request.wait === undefined && (step.entry.isAdded === true || !journal.entries.has(step.key))
+  return cursor.isOvertaken(entry) && steps.in.new.values().some(mayBeAdded)
+}
 
 /**
  * Steps start at a rest. So one that the body drops before its first rest has not begun in an earlier pass of this code:
@@ -113,9 +117,11 @@ const followsHeld = ({ isPastHeld, phase }: State): boolean => isPastHeld && pha
  * Only a run that stops gets the results after the cause of its failure. It starts no ordinary step, so no crash has hidden one:
  *
  *     In `race(pack and then ship, quote)`, `quote` has won, and the body has failed. `pack` ends later, and `ship` has never begun.
+ *
+ * After an overtaking, the body may ask only now for a step that it had begun before the failure.
  */
-const followsFailure = ({ heldCause, newest }: State): boolean =>
-  (newest?.entry.position ?? 0) > (heldCause?.position ?? Infinity)
+const followsFailure = ({ cursor, heldCause, newest }: State): boolean =>
+  !cursor.hasOvertaken && (newest?.entry.position ?? 0) > (heldCause?.position ?? Infinity)
 
 export const onDrop = (state: State, key: string, hasLost: boolean): void => {
   const step = state.steps.open.get(key)

@@ -2,7 +2,9 @@
  * Which kind of pass a run gets next. `Cursor.ts` explains overtaking, and what a strict pass does about it.
  *
  *     usual ── lacks a step after an overtaking ──► strict ── lacks one too ──► blocked
- *     usual ── has a doubtful payload ────────────► strict ── lacks a step ───► lenient, which accepts that payload
+ *     usual ── has a doubtful payload ────────────► strict ── lacks a step ───► lenient
+ *
+ * A lenient pass is a usual one that doubts no payload. So is the replay of a trial, unless it is strict.
  */
 import type { Outcome } from "./Phase.ts"
 

@@ -148,10 +148,15 @@ export class Run {
 
   /** The code of its type has come or gone. */
   onDeploy(): void {
-    this.answers = undefined
-    this.strictness = new Strictness()
+    this.forgetPasses()
     this.replayIfOutdated()
     this.changed.raise()
+  }
+
+  /** What earlier passes have found holds only for their code and their journal. */
+  private forgetPasses(): void {
+    this.answers = undefined
+    this.strictness = new Strictness()
   }
 
   /** A pass that drains takes no event. So it goes on while a step works, because an event may have to stop that step. */
@@ -351,7 +356,7 @@ export class Run {
         yield* this.markRunning(loaded)
       }
       const topics = Messages.receive(loaded, this.messages)
-      if ([control.restart, control.skip].some((name) => events.has(name))) this.answers = undefined
+      if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
       if (events.has(control.restart)) {
         if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)
         yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(shared.store.layout, writer, rows))

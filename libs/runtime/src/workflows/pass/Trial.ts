@@ -117,8 +117,18 @@ interface Verdict {
 const reasonOfHang = ({ mismatch, pretended }: Round<Verdict>): string =>
   pretended.size > 0 && mismatch !== undefined ? `${mismatch}. Its trial has no answer, because ${hanging}` : hanging
 
+/**
+ * A sample must not win against a result that a strict trial holds back:
+ *
+ *     In `race(taxi, bus)`, `taxi` has won, and `bus` has no record. It is no added step.
+ */
+const hasBeatenRecord = ({ pretended, state: { cursor, last, steps } }: Round<Verdict>): boolean =>
+  cursor.isStrict && pretended.size > 0 && last === undefined &&
+  steps.ready.some(({ entry, isAwaited }) => !isAwaited && entry.position !== undefined)
+
 const follow = (round: Round<Verdict>): Verdict | undefined => {
   const { blocked, end, pretended, state, state: { cursor, journal, steps } } = round
+  if (end === undefined && hasBeatenRecord(round)) return { mismatch: round.mismatch }
   const isComplete = cursor.missing(false) === undefined
   if (isComplete && pretended.size > 0 && steps.ready.length === 0) return { mismatch: undefined }
   // A schema may have no sample.
