@@ -80,7 +80,7 @@ for (const [when, millis] of [["before", 1500], ["after", 500]] as const) {
   )
 }
 
-for (const [name, beside] of [["nothing", Effect.void], ["an added step", act("screen")]] as const) {
+for (const [name, beside] of [["nothing", Effect.void], ["an added step", Effect.asVoid(act("screen"))]] as const) {
   test(
     `a race keeps its winner if a deploy moves a call behind it, with another payload, beside ${name}`,
     function*(flows) {
