@@ -110,3 +110,12 @@ for (const [name, rival] of Object.entries(rivals)) {
     yield* ends(flows, "ok; mail,quote,screen")
   })
 }
+
+test("a finished run that is restarted still waits for a branch behind a promise", function*(flows) {
+  const both = Effect.ignore(atOnce(refusal(500), inOrder(yield* promise, step("pay", 1000))))
+  yield* flows.deploy(program(ok(both, step("wait", 2000), step("mail"))))
+  yield* Effect.andThen(flows.outcome(), flows.repair({ action: "restart", from: "mail" }))
+  yield* Effect.sleep(5000)
+  assert.isEmpty(flows.logged("is blocked"))
+  assert.lengthOf(flows.seen.filter((each) => each === "mail"), 2)
+})
