@@ -47,8 +47,8 @@ export const mismatchOf = (
   end: BodyEnd
 ): string | undefined => {
   const cause = last?.entry.exit
-  // Layout 1 does not show which steps belong to the compensations after a failure.
-  const isRecorded = journal.isUndoing ||
+  // An earlier pass has failed here too. Or layout 1 does not show which steps belong to the compensations after a failure.
+  const isRecorded = journal.isUndoing || last?.entry.failure !== undefined ||
     (cause?._tag === "Failure" && (journal.hasLayout1Steps || cause.cause.some(({ _tag }) => _tag === "Die")))
   return end._tag === "Failure" && end.defect !== undefined && !isRecorded && cursor.isReplaying
     ? `its code has died before the end of its journal: ${end.defect}`
