@@ -72,3 +72,35 @@ transcript(
   markundoing
   `
 )
+
+transcript(
+  "a body may die again at the cause of its failure, before it has come to a later sleep (programs, seed 97046)",
+  `
+  > step ship, step pay, sleep nap 5000
+  attempt 1 of ship
+  attempt 1 of pay
+  note nap (due at 5000)
+  > ship returns, pay returns, at 5000, commit
+  store ship
+  store pay
+  store nap
+  deliver ship
+  > drop pay, drop nap, body dies
+  [Failing]
+  judge
+  > no rivals
+  [Draining]
+  note ship (held)
+  end: Again
+  > replay
+  [Stopping]
+  > step ship, step pay
+  deliver pay
+  > rest
+  deliver ship
+  idle: Busy
+  > body dies
+  [Marking]
+  markundoing
+  `
+)
