@@ -75,7 +75,12 @@ export const spawn = Effect.fnUntraced(function*(options: {
   return { name: options.name, pid: handle.pid as number, kill, exited } satisfies MemberProcess
 })
 
-const lastLines = (log: string): string => log.trimEnd().split("\n").slice(-3).join(" | ").slice(-500)
+/** Node ends the report of a crash with a stack and its version, so the line with the error comes first. */
+const lastLines = (log: string): string => {
+  const lines = log.trimEnd().split("\n")
+  const error = lines.slice(-40, -3).findLast((line) => /^\w*Error\b/.test(line))
+  return [...error === undefined ? [] : [error.slice(0, 300)], lines.slice(-3).join(" | ").slice(-500)].join(" | ")
+}
 
 /** Creates a directory for the data of a cluster. It is removed when the scope closes. */
 export const temporaryDirectory = Effect.fnUntraced(function*(dataDirectory: string, system: string) {
