@@ -49,14 +49,18 @@ export const call = (
     (body) =>
       InBody.call(
         body,
-        { name: stepNameOf(target), payload },
+        outgoingOf(target, payload),
         target.codecs.rpc,
         options.timeout !== undefined,
         (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
       )
   )
 
-const stepNameOf = ({ codecs, entityId, entityType }: Target): string => `${entityType}/${entityId}/${codecs.rpc._tag}`
+const outgoingOf = ({ codecs: { rpc }, entityId, entityType }: Target, payload: unknown): InBody.Outgoing => ({
+  name: `${entityType}/${entityId}/${rpc._tag}`,
+  method: `${entityType}/${rpc._tag}`,
+  payload
+})
 
 const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions, trace?: Trace) {
   const parts = yield* Actors
@@ -141,7 +145,7 @@ export const send = (
 ): Effect.Effect<void, ActorError, Actors> =>
   InBody.match(
     () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
-    (body) => InBody.send(body, { name: stepNameOf(target), payload }, send(target, payload, options))
+    (body) => InBody.send(body, outgoingOf(target, payload), send(target, payload, options))
   )
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {

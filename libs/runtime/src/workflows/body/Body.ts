@@ -41,6 +41,8 @@ export interface Dependencies {
   readonly pacing: Scheduler.Scheduler
   /** See `core/Cursor.ts`. */
   readonly isStrict?: boolean
+  /** See `core/Matching.ts`. */
+  readonly byPayload?: ReadonlySet<string>
 }
 
 /** A pass, or a trial. */
@@ -165,10 +167,13 @@ export class Body {
   }
 
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
-  numbered(kind: Format.Kind, given: string, digest?: string): string {
+  numbered(kind: Format.Kind, given: string, { digest, method }: Pick<Task, "digest" | "method"> = {}): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
     const key = Format.keyOf({ kind, name })
-    const next = this.state.numbering.next({ kind, name }, digest)
+    const { matching, numbering } = this.state
+    const next = method !== undefined && matching.byPayload.has(method)
+      ? numbering.byPayload({ kind, name }, digest!)
+      : numbering.next({ kind, name }, digest)
     const number = this.fibers.tree?.number(Fiber.getCurrent(), key, next) ?? next
     this.races?.use(this.instanceOf(Fiber.getCurrent()?.context ?? this.context), key, [number, number])
     return nameOf(name, number)

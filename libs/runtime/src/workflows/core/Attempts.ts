@@ -9,6 +9,7 @@ import * as Limits from "../../base/Limits.ts"
 import * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { Attempted } from "./Input.ts"
+import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { type Policy, type Step, titleOf } from "./Step.ts"
@@ -121,7 +122,8 @@ const attemptsOf = (state: State, step: Step): Format.Attempts =>
 
 const begin = (state: State, step: Step): void => {
   const { attempts } = step.entry
-  const isFirstStored = step.request.policy?.isStoredFirst === true && attempts === undefined
+  const isFirstStored = (step.request.policy?.isStoredFirst === true || Matching.isStoredFirst(state, step)) &&
+    attempts === undefined
   if (isFirstStored || step.isInDoubt || attempts?.lost !== undefined) onSlow(state, step)
   state.act({ _tag: "Attempt", step, key: state.keyOf(step), attempt: (attempts?.count ?? 0) + 1 })
 }

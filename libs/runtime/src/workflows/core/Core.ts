@@ -36,6 +36,7 @@ export const step = (state: State, input: Input, now: number, jitter: number): R
   state.now = now
   state.jitter = jitter
   dispatch(state, input)
+  state.isAtRest = (state.isAtRest || input._tag === "Rest") && !actions.some(movesBody)
   for (const action of actions) check(state, action)
   invariant(
     input._tag !== "Rest" || actions.length > 0 || state.steps.isWorking || awaitsAnswer(state),
@@ -43,6 +44,8 @@ export const step = (state: State, input: Input, now: number, jitter: number): R
   )
   return actions
 }
+
+const movesBody = ({ _tag }: Action): boolean => _tag === "Deliver" || _tag === "Compensate"
 
 const dispatch = (state: State, input: Input): void => {
   const { phase } = state
@@ -122,7 +125,7 @@ const onRest = (state: State, gaps: OpenGaps | undefined): void => {
     // Effect's `interruptUnsafe` does not wait for the steps that work.
     const isCutOff = journal.events.has(Format.control.interruptNow) && state.phase === phase &&
       steps.ready.length + steps.in.storing.size === 0 && state.cursor.missing(false) === undefined &&
-      !state.actions.some(({ _tag }) => _tag === "Deliver" || _tag === "Compensate")
+      !state.actions.some(movesBody)
     if (isCutOff) Ending.finalize(state, phase.end)
     else if (isSettled) Ending.settle(state, phase, Gaps.beforeEnd(state, gaps))
   }

@@ -7,6 +7,7 @@
  */
 import type * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
+import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import type { State } from "./State.ts"
@@ -77,7 +78,7 @@ const catchUp = (state: State): void => {
   if (trial !== undefined && trial.finding === undefined) return
   // The real result of an added step may lead to other new steps than its sample did.
   const isTried = trial !== undefined && trial.size === journal.entries.size
-  if (isTried || isUndoing || steps.in.new.size + steps.ready.length === 0) {
+  if (isTried || isUndoing || Matching.lacksOpenRecord(state) || steps.in.new.size + steps.ready.length === 0) {
     return idle(state, {
       _tag: "Mismatch",
       reason: trial?.finding?.mismatch ?? cursor.mismatch(isUndoing, steps.in.new)!

@@ -29,16 +29,17 @@ export class Numbering {
    *     code:     a promise or an added step holds up the first branch, and `book("cup")` comes first.
    */
   next(step: Name, digest?: string): number {
-    const key = Format.keyOf(step)
-    const skipped = this.skipped.get(key) ?? []
-    let number = this.counts.get(key) ?? 0
-    do {
-      number++
-      while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
-    } while (this.early.size > 0 && this.early.has(keyOf(step, number)))
+    const number = this.advance(step, (number) => this.early.size > 0 && this.early.has(keyOf(step, number)))
     const own = digest === undefined ? undefined : this.takeParallel(step, number, digest)
-    this.counts.set(key, own === undefined ? number : number - 1)
+    if (own !== undefined) this.counts.set(Format.keyOf(step), number - 1)
     return own ?? number
+  }
+
+  /** The number of the next record with this digest, or else one that no other payload has. See `Matching.ts`. */
+  byPayload(step: Name, digest: string): number {
+    const own = this.recordsOf(step, digest).pop()
+    if (own !== undefined) return numberOf(own)
+    return this.advance(step, (number) => hasPayload(this.journal.entries.get(keyOf(step, number))))
   }
 
   /** The body skips the steps with these numbers, so no other step gets them. */
@@ -46,28 +47,44 @@ export class Numbering {
     this.skipped.set(key, [...this.skipped.get(key) ?? [], ...ranges].sort(([one], [other]) => other - one))
   }
 
+  private advance(step: Name, isTaken: (number: number) => boolean): number {
+    const key = Format.keyOf(step)
+    const skipped = this.skipped.get(key) ?? []
+    let number = this.counts.get(key) ?? 0
+    do {
+      number++
+      while (skipped.length > 0 && skipped.at(-1)![0] <= number) number = Math.max(number, skipped.pop()![1] + 1)
+    } while (isTaken(number))
+    this.counts.set(key, number)
+    return number
+  }
+
   /** A later number with this digest, if its step had begun before the result of the one that is due. */
   private takeParallel(step: Name, number: number, digest: string): number | undefined {
-    const { entries } = this.journal
-    const due = entries.get(keyOf(step, number))
+    const due = this.journal.entries.get(keyOf(step, number))
     if (due?.digest === undefined || due.digest === digest) return undefined
-    this.groups ??= Map.groupBy(
-      [...entries.values()].filter(({ isOptional }) => !isOptional).sort((one, other) =>
-        numberOf(other) - numberOf(one)
-      ),
-      groupOf
-    )
-    const group = this.groups.get(groupOf({ ...due, digest })) ?? []
+    const group = this.recordsOf(step, digest)
     while (group.length > 0 && numberOf(group.at(-1)!) < number) group.pop()
     const own = group.at(-1)
     if (own === undefined || Format.askedAfterOf(own) >= (due.position ?? Infinity)) return undefined
     this.early.add(Format.keyOf(group.pop()!))
     return numberOf(own)
   }
+
+  private recordsOf(step: Name, digest: string): Array<Format.Entry> {
+    this.groups ??= Map.groupBy(
+      [...this.journal.entries.values()].filter(hasPayload).sort((one, other) => numberOf(other) - numberOf(one)),
+      groupOf
+    )
+    return this.groups.get(groupOf({ kind: step.kind, name: nameOf(step.name, 1), digest })) ?? []
+  }
 }
+
+const hasPayload = (entry: Format.Entry | undefined): boolean => entry?.digest !== undefined && !entry.isOptional
 
 const keyOf = ({ kind, name }: Name, number: number): string => Format.keyOf({ kind, name: nameOf(name, number) })
 
-const groupOf = ({ digest, kind, name }: Format.Entry): string => `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
+const groupOf = ({ digest, kind, name }: Pick<Format.Entry, "digest" | "kind" | "name">): string =>
+  `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
 
 export const numberOf = ({ name }: Name): number => Number(/#(\d+)$/.exec(name)?.[1] ?? 1)

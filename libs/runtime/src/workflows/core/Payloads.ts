@@ -32,6 +32,8 @@ interface Difference {
 export interface Suspect {
   readonly step: Pick<Request, "kind" | "name">
   readonly sign: keyof typeof warnings
+  /** After a shift: the record with its payload. */
+  readonly displaced?: Format.Entry | undefined
 }
 
 /** Mutable. */
@@ -47,19 +49,18 @@ export class Payloads {
     if (entry.isAdded === true) this.addedAt = Math.max(this.addedAt, isAdded ? Infinity : entry.endedAt!)
   }
 
-  /** The body asks for a step, whose entry may be `recorded`. Returns a warning if that is a new suspect. */
-  compare(request: Request, recorded: Format.Entry | undefined): string | undefined {
+  /** The body asks for a step, whose entry may be `recorded`. Returns it if it is a new suspect. */
+  compare(request: Request, recorded: Format.Entry | undefined): Suspect | undefined {
     const { digest } = request
     if (digest === undefined || this.suspect?.sign === "shifted") return undefined
     if (recorded !== undefined && (recorded.digest ?? digest) === digest) return undefined
-    const isShifted = this.isShifted(request, recorded)
+    const displaced = this.displacedOf(request, recorded)
     const isReplaced = this.suspect === undefined && recorded !== undefined && recorded.startedAt < this.addedAt
-    if (!isShifted && !isReplaced) return undefined
-    this.suspect = { step: request, sign: isShifted ? "shifted" : "replaced" }
-    return warnings[this.suspect.sign]
+    if (displaced === undefined && !isReplaced) return undefined
+    return this.suspect = { step: request, sign: displaced === undefined ? "replaced" : "shifted", displaced }
   }
 
-  private isShifted({ digest, kind, name }: Request, recorded: Format.Entry | undefined): boolean {
+  private displacedOf({ digest, kind, name }: Request, recorded: Format.Entry | undefined): Format.Entry | undefined {
     const target = `${kind} "${name.replace(/#\d+$/, "")}"`
     const original = this.differences.get(`${digest} ${target}`)?.displaced.shift()
     if (recorded !== undefined) {
@@ -69,7 +70,7 @@ export class Payloads {
       else difference.displaced.push(recorded)
     }
     // Two steps that have both ended alike may change places.
-    return original !== undefined && (recorded?.exit === undefined || !isDeepStrictEqual(original.exit, recorded.exit))
+    return recorded?.exit !== undefined && isDeepStrictEqual(original?.exit, recorded.exit) ? undefined : original
   }
 
   private differenceOf(key: string): Difference {
@@ -80,7 +81,7 @@ export class Payloads {
 
 export const textOf = ({ sign, step: { kind, name } }: Suspect): string => `the ${kind} "${name}" ${warnings[sign]}`
 
-const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
+export const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
   shifted:
     "has the payload of another recorded one. If new code has added or moved one, then one is lost and another repeated, " +
     "or they get each other's results: guard such a change with since()",

@@ -4,6 +4,8 @@ import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
 import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
+import * as Matching from "./Matching.ts"
+import { warnings } from "./Payloads.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { isJob, Step } from "./Step.ts"
@@ -39,11 +41,14 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
+  state.hasGaps ||= state.isAtRest && parent === undefined && request.wait?.isElapsed !== true
   if (step.state !== "done") return
   if (isDoubtful(state, step)) return state.drain({ _tag: "Again", isStrict: true })
-  const warning = state.payloads.compare(request, journal.entries.get(key))
-  if (warning !== undefined) state.act({ _tag: "Warn", step, text: warning, isLoss: true })
+  const suspect = state.payloads.compare(request, journal.entries.get(key))
+  if (Matching.endsPass(state, step, suspect?.displaced)) return
+  if (suspect !== undefined) state.act({ _tag: "Warn", step, text: warnings[suspect.sign], isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)
+  Matching.warnOfSharedName(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
     cursor.requireNextSleep()

@@ -13,7 +13,7 @@ import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import { Steps } from "./Steps.ts"
-import type { Mode } from "./Strictness.ts"
+import type { Matching, Mode } from "./Strictness.ts"
 
 /** If a rule of the core is broken, the pass ends, and its run is blocked. */
 export function invariant(condition: boolean, message: string): asserts condition {
@@ -24,6 +24,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
 export class State {
   readonly journal: Journal
   readonly mode: Mode
+  readonly matching: Matching
   readonly cursor: Cursor
   readonly numbering: Numbering
   readonly steps: Steps = new Steps()
@@ -52,6 +53,9 @@ export class State {
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
   isGapOverdue = false
+  /** Whether the body has got no result since its last rest, and whether it has ever asked for a step then, as behind a promise. */
+  isAtRest = false
+  hasGaps = false
   /** Whether it has got a held result after all others. Only a run that stops comes so far. */
   isPastHeld = false
   /** The steps that it has asked for, and whose results are only for their compensations. */
@@ -75,9 +79,10 @@ export class State {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, followsCrash: boolean, mode: Mode = "usual") {
+  constructor(journal: Journal, followsCrash: boolean, mode: Mode, matching: Matching) {
     this.journal = journal
     this.mode = mode
+    this.matching = matching
     this.cursor = new Cursor(journal, mode === "strict")
     this.numbering = new Numbering(journal)
     this.followsCrash = followsCrash && !journal.isUndoing

@@ -10,6 +10,8 @@ export interface Request {
   readonly firstName?: string | undefined
   /** That of the payload of a call or a message. See `Payloads.ts`. */
   readonly digest?: string | undefined
+  /** The type of the actor and its method, without the id. See `Matching.ts`. */
+  readonly method?: string | undefined
   /** Of a plain timer. They only go into its entry. */
   readonly readings?: Format.Readings | undefined
   /** A replay need not take it. */

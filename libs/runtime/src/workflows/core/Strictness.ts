@@ -5,19 +5,38 @@
  *     usual ── has a doubtful payload ────────────► strict ── lacks a step ───► lenient
  *
  * A lenient pass is a usual one that doubts no payload. So is the replay of a trial, unless it is strict.
+ *
+ * These kinds begin again with each change of how calls find their records (`Matching.ts`):
+ *
+ *     in turn ── a call has the record of another branch ──► by payload ── lacks a step ──► in turn, for good
  */
 import type { Outcome } from "./Phase.ts"
 
 export type Mode = "usual" | "strict" | "lenient"
 
+export interface Matching {
+  /** The methods whose calls find their records by their payloads. */
+  readonly byPayload: ReadonlySet<string>
+  /** Whether no further method may join them. */
+  readonly isFinal: boolean
+}
+
+export const inTurn: Matching = { byPayload: new Set(), isFinal: false }
+
 /** Mutable. */
 export class Strictness {
   mode: Mode = "usual"
+  matching: Matching = inTurn
   /** What would have blocked the pass before the strict one. */
   private reason: string | undefined
 
   /** Returns false if the next pass is of the same kind. */
-  onAgain({ isStrict, reason }: Extract<Outcome, { readonly _tag: "Again" }>): boolean {
+  onAgain({ byPayload, isStrict, reason }: Extract<Outcome, { readonly _tag: "Again" }>): boolean {
+    if (byPayload !== undefined) {
+      this.mode = "usual"
+      this.matching = { byPayload: new Set(this.matching.byPayload).add(byPayload), isFinal: false }
+      return true
+    }
     if (isStrict !== true) return false
     this.mode = "strict"
     this.reason = reason
@@ -25,12 +44,15 @@ export class Strictness {
   }
 
   /**
-   * Returns why the run is blocked, or nothing if a lenient pass comes first. A strict pass also stops at a change that other passes
+   * Returns why the run is blocked, or nothing if another kind of pass comes first. A strict pass also stops at a change that other passes
    * accept, so its own reason would mislead. Each try of a blocked run begins with a usual pass.
    */
   onBlocked(reason: string, lacksStep: boolean): string | undefined {
     const found = this.mode === "strict" && lacksStep ? this.reason : reason
     this.mode = found === undefined ? "lenient" : "usual"
-    return found
+    if (found === undefined) return undefined
+    const isFinal = lacksStep && this.matching.byPayload.size > 0
+    this.matching = { ...inTurn, isFinal }
+    return isFinal ? undefined : found
   }
 }

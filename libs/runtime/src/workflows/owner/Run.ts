@@ -422,11 +422,12 @@ export class Run {
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
       const { answers, busyAfter, shared, shared: { limiter, pacing }, strictness } = this
-      const isStrict = strictness.mode === "strict"
+      const { matching, mode } = strictness
+      const kind = { isStrict: mode === "strict", byPayload: matching.byPayload }
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
-        { answers, busyAfter, context: yield* Effect.context(), definition, isStrict, limiter, lock, pacing },
-        new State(loaded.journal, this.isInDoubt === true, strictness.mode)
+        { ...kind, answers, busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
+        new State(loaded.journal, this.isInDoubt === true, mode, matching)
       )
       this.live = { loaded, pass }
       this.hasStrayed ||= topics.includes(strayTopic)

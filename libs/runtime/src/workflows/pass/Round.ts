@@ -56,7 +56,8 @@ export class Round<A> {
       Context.add(Changes.Current, new Changes.Changes()),
       Context.add(References.MinimumLogLevel, "None")
     )
-    const state = this.state = new State(journal, false, dependencies.isStrict ? "strict" : "lenient")
+    const { byPayload = new Set<string>(), isStrict } = dependencies
+    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", { byPayload, isFinal: true })
     this.body = new Body(
       { ...dependencies, context },
       { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }

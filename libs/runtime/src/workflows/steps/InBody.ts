@@ -41,7 +41,7 @@ export class Later {
 /** Makes a step of an effect, so that a replay does not repeat it. If it is `transactional`, its writes commit with its entry. */
 export const once = (
   body: Body,
-  task: Pick<Task.Task, "name" | "topic" | "digest" | "isOptional" | "isAlwaysWanted">,
+  task: Pick<Task.Task, "name" | "topic" | "digest" | "method" | "isOptional" | "isAlwaysWanted">,
   effect: Effect.Effect<unknown>,
   way: "transactional" | "plain"
 ): Effect.Effect<void> => {
@@ -65,6 +65,8 @@ const errorSchemas = new WeakMap<Schema.Top, Schema.Top>()
 /** A call or a message of a body. */
 export interface Outgoing {
   readonly name: string
+  /** The same for all actors of one type. */
+  readonly method: string
   readonly payload: unknown
 }
 
@@ -139,8 +141,10 @@ export const send = <E, R>(
 const numbered = (
   body: Body,
   kind: "call" | "send",
-  { name, payload }: Outgoing
-): Pick<Task.Task, "name" | "digest"> => {
+  { method, name, payload }: Outgoing
+): Pick<Task.Task, "name" | "digest" | "method"> => {
   const digest = digestOf(payload)
-  return { name: body.numbered(kind, name, digest), digest }
+  // Compensations have a stored order.
+  const marks = { digest, method: digest === undefined || body.state.isUndoing ? undefined : method }
+  return { name: body.numbered(kind, name, marks), ...marks }
 }
