@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Duration, Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import { Actor } from "../../src/index.ts"
+import { Actor, Workflows } from "../../src/index.ts"
 import {
   act,
   atOnce,
@@ -13,6 +13,7 @@ import {
   inOrder,
   interrupt,
   note,
+  ok,
   type open,
   program,
   step,
@@ -24,7 +25,7 @@ type Flows = Effect.Success<typeof open>
 const Shelf = Actor.make("Shelf", {
   state: Schema.Int,
   initial: 0,
-  calls: [Rpc.make("Take", { payload: { item: Schema.String }, success: Schema.String })]
+  calls: [Rpc.make("Take", { payload: { item: Schema.String, time: Schema.Int }, success: Schema.String })]
 })
 
 const withShelf = (body: Body) =>
@@ -33,14 +34,14 @@ const withShelf = (body: Body) =>
     Shelf.toLayer(() => ({ Take: ({ item }) => Effect.as(Effect.delay(note(item), 10), item) }))
   )
 
-const take = (item: string, shelf = "one") => Effect.orDie(Shelf.call(shelf).Take({ item }))
+const take = (item: string, shelf = "one", time = 0) => Effect.orDie(Shelf.call(shelf).Take({ item, time }))
 
 /** Waits outside of the steps. */
 const promises = Effect.map(Clock.Clock, (clock) => (millis: number) => clock.sleep(Duration.millis(millis)))
 
 const thenGo = (body: Body): Body => Effect.tap(body, go)
 
-const lossOfRecord = "has taken its record"
+const lossOfRecord = "that another call has taken"
 
 test("calls that have ended in turn keep their results", function*(flows) {
   const promise = yield* promises
@@ -110,12 +111,12 @@ test("one further replay is enough for all actors of a type", function*(flows) {
   assert.strictEqual(replays, 2)
 })
 
-/** The commit of the actor is the last one of the first runner. */
-const crash = Effect.fnUntraced(function*(flows: Flows, first: Body, next: Body) {
+/** The commit of the actor for this many calls is the last one of the first runner. */
+const crash = Effect.fnUntraced(function*(flows: Flows, first: Body, next: Body, calls = 1) {
   const crashed = yield* flows.add(
     withShelf(first),
     {},
-    { around: (commit) => Effect.suspend(() => flows.seen.length > 0 ? Effect.tap(commit, cut) : commit) }
+    { around: (commit) => Effect.suspend(() => flows.seen.length >= calls ? Effect.tap(commit, cut) : commit) }
   )
   const cut: Effect.Effect<void> = crashed.setCut(true)
   yield* Effect.addFinalizer(() => crashed.setCut(false))
@@ -126,25 +127,49 @@ test("a call that a crash has cut off keeps its idempotency key", function*(flow
   const promise = yield* promises
   const order = (tea: number, cup: number) =>
     atOnce(Effect.andThen(promise(tea), take("tea")), Effect.andThen(promise(cup), take("cup")))
-  yield* crash(flows, order(10, 1e6), order(100, 10))
+  yield* crash(flows, order(10, 1e6), order(3000, 10))
   yield* ends(flows, "tea,cup; tea,cup")
   assert.isEmpty([...flows.logged("payload"), ...flows.logged(lossOfRecord)])
 }, 120_000)
 
-test("such a call takes effect once if its payload has changed, and its body gets no made-up result", function*(flows) {
+for (const calls of [1, 2]) {
+  test(
+    `a body whose payloads contain the time gets no made-up result after a crash in call ${calls}`,
+    function*(flows) {
+      const promise = yield* promises
+      const got = new Set<string>()
+      const order = (time: number) =>
+        ok(
+          ...["tea", "cup", "jam"].map((item) =>
+            inOrder(promise(10), Effect.map(take(item, "one", time), (item) => got.add(item)))
+          )
+        )
+      yield* crash(flows, order(5), order(6), calls)
+      yield* ends(flows, "ok; tea,cup,jam")
+      assert.deepStrictEqual([...got], ["tea", "cup", "jam"])
+      assert.isEmpty(flows.logged("is blocked"))
+    },
+    120_000
+  )
+}
+
+test("a heartbeat beside such a call does not hold up its run until a deadline", function*(flows) {
   const promise = yield* promises
-  const order = (item: string) => inOrder(promise(10), Effect.flatMap(take(item), (got) => note(`got ${got}`)))
-  yield* crash(flows, order("tea at 5"), Effect.as(order("tea at 6"), "ok"))
-  yield* ends(flows, "ok; tea at 5,got tea at 5")
-  assert.isEmpty(flows.logged("is blocked"))
+  const order = (time: number) =>
+    Effect.raceFirst(
+      ok(promise(10), Effect.raceFirst(take("tea", "one", time), Effect.forever(Effect.sleep(1000)))),
+      Effect.as(Workflows.sleep("deadline", 50_000), "too late")
+    )
+  yield* crash(flows, order(5), order(6))
+  yield* ends(flows, "ok; tea")
 }, 120_000)
 
-test("a deploy that changes the payloads behind a promise blocks no run", function*(flows) {
+test("calls in turn keep their order if a later one has the payload of a record", function*(flows) {
   const promise = yield* promises
-  const order = (...items: Array<string>) => withShelf(thenGo(inOrder(promise(10), ...items.map((item) => take(item)))))
-  yield* Effect.all([flows.deploy(order("tea", "cup")), flows.suspend()])
-  yield* Effect.all([flows.deploy(order("jam", "tea")), flows.signal()])
-  yield* ends(flows, ",tea,cup; tea,cup")
+  const order = (first: string) => withShelf(ok(promise(10), take(first), go, take("tea")))
+  yield* Effect.all([flows.deploy(order("tea")), flows.suspend()])
+  yield* Effect.all([flows.deploy(order("jam")), flows.signal()])
+  yield* ends(flows, "ok; tea,tea")
   assert.isEmpty(flows.logged("is blocked"))
   assert.lengthOf(flows.logged("has the payload of another"), 1)
 })

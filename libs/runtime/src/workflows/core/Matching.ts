@@ -13,21 +13,33 @@ import { nameOf, numberOf } from "./Numbering.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
-/**
- * The body asks for a step. Returns true if that ends the pass. Another call has taken the record `displaced`, which has the payload of
- * this one. If this call has simply followed that one, new code has shifted them, and `Payloads.ts` reports that.
- */
+/** The body asks for a step. Returns true if that ends the pass. `displaced` is a record with its payload that another call has taken. */
 export const endsPass = (state: State, step: Step, displaced: Format.Entry | undefined): boolean => {
   const { hasGaps, hasRecorded, matching, phase, steps } = state
   const { method } = step.request
   if (method === undefined || matching.isFinal || matching.byPayload.has(method)) return false
   if (phase._tag !== "Running" && phase._tag !== "Stopping" && phase._tag !== "Draining") return false
-  const isDelivered = displaced !== undefined && !steps.open.has(Format.keyOf(displaced))
-  if (isDelivered ? !hasGaps : displaced === undefined && !(hasGaps && takesOtherKey(step))) return false
-  if (isDelivered && (hasRecorded || steps.isWorking)) state.act({ _tag: "Warn", step, text: tooLate, isLoss: true })
+  const isParallel = displaced !== undefined && steps.open.has(Format.keyOf(displaced))
+  // Without a promise, only new code shifts calls in turn. `Payloads.ts` reports that.
+  const mayBeSwapped = isParallel || (hasGaps && (displaced !== undefined || takesOtherKey(step)))
+  if (!mayBeSwapped) return false
+  if (displaced !== undefined && !isParallel && (hasRecorded || steps.isWorking)) {
+    state.act({ _tag: "Warn", step, text: tooLate, isLoss: true })
+  }
   state.drain({ _tag: "Again", byPayload: method })
   return true
 }
+
+/**
+ * Whether the pass waits for a recorded call, without a trial. Another branch comes by itself, but a later call of the same one does not:
+ *
+ *     journal:  set("open")
+ *     code:     audit(), set("pending"), set("open")
+ *
+ * A trial would take `set("pending")` for an added step, and the actor would get it last.
+ */
+export const awaitsCall = ({ cursor, matching }: State): boolean =>
+  matching.byPayload.size > 0 && cursor.missing(false)?.digest !== undefined
 
 /** A step has no payload, so only a name of its own keeps it apart from that of another branch. */
 export const warnOfSharedName = (state: State, step: Step): void => {
@@ -41,19 +53,12 @@ export const warnOfSharedName = (state: State, step: Step): void => {
 /** A crash must not hide the payload of a call behind a promise. Otherwise another call might get its number, and so its idempotency key. */
 export const isStoredFirst = ({ hasGaps }: State, { request }: Step): boolean => hasGaps && request.method !== undefined
 
-/** The payload of such a record may only contain the time. A trial would then lead unchanged code far ahead, with all its promises. */
-export const lacksOpenRecord = ({ cursor, matching }: State): boolean => {
-  const { digest, exit } = cursor.missing(false) ?? {}
-  return matching.byPayload.size > 0 && digest !== undefined && exit === undefined
-}
-
 /** An open record has a key that its actor may have seen, so no attempt may begin with another payload. */
 const takesOtherKey = ({ entry: { digest, exit }, request }: Step): boolean =>
   exit === undefined && digest !== undefined && digest !== request.digest
 
-const tooLate =
-  "has followed a promise, and another branch has taken its record meanwhile. dkv replays the run, so that " +
-  "both calls take effect once. But that branch may have begun steps with the wrong result: check them, and move the promise into a step"
+const tooLate = "has the payload of a record that another call has taken. If promises have swapped their branches, " +
+  "dkv sends each call once, but steps may have begun with the wrong result: check them, and move the promise into a step"
 
 const sharedName = "shares its name with a step of another branch, and follows a wait outside of its steps. " +
   "A replay may swap them, so that one is repeated and the other lost: give each its own name, such as `mail ${user}`"

@@ -13,7 +13,7 @@ import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import { Steps } from "./Steps.ts"
-import type { Matching, Mode } from "./Strictness.ts"
+import type { Matches, Mode } from "./Strictness.ts"
 
 /** If a rule of the core is broken, the pass ends, and its run is blocked. */
 export function invariant(condition: boolean, message: string): asserts condition {
@@ -24,7 +24,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
 export class State {
   readonly journal: Journal
   readonly mode: Mode
-  readonly matching: Matching
+  readonly matching: Matches
   readonly cursor: Cursor
   readonly numbering: Numbering
   readonly steps: Steps = new Steps()
@@ -53,8 +53,9 @@ export class State {
   /** The compensations that it has added behind a lock or a promise. */
   lateCompensations = 0
   isGapOverdue = false
-  /** Whether the body has got no result since its last rest, and whether it has ever asked for a step then, as behind a promise. */
+  /** Whether the body has got no result since its last rest. */
   isAtRest = false
+  /** Whether it has once asked for a step while it was at rest. A promise or a lock must then have moved it on. */
   hasGaps = false
   /** Whether it has got a held result after all others. Only a run that stops comes so far. */
   isPastHeld = false
@@ -79,7 +80,7 @@ export class State {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, followsCrash: boolean, mode: Mode, matching: Matching) {
+  constructor(journal: Journal, followsCrash: boolean, mode: Mode, matching: Matches) {
     this.journal = journal
     this.mode = mode
     this.matching = matching

@@ -14,19 +14,20 @@ import type { Outcome } from "./Phase.ts"
 
 export type Mode = "usual" | "strict" | "lenient"
 
-export interface Matching {
+/** How the calls of a pass find their records. */
+export interface Matches {
   /** The methods whose calls find their records by their payloads. */
   readonly byPayload: ReadonlySet<string>
   /** Whether no further method may join them. */
   readonly isFinal: boolean
 }
 
-export const inTurn: Matching = { byPayload: new Set(), isFinal: false }
+export const inTurn: Matches = { byPayload: new Set(), isFinal: false }
 
 /** Mutable. */
 export class Strictness {
   mode: Mode = "usual"
-  matching: Matching = inTurn
+  matching: Matches = inTurn
   /** What would have blocked the pass before the strict one. */
   private reason: string | undefined
 
