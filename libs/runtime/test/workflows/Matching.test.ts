@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Duration, Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { Workflow } from "effect/workflow"
 import { Actor, Workflows } from "../../src/index.ts"
 import {
   act,
@@ -12,6 +13,7 @@ import {
   go,
   inOrder,
   interrupt,
+  no,
   note,
   ok,
   type open,
@@ -25,13 +27,21 @@ type Flows = Effect.Success<typeof open>
 const Shelf = Actor.make("Shelf", {
   state: Schema.Int,
   initial: 0,
-  calls: [Rpc.make("Take", { payload: { item: Schema.String, time: Schema.Int }, success: Schema.String })]
+  calls: [
+    Rpc.make("Take", { payload: { item: Schema.String, time: Schema.Int }, success: Schema.String }),
+    Rpc.make("Give", { payload: { item: Schema.String } }),
+    Rpc.make("Count", { payload: { time: Schema.Int } })
+  ]
 })
 
 const withShelf = (body: Body) =>
   Layer.merge(
     program(body),
-    Shelf.toLayer(() => ({ Take: ({ item }) => Effect.as(Effect.delay(note(item), 10), item) }))
+    Shelf.toLayer(() => ({
+      Take: ({ item }) => Effect.as(Effect.delay(note(item), 10), item),
+      Give: ({ item }) => note(`give ${item}`),
+      Count: () => Effect.void
+    }))
   )
 
 const take = (item: string, shelf = "one", time = 0) => Effect.orDie(Shelf.call(shelf).Take({ item, time }))
@@ -96,6 +106,55 @@ test("each of these calls is compensated once", function*(flows) {
   yield* Effect.all([moved(flows, (item) => compensated(take(item)), [50, 10]), flows.repair(interrupt)])
   assert.strictEqual(yield* flows.outcome(), "interrupted")
   assert.sameMembers(flows.seen, ["tea", "cup", "undo tea", "undo cup"])
+})
+
+const sendFor = (item: string): Body =>
+  compensated(Effect.as(Effect.orDie(Shelf.send("one").Take({ item, time: 0 })), item))
+
+test(
+  "an interrupt undoes the call that has taken place, although its branch is still in its promise",
+  function*(flows) {
+    const promise = yield* promises
+    const order = (tea: number, cup: number) =>
+      withShelf(atOnce(inOrder(promise(tea), sendFor("tea"), go), inOrder(promise(cup), sendFor("cup"), go)))
+    yield* Effect.all([flows.deploy(order(10, 1e6)), flows.start(), Effect.sleep(1000)])
+    yield* Effect.all([
+      flows.deploy(program(Effect.die("a bug"))),
+      flows.repair(interrupt),
+      flows.deploy(order(3000, 10))
+    ])
+    yield* ends(flows, "interrupted; tea,undo tea")
+  }
+)
+
+test("messages that have changed places keep their compensations in a replay of the undoing", function*(flows) {
+  const promise = yield* promises
+  const branch = (millis: number, item: string) =>
+    inOrder(
+      promise(millis),
+      Workflow.withCompensation(
+        Effect.orDie(Shelf.send("one").Take({ item, time: 0 })),
+        () => Effect.andThen(Effect.orDie(Shelf.call("one").Give({ item })), Effect.asVoid(go))
+      )
+    )
+  const order = (tea: number, cup: number) => withShelf(inOrder(atOnce(branch(tea, "tea"), branch(cup, "cup")), no))
+  yield* Effect.all([flows.deploy(order(10, 100)), flows.suspend()])
+  yield* Effect.all([flows.deploy(order(100, 10)), flows.signal()])
+  yield* ends(flows, "failed: no; tea,cup,give cup,give tea")
+})
+
+test("a method whose payloads contain the time leaves another its records", function*(flows) {
+  const promise = yield* promises
+  const order = (tea: number, cup: number) =>
+    withShelf(inOrder(
+      Effect.orDie(Shelf.call("one").Count({ time: tea })),
+      atOnce(inOrder(promise(tea), compensated(take("tea"))), inOrder(promise(cup), compensated(take("cup")))),
+      go
+    ))
+  yield* Effect.all([flows.deploy(order(10, 100)), flows.suspend()])
+  yield* Effect.all([flows.deploy(order(100, 10)), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; tea,cup,undo cup,undo tea")
+  assert.isEmpty(flows.logged("payload"))
 })
 
 test("one further replay is enough for all actors of a type", function*(flows) {

@@ -4,6 +4,7 @@ import type { Idle } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
+import * as Matching from "./Matching.ts"
 import type { BodyEnd, Ending, Failure, Phase } from "./Phase.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
@@ -169,6 +170,7 @@ const nextHeld = ({ journal, steps }: State): Step | undefined => {
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
+  if (isUndone(ending) && Matching.endsBeforeUndoing(state)) return
   const hasUnseen = isUndone(ending) && !state.journal.isUndoing && Unseen.lacksLateOnes(state)
   const marking = state.phase = { _tag: "Marking", ending, hasUnseen }
   if (!isUndone(ending)) return onMarked(state, marking)

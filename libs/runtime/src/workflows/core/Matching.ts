@@ -10,23 +10,40 @@
  */
 import * as Format from "../journal/Format.ts"
 import { nameOf, numberOf } from "./Numbering.ts"
+import type { Comparison } from "./Payloads.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
-/** The body asks for a step. Returns true if that ends the pass. `displaced` is a record with its payload that another call has taken. */
-export const endsPass = (state: State, step: Step, displaced: Format.Entry | undefined): boolean => {
+/** The body asks for a step. Returns true if that ends the pass. */
+export const endsPass = (state: State, step: Step, { displaced, warning }: Comparison): boolean => {
   const { hasGaps, hasRecorded, matching, phase, steps } = state
-  const { method } = step.request
-  if (method === undefined || matching.isFinal || matching.byPayload.has(method)) return false
+  const { entry, request: { digest, method } } = step
+  if (method === undefined || matching.byPayload.has(method) || (matching.inTurn?.has(method) ?? true)) return false
   if (phase._tag !== "Running" && phase._tag !== "Stopping" && phase._tag !== "Draining") return false
+  const hasOtherRecord = entry.digest !== undefined && entry.digest !== digest
+  if (hasOtherRecord) state.doubtedMethod ??= method
   const isParallel = displaced !== undefined && steps.open.has(Format.keyOf(displaced))
+  // The actor may have seen the idempotency key of an open record, so no attempt must begin with another payload.
+  const hasOtherKey = hasOtherRecord && entry.exit === undefined
   // Without a promise, only new code shifts calls in turn. `Payloads.ts` reports that.
-  const mayBeSwapped = isParallel || (hasGaps && (displaced !== undefined || takesOtherKey(step)))
+  const mayBeSwapped = isParallel || (hasGaps && (displaced !== undefined || hasOtherKey))
   if (!mayBeSwapped) return false
-  if (displaced !== undefined && !isParallel && (hasRecorded || steps.isWorking)) {
+  if (displaced !== undefined && warning !== undefined && !isParallel && (hasRecorded || steps.isWorking)) {
     state.act({ _tag: "Warn", step, text: tooLate, isLoss: true })
   }
   state.drain({ _tag: "Again", byPayload: method })
+  return true
+}
+
+/**
+ * The run is about to be undone. Returns true if the pass ends instead, because the owner of a record may still be in its promise:
+ *
+ *     `take("cup")` has the record of `take("tea")`, and an interrupt comes. The run would put back the cup, and keep the tea.
+ */
+export const endsBeforeUndoing = (state: State): boolean => {
+  // Steps still work only after `interruptUnsafe`, which must not wait for them.
+  if (!state.hasGaps || state.doubtedMethod === undefined || state.steps.isWorking) return false
+  state.drain({ _tag: "Again", byPayload: state.doubtedMethod })
   return true
 }
 
@@ -52,10 +69,6 @@ export const warnOfSharedName = (state: State, step: Step): void => {
 
 /** A crash must not hide the payload of a call behind a promise. Otherwise another call might get its number, and so its idempotency key. */
 export const isStoredFirst = ({ hasGaps }: State, { request }: Step): boolean => hasGaps && request.method !== undefined
-
-/** An open record has a key that its actor may have seen, so no attempt may begin with another payload. */
-const takesOtherKey = ({ entry: { digest, exit }, request }: Step): boolean =>
-  exit === undefined && digest !== undefined && digest !== request.digest
 
 const tooLate = "has the payload of a record that another call has taken. If promises have swapped their branches, " +
   "dkv sends each call once, but steps may have begun with the wrong result: check them, and move the promise into a step"

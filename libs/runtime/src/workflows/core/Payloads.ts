@@ -32,8 +32,14 @@ interface Difference {
 export interface Suspect {
   readonly step: Pick<Request, "kind" | "name">
   readonly sign: keyof typeof warnings
-  /** After a shift: the record with its payload. */
+}
+
+/** What the payload of a step shows. */
+export interface Comparison {
+  /** A record with this payload that another step has taken. */
   readonly displaced?: Format.Entry | undefined
+  /** Set for a new suspect. */
+  readonly warning?: string
 }
 
 /** Mutable. */
@@ -49,15 +55,18 @@ export class Payloads {
     if (entry.isAdded === true) this.addedAt = Math.max(this.addedAt, isAdded ? Infinity : entry.endedAt!)
   }
 
-  /** The body asks for a step, whose entry may be `recorded`. Returns it if it is a new suspect. */
-  compare(request: Request, recorded: Format.Entry | undefined): Suspect | undefined {
+  /** The body asks for a step, whose entry may be `recorded`. */
+  compare(request: Request, recorded: Format.Entry | undefined): Comparison {
     const { digest } = request
-    if (digest === undefined || this.suspect?.sign === "shifted") return undefined
-    if (recorded !== undefined && (recorded.digest ?? digest) === digest) return undefined
+    if (digest === undefined || (recorded !== undefined && (recorded.digest ?? digest) === digest)) return same
     const displaced = this.displacedOf(request, recorded)
+    // Two steps that have both ended alike may change places.
+    const isShifted = displaced !== undefined &&
+      (recorded?.exit === undefined || !isDeepStrictEqual(displaced.exit, recorded.exit))
     const isReplaced = this.suspect === undefined && recorded !== undefined && recorded.startedAt < this.addedAt
-    if (displaced === undefined && !isReplaced) return undefined
-    return this.suspect = { step: request, sign: displaced === undefined ? "replaced" : "shifted", displaced }
+    if (this.suspect?.sign === "shifted" || (!isShifted && !isReplaced)) return { displaced }
+    this.suspect = { step: request, sign: isShifted ? "shifted" : "replaced" }
+    return { displaced, warning: warnings[this.suspect.sign] }
   }
 
   private displacedOf({ digest, kind, name }: Request, recorded: Format.Entry | undefined): Format.Entry | undefined {
@@ -69,8 +78,7 @@ export class Payloads {
       if (difference.moves > 0) difference.moves--
       else difference.displaced.push(recorded)
     }
-    // Two steps that have both ended alike may change places.
-    return recorded?.exit !== undefined && isDeepStrictEqual(original?.exit, recorded.exit) ? undefined : original
+    return original
   }
 
   private differenceOf(key: string): Difference {
@@ -81,10 +89,12 @@ export class Payloads {
 
 export const textOf = ({ sign, step: { kind, name } }: Suspect): string => `the ${kind} "${name}" ${warnings[sign]}`
 
-export const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
+const same: Comparison = {}
+
+const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
   shifted:
     "has the payload of another recorded one. If new code has added or moved one, then one is lost and another repeated, " +
-    "or they get each other's results: guard such a change with since()",
+    "or they get each other's results: guard such a change with since(). If the code is the same, move its promises into steps",
   replaced: "follows an added step, and has another payload than its record. " +
     "The new payload is not sent, and the body gets the recorded result. If that step has caused the change, guard it with since()"
 }

@@ -5,7 +5,6 @@ import * as Attempts from "./Attempts.ts"
 import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
 import * as Matching from "./Matching.ts"
-import { warnings } from "./Payloads.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { isJob, Step } from "./Step.ts"
@@ -44,9 +43,9 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   state.hasGaps ||= state.isAtRest && parent === undefined && request.wait?.isElapsed !== true
   if (step.state !== "done") return
   if (isDoubtful(state, step)) return state.drain({ _tag: "Again", isStrict: true })
-  const suspect = state.payloads.compare(request, journal.entries.get(key))
-  if (Matching.endsPass(state, step, suspect?.displaced)) return
-  if (suspect !== undefined) state.act({ _tag: "Warn", step, text: warnings[suspect.sign], isLoss: true })
+  const comparison = state.payloads.compare(request, journal.entries.get(key))
+  if (Matching.endsPass(state, step, comparison)) return
+  if (comparison.warning !== undefined) state.act({ _tag: "Warn", step, text: comparison.warning, isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   Matching.warnOfSharedName(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)

@@ -57,6 +57,8 @@ export class State {
   isAtRest = false
   /** Whether it has once asked for a step while it was at rest. A promise or a lock must then have moved it on. */
   hasGaps = false
+  /** That of the first call that has taken a record with another payload, and might find its own (`Matching.ts`). */
+  doubtedMethod: string | undefined
   /** Whether it has got a held result after all others. Only a run that stops comes so far. */
   isPastHeld = false
   /** The steps that it has asked for, and whose results are only for their compensations. */

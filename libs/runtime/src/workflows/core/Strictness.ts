@@ -6,7 +6,7 @@
  *
  * A lenient pass is a usual one that doubts no payload. So is the replay of a trial, unless it is strict.
  *
- * These kinds begin again with each change of how calls find their records (`Matching.ts`):
+ * These kinds begin again with each change of how the calls of one method find their records (`Matching.ts`):
  *
  *     in turn ── a call has the record of another branch ──► by payload ── lacks a step ──► in turn, for good
  */
@@ -18,16 +18,16 @@ export type Mode = "usual" | "strict" | "lenient"
 export interface Matches {
   /** The methods whose calls find their records by their payloads. */
   readonly byPayload: ReadonlySet<string>
-  /** Whether no further method may join them. */
-  readonly isFinal: boolean
+  /** Those that have tried that in vain. Without this, no further method tries it. */
+  readonly inTurn?: ReadonlySet<string>
 }
 
-export const inTurn: Matches = { byPayload: new Set(), isFinal: false }
+export const firstMatches: Required<Matches> = { byPayload: new Set(), inTurn: new Set() }
 
 /** Mutable. */
 export class Strictness {
   mode: Mode = "usual"
-  matching: Matches = inTurn
+  matching: Required<Matches> = firstMatches
   /** What would have blocked the pass before the strict one. */
   private reason: string | undefined
 
@@ -35,7 +35,7 @@ export class Strictness {
   onAgain({ byPayload, isStrict, reason }: Extract<Outcome, { readonly _tag: "Again" }>): boolean {
     if (byPayload !== undefined) {
       this.mode = "usual"
-      this.matching = { byPayload: new Set(this.matching.byPayload).add(byPayload), isFinal: false }
+      this.matching = { ...this.matching, byPayload: new Set(this.matching.byPayload).add(byPayload) }
       return true
     }
     if (isStrict !== true) return false
@@ -52,8 +52,11 @@ export class Strictness {
     const found = this.mode === "strict" && lacksStep ? this.reason : reason
     this.mode = found === undefined ? "lenient" : "usual"
     if (found === undefined) return undefined
-    const isFinal = lacksStep && this.matching.byPayload.size > 0
-    this.matching = { ...inTurn, isFinal }
-    return isFinal ? undefined : found
+    const methods = [...this.matching.byPayload]
+    const last = lacksStep ? methods.pop() : undefined
+    this.matching = last === undefined
+      ? firstMatches
+      : { byPayload: new Set(methods), inTurn: new Set(this.matching.inTurn).add(last) }
+    return last === undefined ? found : undefined
   }
 }

@@ -57,7 +57,7 @@ export class Round<A> {
       Context.add(References.MinimumLogLevel, "None")
     )
     const { byPayload = new Set<string>(), isStrict } = dependencies
-    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", { byPayload, isFinal: true })
+    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", { byPayload })
     this.body = new Body(
       { ...dependencies, context },
       { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }

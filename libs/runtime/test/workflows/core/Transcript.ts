@@ -10,7 +10,7 @@ import type { Attempted, Input, OpenGaps, Trail } from "../../../src/workflows/c
 import type { BodyEnd } from "../../../src/workflows/core/Phase.ts"
 import { State } from "../../../src/workflows/core/State.ts"
 import type { Request, Step } from "../../../src/workflows/core/Step.ts"
-import { inTurn } from "../../../src/workflows/core/Strictness.ts"
+import { firstMatches } from "../../../src/workflows/core/Strictness.ts"
 import * as Exits from "../../../src/workflows/journal/Exits.ts"
 import * as Format from "../../../src/workflows/journal/Format.ts"
 import { Journal } from "../../../src/workflows/journal/Journal.ts"
@@ -66,7 +66,7 @@ class Player {
   constructor() {
     const address = { entityType: "Workflow/Order", entityId: "17", shardId: { group: "default", id: 1 } }
     this.journal.start = Format.row("1", address, "run", "", {})
-    this.state = new State(this.journal, false, "usual", inTurn)
+    this.state = new State(this.journal, false, "usual", firstMatches)
   }
 
   play(line: string): Array<string> {
@@ -143,7 +143,7 @@ class Player {
       case "replay":
       case "crash":
         this.gap = undefined
-        this.state = new State(journal, first === "crash", first === "strict" ? first : "usual", inTurn)
+        this.state = new State(journal, first === "crash", first === "strict" ? first : "usual", firstMatches)
         return void this.lines.push(`[${this.state.phase._tag}]`)
     }
     throw new Error(`unknown input: ${text}`)
