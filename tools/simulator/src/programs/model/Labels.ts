@@ -33,12 +33,14 @@ export function* check(run: Facts): Breaches {
   if (!isAllowed && last !== sure?.value) yield breach("labelLast", `${run.key} has ${last}, and not ${sure?.value}`)
 }
 
-/** A label is no record. So an added step may work before labels that the old code has set after its last result. */
+/** A label is no record. So an added step may work before labels that the old code has set last, apart from those within steps. */
 const hasStepBeforeLabels = (run: Facts): boolean =>
   run.works.some(({ step }) => step.change?.startsWith("added") === true) &&
   run.visits.some(({ begun, op, pass }) =>
     op.kind === "label" && pass.release === "first" &&
-    !pass.visits.some((later) => later.op.kind === "step" && later.begun.order > begun.order && later.ended)
+    !pass.visits.some((later) =>
+      later.op.kind === "step" && later.op.labels !== true && later.begun.order > begun.order && later.ended
+    )
   )
 
 /** Without those that a replay repeats. The earliest comes first. */

@@ -66,12 +66,12 @@ function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
 /** A run that has failed may let the loser of a race end, so that it can be undone. Source: `undo.md`, "With Effect". */
 const mayLetLoserWin = (run: Facts, visits: ReadonlyArray<Seen>): boolean =>
   !run.isAsync && visits.some(({ pass }) => pass.ended?.isOk === false) &&
-  (hasFailedBody(visits[0]!) ||
+  ((visits[0]!.pass.ended?.isOk === false && visits.some(hasFailedBody)) ||
     run.visits.some((visit) =>
       isInParallel(visit) && (visit.op.kind === "compensated" || (visit.op.kind === "sleep" && visit.op.isTimeout))
     ))
 
-/** The steps that such a failure interrupts end first, also without a compensation in sight. */
+/** The steps that such a failure interrupts end first, also without a compensation in sight. So does a loser whose branch fails. */
 const hasFailedBody = ({ ended, pass }: Seen): boolean => !ended.isOk && pass.ended?.isOk === false
 
 /** Such a replay only adds compensations. Nothing works after a race that has failed its body. */
