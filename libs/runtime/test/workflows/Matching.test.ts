@@ -18,6 +18,7 @@ import {
   ok,
   type open,
   program,
+  refusal,
   step,
   test
 } from "./Flows.ts"
@@ -38,7 +39,7 @@ const withShelf = (body: Body) =>
   Layer.merge(
     program(body),
     Shelf.toLayer(() => ({
-      Take: ({ item }) => Effect.as(Effect.delay(note(item), 10), item),
+      Take: ({ item }) => Effect.as(Effect.delay(note(item), item === "jam" ? 500 : 10), item),
       Give: ({ item }) => note(`give ${item}`),
       Count: () => Effect.void
     }))
@@ -157,6 +158,54 @@ test("a method whose payloads contain the time leaves another its records", func
   assert.isEmpty(flows.logged("payload"))
 })
 
+test("a failure of a promise ends its run at once, although a payload contains the time", function*(flows) {
+  const promise = yield* promises
+  const order = (time: number) =>
+    withShelf(ok(
+      promise(10),
+      compensated(take("tea", "one", time)),
+      go,
+      atOnce(inOrder(Workflows.sleep("cool off", 5000), act("ship")), inOrder(promise(100), no))
+    ))
+  yield* Effect.all([flows.deploy(order(5)), flows.suspend(), flows.deploy(order(6)), flows.signal()])
+  yield* ends(flows, "failed: no; tea,undo tea")
+})
+
+test("a trial finds a call with the time that its pass has made after matching by payload", function*(flows) {
+  const promise = yield* promises
+  let time = 0
+  const order = (tea: number, cup: number) =>
+    withShelf(ok(
+      atOnce(inOrder(promise(tea), take("tea")), inOrder(promise(cup), take("cup"))),
+      go,
+      Effect.suspend(() => take("log", "other", time++)),
+      atOnce(compensated(act("pay", 500)), refusal(100))
+    ))
+  yield* Effect.all([flows.deploy(order(10, 100)), flows.suspend(), flows.deploy(order(100, 10)), flows.signal()])
+  yield* ends(flows, "failed: no; tea,cup,log,pay,undo pay")
+})
+
+test("late calls behind promises are compensated without a long wait", function*(flows) {
+  const promise = yield* promises
+  for (const [at, first] of [[10, 50, 200], [200, 10, 125], [10, 90, 50]].entries()) {
+    let replays = 0
+    const branches = Effect.suspend(() => {
+      const millis = replays++ === 0 ? first : [90, 50, 10]
+      return atOnce(
+        ...["tea", "jam", "cup"].map((item, at) => inOrder(promise(millis[at]!), compensated(take(item)))),
+        refusal(130)
+      )
+    })
+    yield* flows.deploy(withShelf(Effect.tapError(branches, () => act("mail", 1000))))
+    assert.strictEqual(yield* Effect.timeout(flows.outcome(String(at)), 9000), "failed: no")
+    const { done = [], undone = [] } = Object.groupBy(
+      flows.seen.splice(0),
+      (text) => text === "mail" ? text : text.startsWith("undo") ? "undone" : "done"
+    )
+    assert.sameMembers(undone, done.map((text) => `undo ${text}`))
+  }
+})
+
 test("one further replay is enough for all actors of a type", function*(flows) {
   const shelves = ["a", "b", "c", "d"]
   let replays = 0
@@ -199,13 +248,13 @@ for (const calls of [1, 2]) {
       const got = new Set<string>()
       const order = (time: number) =>
         ok(
-          ...["tea", "cup", "jam"].map((item) =>
+          ...["tea", "cup", "pot"].map((item) =>
             inOrder(promise(10), Effect.map(take(item, "one", time), (item) => got.add(item)))
           )
         )
       yield* crash(flows, order(5), order(6), calls)
-      yield* ends(flows, "ok; tea,cup,jam")
-      assert.deepStrictEqual([...got], ["tea", "cup", "jam"])
+      yield* ends(flows, "ok; tea,cup,pot")
+      assert.deepStrictEqual([...got], ["tea", "cup", "pot"])
       assert.isEmpty(flows.logged("is blocked"))
     },
     120_000

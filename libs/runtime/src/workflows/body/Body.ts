@@ -10,6 +10,7 @@ import { nameOf } from "../core/Numbering.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
+import type { Matches } from "../core/Strictness.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { AsyncDriver } from "./AsyncDriver.ts"
@@ -42,7 +43,7 @@ export interface Dependencies {
   /** See `core/Cursor.ts`. */
   readonly isStrict?: boolean
   /** See `core/Matching.ts`. */
-  readonly byPayload?: ReadonlySet<string>
+  readonly matching?: Matches
 }
 
 /** A pass, or a trial. */
@@ -172,7 +173,7 @@ export class Body {
     const key = Format.keyOf({ kind, name })
     const { matching, numbering } = this.state
     const next = method !== undefined && matching.byPayload.has(method)
-      ? numbering.byPayload({ kind, name }, digest!)
+      ? numbering.byPayload({ kind, name }, digest!, matching.known)
       : numbering.next({ kind, name }, digest)
     const number = this.fibers.tree?.number(Fiber.getCurrent(), key, next) ?? next
     this.races?.use(this.instanceOf(Fiber.getCurrent()?.context ?? this.context), key, [number, number])

@@ -170,7 +170,7 @@ const nextHeld = ({ journal, steps }: State): Step | undefined => {
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  if (isUndone(ending) && Matching.endsBeforeUndoing(state)) return
+  if (isUndone(ending) && Matching.endsBeforeUndoing(state, ending)) return
   const hasUnseen = isUndone(ending) && !state.journal.isUndoing && Unseen.lacksLateOnes(state)
   const marking = state.phase = { _tag: "Marking", ending, hasUnseen }
   if (!isUndone(ending)) return onMarked(state, marking)

@@ -11,14 +11,17 @@
 import * as Format from "../journal/Format.ts"
 import { nameOf, numberOf } from "./Numbering.ts"
 import type { Comparison } from "./Payloads.ts"
+import type { Ending } from "./Phase.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
 /** The body asks for a step. Returns true if that ends the pass. */
 export const endsPass = (state: State, step: Step, { displaced, warning }: Comparison): boolean => {
-  const { hasGaps, hasRecorded, matching, phase, steps } = state
+  const { hasAskedAtRest, hasRecorded, matching, phase, steps } = state
   const { entry, request: { digest, method } } = step
-  if (method === undefined || matching.byPayload.has(method) || (matching.inTurn?.has(method) ?? true)) return false
+  if (method === undefined || matching.isTrial) return false
+  if (matching.byPayload.has(method) || matching.inTurn.has(method)) return false
+  if (phase._tag === "Draining" && phase.outcome._tag === "Again" && phase.outcome.byPayload === method) return true
   if (phase._tag !== "Running" && phase._tag !== "Stopping" && phase._tag !== "Draining") return false
   const hasOtherRecord = entry.digest !== undefined && entry.digest !== digest
   if (hasOtherRecord) state.doubtedMethod ??= method
@@ -26,7 +29,7 @@ export const endsPass = (state: State, step: Step, { displaced, warning }: Compa
   // The actor may have seen the idempotency key of an open record, so no attempt must begin with another payload.
   const hasOtherKey = hasOtherRecord && entry.exit === undefined
   // Without a promise, only new code shifts calls in turn. `Payloads.ts` reports that.
-  const mayBeSwapped = isParallel || (hasGaps && (displaced !== undefined || hasOtherKey))
+  const mayBeSwapped = isParallel || (hasAskedAtRest && (displaced !== undefined || hasOtherKey))
   if (!mayBeSwapped) return false
   if (displaced !== undefined && warning !== undefined && !isParallel && (hasRecorded || steps.isWorking)) {
     state.act({ _tag: "Warn", step, text: tooLate, isLoss: true })
@@ -39,10 +42,13 @@ export const endsPass = (state: State, step: Step, { displaced, warning }: Compa
  * The run is about to be undone. Returns true if the pass ends instead, because the owner of a record may still be in its promise:
  *
  *     `take("cup")` has the record of `take("tea")`, and an interrupt comes. The run would put back the cup, and keep the tea.
+ *
+ * A failure that is not stored yet goes on at once, because the next pass might not come to it.
  */
-export const endsBeforeUndoing = (state: State): boolean => {
+export const endsBeforeUndoing = (state: State, ending: Ending): boolean => {
+  if (ending._tag === "Failure" && !state.journal.isUndoing) return false
   // Steps still work only after `interruptUnsafe`, which must not wait for them.
-  if (!state.hasGaps || state.doubtedMethod === undefined || state.steps.isWorking) return false
+  if (!state.hasAskedAtRest || state.doubtedMethod === undefined || state.steps.isWorking) return false
   state.drain({ _tag: "Again", byPayload: state.doubtedMethod })
   return true
 }
@@ -58,6 +64,10 @@ export const endsBeforeUndoing = (state: State): boolean => {
 export const awaitsCall = ({ cursor, matching }: State): boolean =>
   matching.byPayload.size > 0 && cursor.missing(false)?.digest !== undefined
 
+/** Whether that wait is worth a long time. A result that has overtaken the call may have ended its branch, and a strict pass shows that. */
+export const isPatient = (state: State): boolean =>
+  awaitsCall(state) && (state.cursor.isStrict || !state.cursor.hasOvertaken)
+
 /** A step has no payload, so only a name of its own keeps it apart from that of another branch. */
 export const warnOfSharedName = (state: State, step: Step): void => {
   const { kind, name } = step.request
@@ -68,7 +78,8 @@ export const warnOfSharedName = (state: State, step: Step): void => {
 }
 
 /** A crash must not hide the payload of a call behind a promise. Otherwise another call might get its number, and so its idempotency key. */
-export const isStoredFirst = ({ hasGaps }: State, { request }: Step): boolean => hasGaps && request.method !== undefined
+export const isStoredFirst = ({ hasAskedAtRest }: State, { request }: Step): boolean =>
+  hasAskedAtRest && request.method !== undefined
 
 const tooLate = "has the payload of a record that another call has taken. If promises have swapped their branches, " +
   "dkv sends each call once, but steps may have begun with the wrong result: check them, and move the promise into a step"

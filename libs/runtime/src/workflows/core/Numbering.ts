@@ -35,11 +35,14 @@ export class Numbering {
     return own ?? number
   }
 
-  /** The number of the next record with this digest, or else one that no other payload has. See `Matching.ts`. */
-  byPayload(step: Name, digest: string): number {
-    const own = this.recordsOf(step, digest).pop()
-    if (own !== undefined) return numberOf(own)
-    return this.advance(step, (number) => hasPayload(this.journal.entries.get(keyOf(step, number))))
+  /** The number of the next `known` record with this digest, or else one that no such record has. See `Matching.ts`. */
+  byPayload(step: Name, digest: string, known: ReadonlySet<string>): number {
+    const group = this.recordsOf(step, digest)
+    if (group.length > 0 && known.has(Format.keyOf(group.at(-1)!))) return numberOf(group.pop()!)
+    return this.advance(step, (number) => {
+      const key = keyOf(step, number)
+      return known.has(key) && hasPayload(this.journal.entries.get(key))
+    })
   }
 
   /** The body skips the steps with these numbers, so no other step gets them. */

@@ -40,7 +40,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true
-  state.hasGaps ||= state.isAtRest && parent === undefined && request.wait?.isElapsed !== true
+  state.hasAskedAtRest ||= state.isAtRest && parent === undefined && request.wait?.isElapsed !== true
   if (step.state !== "done") return
   if (isDoubtful(state, step)) return state.drain({ _tag: "Again", isStrict: true })
   const comparison = state.payloads.compare(request, journal.entries.get(key))

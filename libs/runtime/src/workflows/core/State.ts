@@ -55,8 +55,8 @@ export class State {
   isGapOverdue = false
   /** Whether the body has got no result since its last rest. */
   isAtRest = false
-  /** Whether it has once asked for a step while it was at rest. A promise or a lock must then have moved it on. */
-  hasGaps = false
+  /** Only a promise or a lock lets it do that. */
+  hasAskedAtRest = false
   /** That of the first call that has taken a record with another payload, and might find its own (`Matching.ts`). */
   doubtedMethod: string | undefined
   /** Whether it has got a held result after all others. Only a run that stops comes so far. */

@@ -8,8 +8,11 @@
  *
  * These kinds begin again with each change of how the calls of one method find their records (`Matching.ts`):
  *
- *     in turn ── a call has the record of another branch ──► by payload ── lacks a step ──► in turn, for good
+ *     in turn ── a call has the record of another branch ──► by payload ── lacks a step ──► in turn again
+ *
+ * None of this is stored. A run that leaves the memory begins with a usual pass, in turn.
  */
+import type { Journal } from "../journal/Journal.ts"
 import type { Outcome } from "./Phase.ts"
 
 export type Mode = "usual" | "strict" | "lenient"
@@ -18,18 +21,26 @@ export type Mode = "usual" | "strict" | "lenient"
 export interface Matches {
   /** The methods whose calls find their records by their payloads. */
   readonly byPayload: ReadonlySet<string>
-  /** Those that have tried that in vain. Without this, no further method tries it. */
-  readonly inTurn?: ReadonlySet<string>
+  /** Those that have tried that in vain. */
+  readonly inTurn: ReadonlySet<string>
+  /** The keys that the journal had when the pass began. Only those count by payload, because a later call may contain the time. */
+  readonly known: ReadonlySet<string>
+  /** A trial matches as its pass does, and never changes that. */
+  readonly isTrial?: true
 }
 
-export const firstMatches: Required<Matches> = { byPayload: new Set(), inTurn: new Set() }
+export const firstMatches: Matches = { byPayload: new Set(), inTurn: new Set(), known: new Set() }
 
 /** Mutable. */
 export class Strictness {
   mode: Mode = "usual"
-  matching: Required<Matches> = firstMatches
+  private matching: Matches = firstMatches
   /** What would have blocked the pass before the strict one. */
   private reason: string | undefined
+
+  matchesFor({ entries }: Journal): Matches {
+    return this.matching.byPayload.size === 0 ? this.matching : { ...this.matching, known: new Set(entries.keys()) }
+  }
 
   /** Returns false if the next pass is of the same kind. */
   onAgain({ byPayload, isStrict, reason }: Extract<Outcome, { readonly _tag: "Again" }>): boolean {
@@ -56,7 +67,7 @@ export class Strictness {
     const last = lacksStep ? methods.pop() : undefined
     this.matching = last === undefined
       ? firstMatches
-      : { byPayload: new Set(methods), inTurn: new Set(this.matching.inTurn).add(last) }
+      : { ...firstMatches, byPayload: new Set(methods), inTurn: new Set(this.matching.inTurn).add(last) }
     return last === undefined ? found : undefined
   }
 }

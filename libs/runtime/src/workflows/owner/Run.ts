@@ -422,12 +422,11 @@ export class Run {
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
       const { answers, busyAfter, shared, shared: { limiter, pacing }, strictness } = this
-      const { matching, mode } = strictness
-      const kind = { isStrict: mode === "strict", byPayload: matching.byPayload }
+      const kind = { isStrict: strictness.mode === "strict", matching: strictness.matchesFor(loaded.journal) }
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
         { ...kind, answers, busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
-        new State(loaded.journal, this.isInDoubt === true, mode, matching)
+        new State(loaded.journal, this.isInDoubt === true, strictness.mode, kind.matching)
       )
       this.live = { loaded, pass }
       this.hasStrayed ||= topics.includes(strayTopic)

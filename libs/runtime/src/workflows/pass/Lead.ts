@@ -57,9 +57,11 @@ export class Lead {
   }
 
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */
-  isAheadOf({ cursor, steps }: State): boolean {
+  isAheadOf({ cursor, matching, steps }: State): boolean {
     const missing = this.isReordered ? undefined : cursor.missing(false)
-    const isOffCourse = ({ entry, key, state }: Step): boolean => {
+    const isOffCourse = ({ entry, key, request: { method }, state }: Step): boolean => {
+      // Such a call may come out of turn, or from a branch whose promise had not ended in the pass.
+      if (method !== undefined && matching.byPayload.has(method)) return false
       const after = this.asked.get(key)
       if (after === undefined) return state === "new"
       return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)

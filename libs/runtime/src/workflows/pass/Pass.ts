@@ -11,7 +11,7 @@ import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
 import { isUndone } from "../core/Ending.ts"
 import type { Input } from "../core/Input.ts"
-import { awaitsCall } from "../core/Matching.ts"
+import { isPatient } from "../core/Matching.ts"
 import type { Outcome, Waits } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import { type Step, titleOf } from "../core/Step.ts"
@@ -314,7 +314,10 @@ export class Pass {
     // A short timer may move the body on.
     const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
-      if (!this.isQuiet(awaitsCall(state) ? Limits.slowMillis : patienceMillis + timerMillis)) return
+      const isOver = isPatient(state)
+        ? this.isQuiet(Limits.slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(Limits.slowMillis))
+        : this.isQuiet(patienceMillis + timerMillis)
+      if (!isOver) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
     } else if (idle._tag === "InGap") {
       if (idle.gap !== "promise") fibers.resume()

@@ -11,6 +11,7 @@ import type { BodyEnd } from "../core/Phase.ts"
 import { isUnsaved } from "../core/Results.ts"
 import { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
+import { firstMatches } from "../core/Strictness.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Lead } from "./Lead.ts"
@@ -56,8 +57,11 @@ export class Round<A> {
       Context.add(Changes.Current, new Changes.Changes()),
       Context.add(References.MinimumLogLevel, "None")
     )
-    const { byPayload = new Set<string>(), isStrict } = dependencies
-    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", { byPayload })
+    const { isStrict, matching = firstMatches } = dependencies
+    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", {
+      ...matching,
+      isTrial: true
+    })
     this.body = new Body(
       { ...dependencies, context },
       { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }
