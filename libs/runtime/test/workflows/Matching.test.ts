@@ -185,26 +185,22 @@ test("a trial finds a call with the time that its pass has made after matching b
   yield* ends(flows, "failed: no; tea,cup,log,pay,undo pay")
 })
 
-test("late calls behind promises are compensated without a long wait", function*(flows) {
-  const promise = yield* promises
-  for (const [at, first] of [[10, 50, 200], [200, 10, 125], [10, 90, 50]].entries()) {
-    let replays = 0
-    const branches = Effect.suspend(() => {
-      const millis = replays++ === 0 ? first : [90, 50, 10]
-      return atOnce(
-        ...["tea", "jam", "cup"].map((item, at) => inOrder(promise(millis[at]!), compensated(take(item)))),
-        refusal(130)
-      )
+for (const seed of [2, 16]) {
+  test(`late calls behind promises of any length are compensated without a long wait (seed ${seed})`, function*(flows) {
+    const promise = yield* promises
+    let random = seed * 104_729
+    const millis = (): number => 10 + 20 * Math.floor((random = (random * 48_271 + 11) % (2 ** 31 - 1)) / 7 % 9)
+    const body = Effect.suspend(() => {
+      const branches = ["tea", "jam", "cup"].map((item) => inOrder(promise(millis()), compensated(take(item))))
+      return ok(go, Effect.tapError(atOnce(...branches, refusal(130)), () => act("mail", 1000)))
     })
-    yield* flows.deploy(withShelf(Effect.tapError(branches, () => act("mail", 1000))))
-    assert.strictEqual(yield* Effect.timeout(flows.outcome(String(at)), 9000), "failed: no")
-    const { done = [], undone = [] } = Object.groupBy(
-      flows.seen.splice(0),
-      (text) => text === "mail" ? text : text.startsWith("undo") ? "undone" : "done"
-    )
+    yield* Effect.all([flows.deploy(withShelf(body)), flows.suspend(), flows.deploy(withShelf(body)), flows.signal()])
+    assert.strictEqual(yield* Effect.timeout(flows.outcome(), 9000), "failed: no")
+    const undone = flows.seen.filter((text) => text.startsWith("undo"))
+    const done = flows.seen.filter((text) => text !== "mail" && !undone.includes(text))
     assert.sameMembers(undone, done.map((text) => `undo ${text}`))
-  }
-})
+  })
+}
 
 test("one further replay is enough for all actors of a type", function*(flows) {
   const shelves = ["a", "b", "c", "d"]
