@@ -1,7 +1,8 @@
-/** What a restart from a step leaves to the steps before it. */
+/** What a restart leaves to the steps before it, and to the parent of its run. */
+import { assert } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, ends, go, inOrder, ok, program, send, test } from "./Flows.ts"
+import { act, atOnce, Child, child, ends, go, inOrder, interrupt, ok, program, send, test } from "./Flows.ts"
 
 test("a restart keeps the event of an earlier wait, although a dropped step has sent it too", function*(flows) {
   const { deploy, outcome, repair, signal, suspend } = flows
@@ -23,3 +24,13 @@ for (const [where, join] of [["beside", atOnce], ["before", inOrder]] as const) 
     yield* ends(flows, "ok; mail,pack,ship,ship")
   })
 }
+
+test("an interrupted parent ends, although a restart takes back the interrupt of its child", function*(flows) {
+  yield* flows.deploy(program(ok(child), ok(act("pack"), go)))
+  yield* flows.suspend()
+  // The child is blocked, so it cannot act on the interrupt before the restart comes.
+  yield* flows.deploy(program(ok(child), ok(act("wrap"), go)))
+  yield* Effect.all([flows.repair(interrupt), Effect.sleep(5000)])
+  yield* flows.run(Workflows.repair(Child, "one", { action: "restart" }))
+  assert.strictEqual(yield* Effect.timeout(flows.outcome(), 30_000), "interrupted")
+})

@@ -5,18 +5,18 @@
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as Limits from "../../base/Limits.ts"
-import type { Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import { isNamedSleep } from "../core/Cursor.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Rows } from "./Rows.ts"
+import * as Stops from "./Stops.ts"
 import type { Writer } from "./Writer.ts"
 
 const { control } = Format
 
-export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effect<void> => {
-  const { journal } = rows
+export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
+  const { journal, rows, shared: { store: { layout } }, writer } = run
   const { from, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
   const all = journal.inOrder.filter(({ kind }) => kind !== "limit")
   const at = from === undefined ? 0 : all.findIndex((entry) => Format.keyOf(entry) === from)
@@ -103,14 +103,23 @@ export const restart = (layout: Layout, writer: Writer, rows: Rows): Effect.Effe
         })
     })
   }
+  const revisionOf = (name: string): number =>
+    journal.revisions.get(layout.keyed(journal.start!.envelope.address, "deferred", name)) ?? 0
+  const outdated = new Set<string>(
+    payload === undefined
+      ? Object.values(control).filter((name) => revisionOf(name) <= revisionOf(control.restart))
+      : [control.restart]
+  )
+  // A parent that stops waits for the end of this run. It sends its interrupt again when it wakes, so the old one must be gone by then.
+  if (outdated.delete(control.interrupt)) {
+    writer.add({ fill: (changes) => rows.removeEvent(changes, control.interrupt) })
+    for (const parent of Stops.parentsOf(journal)) {
+      writer.add({ fill: (changes) => Stops.wakeParent(run, changes, parent) })
+    }
+  }
   return writer.commit((changes) => {
     drop(all[at])(changes)
-    const askedAt = journal.revisions.get(layout.keyed(journal.start!.envelope.address, "deferred", control.restart))!
-    for (const name of payload === undefined ? Object.values(control) : [control.restart]) {
-      if ((journal.revisions.get(layout.keyed(journal.start!.envelope.address, "deferred", name)) ?? 0) <= askedAt) {
-        rows.removeEvent(changes, name)
-      }
-    }
+    for (const name of outdated) rows.removeEvent(changes, name)
     const labels = journal.head?.labels && { ...journal.head.labels, position: 0 }
     rows.putHead(changes, {
       labels,

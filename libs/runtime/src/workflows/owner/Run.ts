@@ -359,7 +359,7 @@ export class Run {
       if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
       if (events.has(control.restart)) {
         if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)
-        yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(shared.store.layout, writer, rows))
+        yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(loaded))
         return Restarts.isContinued(journal) ? this.keepUnread(journal) : undefined
       }
       if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)

@@ -1,7 +1,7 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
 import { type Inspection, isFinished, type Visit, type Work } from "../execution/History.ts"
 import { changeOf } from "../language/Program.ts"
-import { abandonmentOf, commitMillis, crashes, type Facts, jumps, titleOf } from "./Facts.ts"
+import { abandonmentOf, crashes, type Facts, jumps, titleOf } from "./Facts.ts"
 import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
 import { breach, type Breaches } from "./Rules.ts"
@@ -122,13 +122,6 @@ const mayBeReached = (run: Facts, below: ReadonlyArray<Facts> = []): boolean => 
 function* delay(run: Facts): Breaches {
   const request = run.accepted("interrupt", "kill")[0]
   if (request === undefined || run.has(jumps)) return
-  // A restart takes back the interrupt of a child, if that has not acted on it yet. Source: `repair.md`, "Restart".
-  const takesBack = (other: Facts): boolean =>
-    other !== run &&
-    other.accepted("restart").some(({ begun, ended }) =>
-      ended.order > request.begun.order && begun.millis < request.ended.millis + commitMillis
-    )
-  if (run.family.some(takesBack)) return
   const stoppedMillis = run.final!.stoppedMillis! - run.chronicle.epochMillis
   if (stoppedMillis > request.ended.millis + lateMillis && !run.mayBeLate(request.ended.millis, stoppedMillis)) {
     const seconds = Math.round((stoppedMillis - request.ended.millis) / 1000)
