@@ -155,7 +155,8 @@ test("a method whose payloads contain the time leaves another its records", func
   yield* Effect.all([flows.deploy(order(10, 100)), flows.suspend()])
   yield* Effect.all([flows.deploy(order(100, 10)), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; tea,cup,undo cup,undo tea")
-  assert.isEmpty(flows.logged("payload"))
+  assert.lengthOf(flows.logged("payload"), 1)
+  assert.lengthOf(flows.logged(`"Shelf/one/Count"`), 1)
 })
 
 test("a failure of a promise ends its run at once, although a payload contains the time", function*(flows) {
@@ -185,7 +186,7 @@ test("a trial finds a call with the time that its pass has made after matching b
   yield* ends(flows, "failed: no; tea,cup,log,pay,undo pay")
 })
 
-for (const seed of [2, 16]) {
+for (const seed of [2, 16, 45]) {
   test(`late calls behind promises of any length are compensated without a long wait (seed ${seed})`, function*(flows) {
     const promise = yield* promises
     let random = seed * 104_729
@@ -201,6 +202,61 @@ for (const seed of [2, 16]) {
     assert.sameMembers(undone, done.map((text) => `undo ${text}`))
   })
 }
+
+test("branches with equal messages go on, whichever order the promises of a trial have", function*(flows) {
+  const promise = yield* promises
+  let replays = 0
+  const body = Effect.suspend(() => {
+    const millis = [[10, 40, 70], [70, 40, 10], [40, 10, 70]][replays++ % 3]!
+    const branch = (item: string, at: number) => inOrder(promise(millis[at]!), sendFor(item), act(`wrap ${at}`))
+    return ok(atOnce(...["tea", "tea", "cup"].map(branch)), go)
+  })
+  yield* Effect.all([flows.deploy(withShelf(body)), flows.suspend(), flows.deploy(withShelf(body)), flows.signal()])
+  assert.strictEqual(yield* Effect.timeout(flows.outcome(), 9000), "ok")
+  assert.sameMembers(flows.seen, ["tea", "tea", "cup", "wrap 0", "wrap 1", "wrap 2"])
+  assert.isEmpty(flows.logged("is blocked"))
+})
+
+test("a restart of a finished run leaves each call its record", function*(flows) {
+  const promise = yield* promises
+  const order = (tea: number, cup: number) =>
+    withShelf(
+      Effect.tap(
+        atOnce(
+          ...([[tea, "tea"], [cup, "cup"]] as const).map(([millis, item]) =>
+            Effect.andThen(promise(millis), take(item))
+          )
+        ),
+        act("ship", 100)
+      )
+    )
+  yield* Effect.all([flows.deploy(order(10, 100)), flows.outcome(), flows.deploy(order(100, 10))])
+  yield* flows.repair({ action: "restart", from: "ship/1" })
+  yield* ends(flows, "tea,cup; tea,cup,ship,ship")
+})
+
+const notSent = "may never be sent"
+
+for (const [name, last] of [["goes on", act("ship")], ["ends", Effect.void]] as const) {
+  test(`a payload that new code has changed gets a warning when the run ${name}`, function*(flows) {
+    const send = (item: string) => Effect.orDie(Shelf.send("one").Take({ item, time: 0 }))
+    const first = withShelf(ok(atOnce(send("tea"), send("cup")), act("pack", 100)))
+    yield* Effect.all([flows.deploy(first), flows.outcome()])
+    yield* flows.deploy(withShelf(ok(send("cup"), send("jam"), last === Effect.void ? last : inOrder(last, go))))
+    yield* Effect.all([flows.repair({ action: "restart", from: "pack/1" }), Effect.sleep(5000)])
+    assert.notInclude(flows.seen, "jam")
+    assert.lengthOf(flows.logged(notSent), 1)
+  })
+}
+
+test("calls behind promises get one warning for all actors if their payloads contain the time", function*(flows) {
+  const promise = yield* promises
+  const order = (time: number) =>
+    withShelf(ok(atOnce(...["a", "b"].map((shelf) => inOrder(promise(10), take("tea", shelf, time)))), go))
+  yield* Effect.all([flows.deploy(order(5)), flows.suspend(), flows.deploy(order(6)), flows.signal()])
+  yield* ends(flows, "ok; tea,tea")
+  assert.lengthOf(flows.logged(notSent), 1)
+})
 
 test("one further replay is enough for all actors of a type", function*(flows) {
   const shelves = ["a", "b", "c", "d"]

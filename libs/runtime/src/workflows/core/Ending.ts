@@ -218,6 +218,7 @@ export const onMarked = (state: State, { ending, hasUnseen }: In<"Marking">): vo
 export const onFinalizersEnded = (state: State, { ending }: In<"Undoing">, hasFailed: boolean): void => {
   const reason = state.cursor.mismatch(true)
   if (reason !== undefined) return state.drain({ _tag: "Blocked", reason })
+  state.act(...state.payloads.takeWarnings())
   if (ending._tag !== "Continue" || hasFailed) return state.drain({ _tag: "Finished" })
   state.drain({ _tag: "Continued", restart: { payload: ending.payload, untaken: untaken(state, ending.unread) } })
 }

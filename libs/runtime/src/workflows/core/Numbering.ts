@@ -87,7 +87,7 @@ const hasPayload = (entry: Format.Entry | undefined): boolean => entry?.digest !
 
 const keyOf = ({ kind, name }: Name, number: number): string => Format.keyOf({ kind, name: nameOf(name, number) })
 
-const groupOf = ({ digest, kind, name }: Pick<Format.Entry, "digest" | "kind" | "name">): string =>
+export const groupOf = ({ digest, kind, name }: Pick<Format.Entry, "digest" | "kind" | "name">): string =>
   `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
 
 export const numberOf = ({ name }: Name): number => Number(/#(\d+)$/.exec(name)?.[1] ?? 1)

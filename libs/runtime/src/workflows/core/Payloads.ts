@@ -14,10 +14,13 @@
  *     code:     if (await step("is member")) add(4); else add(5)
  *
  * `add(4)` is never sent. The sign of that is another payload after a step that was added since the record. It is reported alike.
+ *
+ * Any other change of a payload gets a warning. It may be only the time, but it may also hide a lost call.
  */
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import type * as Format from "../journal/Format.ts"
+import type { Action } from "./Action.ts"
 import type { Request, Step } from "./Step.ts"
 
 /** What two passes have done differently with one payload for one target. */
@@ -46,6 +49,8 @@ export interface Comparison {
 export class Payloads {
   /** The first one. A shift is reported also after a replacement, because it repeats a call. */
   suspect: Suspect | undefined
+  /** The first step of each method with another payload than its record, until it is reported. */
+  private readonly changed = new Map<string, Step>()
   private readonly differences = new Map<string, Difference>()
   /** The end of the newest added step that the body has got. An empty result counts too, because a body may branch on it. */
   private addedAt = 0
@@ -55,10 +60,19 @@ export class Payloads {
     if (entry.isAdded === true) this.addedAt = Math.max(this.addedAt, isAdded ? Infinity : entry.endedAt!)
   }
 
+  /** The pass goes beyond its journal, or ends its run. Until then, the owner of a record may still come and end it (`Matching.ts`). */
+  takeWarnings(): ReadonlyArray<Action> {
+    if (this.changed.size === 0 || this.suspect !== undefined) return []
+    const changed = [...this.changed]
+    this.changed.clear()
+    return changed.map(([cause, step]) => ({ _tag: "Warn", step, text: otherPayload, isLoss: false, cause }))
+  }
+
   /** The body asks for a step, whose entry may be `recorded`. */
-  compare(request: Request, recorded: Format.Entry | undefined): Comparison {
-    const { digest } = request
+  compare(step: Step, recorded: Format.Entry | undefined): Comparison {
+    const { request, request: { digest, kind, method = kind } } = step
     if (digest === undefined || (recorded !== undefined && (recorded.digest ?? digest) === digest)) return same
+    if (recorded !== undefined && !this.changed.has(method)) this.changed.set(method, step)
     const displaced = this.displacedOf(request, recorded)
     // Two steps that have both ended alike may change places.
     const isShifted = displaced !== undefined &&
@@ -98,6 +112,9 @@ const warnings: Readonly<Record<"shifted" | "replaced", string>> = {
   replaced: "follows an added step, and has another payload than its record. " +
     "The new payload is not sent, and the body gets the recorded result. If that step has caused the change, guard it with since()"
 }
+
+const otherPayload = "has another payload than its record, so this one may never be sent. " +
+  "If new code has changed it, guard that with since(). If it contains the time or chance, take those from a step"
 
 /** Undefined for a payload that has no JSON. Equal digests of different payloads only hide a shift. */
 export const digestOf = (payload: unknown): string | undefined => {

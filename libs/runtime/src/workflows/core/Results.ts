@@ -41,6 +41,7 @@ export const onCommitted = (state: State, step: Step): void => {
   state.journal.entries.set(step.key, step.entry)
   state.timersInRow = 0
   state.hasRecorded ||= !step.isAdded
+  if (!step.isAdded) state.act(...state.payloads.takeWarnings())
   offer(state, step)
 }
 

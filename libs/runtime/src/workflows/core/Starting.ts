@@ -43,7 +43,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   state.hasAskedAtRest ||= state.isAtRest && parent === undefined && request.wait?.isElapsed !== true
   if (step.state !== "done") return
   if (isDoubtful(state, step)) return state.drain({ _tag: "Again", isStrict: true })
-  const comparison = state.payloads.compare(request, journal.entries.get(key))
+  const comparison = state.payloads.compare(step, journal.entries.get(key))
   if (Matching.endsPass(state, step, comparison)) return
   if (comparison.warning !== undefined) state.act({ _tag: "Warn", step, text: comparison.warning, isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)

@@ -153,8 +153,8 @@ export class State {
     return { entries: waiting.map(({ entry }) => entry), isInDoubt, wakeAt: wakeAt < Infinity ? wakeAt : undefined }
   }
 
-  act(action: Action): void {
-    this.actions.push(action)
+  act(...actions: ReadonlyArray<Action>): void {
+    this.actions.push(...actions)
   }
 
   /** Stores an entry before any further work begins. */

@@ -30,7 +30,6 @@ export const fold = (
     const isPlain = exit?._tag === "Success" && exit.value !== undefined
     const others = {
       ...rest,
-      digest: undefined,
       kind: kind === "step" ? undefined : kind,
       position: position === at + 1 ? undefined : position ?? null,
       exit: isPlain ? undefined : exit ?? null,

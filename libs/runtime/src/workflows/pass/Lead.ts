@@ -5,6 +5,7 @@
  *     In `all(cancel, lock(pay))`, `cancel` has failed. The replay has not asked for `pay`, because another run has the lock.
  */
 import { isRequired } from "../core/Cursor.ts"
+import { isByPayload } from "../core/Matching.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
@@ -57,11 +58,13 @@ export class Lead {
   }
 
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */
-  isAheadOf({ cursor, matching, steps }: State): boolean {
+  isAheadOf(replay: State): boolean {
+    const { cursor, steps } = replay
     const missing = this.isReordered ? undefined : cursor.missing(false)
-    const isOffCourse = ({ entry, key, request: { method }, state }: Step): boolean => {
+    const isOffCourse = (step: Step): boolean => {
+      const { entry, key, state } = step
       // Such a call may come out of turn, or from a branch whose promise had not ended in the pass.
-      if (method !== undefined && matching.byPayload.has(method)) return false
+      if (isByPayload(replay, step)) return false
       const after = this.asked.get(key)
       if (after === undefined) return state === "new"
       return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)

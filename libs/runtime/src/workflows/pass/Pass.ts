@@ -296,7 +296,7 @@ export class Pass {
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`
         const cause = `${dependencies.definition.workflow._tag} ${
-          action.step.request.name.replace(/#\d+$|(?<=^timer of ).*/, "")
+          action.cause ?? action.step.request.name.replace(/#\d+$|(?<=^timer of ).*/, "")
         }`
         return void Effect.runForkWith(dependencies.context)(
           action.isLoss ? Effect.logError(text) : Warnings.warn(cause, text)

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util"
 import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Trail } from "../body/Trail.ts"
+import { isByPayload } from "../core/Matching.ts"
 import { mayNeedCompensation, type Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
@@ -121,21 +122,29 @@ const courseOf = (
   counts: Counts,
   usual?: Course
 ): Effect.Effect<Course | undefined> =>
-  replay(subject, (round) => () => {
+  replay(subject, (round) => {
     const { body, state: { cursor, steps } } = round
-    const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
-    if (due !== undefined) {
-      steps.move(due, "done")
-      return void body.compensate(due, counts.get(due.key)!)
+    /** A call without a record may come from a branch whose promise ends in time in only one of the replays. */
+    const byChance = new Set<string>()
+    const isOfCourse = (key: string): boolean => isNoTimer(key) && !byChance.has(key)
+    return () => {
+      for (const step of steps.in.new) {
+        if (isByPayload(round.state, step) && !subject.journal.entries.has(step.key)) byChance.add(step.key)
+      }
+      const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
+      if (due !== undefined) {
+        steps.move(due, "done")
+        return void body.compensate(due, counts.get(due.key)!)
+      }
+      const end = round.blocked ?? round.end?._tag
+      const hasEnded = end !== undefined ||
+        steps.in.new.values().some(({ key }) => isOfCourse(key) && usual?.asked.has(key) === false)
+      if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
+        return undefined
+      }
+      const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
+      return { asked: new Set(cursor.taken.values().filter(isOfCourse)), others, end }
     }
-    const end = round.blocked ?? round.end?._tag
-    const hasEnded = end !== undefined ||
-      steps.in.new.values().some(({ key }) => isNoTimer(key) && usual?.asked.has(key) === false)
-    if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
-      return undefined
-    }
-    const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
-    return { asked: new Set(cursor.taken.values().filter(isNoTimer)), others, end }
   })
 
 /** A gap may have a timeout. */
