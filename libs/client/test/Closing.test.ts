@@ -1,4 +1,5 @@
 /** A caller can tell a closed client from an outage. */
+import { Client, Lock } from "@dkv/client"
 import { connect } from "@dkv/fixtures/Clients"
 import { inVirtualTime, start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
@@ -20,4 +21,16 @@ it.effect("reads, renewals and watches fail with the detail Closed, during the c
     for (const error of [...yield* Fiber.join(waiting), ...yield* failures]) {
       assert.include(error, { reason: "Unavailable", detail: "Closed" })
     }
+  })))
+
+it.effect("a wait for a lock fails with the detail Closed, and a holder learns that its lock is lost", () =>
+  inVirtualTime(Effect.gen(function*() {
+    yield* (yield* start("a")).ready
+    const { client, close } = yield* connect({ endpoints: ["a"] })
+    const lock = Effect.provideService(Lock.make("job"), Client.Client, client)
+    const lost = yield* Effect.forkChild(Effect.flip((yield* lock).lost))
+    const waiting = yield* Effect.forkChild(Effect.flip(lock))
+    yield* Effect.delay(close, 1000)
+    assert.include(yield* Effect.timeout(Fiber.join(waiting), 60_000), { reason: "Unavailable", detail: "Closed" })
+    assert.include((yield* Fiber.join(lost)).message, "closed")
   })))

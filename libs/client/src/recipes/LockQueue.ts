@@ -71,7 +71,7 @@ const lostKey = (key: string) => new Lease.LeaseLost({ message: `the key ${key} 
 
 /** Whether to try again until the lease ends. */
 const isTemporary = (error: ClientError | Lease.LeaseLost): boolean =>
-  error instanceof ClientError &&
+  error instanceof ClientError && error.detail !== "Closed" &&
   (error.reason === "Unavailable" || error.reason === "Unknown" || error.reason === "Busy")
 
 /** Repeats an effect while the cluster is unavailable. */
