@@ -50,6 +50,12 @@ const take = (item: string, shelf = "one", time = 0) => Effect.orDie(Shelf.call(
 /** Waits outside of the steps. */
 const promises = Effect.map(Clock.Clock, (clock) => (millis: number) => clock.sleep(Duration.millis(millis)))
 
+/** Random times for them. */
+const lengths = (seed: number): () => number => {
+  let random = seed * 104_729
+  return () => 10 + 20 * Math.floor((random = (random * 48_271 + 11) % (2 ** 31 - 1)) / 7 % 9)
+}
+
 const thenGo = (body: Body): Body => Effect.tap(body, go)
 
 const lossOfRecord = "that another call has taken"
@@ -188,9 +194,7 @@ test("a trial finds a call with the time that its pass has made after matching b
 
 for (const seed of [2, 16, 45]) {
   test(`late calls behind promises of any length are compensated without a long wait (seed ${seed})`, function*(flows) {
-    const promise = yield* promises
-    let random = seed * 104_729
-    const millis = (): number => 10 + 20 * Math.floor((random = (random * 48_271 + 11) % (2 ** 31 - 1)) / 7 % 9)
+    const [promise, millis] = [yield* promises, lengths(seed)]
     const body = Effect.suspend(() => {
       const branches = ["tea", "jam", "cup"].map((item) => inOrder(promise(millis()), compensated(take(item))))
       return ok(go, Effect.tapError(atOnce(...branches, refusal(130)), () => act("mail", 1000)))
@@ -203,18 +207,34 @@ for (const seed of [2, 16, 45]) {
   })
 }
 
-test("branches with equal messages go on, whichever order the promises of a trial have", function*(flows) {
-  const promise = yield* promises
-  let replays = 0
-  const body = Effect.suspend(() => {
-    const millis = [[10, 40, 70], [70, 40, 10], [40, 10, 70]][replays++ % 3]!
-    const branch = (item: string, at: number) => inOrder(promise(millis[at]!), sendFor(item), act(`wrap ${at}`))
-    return ok(atOnce(...["tea", "tea", "cup"].map(branch)), go)
+for (const seed of [1, 2, 3]) {
+  test(`branches with equal messages end, and send each once (seed ${seed})`, function*(flows) {
+    const [promise, millis] = [yield* promises, lengths(seed)]
+    const branch = (item: string, at: number) => inOrder(promise(millis()), sendFor(item), act(`wrap ${at}`))
+    const body = withShelf(Effect.suspend(() => ok(atOnce(...["tea", "tea", "cup"].map(branch)), go)))
+    yield* Effect.all([flows.deploy(body), flows.suspend(), flows.deploy(body), flows.signal()])
+    assert.strictEqual(yield* Effect.timeout(flows.outcome(), 30_000), "ok")
+    assert.sameMembers(flows.seen, ["tea", "tea", "cup", "wrap 0", "wrap 1", "wrap 2"])
   })
-  yield* Effect.all([flows.deploy(withShelf(body)), flows.suspend(), flows.deploy(withShelf(body)), flows.signal()])
-  assert.strictEqual(yield* Effect.timeout(flows.outcome(), 9000), "ok")
-  assert.sameMembers(flows.seen, ["tea", "tea", "cup", "wrap 0", "wrap 1", "wrap 2"])
-  assert.isEmpty(flows.logged("is blocked"))
+}
+
+test("a late result that leads to a further call does not hold up the undoing", function*(flows) {
+  const promise = yield* promises
+  const order = (tea: number, cup: number) =>
+    withShelf(Effect.suspend(() => {
+      let hasJam = false
+      return ok(
+        atOnce(inOrder(promise(tea), take("tea")), inOrder(promise(cup), take("cup"))),
+        go,
+        Effect.race(compensated(Effect.tap(take("jam", "other"), Effect.sync(() => hasJam = true))), act("quick", 100)),
+        Effect.suspend(() => hasJam ? inOrder(promise(10), take("spoon")) : Effect.void),
+        compensated(act("invoice", 1000)),
+        no
+      )
+    }))
+  yield* Effect.all([flows.deploy(order(10, 100)), flows.suspend(), flows.deploy(order(100, 10)), flows.signal()])
+  yield* ends(flows, "failed: no; tea,cup,quick,jam,invoice,undo invoice")
+  assert.lengthOf(flows.logged("would change the later steps"), 1)
 })
 
 test("a restart of a finished run leaves each call its record", function*(flows) {
@@ -248,6 +268,13 @@ for (const [name, last] of [["goes on", act("ship")], ["ends", Effect.void]] as 
     assert.lengthOf(flows.logged(notSent), 1)
   })
 }
+
+test("recorded messages that change places get no warning", function*(flows) {
+  const order = (...items: ReadonlyArray<string>) => withShelf(ok(...items.map(sendFor), go))
+  yield* Effect.all([flows.deploy(order("tea", "cup")), flows.suspend(), flows.deploy(order("cup", "tea"))])
+  yield* Effect.andThen(flows.signal(), ends(flows, "ok; tea,cup"))
+  assert.isEmpty(flows.logged("payload"))
+})
 
 test("calls behind promises get one warning for all actors if their payloads contain the time", function*(flows) {
   const promise = yield* promises

@@ -45,15 +45,8 @@ export type Action =
   | { readonly _tag: "Compensate"; readonly step: Step }
   /** Ends the body, and runs its finalizers. The answer is `FinalizersEnded`. */
   | { readonly _tag: "Finalize"; readonly ending: Ending }
-  | {
-    readonly _tag: "Warn"
-    readonly step: Step
-    readonly text: string
-    /** The work may have taken effect, and is not undone. Each run logs that. */
-    readonly isLoss: boolean
-    /** Other warnings with one cause are logged once a minute. By default, it is the name of the step. */
-    readonly cause?: string
-  }
+  /** `isLoss`: the work may have taken effect, and is not undone. */
+  | { readonly _tag: "Warn"; readonly step: Step; readonly text: string; readonly isLoss: boolean }
   | { readonly _tag: "Idle"; readonly idle: Idle }
   | { readonly _tag: "End"; readonly outcome: Outcome }
 

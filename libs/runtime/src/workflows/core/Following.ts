@@ -42,9 +42,7 @@ const deliverNext = (state: State): boolean => {
   // Compensations have no trial, and the order of their steps decides nothing that has not been done.
   const mayReorder = isUndoing || state.trial?.finding?.isReordered === true
   const isDue = mayReorder || cursor.isNext(first.entry, isUndoing)
-  const step = isDue
-    ? first
-    : Matching.swappedTwin(state) ?? (state.isHoldingBack ? undefined : steps.ready.find(Results.isUnsaved))
+  const step = isDue ? first : state.isHoldingBack ? undefined : steps.ready.find(Results.isUnsaved)
   // A timeout must not overtake a result that a replay would have at once.
   if (step === undefined || (Results.isUnsaved(step) && steps.in.storing.size > 0)) return false
   if (!Results.isUnsaved(step)) cancelTrial(state)

@@ -8,9 +8,8 @@
  * If `take("cup")` comes first, it is lost, and `take("tea")` is repeated. So the pass ends before that. In the next one, each call of this
  * method takes only a record with its own payload. If that pass lacks a step, the payloads have changed after all, and the order counts.
  */
-import { isDeepStrictEqual } from "node:util"
 import * as Format from "../journal/Format.ts"
-import { groupOf, nameOf, numberOf } from "./Numbering.ts"
+import { nameOf, numberOf } from "./Numbering.ts"
 import type { Comparison } from "./Payloads.ts"
 import type { Ending } from "./Phase.ts"
 import type { State } from "./State.ts"
@@ -71,26 +70,6 @@ export const isPatient = (state: State): boolean =>
 
 export const isByPayload = ({ matching }: State, { request: { method } }: Step): boolean =>
   method !== undefined && matching.byPayload.has(method)
-
-/**
- * A call whose result may come early, because the body has got the same result for the same payload. Their branches may have swapped them:
- *
- *     journal:  add(1), step "a", add(1), step "b"
- *     code:     all(audit().then(add(1), step "a"), audit().then(add(1), step "b"))
- *
- * The second branch comes first, so the first one waits behind its own step "a". A trial cannot show that if its promises end in turn.
- */
-export const swappedTwin = ({ cursor, hasAskedAtRest, journal, steps, trial }: State): Step | undefined => {
-  const finding = trial?.finding
-  if (!hasAskedAtRest || finding === undefined || finding.mismatch !== undefined || finding.added.size > 0) return
-  const got = journal.entries.values().filter((entry) =>
-    entry.digest !== undefined && cursor.taken.has(Format.keyOf(entry)) && !steps.open.has(Format.keyOf(entry))
-  )
-  const groups = Map.groupBy(got, groupOf)
-  return steps.ready.find(({ entry, isAwaited }) =>
-    isAwaited && groups.get(groupOf(entry))?.some(({ exit }) => isDeepStrictEqual(exit, entry.exit))
-  )
-}
 
 /** A step has no payload, so only a name of its own keeps it apart from that of another branch. */
 export const warnOfSharedName = (state: State, step: Step): void => {

@@ -87,6 +87,7 @@ const hasPayload = (entry: Format.Entry | undefined): boolean => entry?.digest !
 
 const keyOf = ({ kind, name }: Name, number: number): string => Format.keyOf({ kind, name: nameOf(name, number) })
 
+/** The same for all steps with one target and one payload. */
 export const groupOf = ({ digest, kind, name }: Pick<Format.Entry, "digest" | "kind" | "name">): string =>
   `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
 

@@ -21,7 +21,8 @@ import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import type * as Format from "../journal/Format.ts"
 import type { Action } from "./Action.ts"
-import type { Request, Step } from "./Step.ts"
+import { groupOf } from "./Numbering.ts"
+import { familyOf, type Request, type Step } from "./Step.ts"
 
 /** What two passes have done differently with one payload for one target. */
 interface Difference {
@@ -49,8 +50,8 @@ export interface Comparison {
 export class Payloads {
   /** The first one. A shift is reported also after a replacement, because it repeats a call. */
   suspect: Suspect | undefined
-  /** The first step of each method with another payload than its record, until it is reported. */
-  private readonly changed = new Map<string, Step>()
+  /** The steps with another payload than their records, since the last `takeWarnings`. */
+  private readonly changed: Array<Step> = []
   private readonly differences = new Map<string, Difference>()
   /** The end of the newest added step that the body has got. An empty result counts too, because a body may branch on it. */
   private addedAt = 0
@@ -60,19 +61,26 @@ export class Payloads {
     if (entry.isAdded === true) this.addedAt = Math.max(this.addedAt, isAdded ? Infinity : entry.endedAt!)
   }
 
-  /** The pass goes beyond its journal, or ends its run. Until then, the owner of a record may still come and end it (`Matching.ts`). */
+  /**
+   * One warning for each family of steps with a payload that no record has. It is called when the pass stores a result or ends its run.
+   * Before that, a swap may be only half done.
+   */
   takeWarnings(): ReadonlyArray<Action> {
-    if (this.changed.size === 0 || this.suspect !== undefined) return []
-    const changed = [...this.changed]
-    this.changed.clear()
-    return changed.map(([cause, step]) => ({ _tag: "Warn", step, text: otherPayload, isLoss: false, cause }))
+    if (this.changed.length === 0) return []
+    const unsent = this.changed.splice(0).filter(({ request }) =>
+      request !== this.suspect?.step && this.differenceOf(request).moves > 0
+    )
+    return Array.from(
+      Map.groupBy(unsent, familyOf).values(),
+      ([step]) => ({ _tag: "Warn", step: step!, text: otherPayload, isLoss: false })
+    )
   }
 
   /** The body asks for a step, whose entry may be `recorded`. */
   compare(step: Step, recorded: Format.Entry | undefined): Comparison {
-    const { request, request: { digest, kind, method = kind } } = step
+    const { request, request: { digest } } = step
     if (digest === undefined || (recorded !== undefined && (recorded.digest ?? digest) === digest)) return same
-    if (recorded !== undefined && !this.changed.has(method)) this.changed.set(method, step)
+    if (recorded !== undefined) this.changed.push(step)
     const displaced = this.displacedOf(request, recorded)
     // Two steps that have both ended alike may change places.
     const isShifted = displaced !== undefined &&
@@ -83,19 +91,19 @@ export class Payloads {
     return { displaced, warning: warnings[this.suspect.sign] }
   }
 
-  private displacedOf({ digest, kind, name }: Request, recorded: Format.Entry | undefined): Format.Entry | undefined {
-    const target = `${kind} "${name.replace(/#\d+$/, "")}"`
-    const original = this.differences.get(`${digest} ${target}`)?.displaced.shift()
+  private displacedOf(request: Request, recorded: Format.Entry | undefined): Format.Entry | undefined {
+    const original = this.differences.get(groupOf(request))?.displaced.shift()
     if (recorded !== undefined) {
-      if (original === undefined) this.differenceOf(`${digest} ${target}`).moves++
-      const difference = this.differenceOf(`${recorded.digest} ${target}`)
+      if (original === undefined) this.differenceOf(request).moves++
+      const difference = this.differenceOf(recorded)
       if (difference.moves > 0) difference.moves--
       else difference.displaced.push(recorded)
     }
     return original
   }
 
-  private differenceOf(key: string): Difference {
+  private differenceOf(step: Request | Format.Entry): Difference {
+    const key = groupOf(step)
     if (!this.differences.has(key)) this.differences.set(key, { displaced: [], moves: 0 })
     return this.differences.get(key)!
   }

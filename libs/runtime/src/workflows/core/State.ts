@@ -55,7 +55,7 @@ export class State {
   isGapOverdue = false
   /** Whether the body has got no result since its last rest. */
   isAtRest = false
-  /** Only a promise or a lock lets it do that. */
+  /** Whether it has asked for a step without a result since its last rest. Only a promise or a lock lets it do that. */
   hasAskedAtRest = false
   /** That of the first call that has taken a record with another payload, and might find its own (`Matching.ts`). */
   doubtedMethod: string | undefined

@@ -141,3 +141,7 @@ export class Step {
     return awaited.length === 0 || awaited.some(({ isWorking }) => isWorking)
   }
 }
+
+/** Steps of one family share a warning. It is the name without a number, the length of a timer, or the id of a receiver. */
+export const familyOf = ({ request: { digest, name } }: Step): string =>
+  name.replace(digest === undefined ? /#\d+$|(?<=^timer of ).*/ : /#\d+$|(?<=\/).*\//g, "")

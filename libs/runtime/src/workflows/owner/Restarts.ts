@@ -111,6 +111,7 @@ export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
       : [control.restart]
   )
   // A parent that stops waits for the end of this run. It sends its interrupt again when it wakes, so the old one must be gone by then.
+  // It also wakes if there is none, because an earlier owner may have removed that and crashed.
   if (outdated.delete(control.interrupt)) {
     writer.add({ fill: (changes) => rows.removeEvent(changes, control.interrupt) })
     for (const parent of Stops.parentsOf(journal)) {

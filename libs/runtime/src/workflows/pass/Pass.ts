@@ -14,7 +14,7 @@ import type { Input } from "../core/Input.ts"
 import { isPatient } from "../core/Matching.ts"
 import type { Outcome, Waits } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
-import { type Step, titleOf } from "../core/Step.ts"
+import { familyOf, type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as OpenSteps from "../journal/OpenSteps.ts"
@@ -295,9 +295,7 @@ export class Pass {
         return body.finalize(action.ending)
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`
-        const cause = `${dependencies.definition.workflow._tag} ${
-          action.cause ?? action.step.request.name.replace(/#\d+$|(?<=^timer of ).*/, "")
-        }`
+        const cause = `${dependencies.definition.workflow._tag} ${familyOf(action.step)}`
         return void Effect.runForkWith(dependencies.context)(
           action.isLoss ? Effect.logError(text) : Warnings.warn(cause, text)
         )

@@ -124,9 +124,9 @@ const courseOf = (
 ): Effect.Effect<Course | undefined> =>
   replay(subject, (round) => {
     const { body, state: { cursor, steps } } = round
-    /** A call without a record may come from a branch whose promise ends in time in only one of the replays. */
+    /** Calls without records. Their branches may pass their promises before the end in one replay, and not in another. */
     const byChance = new Set<string>()
-    const isOfCourse = (key: string): boolean => isNoTimer(key) && !byChance.has(key)
+    const isCompared = (key: string): boolean => isNoTimer(key) && !byChance.has(key)
     return () => {
       for (const step of steps.in.new) {
         if (isByPayload(round.state, step) && !subject.journal.entries.has(step.key)) byChance.add(step.key)
@@ -138,12 +138,15 @@ const courseOf = (
       }
       const end = round.blocked ?? round.end?._tag
       const hasEnded = end !== undefined ||
-        steps.in.new.values().some(({ key }) => isOfCourse(key) && usual?.asked.has(key) === false)
+        steps.in.new.values().some(({ key }) => isCompared(key) && usual?.asked.has(key) === false)
+      const { results } = body
       if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
-        return undefined
+        const mayMove = body.results > results || body.gaps.isOpen || body.timers + body.reads > 0
+        // Otherwise such a call holds up the way to a recorded step, and so has changed the course.
+        if (mayMove || usual === undefined || byChance.size === 0) return undefined
       }
       const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
-      return { asked: new Set(cursor.taken.values().filter(isOfCourse)), others, end }
+      return { asked: new Set(cursor.taken.values().filter(isCompared)), others, end }
     }
   })
 
