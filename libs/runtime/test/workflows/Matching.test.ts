@@ -207,7 +207,7 @@ for (const seed of [2, 16, 45]) {
   })
 }
 
-for (const seed of [1, 2, 3]) {
+for (const seed of [1, 49, 57]) {
   test(`branches with equal messages end, and send each once (seed ${seed})`, function*(flows) {
     const [promise, millis] = [yield* promises, lengths(seed)]
     const branch = (item: string, at: number) => inOrder(promise(millis()), sendFor(item), act(`wrap ${at}`))

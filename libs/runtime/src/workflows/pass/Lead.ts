@@ -6,6 +6,7 @@
  */
 import { isRequired } from "../core/Cursor.ts"
 import { isByPayload } from "../core/Matching.ts"
+import { groupOf } from "../core/Numbering.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
@@ -69,6 +70,20 @@ export class Lead {
       if (after === undefined) return state === "new"
       return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)
     }
-    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse)
+    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse) && !hasSwapped(replay)
   }
+}
+
+/**
+ * Whether a branch is past a call whose result another one still awaits. Both may then wait for each other:
+ *
+ *     journal:  add(1), step "a", add(1), step "b"
+ *     replay:   the branch of "b" has got the first `add(1)`. The branch of "a" waits for the second one, which comes after "a".
+ */
+const hasSwapped = ({ cursor, journal, steps }: State): boolean => {
+  if (steps.ready.length < 2) return false
+  const got = cursor.taken.values().filter((key) => !steps.open.has(key)).map((key) => journal.entries.get(key))
+  const groups = new Set(got.flatMap((entry) => entry?.digest === undefined ? [] : [groupOf(entry)]))
+  const call = steps.ready.find(({ request }) => groups.has(groupOf(request)))
+  return call !== undefined && steps.ready.some((step) => step !== call && Format.hasFollowed(step.entry, call.entry))
 }
