@@ -3,3 +3,5 @@ import { it } from "@effect/vitest"
 import { expectNoFailure } from "./Seeds.ts"
 
 it.live.each([1, 2])("the programs of seed %i break no rule", expectNoFailure)
+
+it.live("a step that is renamed between two attempts keeps its id in a stream", () => expectNoFailure(106_020))

@@ -6,7 +6,7 @@ import type { Rule } from "../journal/Rules.ts"
 export interface Request {
   readonly kind: Format.Kind
   readonly name: string
-  /** Its idempotency key comes from this name, because a crash may have hidden an attempt under it. */
+  /** Its idempotency key and its id in streams come from this name, because a crash may have hidden an attempt under it. */
   readonly firstName?: string | undefined
   /** That of the payload of a call or a message. See `Payloads.ts`. */
   readonly digest?: string | undefined
