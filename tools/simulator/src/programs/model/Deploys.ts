@@ -47,6 +47,7 @@ const hasFailedCheck = (run: Facts): boolean =>
     op.kind === "branch" && op.test.change === "added" && pass.ended?.isOk === false &&
     !pass.visits.some((visit) =>
       visit.begun.order > begun.order && isRecorded(run, visit) && isLeaf(visit.op) &&
+      changeOf(visit.op) !== "renamed" &&
       !isInParallel(visit) && hasOvertaken(run, visit)
     )
   )
