@@ -367,6 +367,9 @@ export const briefMillis = 60_000
 /** The passes in a row that a body may end to let a trial have its locks. A further such trial hangs. */
 export const loneTrialsMax = 100
 
+/** The pairs of replays that may show that a late result leaves the course of a body with promises as it is. */
+export const coursePairsMax = 4
+
 /** A run that may await work outside of its steps gets wake-ups for this time after its last result. No timer of Node is longer. */
 export const outsideWorkMillisMax = 25 * 86_400_000
 

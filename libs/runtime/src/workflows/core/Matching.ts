@@ -68,9 +68,6 @@ export const awaitsCall = ({ cursor, matching }: State): boolean =>
 export const isPatient = (state: State): boolean =>
   awaitsCall(state) && (state.cursor.isStrict || !state.cursor.hasOvertaken)
 
-export const isByPayload = ({ matching }: State, { request: { method } }: Step): boolean =>
-  method !== undefined && matching.byPayload.has(method)
-
 /** A step has no payload, so only a name of its own keeps it apart from that of another branch. */
 export const warnOfSharedName = (state: State, step: Step): void => {
   const { kind, name } = step.request

@@ -5,7 +5,6 @@
  *     In `all(cancel, lock(pay))`, `cancel` has failed. The replay has not asked for `pay`, because another run has the lock.
  */
 import { isRequired } from "../core/Cursor.ts"
-import { isByPayload } from "../core/Matching.ts"
 import { groupOf } from "../core/Numbering.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
@@ -60,30 +59,34 @@ export class Lead {
 
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */
   isAheadOf(replay: State): boolean {
-    const { cursor, steps } = replay
+    const { cursor, matching, steps } = replay
     const missing = this.isReordered ? undefined : cursor.missing(false)
-    const isOffCourse = (step: Step): boolean => {
-      const { entry, key, state } = step
+    const isOffCourse = ({ entry, key, request: { method }, state }: Step): boolean => {
       // Such a call may come out of turn, or from a branch whose promise had not ended in the pass.
-      if (isByPayload(replay, step)) return false
+      if (method !== undefined && matching.byPayload.has(method)) return false
       const after = this.asked.get(key)
       if (after === undefined) return state === "new"
       return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)
     }
-    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse) && !hasSwapped(replay)
+    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse) && !this.hasSwapped(replay)
   }
-}
 
-/**
- * Whether a branch is past a call whose result another one still awaits. Both may then wait for each other:
- *
- *     journal:  add(1), step "a", add(1), step "b"
- *     replay:   the branch of "b" has got the first `add(1)`. The branch of "a" waits for the second one, which comes after "a".
- */
-const hasSwapped = ({ cursor, journal, steps }: State): boolean => {
-  if (steps.ready.length < 2) return false
-  const got = cursor.taken.values().filter((key) => !steps.open.has(key)).map((key) => journal.entries.get(key))
-  const groups = new Set(got.flatMap((entry) => entry?.digest === undefined ? [] : [groupOf(entry)]))
-  const call = steps.ready.find(({ request }) => groups.has(groupOf(request)))
-  return call !== undefined && steps.ready.some((step) => step !== call && Format.hasFollowed(step.entry, call.entry))
+  /**
+   * Whether the replay has given the record of a call to another branch with the same payload:
+   *
+   *     journal:  add(1), step "a", add(1), step "b"
+   *     replay:   the branch of "b" has got the first `add(1)`. The branch of "a" waits for the second one, which comes after "a".
+   *
+   * It then awaits such a call, and is already past that, or at a recorded step that the body has not come to.
+   */
+  private hasSwapped({ cursor, journal, steps }: State): boolean {
+    const calls = [...steps.ready, ...steps.in.new].filter(({ request }) => request.method !== undefined)
+    if (calls.length === 0) return false
+    const got = cursor.taken.values().filter((key) => !steps.open.has(key) && journal.entries.has(key))
+    const groups = new Set(got.map((key) => groupOf(journal.entries.get(key)!)))
+    const call = calls.find(({ request }) => groups.has(groupOf(request)))
+    if (call === undefined) return false
+    return steps.ready.some((step) => step !== call && Format.hasFollowed(step.entry, call.entry)) ||
+      cursor.taken.values().some((key) => !this.asked.has(key) && journal.entries.has(key))
+  }
 }

@@ -5,7 +5,6 @@ import { isDeepStrictEqual } from "node:util"
 import * as Limits from "../../base/Limits.ts"
 import type { Body, Dependencies } from "../body/Body.ts"
 import type { Trail } from "../body/Trail.ts"
-import { isByPayload } from "../core/Matching.ts"
 import { mayNeedCompensation, type Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
@@ -31,7 +30,7 @@ interface Subject {
  */
 export const compensations = Effect.fnUntraced(function*(
   dependencies: Dependencies,
-  { state: { journal }, style }: Body,
+  { state: { journal, matching }, style }: Body,
   candidates: ReadonlyArray<Step>,
   lead: Lead
 ): Effect.fn.Return<Counts> {
@@ -40,10 +39,17 @@ export const compensations = Effect.fnUntraced(function*(
   const found = yield* count(subject, style === "async" ? [] : candidates)
   if (found.size === 0) return found
   const usual = yield* courseOf(subject, new Map())
-  const fit = (counts: Counts): Effect.Effect<boolean> =>
-    usual === undefined
-      ? Effect.succeed(false)
-      : Effect.map(courseOf(subject, counts, usual), (course) => isDeepStrictEqual(course, usual))
+  // A branch may pass its promise before the end in only one of two replays. A result that changes the course does so in each pair.
+  const pairs = matching.byPayload.size > 0 ? Limits.coursePairsMax : 1
+  const fit = Effect.fnUntraced(function*(counts: Counts) {
+    for (let pair = 0; pair < pairs; pair++) {
+      const without = pair === 0 ? usual : yield* courseOf(subject, new Map())
+      const course = without && (yield* courseOf(subject, counts, without))
+      if (course === undefined) break
+      if (isDeepStrictEqual(course, without)) return true
+    }
+    return false
+  })
   if (yield* fit(found)) return found
   const kept = new Map<string, number>()
   for (const [key, count] of found) {
@@ -122,32 +128,21 @@ const courseOf = (
   counts: Counts,
   usual?: Course
 ): Effect.Effect<Course | undefined> =>
-  replay(subject, (round) => {
+  replay(subject, (round) => () => {
     const { body, state: { cursor, steps } } = round
-    /** Calls without records. Their branches may pass their promises before the end in one replay, and not in another. */
-    const byChance = new Set<string>()
-    const isCompared = (key: string): boolean => isNoTimer(key) && !byChance.has(key)
-    return () => {
-      for (const step of steps.in.new) {
-        if (isByPayload(round.state, step) && !subject.journal.entries.has(step.key)) byChance.add(step.key)
-      }
-      const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
-      if (due !== undefined) {
-        steps.move(due, "done")
-        return void body.compensate(due, counts.get(due.key)!)
-      }
-      const end = round.blocked ?? round.end?._tag
-      const hasEnded = end !== undefined ||
-        steps.in.new.values().some(({ key }) => isCompared(key) && usual?.asked.has(key) === false)
-      const { results } = body
-      if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
-        const mayMove = body.results > results || body.gaps.isOpen || body.timers + body.reads > 0
-        // Otherwise such a call holds up the way to a recorded step, and so has changed the course.
-        if (mayMove || usual === undefined || byChance.size === 0) return undefined
-      }
-      const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
-      return { asked: new Set(cursor.taken.values().filter(isCompared)), others, end }
+    const due = steps.open.values().find(({ isAwaited, isRepeat, key }) => isAwaited && !isRepeat && counts.has(key))
+    if (due !== undefined) {
+      steps.move(due, "done")
+      return void body.compensate(due, counts.get(due.key)!)
     }
+    const end = round.blocked ?? round.end?._tag
+    const hasEnded = end !== undefined ||
+      steps.in.new.values().some(({ key }) => isNoTimer(key) && usual?.asked.has(key) === false)
+    if (!hasEnded && (round.catchUp() || round.deliverNext(() => true) || cursor.missing(false) !== undefined)) {
+      return undefined
+    }
+    const others = counts.values().reduce((sum, count) => sum - count, body.finalizers.compensations)
+    return { asked: new Set(cursor.taken.values().filter(isNoTimer)), others, end }
   })
 
 /** A gap may have a timeout. */
