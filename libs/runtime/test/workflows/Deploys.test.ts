@@ -1,15 +1,16 @@
 /** A run that its code cannot replay is blocked, and goes on with code that can. */
 import { assert } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { Workflow } from "effect/workflow"
 import { checkStored } from "../../src/actors/Check.ts"
-import { Workflows } from "../../src/index.ts"
+import { DurableStream, Workflows } from "../../src/index.ts"
 import {
   act,
   atOnce,
   bodyOf,
   child,
   Child,
+  Flow,
   go,
   inOrder,
   note,
@@ -203,4 +204,18 @@ test("a renamed sleep blocks a run whose child has just begun", function*(flows)
   while (flows.seen.length === 0) yield* Effect.sleep(5)
   yield* flows.deploy(code("free month"))
   assert.include(String((yield* flows.reaches("blocked")).error), `the recorded sleep "trial"`)
+})
+
+test("a step keeps its id in a stream if its former name is removed between two attempts", function*(flows) {
+  const Tokens = DurableStream.make("Tokens", { value: Schema.String })
+  const ask = (end: Effect.Effect<void>, formerly?: string) =>
+    program(ok(Workflows.step("ask", Effect.andThen(DurableStream.append(Tokens, "a"), Effect.delay(end, 100)), {
+      formerly,
+      retry: { delay: 5000 }
+    })))
+  yield* Effect.all([flows.deploy(ask(Effect.die("away"), "query")), flows.start(), Effect.sleep(1000)])
+  yield* Effect.andThen(flows.deploy(ask(Effect.void)), flows.outcome())
+  const [first, second] = yield* flows.run(Stream.runCollect(DurableStream.read(Flow, "one", Tokens)))
+  assert.strictEqual(first!.step, second!.step)
+  assert.notStrictEqual(first!.attempt, second!.attempt)
 })

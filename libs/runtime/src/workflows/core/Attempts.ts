@@ -118,7 +118,7 @@ export const keepKey = (state: State, step: Step): void => {
 }
 
 const attemptsOf = (state: State, step: Step): Format.Attempts =>
-  step.entry.attempts ?? { count: 0, key: state.keyOf(step) }
+  step.entry.attempts ?? { count: 0, key: state.keyOf(step), firstName: step.request.firstName }
 
 const begin = (state: State, step: Step): void => {
   const { attempts } = step.entry
@@ -178,7 +178,7 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
   const series = before.series ?? [now, before.count]
   const isLate = state.isUnwanted(step)
   const late = (before.late ?? 0) + Number(isLate && !isLost)
-  const attempts = { count, error, series, key: before.key, late, lost: before.lost }
+  const attempts = { count, error, series, key: before.key, firstName: before.firstName, late, lost: before.lost }
   // A lost attempt still has its place in a limit.
   const ticket = isLost ? step.entry.ticket : undefined
   // A lost attempt may be noticed days later, when no other has had a chance.

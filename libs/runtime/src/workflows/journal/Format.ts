@@ -93,6 +93,8 @@ export interface Attempts {
   readonly error?: string
   /** The idempotency key of the first attempt. */
   readonly key: string
+  /** The former name that this key has come from. Entries of streams show it. */
+  readonly firstName?: string | undefined
   /** The time and the count at which the present series began. A pause ends a series. */
   readonly series?: readonly [since: number, count: number] | undefined
   /** Those that were made after the run had stopped waiting for the step. */

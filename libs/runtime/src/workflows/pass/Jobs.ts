@@ -171,7 +171,8 @@ export class Jobs {
         }),
       append: (entry, next) =>
         this.all.get(step)?.job === job
-          ? (running.appender ??= new Appender(task.firstName ?? task.name, key, owner.append)).add(entry, next)
+          ? (running.appender ??= new Appender((step.entry.attempts ?? task).firstName ?? task.name, key, owner.append))
+            .add(entry, next)
           : next(),
       end: (ended) => this.all.get(step) === running && this.end(step, running, ended)
     }
