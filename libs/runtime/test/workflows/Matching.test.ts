@@ -237,6 +237,19 @@ test("a late result that leads to a further call does not hold up the undoing", 
   assert.lengthOf(flows.logged("would change the later steps"), 1)
 })
 
+test("a call that is repeated in turn does not cost the slow loser of its race a compensation", function*(flows) {
+  const promise = yield* promises
+  const race = Effect.race(take("jam"), inOrder(promise(400), compensated(take("jam", "other"))))
+  const body = ok(
+    take("jam"),
+    atOnce(race, inOrder(act("load", 300), promise(300), act("mail"))),
+    act("wait", 2000),
+    no
+  )
+  yield* flows.deploy(withShelf(body))
+  yield* ends(flows, "failed: no; jam,load,jam,mail,jam,wait,undo jam")
+})
+
 test("a restart of a finished run leaves each call its record", function*(flows) {
   const promise = yield* promises
   const order = (tea: number, cup: number) =>

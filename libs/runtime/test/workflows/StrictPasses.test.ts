@@ -35,6 +35,23 @@ for (const [name, around] of Object.entries(bodies)) {
   })
 }
 
+test(
+  "a step behind a slow promise is compensated, although another branch has overtaken it in a replay",
+  function*(flows) {
+    const clock = yield* Clock.Clock
+    const paying = inOrder(clock.sleep(Duration.millis(700)), act("check"), compensated(act("pay", 5000)))
+    const failing = inOrder(
+      act("load", 650),
+      act("pack"),
+      clock.sleep(Duration.millis(200)),
+      atOnce(act("mail"), refusal(1000))
+    )
+    yield* flows.deploy(program(atOnce(paying, failing)))
+    yield* ends(flows, "failed: no; load,pack,check,mail,pay,undo pay")
+  },
+  120_000
+)
+
 test("a slow promise at the top of a body does not use up the time for one in a branch", function*(flows) {
   const slow = (yield* Clock.Clock).sleep(Duration.millis(2500))
   yield* flows.deploy(program(inOrder(slow, atOnce(refusal(500), inOrder(yield* promise, step("pay", 1000))))))

@@ -77,6 +77,11 @@ export class Gaps implements Supervisor.Supervisor {
     return this.blocked.values().some((one) => this.gapOf(one).length > 0)
   }
 
+  /** Unlike a latch, these may end although no step of the body does. */
+  get hasPromiseOrLock(): boolean {
+    return this.blocked.values().some((one) => this.gapOf(one).some((wait) => isOutside(wait) || isLock(wait)))
+  }
+
   /** The trails whose fibers were interrupted in a gap, or are still in one. */
   get unfinished(): ReadonlyArray<Trail> {
     return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isInGap(one) ? one.trail! : [])]

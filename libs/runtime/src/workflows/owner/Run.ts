@@ -51,7 +51,7 @@ export interface Place {
   readonly leaveFor: (wait: (blocked: number) => Effect.Effect<unknown>, isBlocked?: boolean) => Effect.Effect<void>
 }
 
-/** `undecided`: the next round has another kind of pass, which shows whether the run is blocked. */
+/** `undecided`: the next round has another kind of pass, or the answer of a trial. That shows whether the run is blocked. */
 type RoundEnd = "blocked" | "undecided" | void
 
 const { control } = Format
@@ -445,7 +445,7 @@ export class Run {
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined
       switch (end._tag) {
         case "Again":
-          return strictness.onAgain(end) ? "undecided" as const : undefined
+          return strictness.onAgain(end) || this.answers !== undefined ? "undecided" as const : undefined
         case "Blocked": {
           const reason = strictness.onBlocked(end.reason, pass.state.cursor.missing(false) !== undefined)
           if (reason === undefined) return "undecided" as const

@@ -57,8 +57,12 @@ export class Lead {
     return this.isEarlier(entry) && (this.isReordered || cursor.isNext(entry, false))
   }
 
+  isAheadOf({ cursor }: State): boolean {
+    return !this.expected.isSubsetOf(cursor.taken)
+  }
+
   /** A replay that depends on chance or on a cache may take another way. It asks for an unknown step, or skips one, and never arrives. */
-  isAheadOf(replay: State): boolean {
+  mayHaveLost(replay: State): boolean {
     const { cursor, matching, steps } = replay
     const missing = this.isReordered ? undefined : cursor.missing(false)
     const isOffCourse = ({ entry, key, request: { method }, state }: Step): boolean => {
@@ -68,7 +72,7 @@ export class Lead {
       if (after === undefined) return state === "new"
       return after >= (missing?.position ?? Infinity) && Format.hasFollowed(this.open.get(key) ?? entry, missing!)
     }
-    return !this.expected.isSubsetOf(cursor.taken) && !steps.open.values().some(isOffCourse) && !this.hasSwapped(replay)
+    return steps.open.values().some(isOffCourse) || this.hasSwapped(replay)
   }
 
   /**

@@ -106,7 +106,7 @@ export class Round<A> {
     const { lead, state } = this
     if (lead === undefined || this.hasArrived) return false
     if (this.deliverNext((step) => lead.isDue(state, step))) return true
-    if (lead.isAheadOf(state)) lead.straggler = state
+    if (lead.isAheadOf(state) && (!lead.mayHaveLost(state) || this.mayFindWayBack())) lead.straggler = state
     else this.hasArrived = true
     return !this.hasArrived
   }
@@ -142,6 +142,18 @@ export class Round<A> {
     this.state.steps.move(step, "done")
     this.body.deliver(step, undefined)
     return undefined
+  }
+
+  /**
+   * A replay that seems to have skipped a step may only be held up. To go on without that branch would lose its compensations:
+   *
+   *     In `all(audit().then(check, pay), load, quote().then(ship))`, `load` ends at once in a replay, so `ship` comes before `check`.
+   *
+   * Nothing shows where an async function waits, but no failure interrupts its branches either.
+   */
+  private mayFindWayBack(): boolean {
+    const { driver, gaps, patience } = this.body
+    return driver === undefined && gaps.hasPromiseOrLock && patience.lasts(Limits.slowMillis)
   }
 
   private input(input: Input): void {

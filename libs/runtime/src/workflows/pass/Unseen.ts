@@ -39,7 +39,7 @@ export const compensations = Effect.fnUntraced(function*(
   const found = yield* count(subject, style === "async" ? [] : candidates)
   if (found.size === 0) return found
   const usual = yield* courseOf(subject, new Map())
-  // A branch may pass its promise before the end in only one of two replays. A result that changes the course does so in each pair.
+  // A branch may pass its promise before the end in only one of two replays. So one pair that agrees is enough.
   const pairs = matching.byPayload.size > 0 ? Limits.coursePairsMax : 1
   const fit = Effect.fnUntraced(function*(counts: Counts) {
     for (let pair = 0; pair < pairs; pair++) {
