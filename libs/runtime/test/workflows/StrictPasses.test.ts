@@ -136,3 +136,12 @@ test("a finished run that is restarted still waits for a branch behind a promise
   assert.isEmpty(flows.logged("is blocked"))
   assert.lengthOf(flows.seen.filter((each) => each === "mail"), 2)
 })
+
+test("the replays of a trial wait only once for a promise beside a cached step", function*(flows) {
+  const clock = yield* Clock.Clock
+  const token = yield* Effect.cached(act("token"))
+  const heartbeat = Effect.forkChild(Effect.forever(clock.sleep(Duration.millis(3000))))
+  yield* flows.deploy(program(inOrder(heartbeat, token, atOnce(refusal(1000), act("watch", 9000)))))
+  yield* ends(flows, "failed: no; token,watch")
+  assert.isEmpty(flows.logged("no compensation"))
+}, 120_000)

@@ -24,6 +24,8 @@ export interface Point {
 export class Lead {
   /** The replay that is behind, and has no result to get. */
   straggler: State | undefined
+  /** One replay has not found its way back. The others of its trial would each wait as long. */
+  hasWaitedInVain = false
   /** A strict replay cannot follow such a body. */
   readonly hasOvertaken: boolean
   /** The keys that the body has asked for, each with the highest position that it had got then. */

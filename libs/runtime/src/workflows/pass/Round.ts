@@ -106,7 +106,7 @@ export class Round<A> {
     const { lead, state } = this
     if (lead === undefined || this.hasArrived) return false
     if (this.deliverNext((step) => lead.isDue(state, step))) return true
-    if (lead.isAheadOf(state) && (!lead.mayHaveLost(state) || this.mayFindWayBack())) lead.straggler = state
+    if (lead.isAheadOf(state) && (!lead.mayHaveLost(state) || this.mayFindWayBack(lead))) lead.straggler = state
     else this.hasArrived = true
     return !this.hasArrived
   }
@@ -151,9 +151,11 @@ export class Round<A> {
    *
    * Nothing shows where an async function waits, but no failure interrupts its branches either.
    */
-  private mayFindWayBack(): boolean {
+  private mayFindWayBack(lead: Lead): boolean {
     const { driver, gaps, patience } = this.body
-    return driver === undefined && gaps.hasPromiseOrLock && patience.lasts(Limits.slowMillis)
+    if (lead.hasWaitedInVain || driver !== undefined || !gaps.hasPromiseOrLock) return false
+    lead.hasWaitedInVain = !patience.lasts(Limits.slowMillis)
+    return !lead.hasWaitedInVain
   }
 
   private input(input: Input): void {
