@@ -60,12 +60,19 @@ const hasOvertaken = (run: Facts, visit: Visit): boolean => {
   )
 }
 
-/** By the first release. A body may reach an operation while its runner stops, and that operation then never begins. */
-const isRecorded = (run: Facts, { address, begun }: Visit): boolean =>
+/**
+ * By the first release. A body may reach an operation while its runner stops, and that operation then never begins. An open wait is
+ * recorded only when its run has rested for a moment.
+ */
+const isRecorded = (run: Facts, { address, begun, op }: Visit): boolean =>
   run.visits.some((visit) =>
     visit.address === address && visit.pass.release === "first" && visit.begun.order < begun.order &&
     (visit.ended !== undefined || run.works.some((work) => work.visit === visit) ||
-      !run.has([...stops, ...crashes], visit.begun.millis, visit.begun.millis))
+      !run.has(
+        [...stops, ...crashes],
+        visit.begun.millis,
+        visit.begun.millis + (op.kind === "wait" ? commitMillis : 0)
+      ))
   )
 
 /** A step or a child that a move has put before a recorded one counts as added. Only its real result can show that it fails. */
