@@ -44,10 +44,17 @@ const deployed = async (first: Code, next: Code, between?: Code) => {
   return {
     amounts: await app.state(Ledger, "a"),
     status: (await app.workflows.show(Flow, "a")).status,
-    isReported: /"a".* has (the payload of another recorded one|another payload than its record)/.test(
-      spy.mock.calls.join("\n")
-    )
+    logged: levelOf(spy.mock.calls.map(String))
   }
+}
+
+/** The highest level of the lines about the payloads of the run. */
+const levelOf = (lines: ReadonlyArray<string>) => {
+  const reports = lines.filter((line) =>
+    /"a".* has (the payload of another recorded one|another payload than its record)/.test(line)
+  )
+  if (reports.length === 0) return "nothing"
+  return reports.some((line) => line.includes("ERROR")) ? "error" : "warning"
 }
 
 const emit = (run: WorkflowRun, amount: number) => run.emit(flowOf(async () => {}), "other", Amount, amount)
@@ -58,15 +65,15 @@ it.each([
   ["an append", (run: WorkflowRun, amount: number) => run.append(Amounts, amount)],
   ["an event", emit]
 ])("%s before a recorded one is reported", async (_, way) => {
-  expect((await deployed(inTurn(way, 5), inTurn(way, 7, 5))).isReported).toBe(true)
+  expect((await deployed(inTurn(way, 5), inTurn(way, 7, 5))).logged).toBe("error")
 })
 
 it("a message before several equal ones is reported", async () => {
-  expect((await deployed(inTurn(send, 5, 5), inTurn(send, 7, 5, 5))).isReported).toBe(true)
+  expect((await deployed(inTurn(send, 5, 5), inTurn(send, 7, 5, 5))).logged).toBe("error")
 })
 
 it("calls that get each other's results are reported", async () => {
-  expect((await deployed(inTurn(call, 5, 7), inTurn(call, 7, 5))).isReported).toBe(true)
+  expect((await deployed(inTurn(call, 5, 7), inTurn(call, 7, 5))).logged).toBe("error")
 })
 
 it("a deploy that makes a countdown longer blocks no run", async () => {
@@ -76,15 +83,22 @@ it("a deploy that makes a countdown longer blocks no run", async () => {
   })
 })
 
+it("a deploy that changes payloads gets a warning, because the new ones are not sent", async () => {
+  expect(await deployed(inTurn(send, 5, 7), inTurn(send, 6, 8, 9))).toEqual({
+    amounts: [5, 7, 9],
+    status: "completed",
+    logged: "warning"
+  })
+})
+
 it.each([
-  ["changes payloads", [6, 8, 9], [5, 7, 9]],
   ["swaps two messages", [7, 5], [5, 7]],
   ["swaps them, and adds equal ones after them", [7, 5, 7, 5], [5, 7, 7, 5]]
 ])("a deploy that %s is not reported", async (_, next, amounts) => {
   expect(await deployed(inTurn(send, 5, 7), inTurn(send, ...next))).toEqual({
     amounts,
     status: "completed",
-    isReported: false
+    logged: "nothing"
   })
 })
 
@@ -143,19 +157,22 @@ it.each<[string, Code]>([
   ["the branch for a missing result", async (run) => call(run, await run.step("fee", (): unknown => null) ? 5 : 4)],
   ["the next call", async (run) => (await run.step("is free", () => true) || await call(run, 5), call(run, 9))]
 ])("a recorded call that is replaced by %s is reported (programs, seed 40957)", async (_, next) => {
-  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", isReported: true })
+  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", logged: "error" })
 })
 
-it.each<[string, Code]>([
-  ["leads to the recorded payload", async (run) => call(run, await run.step("is member", () => false) ? 4 : 5)],
-  ["is guarded", async (run) => (await run.since("log") && await run.step("log", () => {}), call(run, 4))]
-])("an added step that %s is not reported", async (_, next) => {
-  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", isReported: false })
+it("an added step that leads to the recorded payload is not reported", async () => {
+  const next: Code = async (run) => call(run, await run.step("is member", () => false) ? 4 : 5)
+  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", logged: "nothing" })
+})
+
+it("a changed payload after a guarded step gets only a warning", async () => {
+  const next: Code = async (run) => (await run.since("log") && await run.step("log", () => {}), call(run, 4))
+  expect(await deployed(inTurn(call, 5), next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
 })
 
 it("a replaced call is reported also by a later pass than the one that has added the step", async () => {
   const after = (amount: number): Code => async (run) => (await run.step("is member", () => true), call(run, amount))
-  expect((await deployed(inTurn(call, 5), after(4), after(5))).isReported).toBe(true)
+  expect((await deployed(inTurn(call, 5), after(4), after(5))).logged).toBe("error")
 })
 
 /** Each branch checks that it gets the result of its own call. */
@@ -179,10 +196,10 @@ it.each<[string, Code, Code]>([
   ["promises", fanOut(async () => {}), fanOut((_, amount) => microtasks(4 - amount))],
   ["steps that are added after others", fanOut(price), fanOut((run, at) => price(run, at).then(() => audit(run, at)))]
 ])("parallel calls keep their results behind %s", async (_, first, next) => {
-  expect(await deployed(first, next)).toEqual({ amounts: [1, 2, 3], status: "completed", isReported: false })
+  expect(await deployed(first, next)).toEqual({ amounts: [1, 2, 3], status: "completed", logged: "nothing" })
 })
 
 it("a call may move behind a later step although its payload changes", async () => {
   const next: Code = async (run) => (await run.step("ship", () => {}), call(run, 4))
-  expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", isReported: false })
+  expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
 })
