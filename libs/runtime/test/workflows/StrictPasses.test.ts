@@ -12,6 +12,7 @@ import {
   event,
   go,
   inOrder,
+  no,
   ok,
   program,
   refusal,
@@ -144,4 +145,33 @@ test("the replays of a trial wait only once for a promise beside a cached step",
   yield* flows.deploy(program(inOrder(heartbeat, token, atOnce(refusal(1000), act("watch", 9000)))))
   yield* ends(flows, "failed: no; token,watch")
   assert.isEmpty(flows.logged("no compensation"))
+}, 120_000)
+
+const promises = Effect.map(Clock.Clock, (clock) => (millis: number) => clock.sleep(Duration.millis(millis)))
+
+test("no timeout wins while a trial waits for an overtaken branch", function*(flows) {
+  const promise = yield* promises
+  let calls = 0
+  const audit = Effect.suspend(() => promise(++calls === 3 ? 3000 : 150))
+  const mail = Effect.timeoutOrElse(act("mail"), { duration: 2000, orElse: () => Effect.fail("late") })
+  const paying = inOrder(act("load", 100), promise(100), mail, atOnce(compensated(act("pay", 5000)), refusal(100)))
+  yield* flows.deploy(program(atOnce(inOrder(audit, act("check")), paying)))
+  yield* ends(flows, "failed: no; load,check,mail,pay,undo pay")
+}, 120_000)
+
+test("a repeating timer does not extend the wait for an overtaken branch", function*(flows) {
+  const promise = yield* promises
+  const token = yield* Effect.cached(act("token"))
+  const background = inOrder(Effect.forkChild(promise(1e7)), Effect.forkChild(Effect.forever(Effect.sleep(5000))))
+  yield* flows.deploy(program(inOrder(background, token, atOnce(refusal(1000), act("watch", 20_000)))))
+  yield* ends(flows, "failed: no; token")
+}, 120_000)
+
+test("a body with a cached step stays in memory while its trial waits for a promise", function*(flows) {
+  const promise = yield* promises
+  const token = yield* Effect.cached(act("token"))
+  const heartbeat = Effect.forkChild(Effect.forever(promise(3000)))
+  const race = Effect.race(step("taxi", 500), act("bus", 100))
+  yield* flows.deploy(program(inOrder(heartbeat, token, step("pay"), race, act("wait", 1000), no)))
+  yield* ends(flows, "failed: no; token,pay,bus,taxi,wait,undo taxi,undo pay")
 }, 120_000)

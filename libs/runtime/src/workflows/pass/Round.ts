@@ -105,9 +105,12 @@ export class Round<A> {
   catchUp(): boolean {
     const { lead, state } = this
     if (lead === undefined || this.hasArrived) return false
-    if (this.deliverNext((step) => lead.isDue(state, step))) return true
-    if (lead.isAheadOf(state) && (!lead.mayHaveLost(state) || this.mayFindWayBack(lead))) lead.straggler = state
-    else this.hasArrived = true
+    // A timeout must not win against a recorded result that waits for an overtaken branch.
+    const holdsTimers = isUnsaved(state.steps.ready.at(-1)) && this.mayFindWayBack(lead)
+    if (this.deliverNext((step) => lead.isDue(state, step) && !(holdsTimers && isUnsaved(step)))) return true
+    // A replay that may be lost is no straggler. The body would leave the memory for it, and might never come back.
+    if (lead.isAheadOf(state) && !lead.mayHaveLost(state)) lead.straggler = state
+    else this.hasArrived = !this.mayFindWayBack(lead)
     return !this.hasArrived
   }
 
@@ -152,8 +155,9 @@ export class Round<A> {
    * Nothing shows where an async function waits, but no failure interrupts its branches either.
    */
   private mayFindWayBack(lead: Lead): boolean {
-    const { driver, gaps, patience } = this.body
+    const { body: { driver, gaps, patience }, state } = this
     if (lead.hasWaitedInVain || driver !== undefined || !gaps.hasPromiseOrLock) return false
+    if (!lead.isAheadOf(state) || !lead.mayHaveLost(state)) return false
     lead.hasWaitedInVain = !patience.lasts(Limits.slowMillis)
     return !lead.hasWaitedInVain
   }
