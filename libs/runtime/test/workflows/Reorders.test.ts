@@ -1,7 +1,7 @@
 /** The order of the results after a deploy that has moved or added steps. */
-import { Effect, Fiber } from "effect"
+import { Clock, Duration, Effect, Fiber } from "effect"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, step, test } from "./Flows.ts"
+import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, replay, step, test } from "./Flows.ts"
 
 const refuses = inOrder(Workflows.sleep("think", 10_000), no)
 const order = atOnce(child, inOrder(step("pack"), step("mail")))
@@ -63,3 +63,29 @@ test("an added step that has paused fits the journal as it did before", function
   yield* Effect.all([flows.signal(), flows.reaches("paused"), flows.repair({ action: "resume" })])
   yield* ends(flows, "ok; pay,screen")
 })
+
+const lateBranches: Record<string, readonly [(promise: Body) => Body, string]> = {
+  "wins a race that a failure follows (programs, seed 110087)": [
+    (promise) => inOrder(Effect.raceFirst(inOrder(promise, step("taxi")), step("bus", 100)), no),
+    "failed: no; b,a,c,new,taxi,bus,undo taxi,undo bus"
+  ],
+  "loses a race": [
+    (promise) => ok(Effect.race(inOrder(promise, step("taxi", 1000)), act("bus", 500)), act("rest", 1000), replay),
+    "ok; b,a,c,new,bus,taxi,rest,undo taxi"
+  ]
+}
+
+for (const [name, [last, expected]] of Object.entries(lateBranches)) {
+  for (const order of ["between the others", "last"]) {
+    test(`after a step was added to a branch that ends ${order}, a step behind a promise ${name}`, function*(flows) {
+      const clock = yield* Clock.Clock
+      const promise = (millis: number) => clock.sleep(Duration.millis(millis))
+      const before = act("c", order === "last" ? 150 : 50)
+      const code = (branch: Body) =>
+        program(Effect.andThen(inOrder(atOnce(act("a", 100), act("b"), branch), go, promise(2500)), last(promise(30))))
+      yield* Effect.all([flows.deploy(code(before)), flows.suspend()])
+      yield* Effect.all([flows.deploy(code(inOrder(act("new"), before))), flows.signal(), Effect.sleep(60_000)])
+      yield* ends(flows, order === "last" ? expected : expected.replace("a,c", "c,a"))
+    }, 120_000)
+  }
+}

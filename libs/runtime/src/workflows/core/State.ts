@@ -6,14 +6,14 @@ import { hash } from "node:crypto"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Action } from "./Action.ts"
-import { Cursor } from "./Cursor.ts"
+import { Cursor, type Mode } from "./Cursor.ts"
 import type { Finding } from "./Input.ts"
 import { Numbering } from "./Numbering.ts"
 import { Payloads } from "./Payloads.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import { Steps } from "./Steps.ts"
-import type { Matches, Mode } from "./Strictness.ts"
+import type { Matches } from "./Strictness.ts"
 
 /** If a rule of the core is broken, the pass ends, and its run is blocked. */
 export function invariant(condition: boolean, message: string): asserts condition {
@@ -86,7 +86,7 @@ export class State {
     this.journal = journal
     this.mode = mode
     this.matching = matching
-    this.cursor = new Cursor(journal, mode === "strict")
+    this.cursor = new Cursor(journal, mode)
     this.numbering = new Numbering(journal)
     this.followsCrash = followsCrash && !journal.isUndoing
     const isStopping = journal.isInterrupted || journal.isUndoing ||

@@ -4,7 +4,8 @@
  *     usual ── lacks a step after an overtaking ──► strict ── lacks one too ──► blocked
  *     usual ── has a doubtful payload ────────────► strict ── lacks a step ───► lenient
  *
- * A lenient pass is a usual one that doubts no payload. So is the replay of a trial, unless it is strict.
+ * A lenient pass is a usual one that doubts no payload. So is the replay of a trial, unless it is strict. If the journal has added
+ * steps, a partial pass comes last, before a run that lacks a step is blocked.
  *
  * These kinds begin again with each change of how the calls of one method find their records (`Matching.ts`):
  *
@@ -13,9 +14,8 @@
  * None of this is stored. A run that leaves the memory begins with a usual pass, in turn.
  */
 import type { Journal } from "../journal/Journal.ts"
+import type { Cursor, Mode } from "./Cursor.ts"
 import type { Outcome } from "./Phase.ts"
-
-export type Mode = "usual" | "strict" | "lenient"
 
 /** How the calls of a pass find their records. */
 export interface Matches {
@@ -35,7 +35,7 @@ export const firstMatches: Matches = { byPayload: new Set(), inTurn: new Set(), 
 export class Strictness {
   mode: Mode = "usual"
   private matching: Matches = firstMatches
-  /** What would have blocked the pass before the strict one. */
+  /** What would have blocked the pass before the strict or the partial one. */
   private reason: string | undefined
 
   matchesFor({ entries }: Journal): Matches {
@@ -59,10 +59,13 @@ export class Strictness {
    * Returns why the run is blocked, or nothing if another kind of pass comes first. A strict pass also stops at a change that other passes
    * accept, so its own reason would mislead. Each try of a blocked run begins with a usual pass.
    */
-  onBlocked(reason: string, lacksStep: boolean): string | undefined {
-    const found = this.mode === "strict" && lacksStep ? this.reason : reason
-    this.mode = found === undefined ? "lenient" : "usual"
-    if (found === undefined) return undefined
+  onBlocked(reason: string, cursor: Cursor): string | undefined {
+    const lacksStep = cursor.missing(false) !== undefined
+    const found = cursor.isStrict && lacksStep ? this.reason : reason
+    const needsPartial = lacksStep && cursor.added.size > 0 && !cursor.isPartial
+    this.mode = found === undefined ? "lenient" : needsPartial ? "partial" : "usual"
+    this.reason = found
+    if (this.mode !== "usual") return undefined
     const methods = [...this.matching.byPayload]
     const last = lacksStep ? methods.pop() : undefined
     this.matching = last === undefined

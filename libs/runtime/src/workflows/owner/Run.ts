@@ -422,11 +422,11 @@ export class Run {
   private pass(loaded: Stops.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
     return Effect.gen({ self: this }, function*() {
       const { answers, busyAfter, shared, shared: { limiter, pacing }, strictness } = this
-      const kind = { isStrict: strictness.mode === "strict", matching: strictness.matchesFor(loaded.journal) }
+      const kind = { mode: strictness.mode, matching: strictness.matchesFor(loaded.journal) }
       const { lock } = loaded
       const pass = this.asleep ?? new Pass(
         { ...kind, answers, busyAfter, context: yield* Effect.context(), definition, limiter, lock, pacing },
-        new State(loaded.journal, this.isInDoubt === true, strictness.mode, kind.matching)
+        new State(loaded.journal, this.isInDoubt === true, kind.mode, kind.matching)
       )
       this.live = { loaded, pass }
       this.hasStrayed ||= topics.includes(strayTopic)
@@ -447,7 +447,7 @@ export class Run {
         case "Again":
           return strictness.onAgain(end) || this.answers !== undefined ? "undecided" as const : undefined
         case "Blocked": {
-          const reason = strictness.onBlocked(end.reason, pass.state.cursor.missing(false) !== undefined)
+          const reason = strictness.onBlocked(end.reason, pass.state.cursor)
           if (reason === undefined) return "undecided" as const
           return yield* Effect.as(Stops.block(loaded, reason), "blocked" as const)
         }

@@ -57,8 +57,8 @@ export class Round<A> {
       Context.add(Changes.Current, new Changes.Changes()),
       Context.add(References.MinimumLogLevel, "None")
     )
-    const { isStrict, matching = firstMatches } = dependencies
-    const state = this.state = new State(journal, false, isStrict ? "strict" : "lenient", {
+    const { matching = firstMatches, mode = "usual" } = dependencies
+    const state = this.state = new State(journal, false, mode === "usual" ? "lenient" : mode, {
       ...matching,
       isTrial: true
     })

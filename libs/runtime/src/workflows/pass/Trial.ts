@@ -33,7 +33,7 @@ export const check = Effect.fnUntraced(
     const first = yield* withSamples(dependencies, journal, patienceMillis, lead)
     const onlyMoves = first.mismatch === undefined && first.added.size === 0
     if (!first.wasEarly || onlyMoves || lead?.hasOvertaken === true) return first
-    const strict = yield* withSamples({ ...dependencies, isStrict: true }, journal, patienceMillis, lead)
+    const strict = yield* withSamples({ ...dependencies, mode: "strict" }, journal, patienceMillis, lead)
     // A further sample may only have let the loser of a race win.
     const hasNoMore = first.mismatch !== undefined || strict.added.isSubsetOf(first.added)
     return strict.mismatch === undefined && hasNoMore ? strict : first
