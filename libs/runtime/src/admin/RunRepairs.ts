@@ -197,12 +197,9 @@ const apply = Effect.fnUntraced(
             }: purge that first`
           )
         }
-        if (
-          !(yield* send(
-            Format.control.restart,
-            { from: journal.hasUndone ? undefined : from } satisfies Format.Restart
-          ))
-        ) return yield* refused(which, "is being restarted")
+        // An interrupt may begin the undoing before the owner gets this event.
+        const restart: Format.Restart = journal.hasUndone ? {} : { from, isBeforeUndoing: true }
+        if (!(yield* send(Format.control.restart, restart))) return yield* refused(which, "is being restarted")
         // From now on, a caller waits for the new result.
         if (replyId !== undefined) yield* change(store, (commits) => Stored.reset(store, commits, requestId, replyId))
         return

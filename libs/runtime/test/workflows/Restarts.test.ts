@@ -2,7 +2,22 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { Workflows } from "../../src/index.ts"
-import { act, atOnce, Child, child, ends, go, inOrder, interrupt, ok, program, send, test } from "./Flows.ts"
+import {
+  act,
+  atOnce,
+  Child,
+  child,
+  ends,
+  Flow,
+  go,
+  inOrder,
+  interrupt,
+  note,
+  ok,
+  program,
+  send,
+  test
+} from "./Flows.ts"
 
 test("a restart keeps the event of an earlier wait, although a dropped step has sent it too", function*(flows) {
   const { deploy, outcome, repair, signal, suspend } = flows
@@ -33,4 +48,22 @@ test("an interrupted parent ends, although a restart takes back the interrupt of
   yield* Effect.all([flows.repair(interrupt), Effect.sleep(5000)])
   yield* flows.run(Workflows.repair(Child, "one", { action: "restart" }))
   assert.strictEqual(yield* Effect.timeout(flows.outcome(), 30_000), "interrupted")
+})
+
+test("a restart does not cut off an undoing that has begun after the operator's request", function*(flows) {
+  const slowly = (name: string) =>
+    Workflows.step(name, note(name), { undo: () => Effect.delay(note(`undo ${name}`), 1000) })
+  yield* flows.deploy(program(ok(slowly("pay"), slowly("book"), go)))
+  const operator = yield* flows.process(undefined, { sharding: { shardsPerGroup: 2 } }, { around: Effect.delay(500) })
+  // The interrupt comes between any two requests of the operator.
+  for (const millis of [100, 600, 1100, 1600, 2100]) {
+    const id = String(millis)
+    const restart = Effect.ignore(operator.run(Workflows.repair(Flow, id, { action: "restart" })))
+    yield* flows.suspend(id)
+    yield* Effect.all([restart, Effect.delay(flows.repair(interrupt, id), millis), Effect.sleep(6000)], {
+      concurrency: 3
+    })
+    assert.match(flows.seen.splice(0).join(), /^(pay,book,)+undo book,undo pay$|^pay,book,pay,book$/)
+  }
+  assert.isNotEmpty(flows.logged("is not restarted"))
 })

@@ -250,6 +250,8 @@ export const isControl = (name: string): boolean => Object.values<string>(contro
 /** The value of the event `restart`. Without `from`, all steps go. With a payload, the run itself has asked to continue. */
 export interface Restart {
   readonly from?: string | undefined
+  /** The run had undone nothing when the operator asked. */
+  readonly isBeforeUndoing?: true | undefined
   readonly payload?: object
   /** The events that have ended a wait, but that the body has not used. They stay. */
   readonly untaken?: ReadonlyArray<string> | undefined

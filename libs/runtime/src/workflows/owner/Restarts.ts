@@ -17,10 +17,10 @@ const { control } = Format
 
 export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
   const { journal, rows, shared: { store: { layout } }, writer } = run
-  const { from, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
+  const { from, isBeforeUndoing, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
   const all = journal.inOrder.filter(({ kind }) => kind !== "limit")
   const at = from === undefined ? 0 : all.findIndex((entry) => Format.keyOf(entry) === from)
-  if (at < 0 || (from !== undefined && journal.hasUndone)) {
+  if (at < 0 || ((from !== undefined || isBeforeUndoing === true) && journal.hasUndone)) {
     const warning = Effect.logWarning(
       `${Format.titleOf(journal.start!)} is not restarted, because it has changed meanwhile`
     )
