@@ -206,7 +206,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "call an actor at each replay of a workflow",
     breaks: [rules.twice],
     file: "libs/runtime/src/workflows/steps/InBody.ts",
-    find: ": inBody(body)",
+    find: ": inBody(body, fiber)",
     replace: ": outside()"
   },
   {

@@ -1,12 +1,18 @@
 /** Deploys that change the order or the payloads of the calls for one target. */
 import { setImmediate } from "node:timers/promises"
 import { expect, it, onTestFinished, vi } from "vitest"
+import { z } from "zod"
 import { actor, event, stream, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, Go, open } from "./Programs.ts"
 
+const Booking = z.object({ amount: z.number(), ref: z.number().default(Math.random) })
 const Ledger = actor("Ledger", {
   initial: [] as Array<number>,
-  calls: { add: (self, amount: number) => self.state.push(amount) }
+  payloads: { book: Booking },
+  calls: {
+    add: (self, amount: number) => self.state.push(amount),
+    book: (self, { amount }) => self.state.push(amount)
+  }
 })
 const Amounts = stream<number>("Amounts")
 const Amount = event<number>("Amount", { repeats: true })
@@ -202,4 +208,25 @@ it.each<[string, Code, Code]>([
 it("a call may move behind a later step although its payload changes", async () => {
   const next: Code = async (run) => (await run.step("ship", () => {}), call(run, 4))
   expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
+})
+
+it("parallel calls keep their results although their schema has a random default", async () => {
+  const booking = (turnsOf: (amount: number) => number): Code => (run) =>
+    Promise.all([1, 2, 3].map(async (amount) => {
+      await microtasks(turnsOf(amount))
+      expect(await run.call(Ledger, "a").book({ amount })).toBe(amount)
+    }))
+  expect(await deployed(booking(() => 0), booking((amount) => 4 - amount))).toEqual({
+    amounts: [1, 2, 3],
+    status: "completed",
+    logged: "nothing"
+  })
+})
+
+it.each<[string, Code]>([
+  ["a message", (run) => run.send(Ledger, "a").book({ amount: 5 })],
+  ["an append", (run) => run.append(stream("Bookings", Booking), { amount: 5 })],
+  ["an event", (run) => run.emit(flowOf(async () => {}), "other", event("Booking", Booking), { amount: 5 })]
+])("a random default does not change the payload of %s", async (_, code) => {
+  expect((await deployed(code, code)).logged).toBe("nothing")
 })

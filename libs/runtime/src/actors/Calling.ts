@@ -17,6 +17,7 @@ import * as Changes from "../storage/Changes.ts"
 import type { Address } from "../storage/Layout.ts"
 import { repeaterOf, Within } from "../workflows/body/Task.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
+import * as Original from "../workflows/steps/Original.ts"
 import { OnBehalf } from "../base/OnBehalf.ts"
 import * as Dates from "../base/Dates.ts"
 
@@ -46,20 +47,23 @@ export const call = (
 ): Effect.Effect<unknown, unknown, Actors> =>
   InBody.match(
     () => traced(target, "call", (trace) => callTraced(target, payload, options, trace)),
-    (body) =>
+    (body, fiber) =>
       InBody.call(
         body,
-        outgoingOf(target, payload),
+        outgoingOf(target, Original.digest(fiber, payload)),
         target.codecs.rpc,
         options.timeout !== undefined,
         (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
       )
   )
 
-const outgoingOf = ({ codecs: { rpc }, entityId, entityType }: Target, payload: unknown): InBody.Outgoing => ({
+const outgoingOf = (
+  { codecs: { rpc }, entityId, entityType }: Target,
+  digest: string | undefined
+): InBody.Outgoing => ({
   name: `${entityType}/${entityId}/${rpc._tag}`,
   method: `${entityType}/${rpc._tag}`,
-  payload
+  digest
 })
 
 const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: CallOptions, trace?: Trace) {
@@ -145,7 +149,8 @@ export const send = (
 ): Effect.Effect<void, ActorError, Actors> =>
   InBody.match(
     () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
-    (body) => InBody.send(body, outgoingOf(target, payload), send(target, payload, options))
+    (body, fiber) =>
+      InBody.send(body, outgoingOf(target, Original.digest(fiber, payload)), send(target, payload, options))
   )
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {

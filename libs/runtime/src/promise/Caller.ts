@@ -6,6 +6,7 @@ import * as Exits from "../workflows/journal/Exits.ts"
 import { payloadError } from "../base/PayloadError.ts"
 import type { Services } from "../actors/Service.ts"
 import * as InBody from "../workflows/steps/InBody.ts"
+import * as Original from "../workflows/steps/Original.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Fields from "./Fields.ts"
 import { type Kind, Operation } from "./Operation.ts"
@@ -123,7 +124,7 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
       return perform(
         Effect.flatMap(checked, (copy) => {
           checkOptions[kind](name, options)
-          return method(copy, options)
+          return Original.provide(method(copy, options), payload)
         }),
         kind,
         Predicate.hasProperty(options, "idempotencyKey") && options.idempotencyKey !== undefined
@@ -182,6 +183,6 @@ export const make = (perform: Perform): Caller => ({
       checkEmit("emit", options)
       return Events.emit(inner(target), key, event, copy, options)
     })
-    return perform(sent, "message", options?.idempotencyKey !== undefined)
+    return perform(Original.provide(sent, [value]), "message", options?.idempotencyKey !== undefined)
   }
 })

@@ -4,6 +4,7 @@ import * as DurableStream from "../DurableStream.ts"
 import type { Appended } from "../storage/Changes.ts"
 import { Mistake } from "../workflows/body/Task.ts"
 import * as Appends from "../workflows/steps/Appends.ts"
+import * as Original from "../workflows/steps/Original.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Fields from "./Fields.ts"
 import * as Values from "../base/Values.ts"
@@ -53,4 +54,4 @@ export const entryOf = <Input>(stream: StreamType<Input>, value: Input): Appende
 }
 
 export const appendWith = (perform: Perform): Append => (stream, value) =>
-  perform(Appends.append(entryOf(stream, value)), "message")
+  perform(Original.provide(Appends.append(entryOf(stream, value)), [value]), "message")

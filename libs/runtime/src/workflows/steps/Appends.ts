@@ -4,16 +4,16 @@ import * as Changes from "../../storage/Changes.ts"
 import { refusalOf } from "../../streams/Writing.ts"
 import { type Body, Current, nothing } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
-import { digestOf } from "../core/Payloads.ts"
 import * as Exits from "../journal/Exits.ts"
 import type { Journal } from "../journal/Journal.ts"
+import * as Original from "./Original.ts"
 
 export const append = (entry: Changes.Appended): Effect.Effect<void> =>
   Effect.withFiber((fiber) => {
     const job = fiber.getRef(Task.Within)
     if (job !== undefined) return Effect.callback((resume) => inStep(job, entry, () => resume(Effect.void)))
     const body = fiber.getRef(Current)
-    if (body !== undefined) return inBody(body, entry)
+    if (body !== undefined) return inBody(body, entry, Original.digest(fiber, entry.json))
     const changes = fiber.getRef(Changes.Current)
     if (changes?.handler === undefined || !changes.isOpen) throw new Error(noOwner(entry.name))
     ;(changes.appended ??= []).push(entry)
@@ -27,11 +27,11 @@ export const inStep = (job: Task.Job, entry: Changes.Appended, next: () => void)
 }
 
 /** It commits with the entry of its step, so a replay does not repeat it. */
-const inBody = (body: Body, appended: Changes.Appended): Effect.Effect<void> => {
+const inBody = (body: Body, appended: Changes.Appended, digest: string | undefined): Effect.Effect<void> => {
   admit(body.state.journal, appended)
   const name = body.numbered("send", `stream ${appended.name}`)
   return Effect.asVoid(
-    body.perform({ ...nothing, kind: "send", name, digest: digestOf(appended.json), appended, work: succeed })
+    body.perform({ ...nothing, kind: "send", name, digest, appended, work: succeed })
   )
 }
 

@@ -9,11 +9,11 @@ import * as Changes from "../../storage/Changes.ts"
 import type { Address } from "../../storage/Layout.ts"
 import { type Body, Current } from "../body/Body.ts"
 import { type Job, repeaterOf, Within } from "../body/Task.ts"
-import { digestOf } from "../core/Payloads.ts"
 import * as Format from "../journal/Format.ts"
 import * as Queueing from "../journal/Queueing.ts"
 import * as Requests from "../journal/Requests.ts"
 import { Later, match, once } from "./InBody.ts"
+import * as Original from "./Original.ts"
 import * as Waits from "./Waits.ts"
 
 export interface Parts extends Requests.Access {
@@ -45,10 +45,15 @@ export const send = Effect.fnUntraced(
     const sent = repeats
       ? queue(parts, address, { name, exit, idempotencyKey: definition.idempotencyKey })
       : Effect.asVoid(signal(true))
-    yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body) => {
+    yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body, fiber) => {
       if (repeats || body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName) {
         const step = emitNameOf(body, `${workflowName}/${executionId}/${name}`)
-        return once(body, { name: step, digest: digestOf(exit), isOptional: !repeats }, sent, "transactional")
+        return once(
+          body,
+          { name: step, digest: Original.digest(fiber, exit), isOptional: !repeats },
+          sent,
+          "transactional"
+        )
       }
       const isRace = Format.isRace(name)
       return Effect.andThen(

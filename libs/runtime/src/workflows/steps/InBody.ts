@@ -1,12 +1,11 @@
 /** Makes steps of what a body does with actors and queues. Elsewhere, also within a step, these effects run as they are. */
-import { Effect, Exit, Schema } from "effect"
+import { Effect, Exit, type Fiber, Schema } from "effect"
 import { ActorError } from "../../base/ActorError.ts"
 import { persistently } from "../../base/Retries.ts"
 import * as Changes from "../../storage/Changes.ts"
 import { type Body, Current, nothing } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
-import { digestOf } from "../core/Payloads.ts"
 import * as Exits from "../journal/Exits.ts"
 
 export const inRun = <A, E, R>(use: (body: Body) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -20,13 +19,13 @@ export const inRun = <A, E, R>(use: (body: Body) => Effect.Effect<A, E, R>): Eff
 /** Runs `inBody` in the body of a workflow, and otherwise `outside`. A fiber that outlasts its run is outside. */
 export const match = <A, E, R>(
   outside: () => Effect.Effect<A, E, R>,
-  inBody: (body: Body) => Effect.Effect<A, E, R>
+  inBody: (body: Body, fiber: Fiber.Fiber<unknown, unknown>) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     const body = fiber.getRef(Current)
     return body === undefined || body.outcome?._tag === "Finished" || fiber.getRef(Task.Within) !== undefined
       ? outside()
-      : inBody(body)
+      : inBody(body, fiber)
   })
 
 /** The effect of a step has done nothing, and is to run again at this time. */
@@ -67,7 +66,7 @@ export interface Outgoing {
   readonly name: string
   /** The same for all actors of one type. */
   readonly method: string
-  readonly payload: unknown
+  readonly digest: string | undefined
 }
 
 /** A call without a timeout of its own is repeated until the actor answers. */
@@ -141,9 +140,8 @@ export const send = <E, R>(
 const numbered = (
   body: Body,
   kind: "call" | "send",
-  { method, name, payload }: Outgoing
+  { digest, method, name }: Outgoing
 ): Pick<Task.Task, "name" | "digest" | "method"> => {
-  const digest = digestOf(payload)
   // Compensations have a stored order.
   const marks = { digest, method: digest === undefined || body.state.isUndoing ? undefined : method }
   return { name: body.numbered(kind, name, marks), ...marks }
