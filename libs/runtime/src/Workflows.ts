@@ -164,7 +164,8 @@ export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.suspend(() 
 export const since = (marker: string): Effect.Effect<boolean, never, InWorkflow> =>
   inBody("since", marker, (body) =>
     Effect.sync(() => {
-      const { host, state } = body
+      const { host, markers, state } = body
+      markers.add(marker)
       const stored = state.journal.entries.get(`marker/${marker}`)?.exit
       if (stored?._tag === "Success") return stored.value === true
       host.input({ _tag: "Mark", marker })

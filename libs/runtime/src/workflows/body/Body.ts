@@ -87,6 +87,8 @@ export class Body {
   trail: Trail | undefined
   /** By the keys of their steps. */
   readonly waiters: Map<string, Set<Waiter>> = new Map()
+  /** The names that it has given to `since`. */
+  readonly markers: Set<string> = new Set()
   /** Only a body with a `DurableDeferred.raceAll` has them. */
   races: Races | undefined
   /** Only while the cause of a failure is held. */
