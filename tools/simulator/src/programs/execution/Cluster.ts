@@ -57,6 +57,8 @@ export class Cluster {
     const { log, scenario } = recorder.chronicle
     const onStop = (why: string): void => stage.fail(`the member has failed: ${why}`)
     const logger = Logger.make(({ cause, fiber, logLevel, message }) => {
+      // The clean-up lets crashed machines run again, and their timeouts end.
+      if (stage.isOver) return
       const notes = JSON.stringify(fiber.getRef(References.CurrentLogAnnotations))
       log.push({ isError: logLevel !== "Warn", text: `${String(message)} ${notes} ${Cause.pretty(cause)}` })
     })
