@@ -17,10 +17,10 @@ const { control } = Format
 
 export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
   const { journal, rows, shared: { store: { layout } }, writer } = run
-  const { from, isBeforeUndoing, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
+  const { from, payload, untaken = [] } = valueOf<Format.Restart>(journal, control.restart)
   const all = journal.inOrder.filter(({ kind }) => kind !== "limit")
   const at = from === undefined ? 0 : all.findIndex((entry) => Format.keyOf(entry) === from)
-  if (at < 0 || ((from !== undefined || isBeforeUndoing === true) && journal.hasUndone)) {
+  if (at < 0 || isOvertaken(journal)) {
     const warning = Effect.logWarning(
       `${Format.titleOf(journal.start!)} is not restarted, because it has changed meanwhile`
     )
@@ -135,6 +135,12 @@ export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
     const envelope = { ...start.envelope, payload: { ...payload, [Format.parentField]: Format.firstParentOf(start) } }
     changes.writes.set(layout.request(Records.nameOf(start)), Records.encode({ ...start, envelope }))
   })
+}
+
+/** Whether the run has begun to undo its steps since an operator has asked for its restart. */
+export const isOvertaken = (journal: Journal): boolean => {
+  const { from, isBeforeUndoing } = valueOf<Format.Restart>(journal, control.restart)
+  return (from !== undefined || isBeforeUndoing === true) && journal.hasUndone
 }
 
 /** Whether the run itself has asked for its restart. */

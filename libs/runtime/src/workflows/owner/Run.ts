@@ -358,7 +358,7 @@ export class Run {
       const topics = Messages.receive(loaded, this.messages)
       if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
       if (events.has(control.restart)) {
-        if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)
+        if (!Restarts.isContinued(journal) && !Restarts.isOvertaken(journal)) yield* Admission.leave(loaded)
         yield* Effect.andThen(Stops.release(loaded), () => Restarts.restart(loaded))
         return Restarts.isContinued(journal) ? this.keepUnread(journal) : undefined
       }

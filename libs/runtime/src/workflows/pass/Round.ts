@@ -38,8 +38,6 @@ export class Round<A> {
   /** Those that it has taken with another payload: in their turn, and late. */
   readonly changed: Set<string> = new Set()
   readonly changedLate: Set<string> = new Set()
-  /** The records that were missing when the body went past a recorded step that had followed them. */
-  readonly overtaken: Set<Format.Entry> = new Set()
   /** The steps that were missing when the body got the result of a later one, or asked for one that had followed them. */
   private readonly late = new Set<Format.Entry | undefined>()
   private readonly context: Context.Context<never>
@@ -131,7 +129,7 @@ export class Round<A> {
     const step = cursor.isNext(first.entry, false) ? first : steps.ready.find(isUnsaved) ?? first
     cursor.moveTo(step.entry, false)
     this.state.last = step
-    this.notePast(step)
+    this.late.add(this.missingBefore(step.key))
     steps.move(step, "done")
     this.body.deliver(step, step.entry.exit)
     return true
@@ -142,7 +140,7 @@ export class Round<A> {
     if (isNamedSleep(step.request) && !this.state.journal.entries.has(step.key)) this.state.cursor.requireNextSleep()
     this.first = this.mismatch
     this.pretended.add(step.key)
-    this.notePast(step)
+    this.late.add(this.missingBefore(step.key))
     this.state.last = undefined
     this.state.steps.move(step, "done")
     this.body.deliver(step, undefined)
@@ -174,14 +172,6 @@ export class Round<A> {
     else if (input._tag === "BodyEnded") this.end = input.end
     else if (input._tag === "Drain" && input.outcome._tag === "Blocked") this.blocked ??= input.outcome.reason
     this.body.fibers.poke()
-  }
-
-  private notePast({ entry, key }: Step): void {
-    const { cursor, journal } = this.state
-    const missing = cursor.missing(false)
-    const isOld = journal.entries.has(key) && entry.isAdded !== true
-    if (missing !== undefined && isOld && Format.hasFollowed(entry, missing)) this.overtaken.add(missing)
-    this.late.add(this.missingBefore(key))
   }
 
   private notePassing(request: Step["request"]): void {

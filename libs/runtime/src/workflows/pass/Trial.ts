@@ -10,7 +10,6 @@ import type { Finding } from "../core/Input.ts"
 import type { Suspect } from "../core/Payloads.ts"
 import type { Step } from "../core/Step.ts"
 import type { Journal } from "../journal/Journal.ts"
-import * as Guards from "./Guards.ts"
 import type { Lead } from "./Lead.ts"
 import { hanging, Round } from "./Round.ts"
 import { Samples } from "./Samples.ts"
@@ -88,8 +87,6 @@ const withSamples = Effect.fnUntraced(
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
-      const unguarded = Guards.mismatchOf(journal, round.body.markers, round.overtaken)
-      if (unguarded !== undefined) return unfit(unguarded)
       for (const key of round.matched) matched.add(key)
       for (const key of round.changed) changed.add(key)
       for (const key of round.changedLate) changedLate.add(key)
