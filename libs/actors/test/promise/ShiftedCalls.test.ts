@@ -8,10 +8,11 @@ import { flowOf, Go, open } from "./Programs.ts"
 const Booking = z.object({ amount: z.number(), ref: z.number().default(Math.random) })
 const Ledger = actor("Ledger", {
   initial: [] as Array<number>,
-  payloads: { book: Booking },
+  payloads: { book: Booking, tip: z.number().default(1) },
   calls: {
     add: (self, amount: number) => self.state.push(amount),
-    book: (self, { amount }) => self.state.push(amount)
+    book: (self, { amount }) => self.state.push(amount),
+    tip: (self, amount) => self.state.push(amount)
   }
 })
 const Amounts = stream<number>("Amounts")
@@ -210,11 +211,15 @@ it("a call may move behind a later step although its payload changes", async () 
   expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
 })
 
-it("parallel calls keep their results although their schema has a random default", async () => {
+it.each<[string, (run: WorkflowRun, amount: number) => Promise<number>]>([
+  ["has a random default", (run, amount) => run.call(Ledger, "a").book({ amount })],
+  ["strips a random field", (run, amount) => run.call(Ledger, "a").book({ amount, ref: 1, ...{ at: Math.random() } })],
+  ["replaces a missing payload", (run, amount) => run.call(Ledger, "a").tip(amount === 1 ? undefined : amount)]
+])("parallel calls keep their results although their schema %s", async (_, book) => {
   const booking = (turnsOf: (amount: number) => number): Code => (run) =>
     Promise.all([1, 2, 3].map(async (amount) => {
       await microtasks(turnsOf(amount))
-      expect(await run.call(Ledger, "a").book({ amount })).toBe(amount)
+      expect(await book(run, amount)).toBe(amount)
     }))
   expect(await deployed(booking(() => 0), booking((amount) => 4 - amount))).toEqual({
     amounts: [1, 2, 3],

@@ -124,7 +124,7 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
       return perform(
         Effect.flatMap(checked, (copy) => {
           checkOptions[kind](name, options)
-          return Original.provide(method(copy, options), payload)
+          return Original.provide(method(copy, options), payload, copy)
         }),
         kind,
         Predicate.hasProperty(options, "idempotencyKey") && options.idempotencyKey !== undefined
@@ -176,13 +176,13 @@ export const make = (perform: Perform): Caller => ({
   emit: (target, key, given, ...[value, options]) => {
     const event = inner<DurableDeferred.Any>(given) as DurableDeferred.DurableDeferred<Schema.Top>
     const sent = Effect.flatMap(accepted(event.name, event.successSchema, value), (copy) => {
-      if (!repeats(event)) {
-        warnOfSurplus("the options of emit", options, ["idempotencyKey"])
-        return Events.emit(inner(target), key, event, copy)
-      }
-      checkEmit("emit", options)
-      return Events.emit(inner(target), key, event, copy, options)
+      if (repeats(event)) checkEmit("emit", options)
+      else warnOfSurplus("the options of emit", options, ["idempotencyKey"])
+      const emitted = repeats(event)
+        ? Events.emit(inner(target), key, event, copy, options)
+        : Events.emit(inner(target), key, event, copy)
+      return Original.provide(emitted, [value], [copy])
     })
-    return perform(Original.provide(sent, [value]), "message", options?.idempotencyKey !== undefined)
+    return perform(sent, "message", options?.idempotencyKey !== undefined)
   }
 })
