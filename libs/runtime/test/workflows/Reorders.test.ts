@@ -1,4 +1,5 @@
 /** The order of the results after a deploy that has moved or added steps. */
+import { assert } from "@effect/vitest"
 import { Clock, Duration, Effect, Fiber } from "effect"
 import { Workflows } from "../../src/index.ts"
 import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, replay, step, test } from "./Flows.ts"
@@ -89,3 +90,27 @@ for (const [name, [last, expected]] of Object.entries(lateBranches)) {
     }, 120_000)
   }
 }
+
+const [a, b, c, p, added] = ["a", "b", "c", "p", "new"].map((name) => step(name)) as [Body, Body, Body, Body, Body]
+
+const changes = {
+  "adds a step": [inOrder(a, b), inOrder(added, a, b), "a,b,new"],
+  "adds one to a branch": [atOnce(p, inOrder(a, b, c)), atOnce(inOrder(added, p), inOrder(a, b, c)), "p,a,b,c,new"],
+  "moves a step": [inOrder(a, b), inOrder(b, a), "a,b"],
+  "runs branches in turn": [atOnce(inOrder(a, b), p), inOrder(a, b, p), "a,p,b"]
+} as const
+
+for (const [name, [before, after, seen]] of Object.entries(changes)) {
+  test(`a deploy that removes a guard and ${name} blocks no run`, function*(flows) {
+    yield* Effect.all([flows.deploy(program(ok(Workflows.since("guard"), before, go))), flows.suspend()])
+    yield* Effect.all([flows.deploy(program(ok(after, go))), flows.signal()])
+    yield* ends(flows, `ok; ${seen}`)
+  })
+}
+
+test("a rollback blocks a run that has moved between a guarded step and one of the same name", function*(flows) {
+  const rest = inOrder(act("pack", 5000), step("debit"))
+  yield* flows.deploy(program(ok(Workflows.since("fee"), step("debit", 10), rest)))
+  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.deploy(program(ok(rest))), flows.reaches("blocked")])
+  assert.isNotEmpty(flows.logged("lacks since(\"fee\")"))
+})

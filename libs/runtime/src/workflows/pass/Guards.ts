@@ -4,29 +4,56 @@
  *     journal:  since "fee", debit(fee), wait "Paid"
  *     code:     wait "Paid", debit(price)
  *
- * The missing guard alone shows nothing, because newer code drops it too. But that code takes the record in its turn.
+ * The missing guard alone shows nothing, because newer code drops it too. But that code takes the record before the end of the journal.
  */
+import type { State } from "../core/State.ts"
+import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
-import type { Journal } from "../journal/Journal.ts"
 
-/** `asked` are the markers of the code. It has taken the `overtaken` records only after a step that had followed them. */
-export const mismatchOf = (
-  { entries }: Journal,
-  asked: ReadonlySet<string>,
-  overtaken: ReadonlySet<Format.Entry>
-): string | undefined => {
-  if (overtaken.size === 0) return undefined
-  const steps = entries.values().filter(({ isOptional }) => isOptional !== true).toArray()
-  for (const marker of entries.values().filter((entry) => isTrueMarker(entry) && !asked.has(entry.name))) {
-    const later = steps.filter(({ startedAt }) => startedAt >= marker.startedAt)
-    const firstAt = later.reduce((first, { startedAt }) => Math.min(first, startedAt), Infinity)
-    const guarded = new Set(later.filter(({ startedAt }) => startedAt === firstAt).map(withoutNumber))
-    const taken = later.find((entry) => overtaken.has(entry) && guarded.has(withoutNumber(entry)))
-    if (taken === undefined) continue
-    return `its code lacks since("${marker.name}"), and asks for the recorded ${taken.kind} "${taken.name}" at a later point. ` +
-      "That may be other work with the same name: deploy code that has this guard"
+/** Mutable. One for each replay of a trial. */
+export class Guards {
+  private readonly state: State
+  /** The records that were missing when the body went past the end of the journal. */
+  private readonly overtaken = new Set<Format.Entry>()
+  private last: Format.Entry | undefined
+
+  constructor(state: State) {
+    this.state = state
   }
-  return undefined
+
+  /** The body gets a result or a sample for this step. */
+  onResult({ entry, key }: Step): void {
+    const { cursor, journal } = this.state
+    const missing = cursor.missing(false)
+    if (missing === undefined || !journal.entries.has(key) || entry.isAdded === true) return
+    if (Format.hasFollowed(entry, missing) && (entry.exit === undefined || this.endsWith(key))) {
+      this.overtaken.add(missing)
+    }
+  }
+
+  /** Why the code does not fit, if it has asked only for these markers. */
+  mismatch(markers: ReadonlySet<string>): string | undefined {
+    if (this.overtaken.size === 0) return undefined
+    const entries = [...this.state.journal.entries.values()]
+    for (const marker of entries.filter((entry) => isTrueMarker(entry) && !markers.has(entry.name))) {
+      const later = entries.filter(({ isOptional, startedAt }) => isOptional !== true && startedAt >= marker.startedAt)
+      const firstAt = later.reduce((first, { startedAt }) => Math.min(first, startedAt), Infinity)
+      const guarded = new Set(later.filter(({ startedAt }) => startedAt === firstAt).map(withoutNumber))
+      const taken = later.find((entry) => this.overtaken.has(entry) && guarded.has(withoutNumber(entry)))
+      if (taken === undefined) continue
+      return `its code lacks since("${marker.name}"), and asks for the recorded ${taken.kind} "${taken.name}" at a later point. ` +
+        "That may be other work with the same name: deploy code that has this guard"
+    }
+    return undefined
+  }
+
+  /** Whether this is the last record. That shows nothing while an added step holds up another branch. */
+  private endsWith(key: string): boolean {
+    const { journal, steps } = this.state
+    this.last ??= journal.inOrder.findLast(({ isOptional }) => isOptional !== true)
+    return Format.keyOf(this.last!) === key &&
+      !steps.in.new.values().some((step) => step.isAwaited && !journal.entries.has(step.key))
+  }
 }
 
 const isTrueMarker = (entry: Format.Entry): boolean =>

@@ -14,6 +14,7 @@ import type { Step } from "../core/Step.ts"
 import { firstMatches } from "../core/Strictness.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
+import { Guards } from "./Guards.ts"
 import type { Lead } from "./Lead.ts"
 import type { Samples } from "./Samples.ts"
 
@@ -24,6 +25,7 @@ export const hanging: string =
 export class Round<A> {
   readonly state: State
   readonly body: Body
+  readonly guards: Guards
   readonly pretended: Set<string> = new Set()
   /** The steps that the body has stopped waiting for, and how far the branch of its last result had come then. */
   readonly dropped: Map<string, Progress | undefined> = new Map()
@@ -62,6 +64,7 @@ export class Round<A> {
       ...matching,
       isTrial: true
     })
+    this.guards = new Guards(state)
     this.body = new Body(
       { ...dependencies, context },
       { state, input: (input) => this.input(input), sample: (schema) => samples.of(schema) }
@@ -130,6 +133,7 @@ export class Round<A> {
     cursor.moveTo(step.entry, false)
     this.state.last = step
     this.late.add(this.missingBefore(step.key))
+    this.guards.onResult(step)
     steps.move(step, "done")
     this.body.deliver(step, step.entry.exit)
     return true
@@ -141,6 +145,7 @@ export class Round<A> {
     this.first = this.mismatch
     this.pretended.add(step.key)
     this.late.add(this.missingBefore(step.key))
+    this.guards.onResult(step)
     this.state.last = undefined
     this.state.steps.move(step, "done")
     this.body.deliver(step, undefined)

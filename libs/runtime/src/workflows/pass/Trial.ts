@@ -87,6 +87,8 @@ const withSamples = Effect.fnUntraced(
       if (verdict.mismatch !== undefined && verdict.isRefusal !== true) return unfit(verdict.mismatch)
       if (!fits) refusal ??= verdict.mismatch
       if (verdict.mismatch !== undefined) continue
+      const unguarded = round.guards.mismatch(round.body.markers)
+      if (unguarded !== undefined) return unfit(unguarded)
       for (const key of round.matched) matched.add(key)
       for (const key of round.changed) changed.add(key)
       for (const key of round.changedLate) changedLate.add(key)
