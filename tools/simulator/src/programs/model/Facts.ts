@@ -176,7 +176,11 @@ export class Facts {
       op.kind === "busy" && begun.order < pass.begun.order &&
       begun.millis + (op.millis ?? 0) + commitMillis > pass.begun.millis
     )
-    return ended === undefined && isResting && !mayBeBlocked && !followsFailure && !followsPromise
+    // The trial of an interrupted run is its last pass. A restart makes that look like a rest.
+    const mayFollowInterrupt = this.restarts > 0 &&
+      others.some(({ last }) => last.order < pass.begun.order && last.millis + commitMillis > pass.begun.millis)
+    return ended === undefined && isResting && !mayBeBlocked && !followsFailure && !followsPromise &&
+      !mayFollowInterrupt
   }
 }
 
