@@ -151,6 +151,20 @@ test("a renamed sleep that has ended beside a step blocks its run", function*({ 
   assert.include(String((yield* reaches("blocked")).error), `the recorded sleep "trial"`)
 })
 
+test(
+  "a renamed sleep blocks its run also if the step beside it is the last record (programs, seed 111110)",
+  function*(flows) {
+    const codeOf = (name: string) => program(ok(atOnce(act("mail", 2500), Workflows.sleep(name, 2000)), act("ship")))
+    yield* Effect.all([
+      flows.deploy(codeOf("trial")),
+      flows.start(),
+      Effect.sleep(1000),
+      flows.deploy(codeOf("free month"))
+    ])
+    assert.include(String((yield* flows.reaches("blocked")).error), `the recorded sleep "trial"`)
+  }
+)
+
 test("a branch whose sleep is over does not overtake an added step, and take its name", function*(flows) {
   const { deploy, outcome, seen, suspend } = flows
   const mail = (user: string) => Workflows.step("mail", note(user))

@@ -52,6 +52,8 @@ export class Cursor {
   private readonly parallel: Array<Format.Entry>
   /** The sleeps of the body that have ended, the last one first. */
   private sleeps: Array<Format.Entry>
+  /** The last result of the body, if each replay gets that. */
+  private readonly lastResult: Format.Entry | undefined
   /** The last result of the body, if that is the end of a sleep. */
   private readonly lastSleep: Format.Entry | undefined
   /** The last entry of the body, until this pass has gone beyond it. */
@@ -79,6 +81,7 @@ export class Cursor {
     this.lastPosition = all.find(({ position }) => position !== undefined)?.position ?? 0
     const ofBody = all.filter(({ isUndo, kind }) => isUndo !== true && kind !== "marker" && kind !== "limit")
     const ended = ofBody.find(({ exit }) => exit !== undefined)
+    this.lastResult = ended !== undefined && isRequired(ended) && !ended.isLate && !ended.isHeld ? ended : undefined
     // Once one of the waits has ended, a replay may skip the others. The head lacks a sleep that has just begun.
     const { waits = [] } = journal.head ?? {}
     const open = waits.some((key) => journal.entries.get(key)?.exit !== undefined) ? [] : waits
@@ -129,7 +132,9 @@ export class Cursor {
    *     code:     all(sleep "free month",   step "mail")
    */
   requireSleepsBeside(): void {
-    const { endedAt } = this.missing(false) ?? {}
+    // The body may have asked for that result just before.
+    const pending = (this.lastResult?.position ?? 0) > this.highest ? this.lastResult : undefined
+    const { endedAt } = this.missing(false) ?? pending ?? {}
     if (endedAt === undefined) return
     const { body } = this.required
     for (const sleep of this.sleeps.filter(({ startedAt }) => startedAt < endedAt)) {
