@@ -100,8 +100,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "give the place of a run up at continueWith",
     breaks: "limit",
     file: `${workflows}/owner/Run.ts`,
-    find: "if (!Restarts.isContinued(journal)) yield* Admission.leave(loaded)",
-    replace: "yield* Admission.leave(loaded)"
+    find: "if (!Restarts.isContinued(journal) && !Restarts.isOvertaken(journal)) yield* Admission.leave(loaded)",
+    replace: "if (!Restarts.isOvertaken(journal)) yield* Admission.leave(loaded)"
   }
 ]
 
