@@ -91,7 +91,7 @@ for (const [name, [last, expected]] of Object.entries(lateBranches)) {
   }
 }
 
-const [a, b, c, p, added] = ["a", "b", "c", "p", "new"].map((name) => step(name)) as [Body, Body, Body, Body, Body]
+const [a, b, c, p, added] = [step("a"), step("b"), step("c"), step("p"), step("new")]
 
 const changes = {
   "adds a step": [inOrder(a, b), inOrder(added, a, b), "a,b,new"],
