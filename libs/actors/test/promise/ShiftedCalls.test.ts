@@ -6,11 +6,14 @@ import { actor, event, stream, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, Go, open } from "./Programs.ts"
 
 const Booking = z.object({ amount: z.number(), ref: z.number().default(Math.random) })
+const Bill = z.object({ sum: z.object({ net: z.number() }), tip: z.number().default(0) })
+  .transform(({ sum, tip }) => ({ sum: { net: sum.net + tip } }))
 const Ledger = actor("Ledger", {
   initial: [] as Array<number>,
-  payloads: { book: Booking, tip: z.number().default(1) },
+  payloads: { bill: Bill, book: Booking, tip: z.number().default(1) },
   calls: {
     add: (self, amount: number) => self.state.push(amount),
+    bill: (self, { sum }) => self.state.push(sum.net),
     book: (self, { amount }) => self.state.push(amount),
     tip: (self, amount) => self.state.push(amount)
   }
@@ -209,6 +212,12 @@ it.each<[string, Code, Code]>([
 it("a call may move behind a later step although its payload changes", async () => {
   const next: Code = async (run) => (await run.step("ship", () => {}), call(run, 4))
   expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
+})
+
+it("an added parallel call differs from a recorded one by a field that its schema folds into another", async () => {
+  const bills = (...tips: Array<number>): Code => (run) =>
+    Promise.all(tips.map((tip) => run.call(Ledger, "a").bill({ sum: { net: 10 }, tip })))
+  expect(await deployed(bills(1), bills(2, 1))).toMatchObject({ amounts: [11, 12], status: "completed" })
 })
 
 it.each<[string, (run: WorkflowRun, amount: number) => Promise<number>]>([

@@ -3,7 +3,7 @@
  *
  *     With `ref: z.string().default(randomUUID)`, each replay of `take({ item })` sends another `ref`. It is still the same call.
  */
-import { Context, Effect, type Fiber, Predicate } from "effect"
+import { Context, Effect, Equal, type Fiber, Predicate } from "effect"
 import { Current } from "../body/Body.ts"
 import { digestOf } from "../core/Payloads.ts"
 
@@ -20,7 +20,9 @@ export const provide = <A, E, R>(
   Effect.withFiber((fiber) =>
     fiber.getRef(Current) === undefined
       ? effect
-      : Effect.provideService(effect, Original, { payload: withoutStripped(given, checked) })
+      : Effect.provideService(effect, Original, {
+        payload: isPartOf(checked, given) ? stripped(given, checked) : given ?? null
+      })
   )
 
 /** The digest of the original, if there is one, and otherwise that of the `sent` payload. */
@@ -29,15 +31,24 @@ export const digest = (fiber: Fiber.Fiber<unknown, unknown>, sent: unknown): str
   return digestOf(original === undefined ? sent : original.payload)
 }
 
-/** Only the fields that the schema does not strip. If the schema adds fields too, it may have renamed them. */
-const withoutStripped = (given: unknown, checked: unknown): unknown => {
-  if (given === undefined) return checked === undefined ? undefined : null
-  if (Array.isArray(given) && Array.isArray(checked)) {
-    return given.length === checked.length ? given.map((item, at) => withoutStripped(item, checked[at])) : given
+/** Whether the schema has only stripped fields. If it has added or changed one, that may contain what is gone. */
+const isPartOf = (checked: unknown, given: unknown): boolean => {
+  if (checked === given) return true
+  if (Array.isArray(checked) && Array.isArray(given)) {
+    return checked.length === given.length && checked.every((item, at) => isPartOf(item, given[at]))
   }
-  if (!isRecord(given) || !isRecord(checked) || Object.keys(checked).some((name) => !(name in given))) return given
-  const kept = Object.keys(checked).filter((name) => given[name] !== undefined)
-  return Object.fromEntries(kept.map((name) => [name, withoutStripped(given[name], checked[name])]))
+  return isRecord(checked) && isRecord(given)
+    ? Object.keys(checked).every((name) => isPartOf(checked[name], given[name]))
+    : Equal.equals(checked, given)
+}
+
+/** The fields keep their given order, which no change of the schema moves. */
+const stripped = (given: unknown, checked: unknown): unknown => {
+  if (given === checked) return given
+  if (Array.isArray(given) && Array.isArray(checked)) return given.map((item, at) => stripped(item, checked[at]))
+  if (!isRecord(given) || !isRecord(checked)) return given
+  const kept = Object.keys(given).filter((name) => name in checked)
+  return Object.fromEntries(kept.map((name) => [name, stripped(given[name], checked[name])]))
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
