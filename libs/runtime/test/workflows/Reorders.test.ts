@@ -108,9 +108,14 @@ for (const [name, [before, after, seen]] of Object.entries(changes)) {
   })
 }
 
-test("a rollback blocks a run that has moved between a guarded step and one of the same name", function*(flows) {
-  const rest = inOrder(act("pack", 5000), step("debit"))
-  yield* flows.deploy(program(ok(Workflows.since("fee"), step("debit", 10), rest)))
-  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.deploy(program(ok(rest))), flows.reaches("blocked")])
-  assert.isNotEmpty(flows.logged("lacks since(\"fee\")"))
-})
+const besides = { nothing: Effect.void, "an open wait": go, "a step that ends later": step("mail", 6000) }
+
+for (const [name, beside] of Object.entries(besides)) {
+  test(`a rollback blocks a run between a guarded step and one of the same name, beside ${name}`, function*(flows) {
+    const rest = inOrder(act("pack", 5000), step("debit"))
+    yield* flows.deploy(program(ok(atOnce(inOrder(Workflows.since("fee"), step("debit", 10), rest), beside))))
+    yield* Effect.all([flows.start(), Effect.sleep(2000), flows.deploy(program(ok(atOnce(rest, beside))))])
+    yield* Effect.all([flows.signal(), flows.reaches("blocked")])
+    assert.isNotEmpty(flows.logged("lacks since(\"fee\")"))
+  })
+}

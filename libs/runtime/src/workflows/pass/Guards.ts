@@ -15,7 +15,7 @@ export class Guards {
   private readonly state: State
   /** The records that were missing when the body went past the end of the journal. */
   private readonly overtaken = new Set<Format.Entry>()
-  private last: Format.Entry | undefined
+  private lastFirst: ReadonlyArray<Format.Entry> | undefined
 
   constructor(state: State) {
     this.state = state
@@ -26,7 +26,7 @@ export class Guards {
     const { cursor, journal } = this.state
     const missing = cursor.missing(false)
     if (missing === undefined || !journal.entries.has(key) || entry.isAdded === true) return
-    if (Format.hasFollowed(entry, missing) && (entry.exit === undefined || this.endsWith(key))) {
+    if (Format.hasFollowed(entry, missing) && (entry.exit === undefined || this.endsWith(entry))) {
       this.overtaken.add(missing)
     }
   }
@@ -47,12 +47,15 @@ export class Guards {
     return undefined
   }
 
-  /** Whether this is the last record. That shows nothing while an added step holds up another branch. */
-  private endsWith(key: string): boolean {
+  /** Whether no record has followed this one. That shows nothing while an added step holds up another branch. */
+  private endsWith(entry: Format.Entry): boolean {
     const { journal, steps } = this.state
-    this.last ??= journal.inOrder.findLast(({ isOptional }) => isOptional !== true)
-    return Format.keyOf(this.last!) === key &&
-      !steps.in.new.values().some((step) => step.isAwaited && !journal.entries.has(step.key))
+    const follows = (other: Format.Entry): boolean =>
+      (other.position ?? Infinity) > entry.position! && Format.hasFollowed(other, entry)
+    const isAdded = ({ isAwaited, key, request }: Step): boolean =>
+      isAwaited && request.kind !== "event" && !journal.entries.has(key)
+    this.lastFirst ??= journal.inOrder.filter(({ isOptional }) => isOptional !== true).reverse()
+    return !this.lastFirst.some(follows) && !steps.in.new.values().some(isAdded)
   }
 }
 
