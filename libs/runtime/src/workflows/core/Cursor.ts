@@ -81,7 +81,9 @@ export class Cursor {
     this.lastPosition = all.find(({ position }) => position !== undefined)?.position ?? 0
     const ofBody = all.filter(({ isUndo, kind }) => isUndo !== true && kind !== "marker" && kind !== "limit")
     const ended = ofBody.find(({ exit }) => exit !== undefined)
-    this.lastResult = ended !== undefined && isRequired(ended) && !ended.isLate && !ended.isHeld ? ended : undefined
+    const isCertain = ended !== undefined && isRequired(ended) && !ended.isLate && !ended.isHeld
+    // A restart may have dropped the records that came after it.
+    this.lastResult = isCertain && !journal.head?.isRestarted ? ended : undefined
     // Once one of the waits has ended, a replay may skip the others. The head lacks a sleep that has just begun.
     const { waits = [] } = journal.head ?? {}
     const open = waits.some((key) => journal.entries.get(key)?.exit !== undefined) ? [] : waits
@@ -90,7 +92,7 @@ export class Cursor {
     const last = ofBody.find((entry) => entry.exit !== undefined || isOpen(entry))
     this.frontier = last && Format.keyOf(last)
     const sleeps = all.filter((entry) =>
-      isNamedSleep(entry) && entry.exit !== undefined && !entry.isUndo && !entry.isSkipped
+      isNamedSleep(entry) && entry.exit !== undefined && !entry.isUndo && !entry.isSkipped && !entry.isInner
     )
     this.sleeps = sleeps.filter((entry) => entry !== last)
     this.lastSleep = sleeps.find((entry) => entry === last)

@@ -29,6 +29,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
       askedAfter: request.isOptional || state.isUndoing ? undefined : cursor.askedAfter(state.newest?.entry),
       isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || followsHeld(state) ||
         undefined,
+      isInner: (parent !== undefined && kind === "sleep") || undefined,
       isUndo: state.isUndoing || undefined
     },
     parent
