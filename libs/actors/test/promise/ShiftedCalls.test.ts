@@ -8,13 +8,15 @@ import { flowOf, Go, open } from "./Programs.ts"
 const Booking = z.object({ amount: z.number(), ref: z.number().default(Math.random) })
 const Bill = z.object({ sum: z.object({ net: z.number() }), tip: z.number().default(0) })
   .transform(({ sum, tip }) => ({ sum: { net: sum.net + tip } }))
+const Mail = z.object({ amount: z.number(), to: z.string().toLowerCase() })
 const Ledger = actor("Ledger", {
   initial: [] as Array<number>,
-  payloads: { bill: Bill, book: Booking, tip: z.number().default(1) },
+  payloads: { bill: Bill, book: Booking, mail: Mail, tip: z.number().default(1) },
   calls: {
     add: (self, amount: number) => self.state.push(amount),
     bill: (self, { sum }) => self.state.push(sum.net),
     book: (self, { amount }) => self.state.push(amount),
+    mail: (self, { amount }) => self.state.push(amount),
     tip: (self, amount) => self.state.push(amount)
   }
 })
@@ -214,10 +216,21 @@ it("a call may move behind a later step although its payload changes", async () 
   expect(await deployed(payAndShip, next)).toEqual({ amounts: [5], status: "completed", logged: "warning" })
 })
 
-it("an added parallel call differs from a recorded one by a field that its schema folds into another", async () => {
-  const bills = (...tips: Array<number>): Code => (run) =>
-    Promise.all(tips.map((tip) => run.call(Ledger, "a").bill({ sum: { net: 10 }, tip })))
-  expect(await deployed(bills(1), bills(2, 1))).toMatchObject({ amounts: [11, 12], status: "completed" })
+type Book = (run: WorkflowRun, amount: number, isNew: boolean) => Promise<number>
+
+it.each<[string, Book]>([
+  ["folds a field into another", (run, tip) => run.call(Ledger, "a").bill({ sum: { net: 0 }, tip })],
+  [
+    "strips a random field and changes another",
+    (run, amount) => run.call(Ledger, "a").mail({ amount, to: "Ann", ...{ at: Math.random() } })
+  ],
+  [
+    "gets the fields in another order",
+    (run, amount, isNew) => run.call(Ledger, "a").mail(isNew ? { to: "a", amount } : { amount, to: "a" })
+  ]
+])("an added parallel call is sent, and no other again, if the schema %s", async (_, book) => {
+  const next: Code = (run) => Promise.all([book(run, 2, true), book(run, 1, true)])
+  expect(await deployed((run) => book(run, 1, false), next)).toMatchObject({ amounts: [1, 2], status: "completed" })
 })
 
 it.each<[string, (run: WorkflowRun, amount: number) => Promise<number>]>([

@@ -120,11 +120,11 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
       if (options === undefined && (schema === undeclaredPayload || schema === Schema.Void)) {
         warnOfOptionsAsPayload(name, payload)
       }
-      const checked = accepted(name, schema, payload)
+      const check = (value: unknown): Any => accepted(name, schema, value)
       return perform(
-        Effect.flatMap(checked, (copy) => {
+        Effect.flatMap(check(payload), (copy) => {
           checkOptions[kind](name, options)
-          return Original.provide(method(copy, options), payload, copy)
+          return Original.provide(method(copy, options), Original.of(payload, copy, check))
         }),
         kind,
         Predicate.hasProperty(options, "idempotencyKey") && options.idempotencyKey !== undefined
@@ -175,13 +175,14 @@ export const make = (perform: Perform): Caller => ({
   },
   emit: (target, key, given, ...[value, options]) => {
     const event = inner<DurableDeferred.Any>(given) as DurableDeferred.DurableDeferred<Schema.Top>
-    const sent = Effect.flatMap(accepted(event.name, event.successSchema, value), (copy) => {
+    const check = (payload: unknown): Any => accepted(event.name, event.successSchema, payload)
+    const sent = Effect.flatMap(check(value), (copy) => {
       if (repeats(event)) checkEmit("emit", options)
       else warnOfSurplus("the options of emit", options, ["idempotencyKey"])
       const emitted = repeats(event)
         ? Events.emit(inner(target), key, event, copy, options)
         : Events.emit(inner(target), key, event, copy)
-      return Original.provide(emitted, [value], [copy])
+      return Original.provide(emitted, Effect.map(Original.of(value, copy, check), (original) => [original]))
     })
     return perform(sent, "message", options?.idempotencyKey !== undefined)
   }

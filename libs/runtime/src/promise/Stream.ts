@@ -1,5 +1,5 @@
 /** Streams for async functions. `docs/guides/actors/streams.md` is the manual. */
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
 import * as DurableStream from "../DurableStream.ts"
 import type { Appended } from "../storage/Changes.ts"
 import { Mistake } from "../workflows/body/Task.ts"
@@ -54,4 +54,4 @@ export const entryOf = <Input>(stream: StreamType<Input>, value: Input): Appende
 }
 
 export const appendWith = (perform: Perform): Append => (stream, value) =>
-  perform(Original.provide(Appends.append(entryOf(stream, value)), [value]), "message")
+  perform(Original.provide(Appends.append(entryOf(stream, value)), Effect.succeed([value])), "message")

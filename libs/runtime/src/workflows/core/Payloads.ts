@@ -137,4 +137,10 @@ export const digestOf = (payload: unknown): string | undefined => {
 }
 
 const plain = (_: string, value: unknown): unknown =>
-  typeof value === "bigint" ? String(value) : value instanceof Map || value instanceof Set ? [...value] : value
+  typeof value === "bigint" ? String(value) : value instanceof Map || value instanceof Set ? [...value] : sorted(value)
+
+/** The order of the fields does not count. */
+const sorted = (value: unknown): unknown =>
+  typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
+    ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => one < other ? -1 : 1))
+    : value

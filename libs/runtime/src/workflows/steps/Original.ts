@@ -3,7 +3,7 @@
  *
  *     With `ref: z.string().default(randomUUID)`, each replay of `take({ item })` sends another `ref`. It is still the same call.
  */
-import { Context, Effect, Equal, type Fiber, Predicate } from "effect"
+import { Context, Effect, Exit, type Fiber, Predicate } from "effect"
 import { Current } from "../body/Body.ts"
 import { digestOf } from "../core/Payloads.ts"
 
@@ -11,18 +11,15 @@ const Original = Context.Reference<{ readonly payload: unknown } | undefined>("@
   defaultValue: () => undefined
 })
 
-/** For an effect that sends what a schema has made of the `given` payload. */
-export const provide = <A, E, R>(
+/** For an effect that sends what a schema has made of the `original` payload. */
+export const provide = <A, E, R, R2>(
   effect: Effect.Effect<A, E, R>,
-  given: unknown,
-  checked: unknown = given
-): Effect.Effect<A, E, R> =>
-  Effect.withFiber((fiber) =>
+  original: Effect.Effect<unknown, never, R2>
+): Effect.Effect<A, E, R | R2> =>
+  Effect.withFiber((fiber): Effect.Effect<A, E, R | R2> =>
     fiber.getRef(Current) === undefined
       ? effect
-      : Effect.provideService(effect, Original, {
-        payload: isPartOf(checked, given) ? stripped(given, checked) : given ?? null
-      })
+      : Effect.flatMap(original, (payload) => Effect.provideService(effect, Original, { payload }))
   )
 
 /** The digest of the original, if there is one, and otherwise that of the `sent` payload. */
@@ -31,24 +28,39 @@ export const digest = (fiber: Fiber.Fiber<unknown, unknown>, sent: unknown): str
   return digestOf(original === undefined ? sent : original.payload)
 }
 
-/** Whether the schema has only stripped fields. If it has added or changed one, that may contain what is gone. */
-const isPartOf = (checked: unknown, given: unknown): boolean => {
-  if (checked === given) return true
-  if (Array.isArray(checked) && Array.isArray(given)) {
-    return checked.length === given.length && checked.every((item, at) => isPartOf(item, given[at]))
-  }
-  return isRecord(checked) && isRecord(given)
-    ? Object.keys(checked).every((name) => isPartOf(checked[name], given[name]))
-    : Equal.equals(checked, given)
-}
+/**
+ * The `given` payload without the fields that its schema strips. They stay if the schema makes something else without them:
+ *
+ *     A transform turns `{ amount: 10, tip: 1 }` into `{ amount: 11 }`. Another `tip` is another call.
+ */
+export const of = <R>(
+  given: unknown,
+  checked: unknown,
+  check: (payload: unknown) => Effect.Effect<unknown, unknown, R>
+): Effect.Effect<unknown, never, R> =>
+  Effect.suspend(() => {
+    if (given === undefined) return Effect.succeed(checked === undefined ? undefined : null)
+    const rest = stripped(given, checked)
+    if (rest === given) return Effect.succeed(given)
+    const isSame = (again: unknown): boolean => digestOf(again) === digestOf(checked)
+    return Effect.map(Effect.exit(check(rest)), (exit) => Exit.isSuccess(exit) && isSame(exit.value) ? rest : given)
+  })
 
-/** The fields keep their given order, which no change of the schema moves. */
+/** Returns `given` itself if `checked` has all its fields. */
 const stripped = (given: unknown, checked: unknown): unknown => {
   if (given === checked) return given
-  if (Array.isArray(given) && Array.isArray(checked)) return given.map((item, at) => stripped(item, checked[at]))
+  if (Array.isArray(given) && Array.isArray(checked)) {
+    const items = given.map((item, at) => stripped(item, checked[at]))
+    return items.every((item, at) => item === given[at]) ? given : items
+  }
   if (!isRecord(given) || !isRecord(checked)) return given
-  const kept = Object.keys(given).filter((name) => name in checked)
-  return Object.fromEntries(kept.map((name) => [name, stripped(given[name], checked[name])]))
+  const names = Object.keys(given)
+  const kept = names.filter((name) => name in checked).map((name) =>
+    [name, stripped(given[name], checked[name])] as const
+  )
+  return kept.length === names.length && kept.every(([name, value]) => value === given[name])
+    ? given
+    : Object.fromEntries(kept)
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
