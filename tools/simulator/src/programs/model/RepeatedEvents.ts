@@ -3,7 +3,7 @@ import { isFinished, type Moment, type Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
 import { bareWaitOf } from "../language/Program.ts"
 import { hasMissed, isFor, valueOf } from "./Events.ts"
-import { byAddress, type Facts, titleOf } from "./Facts.ts"
+import { ancestorsOf, byAddress, type Facts, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 /** Its commit lies between its two moments. */
@@ -25,12 +25,18 @@ export function* check(run: Facts): Breaches {
   // A restart gives the events of its round back. So only the journal shows who has them in the end.
   const taken = run.restarts > 0 ? recorded : byAddress(takers).map(([first]) => valueOf(first!))
   const all = [...taken, ...unread]
+  // The body may end during the commit of a wait that it does not wait for.
+  const hasLeftWait = waits.some((wait) =>
+    wait.ended === undefined && ancestorsOf(wait).some(({ op }) => op.kind === "detach")
+  )
   for (const { accepted, value } of sent) {
     const at = all.indexOf(value)
     if (at !== all.lastIndexOf(value)) yield breach("eventOnce", `${run.key} has the event ${value} twice`)
     if (accepted === undefined) continue
     const isOfEarlierRound = takers.some((wait) => valueOf(wait) === value && wait.pass.round < run.lastRound)
-    const isCutOff = recorded.includes(value) && (run.accepted("kill").length > 0 || !isFinished(run.final))
+    // A kill may come while `continueWith` empties the journal.
+    const isKilled = run.accepted("kill").length > 0 && [...recorded, ...takers.map(valueOf)].includes(value)
+    const isCutOff = isKilled || (recorded.includes(value) && (hasLeftWait || !isFinished(run.final)))
     if (at < 0 && !isOfEarlierRound && !isCutOff) {
       yield breach("eventKept", `no wait of ${run.key} has got ${value}, and it is not unread`)
     }
