@@ -3,7 +3,23 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import { atOnce, Child, child, Counter, ends, Flow, inOrder, no, note, program, send, step, test } from "./Flows.ts"
+import {
+  atOnce,
+  Child,
+  child,
+  Counter,
+  ends,
+  event,
+  Flow,
+  inOrder,
+  no,
+  note,
+  ok,
+  program,
+  send,
+  step,
+  test
+} from "./Flows.ts"
 
 const nap = Workflows.sleep("nap", 5000)
 
@@ -110,4 +126,20 @@ test("seed 20026: a step that has lost its race before it began does not block a
   const first = Effect.raceAllFirst([inOrder(step("taxi"), child), inOrder(child, step("bus"))])
   yield* flows.deploy(program(inOrder(first, Effect.raceAllFirst([child, step("hotel")]), no)))
   assert.strictEqual(yield* flows.outcome(), "failed: no")
+})
+
+test("seed 114172: a short sleep that has lost is not taken for a renamed one", function*(flows) {
+  const first = Effect.raceFirst(step("quote"), Workflows.sleep("deadline", 500))
+  yield* flows.deploy(program(ok(first, inRace("second", Workflows.sleep("pause", 50)), nap)))
+  yield* ends(flows, "ok; quote")
+})
+
+test("seed 114067: a single event that loses a raceAll stays for the next round", function*(flows) {
+  const effects = [DurableDeferred.await(event("first")), DurableDeferred.await(event("second"))] as const
+  const either = DurableDeferred.raceAll({ name: "either", success: Schema.String, error: Schema.Never, effects })
+  const round = inOrder(nap, Effect.flatMap(either, (name) => step(name)), nap)
+  const next = Workflows.continueWith(Flow, { id: "one", round: 1 })
+  yield* flows.deploy(program((payload) => payload.round === 1 ? ok(round) : inOrder(round, next)))
+  yield* Effect.all([flows.start(), flows.signal("first"), flows.signal("second")])
+  yield* ends(flows, "ok; first,second")
 })

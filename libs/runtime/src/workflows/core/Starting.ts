@@ -50,13 +50,12 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   Matching.warnOfSharedName(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
-  if (isNamedSleep(request) && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
+  // A short sleep may be missing from the journal although the code is the same.
+  const isLongSleep = isNamedSleep(request) && request.wait!.millis > Waits.storedMillisMin
+  if (isLongSleep && parent === undefined && !state.isUndoing && !journal.entries.has(key)) {
     cursor.requireNextSleep()
-    // A short sleep may be missing from the journal although the code is the same.
-    if (request.wait!.millis > Waits.storedMillisMin) {
-      cursor.requireSleepsBeside()
-      cursor.requireLastSleep()
-    }
+    cursor.requireSleepsBeside()
+    cursor.requireLastSleep()
   }
   step.after = state.newest?.key
   step.isInDoubt = state.followsCrash && !state.hasRecorded && !followsHeld(state) &&
