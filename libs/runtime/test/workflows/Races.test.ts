@@ -143,3 +143,21 @@ test("seed 114067: a single event that loses a raceAll stays for the next round"
   yield* Effect.all([flows.start(), flows.signal("first"), flows.signal("second")])
   yield* ends(flows, "ok; first,second")
 })
+
+test("a branch of a raceAll does no work if the event of its rival is there already", function*(flows) {
+  const approved = Effect.andThen(DurableDeferred.await(event("approve")), Child.execute({ id: "one" }))
+  const effects = [Effect.orDie(approved), DurableDeferred.await(event("cancel"))] as const
+  const code = program(
+    DurableDeferred.raceAll({ name: "either", success: Schema.String, error: Schema.Never, effects })
+  )
+  const runner = yield* flows.deploy(code)
+  yield* Effect.all([
+    flows.suspend(),
+    runner.stop,
+    flows.signal("approve"),
+    Effect.sleep(3000),
+    flows.signal("cancel"),
+    flows.add(code)
+  ])
+  yield* ends(flows, "cancel; ")
+})

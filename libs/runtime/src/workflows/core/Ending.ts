@@ -233,7 +233,7 @@ const untaken = ({ journal, received }: State, unread: ReadonlyArray<string>): A
   for (const [key, entry] of journal.entries) {
     if (!Format.hasEvent(entry)) continue
     // An optional wait is within another step, and this pass has not seen it.
-    const isTaken = entry.isOptional === true || (received.has(key) && !unread.includes(key))
+    const isTaken = (entry.isOptional === true && !entry.isUnused) || (received.has(key) && !unread.includes(key))
     const name = entry.event ?? entry.name
     names.set(name, isTaken || names.get(name) === true)
   }

@@ -74,6 +74,7 @@ export const deliver = (state: State, step: Step): void => {
       state.newest = step
     }
   }
+  if (step.entry.isUnused) state.save(step, { isUnused: undefined })
   if (step.request.kind === "event") state.received.add(step.key)
   state.act({ _tag: "Deliver", step })
 }

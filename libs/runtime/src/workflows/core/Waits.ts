@@ -59,14 +59,9 @@ const otherLength =
  * Whether this wait would use an event up. It may do so only when the body is at rest, and has had all earlier results:
  *
  *     In `race(wait "Message", wait "Stop")`, both events are there. If both waits took theirs, that of the loser would be lost.
- *
- * Within a `DurableDeferred.raceAll`, that holds for a single event too. A replay skips the race, so its record counts as used.
  */
-export const wouldTake = (state: State, step: Step): boolean => {
-  const { isOptional, kind, wait } = step.request
-  const isInRace = kind === "event" && isOptional === true && step.parent === undefined
-  return (wait?.repeats === true || isInRace ? sentAtOf(state, step) : unreadOf(state, step)) !== undefined
-}
+export const wouldTake = (state: State, step: Step): boolean =>
+  step.request.wait?.repeats === true ? sentAtOf(state, step) !== undefined : unreadOf(state, step) !== undefined
 
 /**
  * Sorts steps that start together. After an outage, several waits may be over:

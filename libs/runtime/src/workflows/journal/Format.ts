@@ -28,6 +28,8 @@ export interface Entry {
   readonly askedAfter?: number | undefined
   /** A replay need not take it. */
   readonly isOptional?: true | undefined
+  /** An optional wait has its event, but has lost its race before the body got that. */
+  readonly isUnused?: true | undefined
   /** A sleep within a step, which a replay skips. */
   readonly isInner?: true | undefined
   /** An operator has let the code pass it. */
