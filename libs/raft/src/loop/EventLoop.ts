@@ -65,7 +65,7 @@ const stepChange = (member: NodeContext, id: number, wish: ChangeWish): void => 
 
 const linkLost = (member: NodeContext, peer: MemberId): void => {
   member.proposals.linkLost(peer)
-  member.changes.linkLost(peer)
+  member.changes.linkLost(peer, member.core.id)
 }
 
 const carryOut = (member: NodeContext, out: Outputs, time: number): void => {

@@ -110,9 +110,11 @@ export class MembershipRequests {
     change.answer(refusal, leader)
   }
 
-  linkLost(peer: MemberId): void {
-    for (const change of this.pending.values()) {
-      if (change.forwardedTo === peer) this.settle(change.id, "Unknown", "")
+  /** The leader closes the link of a member that it removes. Its answer to that member comes on another link, and may be later. */
+  linkLost(peer: MemberId, self: MemberId): void {
+    for (const { forwardedTo, id, wish } of this.pending.values()) {
+      const isOwnRemoval = wish._tag === "Leave" && wish.id === self
+      if (forwardedTo === peer && !isOwnRemoval) this.settle(id, "Unknown", "")
     }
   }
 

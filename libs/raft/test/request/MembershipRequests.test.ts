@@ -47,7 +47,7 @@ describe("requests to change membership or leadership", () => {
       add()!.forwardedTo = "one"
       add()!.forwardedTo = "two"
       add()
-      changes.linkLost("one")
+      changes.linkLost("one", "self")
       assert.deepStrictEqual(answers, ["Unknown", undefined, undefined])
     }))
 
@@ -61,7 +61,7 @@ describe("requests to change membership or leadership", () => {
       changes.park(change, 0)
       assert.isUndefined(changes.get(id), "whoever had it would take it for a copy")
       assert.strictEqual(changes.get(change.id), change)
-      changes.linkLost("one")
+      changes.linkLost("one", "self")
       assert.deepStrictEqual(answers, [undefined])
       changes.unpark(Limits.retryMillis - 1, false)
       assert.deepStrictEqual(changes.take(), [])
@@ -92,5 +92,19 @@ describe("requests to change membership or leadership", () => {
       for (let count = 0; count < Limits.changesMax; count++) add()
       add()
       assert.strictEqual(answers.at(-1), "Busy")
+    }))
+
+  it.effect("a member that asks for its own removal waits for the answer after its link is closed", () =>
+    Effect.gen(function*() {
+      const { changes } = yield* make
+      const answers: Array<string> = []
+      for (const id of ["self", "other"]) {
+        changes.add({ _tag: "Leave", id, force: false }, 1000, (refusal) => answers.push(`${id}: ${refusal ?? "done"}`))
+      }
+      const both = changes.take()
+      for (const change of both) change.forwardedTo = "l"
+      changes.linkLost("l", "self")
+      changes.settle(both[0]!.id, undefined, "l")
+      assert.deepStrictEqual(answers, ["other: Unknown", "self: done"])
     }))
 })
