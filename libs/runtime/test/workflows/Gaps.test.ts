@@ -1,6 +1,6 @@
 /** A lock or a promise can lie between a step and its compensation. dkv then adds that compensation, or logs the step. */
 import { assert } from "@effect/vitest"
-import { Clock, Deferred, Duration, Effect, Fiber, Layer, Schema, Semaphore } from "effect"
+import { Clock, Deferred, Duration, Effect, Fiber, Layer, Queue, Schema, Semaphore, Stream } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { Actor, Workflows } from "../../src/index.ts"
@@ -186,9 +186,13 @@ test("nor does one that waits for a shared lock of another one", function*(flows
   assert.strictEqual(yield* Effect.timeout(flows.outcome(), 5000), "failed: no")
 })
 
+const atQueue = Effect.flatMap(Queue.unbounded(), Queue.take)
+
 const reported: Record<string, Body> = {
   "a step before a promise that never ends": Effect.timeoutOption(pay(Effect.callback(() => {})), 500),
   "a step before a Deferred": Effect.timeoutOption(pay(Effect.flatMap(Deferred.make(), Deferred.await)), 500),
+  "a step before a queue": Effect.timeoutOption(pay(atQueue), 500),
+  "a step before a queue, beside a failure": atOnce(refusal(100), pay(atQueue, 500)),
   "a late call with a finalizer": Effect.timeoutOption(compensated(Effect.ensuring(call, act("close"))), 100),
   "a late call within a durable race": DurableDeferred.raceAll({
     name: "race",
@@ -207,6 +211,41 @@ for (const [name, body] of Object.entries(reported)) {
     assert.lengthOf(flows.logged("undone without a compensation"), 1)
   })
 }
+
+const second = (gap: Body, millis = 0) =>
+  compensated(Effect.as(Effect.tap(compensated(act("pay", millis)), gap), "audit"))
+
+test("an interrupt waits for a promise before a second compensation", function*(flows) {
+  yield* deploy(flows, atOnce(second(yield* promise), go))
+  yield* Effect.all([flows.start(), Effect.sleep(1000), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; pay,undo audit,undo pay")
+})
+
+test("so does a failure beside the step", function*(flows) {
+  yield* deploy(flows, atOnce(refusal(100), second(yield* promise, 500)))
+  yield* ends(flows, "failed: no; pay,undo audit,undo pay")
+})
+
+for (
+  const [name, branch] of Object.entries({
+    "a queue": pay(atQueue),
+    "an endless promise before a second compensation": second(Effect.callback(() => {}))
+  })
+) {
+  test(`an interrupt at ${name} names the step`, function*(flows) {
+    yield* deploy(flows, atOnce(branch, go))
+    yield* Effect.all([flows.start(), Effect.sleep(1000), flows.repair(interrupt)])
+    assert.strictEqual(yield* flows.outcome(), "interrupted")
+    assert.lengthOf(flows.logged("undone without a compensation"), 1)
+  })
+}
+
+test("the log does not name the steps of a concurrent stream", function*(flows) {
+  const work = Stream.mapEffect(Stream.range(1, 4), (at) => act(`work ${at}`, 100 * at), { concurrency: 2 })
+  yield* deploy(flows, inOrder(Stream.runDrain(work), no))
+  assert.strictEqual(yield* flows.outcome(), "failed: no")
+  assert.isEmpty(flows.logged("without a compensation"))
+})
 
 test("the log does not name a child that has no compensation", function*(flows) {
   yield* deploy(flows, inOrder(Effect.race(child, act("other", 500)), replay, no))

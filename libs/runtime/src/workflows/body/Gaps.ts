@@ -45,7 +45,7 @@ interface Watched {
   parent: Watched | undefined
   wait: object | undefined
   trail: Trail | undefined
-  /** The trail of the gap that it has left last. Only its exit shows whether an interrupt was the reason. */
+  /** The trail of the gap or the queue that it has left last. Only its exit shows whether an interrupt was the reason. */
   left: Trail | undefined
   hasTimer: boolean
   /** That of the last result that it has got itself. */
@@ -82,9 +82,9 @@ export class Gaps implements Supervisor.Supervisor {
     return this.blocked.values().some((one) => this.gapOf(one).some((wait) => isOutside(wait) || isLock(wait)))
   }
 
-  /** The trails whose fibers were interrupted in a gap, or are still in one. */
+  /** The trails whose fibers were interrupted in a gap or at a queue, or still wait there. */
   get unfinished(): ReadonlyArray<Trail> {
-    return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isInGap(one) ? one.trail! : [])]
+    return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isHeldUp(one) ? one.trail! : [])]
   }
 
   find(isChosen: (trail: Trail) => boolean): Gap | undefined {
@@ -156,7 +156,7 @@ export class Gaps implements Supervisor.Supervisor {
     const { wait } = one
     let isPaused = false
     if (!isOfDkv(wait)) {
-      if (this.isInGap(one)) one.left = one.trail
+      if (this.isHeldUp(one)) one.left = one.trail
       for (const part of partsOf(wait)) {
         if (Fiber.isFiber(part) && part.pollUnsafe()) inherit(one, this.fibers.get(part))
       }
@@ -190,10 +190,15 @@ export class Gaps implements Supervisor.Supervisor {
     return one.trail !== undefined && this.gapOf(one).length > 0
   }
 
+  /** A concurrent stream joins the fiber of each step, and then waits for its queues. So an inherited trail does not count there. */
+  private isHeldUp(one: Watched): boolean {
+    return one.trail !== undefined && this.gapOf(one, one.trail.isInherited ? isGap : isOtherWait).length > 0
+  }
+
   /** A fiber that also waits for a step is in no gap. One with a timeout is. */
-  private gapOf(one: Watched): ReadonlyArray<object> {
+  private gapOf(one: Watched, counts = isGap): ReadonlyArray<object> {
     const waits = this.waitsOf(one)
-    return waits.has(forStep.blockedOn) ? [] : [...waits].filter(isGap)
+    return waits.has(forStep.blockedOn) ? [] : [...waits].filter(counts)
   }
 
   /** What a fiber waits for, also through other fibers of the body. The search ends at the first step. */
@@ -222,9 +227,10 @@ const isOutside = (wait: object): boolean => wait === outside || Fiber.isFiber(w
 const isLock = (wait: object): boolean =>
   Semaphore.isSemaphore(wait) || Pool.isPool(wait) || PartitionedSemaphore.isPartitionedSemaphore(wait)
 
+const isOtherWait = (wait: object): boolean => !isOfDkv(wait) && wait !== Effect.never
+
 /** The fibers of each stream wait for their queues between two steps. */
-const isGap = (wait: object): boolean =>
-  !isOfDkv(wait) && wait !== Effect.never && !Queue.isQueue(wait) && !PubSub.isSubscription(wait)
+const isGap = (wait: object): boolean => isOtherWait(wait) && !Queue.isQueue(wait) && !PubSub.isSubscription(wait)
 
 /** The timer of a timeout does not replace the trail of the work before it. */
 const inherit = (heir: Watched, ended: Watched | undefined): void => {

@@ -16,9 +16,12 @@ export class Trail {
     this.step = step
   }
 
+  get hasEffect(): boolean {
+    return this.step.entry.exit?._tag === "Success" && mayNeedCompensation(this.step.request)
+  }
+
   get isUncompensated(): boolean {
-    return this.compensations === 0 && this.step.entry.exit?._tag === "Success" &&
-      mayNeedCompensation(this.step.request)
+    return this.compensations === 0 && this.hasEffect
   }
 
   get compensations(): number {

@@ -7,7 +7,7 @@ import type { Journal } from "../journal/Journal.ts"
 
 const advice = {
   late: "Its result has come late: put withCompensation directly around it, and outside of DurableDeferred.raceAll",
-  gap: "Its branch was interrupted at a lock or a promise: put withCompensation before that wait",
+  gap: "Its branch was interrupted at a lock, a queue or a promise: put withCompensation before that wait",
   promise: "Its branch still awaits a promise that is no step: call run.undo before that wait",
   open: "The run has not waited for its result: await it, or let it undo itself"
 } as const

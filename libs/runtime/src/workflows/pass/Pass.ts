@@ -7,6 +7,7 @@ import * as Warnings from "../../base/Warnings.ts"
 import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
 import { lacksCompensation } from "../body/Order.ts"
+import type { Trail } from "../body/Trail.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
 import { isUndone } from "../core/Ending.ts"
@@ -179,8 +180,10 @@ export class Pass {
   }
 
   private reportGaps(): void {
-    const { driver, unfinished } = this.body
-    const steps = unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
+    const { body: { driver, gaps, unfinished }, state: { isGapOverdue } } = this
+    const isCutOff = (trail: Trail): boolean =>
+      isGapOverdue && trail.hasEffect && gaps.find((other) => other === trail) === "promise"
+    const steps = unfinished.flatMap((trail) => trail.isUncompensated || isCutOff(trail) ? trail.step : [])
     if (steps.length > 0) {
       Effect.runForkWith(this.dependencies.context)(
         Doubts.report(this.state.journal, driver ? "promise" : "gap", steps)
