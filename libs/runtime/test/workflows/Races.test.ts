@@ -5,6 +5,7 @@ import { DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
   atOnce,
+  type Body,
   Child,
   child,
   Counter,
@@ -160,4 +161,32 @@ test("a branch of a raceAll does no work if the event of its rival is there alre
     flows.add(code)
   ])
   yield* ends(flows, "cancel; ")
+})
+
+const on = (name: string) => DurableDeferred.await(event(name))
+const either = (name: string, one: string, other: string) =>
+  DurableDeferred.raceAll({ name, success: Schema.String, error: Schema.Never, effects: [on(one), on(other)] })
+const used = (race: ReturnType<typeof either>) => Effect.flatMap(race, (name) => step(name))
+
+/** The second round shows whether this event has stayed. */
+const rounds = (first: Body, name: string) =>
+  program(({ round }) =>
+    round === 1
+      ? ok(Effect.race(Effect.andThen(on(name), note(`${name} again`)), nap))
+      : inOrder(first, Workflows.continueWith(Flow, { id: "one", round: 1 }))
+  )
+
+test("an event that a skipped raceAll has used does not stay, although it loses a later one", function*(flows) {
+  const races = inOrder(used(either("p", "a", "none")), used(either("q", "b", "none")), nap, either("r", "a", "b"))
+  yield* flows.deploy(rounds(races, "b"))
+  yield* Effect.all([flows.start(), flows.signal("a"), flows.signal("b")])
+  yield* ends(flows, "ok; a,b")
+})
+
+test("an event that comes between two races, and loses the second, stays for the next round", function*(flows) {
+  const races = inOrder(used(either("p", "a", "stop")), step("work", 2000), used(either("q", "b", "stop")))
+  yield* flows.deploy(rounds(races, "stop"))
+  yield* Effect.all([flows.start(), flows.signal("a"), Effect.sleep(500), flows.signal("b"), Effect.sleep(50)])
+  yield* flows.signal("stop")
+  yield* ends(flows, "ok; a,work,b,stop again")
 })

@@ -152,21 +152,11 @@ export const cutDropped = (state: State): void => {
   for (const step of state.dropped) {
     state.dropped.delete(step)
     if (step.request.wait === undefined) state.losers.push(step)
-    if (leavesEvent(step)) state.save(step, { isUnused: true })
     if (step.state === "done" || step.state === "storing") continue
     if (step.request.outlastsBody === true && step.entry.exit === undefined) wake(state, step)
     else cut(state, step)
   }
 }
-
-/**
- * A replay skips a finished `DurableDeferred.raceAll`. So only the journal can tell which single events it has not used:
- *
- *     In `raceAll(wait "Paid", wait "Sent")`, both events are there, and `Paid` wins. `Sent` stays for the next round.
- */
-const leavesEvent = ({ entry, isRepeat, state }: Step): boolean =>
-  state !== "done" && !isRepeat && entry.isOptional === true && entry.isUnused !== true && entry.taken === undefined &&
-  Format.hasEvent(entry)
 
 export const cut = (state: State, step: Step): void => {
   if (step.state === "working") Attempts.forgetRunning(state, step)

@@ -28,8 +28,18 @@ export const run = (state: State, step: Step): void => {
   // The clock of the sender counts only if the run looks late, as after an outage.
   const hasCome = sentAt !== undefined && (state.now < dueAt || sentAt < dueAt + 1)
   if (hasCome && unread !== undefined) step.entry = { ...step.entry, taken: state.journal.unread.take(topic!) }
+  else if (hasCome && kind === "event") onSingle(state, step)
   if (hasCome || state.now >= dueAt) Results.store(state, step, Exits.success(kind === "event" ? hasCome : null))
   else state.waitUntil(step, step.entry.dueAt)
+}
+
+/**
+ * A single event ends a wait. A replay skips a finished `DurableDeferred.raceAll`, so a mark stays until the body has got the event:
+ *
+ *     In `raceAll(wait "Paid", wait "Sent")`, both events are there, and `Paid` wins. `Sent` stays for the next round.
+ */
+const onSingle = (_: State, step: Step): void => {
+  if (step.entry.isOptional) step.entry = { ...step.entry, isUnused: true }
 }
 
 /**

@@ -28,7 +28,7 @@ export interface Entry {
   readonly askedAfter?: number | undefined
   /** A replay need not take it. */
   readonly isOptional?: true | undefined
-  /** An optional wait has its event, but has lost its race before the body got that. */
+  /** An optional wait has its single event, and the body has not got that. */
   readonly isUnused?: true | undefined
   /** A sleep within a step, which a replay skips. */
   readonly isInner?: true | undefined
