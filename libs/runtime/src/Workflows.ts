@@ -162,13 +162,13 @@ export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.suspend(() 
 
 /** False in a run that has passed this point with code that lacked the marker, and otherwise true. The answer of a run never changes. */
 export const since = (marker: string): Effect.Effect<boolean, never, InWorkflow> =>
-  inBody("since", marker, (body) =>
+  inBody("since", marker, (body, context) =>
     Effect.sync(() => {
       const { host, markers, state } = body
       markers.add(marker)
       const stored = state.journal.entries.get(`marker/${marker}`)?.exit
       if (stored?._tag === "Success") return stored.value === true
-      host.input({ _tag: "Mark", marker })
+      host.input({ _tag: "Mark", marker, isInRace: body.isInRace(context) })
       return state.isBeyondJournal
     }))
 

@@ -1,6 +1,7 @@
 /** The order of the results after a deploy that has moved or added steps. */
 import { assert } from "@effect/vitest"
-import { Clock, Duration, Effect, Fiber } from "effect"
+import { Clock, Duration, Effect, Fiber, Schema } from "effect"
+import { DurableDeferred } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, replay, step, test } from "./Flows.ts"
 
@@ -119,3 +120,19 @@ for (const [name, beside] of Object.entries(besides)) {
     assert.isNotEmpty(flows.logged("lacks since(\"fee\")"))
   })
 }
+
+test("a rollback is logged if a later step may have taken the record of a guarded one", function*(flows) {
+  const debit = ok(step("debit"), go)
+  yield* Effect.all([flows.deploy(program(ok(Workflows.since("fee"), debit, debit))), flows.suspend()])
+  yield* Effect.all([flows.deploy(program(debit)), flows.signal()])
+  yield* ends(flows, "ok; debit")
+  assert.lengthOf(flows.logged("has passed since(\"fee\")"), 1)
+})
+
+test("a replay of the same code logs no guard, also not one within a race that it skips", function*(flows) {
+  const effects = [Effect.andThen(Workflows.since("inner"), act("quote"))] as const
+  const race = DurableDeferred.raceAll({ name: "race", success: Schema.String, error: Schema.Never, effects })
+  yield* flows.deploy(program(ok(Workflows.since("outer"), race, step("pay"), replay, step("ship"))))
+  yield* ends(flows, "ok; quote,pay,ship")
+  assert.isEmpty(flows.logged("since("))
+})

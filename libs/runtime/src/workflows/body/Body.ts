@@ -183,6 +183,11 @@ export class Body {
     return nameOf(name, number)
   }
 
+  /** A replay skips all that is within a finished `DurableDeferred.raceAll`. */
+  isInRace(context: Context.Context<never>): boolean {
+    return this.instanceOf(context).activityState !== this.instance.activityState
+  }
+
   /** Returns how to stop waiting. */
   ask(task: Task, waiter: Waiter, isProtected = false, isSuspect = false): () => void {
     const key = Format.keyOf(task)
@@ -204,9 +209,7 @@ export class Body {
       restore(Effect.withFiber((self) =>
         this.outcome !== undefined ? halt : Effect.callback<Exits.Any>((end) => {
           const { context } = self
-          const instance = this.instanceOf(context)
-          // A replay skips all that is within a finished `DurableDeferred.raceAll`.
-          const isOptional = task.isOptional === true || instance.activityState !== this.instance.activityState
+          const isOptional = task.isOptional === true || this.isInRace(context)
           const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
           const isSuspect = this.scope?.state._tag !== "Closed" && this.overtaking?.onWait(self, task)
           // In an uninterruptible region there is nothing to restore.

@@ -66,7 +66,7 @@ const dispatch = (state: State, input: Input): void => {
     case "Hurry":
       return Aborts.abortInterruptible(state)
     case "Mark":
-      return onMark(state, input.marker)
+      return onMark(state, input)
     case "Rest":
       return onRest(state, input.gaps)
     case "LateCompensation":
@@ -138,9 +138,9 @@ const onRest = (state: State, gaps: OpenGaps | undefined): void => {
 }
 
 /** A marker is false in a run that has passed this point with code that lacked it. */
-const onMark = (state: State, marker: string): void => {
-  const isNew = state.isBeyondJournal
-  state.note({ kind: "marker", name: marker, startedAt: state.now, isOptional: true, exit: Exits.success(isNew) })
+const onMark = (state: State, { isInRace, marker: name }: Extract<Input, { readonly _tag: "Mark" }>): void => {
+  const exit = Exits.success(state.isBeyondJournal)
+  state.note({ kind: "marker", name, startedAt: state.now, isOptional: true, isInner: isInRace || undefined, exit })
 }
 
 const onStored = (state: State, { step, stored }: Extract<Input, { readonly _tag: "Stored" }>): void => {

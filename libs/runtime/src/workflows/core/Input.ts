@@ -26,7 +26,7 @@ export type Input =
   | { readonly _tag: "Stop"; readonly key: string }
   | { readonly _tag: "Label"; readonly edits: Edits; readonly position: number }
   /** It has asked `since`, and the journal has no answer yet. */
-  | { readonly _tag: "Mark"; readonly marker: string }
+  | { readonly _tag: "Mark"; readonly marker: string; readonly isInRace: boolean }
   /** It has gone as far as it can. Only then does it get its next result, so it takes the same turns in each replay. */
   | { readonly _tag: "Rest"; readonly gaps?: OpenGaps | undefined }
   /** It adds a compensation after a gap. `total` counts those. `isSafe`: no result can overtake it. */

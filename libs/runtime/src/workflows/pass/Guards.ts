@@ -6,9 +6,12 @@
  *
  * The missing guard alone shows nothing, because newer code drops it too. But that code takes the record before the end of the journal.
  */
+import type { Effect } from "effect"
+import * as Warnings from "../../base/Warnings.ts"
 import type { State } from "../core/State.ts"
 import type { Step } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
 
 /** Mutable. One for each replay of a trial. */
 export class Guards {
@@ -34,9 +37,7 @@ export class Guards {
   /** Why the code does not fit, if it has asked only for these markers. */
   mismatch(markers: ReadonlySet<string>): string | undefined {
     if (this.overtaken.size === 0) return undefined
-    const entries = [...this.state.journal.entries.values()]
-    for (const marker of entries.filter((entry) => isTrueMarker(entry) && !markers.has(entry.name))) {
-      const later = entries.filter(({ isOptional, startedAt }) => isOptional !== true && startedAt >= marker.startedAt)
+    for (const { later, marker } of lacking(this.state.journal, markers)) {
       const firstAt = later.reduce((first, { startedAt }) => Math.min(first, startedAt), Infinity)
       const guarded = new Set(later.filter(({ startedAt }) => startedAt === firstAt).map(withoutNumber))
       const taken = later.find((entry) => this.overtaken.has(entry) && guarded.has(withoutNumber(entry)))
@@ -59,7 +60,39 @@ export class Guards {
   }
 }
 
+/**
+ * For a body that has taken all records. If the journal ends before the second step of that name, no trial can find the rollback:
+ *
+ *     journal:  since "fee", step "debit"
+ *     code:     step "debit"
+ *
+ * Code that has removed the guard looks the same, so the run goes on.
+ */
+export const warnOfLacking = (journal: Journal, markers: ReadonlySet<string>): Effect.Effect<void> | undefined => {
+  const found = lacking(journal, markers).find(({ later }) => later.some(({ isUndo }) => isUndo !== true))
+  return found && Warnings.warn(
+    `${journal.start!.envelope.address.entityType} lacks ${found.marker.name}`,
+    `${
+      Format.titleOf(journal.start!)
+    } has passed since("${found.marker.name}"), and goes on with code that lacks it. ` +
+      "That is right if the code has only removed the guard. After a rollback, a step may have taken the record " +
+      "of a guarded one with its name, and is then left out: check the runs that have this marker"
+  )
+}
+
+/** The true markers that the body has not asked for, each with the required steps that have begun since. */
+const lacking = (
+  { entries }: Journal,
+  markers: ReadonlySet<string>
+): ReadonlyArray<{ readonly marker: Format.Entry; readonly later: ReadonlyArray<Format.Entry> }> =>
+  entries.values().filter((entry) => isTrueMarker(entry) && !markers.has(entry.name)).map((marker) => ({
+    marker,
+    later: entries.values().filter(({ isOptional, startedAt }) => !isOptional && startedAt >= marker.startedAt)
+      .toArray()
+  })).toArray()
+
 const isTrueMarker = (entry: Format.Entry): boolean =>
-  entry.kind === "marker" && !Format.isMemo(entry) && entry.exit?._tag === "Success" && entry.exit.value === true
+  entry.kind === "marker" && !Format.isMemo(entry) && !entry.isInner && entry.exit?._tag === "Success" &&
+  entry.exit.value === true
 
 const withoutNumber = ({ kind, name }: Format.Entry): string => Format.keyOf({ kind, name: name.replace(/#\d+$/, "") })

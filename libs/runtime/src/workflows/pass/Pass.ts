@@ -21,6 +21,7 @@ import * as Format from "../journal/Format.ts"
 import * as OpenSteps from "../journal/OpenSteps.ts"
 import { Alarm } from "./Alarm.ts"
 import * as Doubts from "./Doubts.ts"
+import * as Guards from "./Guards.ts"
 import { type Dependencies as JobsDependencies, Jobs } from "./Jobs.ts"
 import { again, Leaving, suspended } from "./Leaving.ts"
 import { type Answers, Questions } from "./Questions.ts"
@@ -79,6 +80,7 @@ export class Pass {
   private awake: { readonly owner: Owner; readonly end: (end: End) => void } | undefined
   /** Set when the body and all attempts are cut off. */
   private hasEndedBody = false
+  private hasCheckedGuards = false
   private isActing = false
   /** Whether the last input was a `Rest`. */
   private isAtRest = false
@@ -191,6 +193,14 @@ export class Pass {
     }
   }
 
+  /** It waits for the first new result or the end, because a branch may come to its guard late. */
+  private checkGuards(): void {
+    if (this.hasCheckedGuards) return
+    this.hasCheckedGuards = true
+    const warning = Guards.warnOfLacking(this.state.journal, this.body.markers)
+    if (warning !== undefined) Effect.runForkWith(this.dependencies.context)(warning)
+  }
+
   private endBody(outcome: Outcome): void {
     if (this.body.outcome !== undefined) return
     this.state.phase = { _tag: "Over" }
@@ -260,6 +270,7 @@ export class Pass {
         const { step } = action
         const own = jobs.changes.get(step)
         jobs.changes.delete(step)
+        if (!state.isReplaying) this.checkGuards()
         return owner.put(
           step.entry,
           own,
@@ -294,6 +305,7 @@ export class Pass {
         return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
         this.progress()
+        this.checkGuards()
         if (isUndone(action.ending)) this.reportGaps()
         return body.finalize(action.ending)
       case "Warn": {
