@@ -1,6 +1,6 @@
 /** Parallel calls to one method behind promises, which end in another order in a replay. */
 import { assert } from "@effect/vitest"
-import { Clock, Duration, Effect, Layer, Schema } from "effect"
+import { Clock, Duration, Effect, Layer, Schema, Stream } from "effect"
 import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import { Actor, Workflows } from "../../src/index.ts"
@@ -389,3 +389,18 @@ for (
     assert.lengthOf(flows.logged("shares its name"), warnings)
   })
 }
+
+test("a call behind a promise is logged if version 0.2.0 has recorded that of another branch", function*(flows) {
+  const promise = yield* promises
+  const order = (tea: number, cup: number) =>
+    withShelf(ok(atOnce(inOrder(promise(tea), take("tea")), inOrder(promise(cup), take("cup")))))
+  const runner = yield* flows.deploy(order(10, 1e6))
+  yield* Effect.all([flows.start(), Effect.sleep(1000), runner.stop])
+  for (const { key, value } of yield* Stream.runCollect(flows.client.stream({ prefix: "actors/" }))) {
+    const text = new TextDecoder().decode(value)
+    if (text.includes("\"digest\":")) yield* flows.client.put(key, text.replace(/"digest":"[^"]*",/, ""))
+  }
+  yield* flows.deploy(order(500, 10))
+  assert.strictEqual(yield* flows.outcome(), "ok")
+  assert.lengthOf(flows.logged("as in version 0.2.0"), 1)
+})

@@ -9,7 +9,7 @@
  * method takes only a record with its own payload. If that pass lacks a step, the payloads have changed after all, and the order counts.
  */
 import * as Format from "../journal/Format.ts"
-import { nameOf, numberOf } from "./Numbering.ts"
+import { keyBeside } from "./Numbering.ts"
 import type { Comparison } from "./Payloads.ts"
 import type { Ending } from "./Phase.ts"
 import type { State } from "./State.ts"
@@ -70,11 +70,17 @@ export const isPatient = (state: State): boolean =>
 
 /** A step has no payload, so only a name of its own keeps it apart from that of another branch. */
 export const warnOfSharedName = (state: State, step: Step): void => {
-  const { kind, name } = step.request
-  if (!state.isAtRest || kind !== "step") return
-  const before = Format.keyOf({ kind, name: nameOf(name.replace(/#\d+$/, ""), numberOf(step.request) - 1) })
-  if (state.steps.open.get(before)?.state !== "working") return
+  if (!state.isAtRest || step.request.kind !== "step") return
+  if (state.steps.open.get(keyBeside(step.request, -1))?.state !== "working") return
   state.act({ _tag: "Warn", step, text: sharedName, isLoss: false })
+}
+
+/** Version 0.2.0 has stored no digests, so nothing shows whether promises have swapped the calls of its runs. Each such run gets a line. */
+export const warnOfOldRecord = (state: State, step: Step): void => {
+  const { request } = step
+  if (!state.hasAskedAtRest || request.method === undefined) return
+  const lacksDigest = (by: number): boolean => state.withoutDigest.has(keyBeside(request, by))
+  if (lacksDigest(-1) || lacksDigest(1)) state.act({ _tag: "Warn", step, text: oldRecord, isLoss: true })
 }
 
 /** A crash must not hide the payload of a call behind a promise. Otherwise another call might get its number, and so its idempotency key. */
@@ -83,6 +89,10 @@ export const isStoredFirst = ({ hasAskedAtRest }: State, { request }: Step): boo
 
 const tooLate = "has the payload of a record that another call has taken. If promises have swapped their branches, " +
   "dkv sends each call once, but steps may have begun with the wrong result: check them, and move the promise into a step"
+
+const oldRecord =
+  "follows a wait outside of its steps, and the record beside it has no payload, as in version 0.2.0. " +
+  "If parallel branches have different payloads here, one may be lost and another repeated: check the actor"
 
 const sharedName = "shares its name with a step of another branch, and follows a wait outside of its steps. " +
   "A replay may swap them, so that one is repeated and the other lost: give each its own name, such as `mail ${user}`"

@@ -91,4 +91,8 @@ const keyOf = ({ kind, name }: Name, number: number): string => Format.keyOf({ k
 export const groupOf = ({ digest, kind, name }: Pick<Format.Entry, "digest" | "kind" | "name">): string =>
   `${digest} ${kind}/${name.replace(/#\d+$/, "")}`
 
+/** The key of the step with the same name whose number is `by` higher. */
+export const keyBeside = (step: Name, by: number): string =>
+  keyOf({ kind: step.kind, name: step.name.replace(/#\d+$/, "") }, numberOf(step) + by)
+
 export const numberOf = ({ name }: Name): number => Number(/#(\d+)$/.exec(name)?.[1] ?? 1)

@@ -49,6 +49,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (comparison.warning !== undefined) state.act({ _tag: "Warn", step, text: comparison.warning, isLoss: true })
   if (step.entry.exit !== undefined) return Results.offer(state, step)
   Matching.warnOfSharedName(state, step)
+  Matching.warnOfOldRecord(state, step)
   if (request.wait?.isElapsed === true) return Results.elapse(state, step)
   // A short sleep may be missing from the journal although the code is the same.
   const isLongSleep = isNamedSleep(request) && request.wait!.millis > Waits.storedMillisMin

@@ -29,6 +29,8 @@ export class State {
   readonly numbering: Numbering
   readonly steps: Steps = new Steps()
   readonly payloads: Payloads = new Payloads()
+  /** The keys of the calls and messages that earlier passes have recorded without a digest. See `Matching.ts`. */
+  readonly withoutDigest: Set<string> = new Set()
   phase: Phase
   /** The step that has led to a failure in an earlier pass, if that is held. */
   readonly heldCause: Format.Entry | undefined
@@ -88,6 +90,9 @@ export class State {
     this.matching = matching
     this.cursor = new Cursor(journal, mode)
     this.numbering = new Numbering(journal)
+    for (const [key, { digest, kind }] of journal.entries) {
+      if (digest === undefined && (kind === "call" || kind === "send")) this.withoutDigest.add(key)
+    }
     this.followsCrash = followsCrash && !journal.isUndoing
     const isStopping = journal.isInterrupted || journal.isUndoing ||
       journal.entries.values().some(({ isHeld }) => isHeld)
