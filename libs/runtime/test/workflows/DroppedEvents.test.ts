@@ -2,7 +2,8 @@
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { atOnce, ends, go, ok, program, send, test } from "./Flows.ts"
+import { Workflows } from "../../src/index.ts"
+import { atOnce, type Body, ends, event, go, ok, program, send, test } from "./Flows.ts"
 
 for (const count of [1, 2]) {
   test(
@@ -30,4 +31,19 @@ for (const count of [1, 2]) {
       yield* flows.drained
     }
   )
+}
+
+const waits = (count: number): Array<Body> => Array.from({ length: count }, () => Workflows.wait(event()))
+
+for (
+  const [name, body, lines] of [
+    ["a loop over a single event gets a warning", ok(...waits(30)), 1],
+    ["parallel waits for a single event get none", ok(atOnce(...waits(30))), 0]
+  ] as const
+) {
+  test(name, function*(flows) {
+    yield* Effect.all([flows.deploy(program(body)), flows.suspend(), flows.signal()])
+    assert.strictEqual(yield* flows.outcome(), "ok")
+    assert.lengthOf(flows.logged("with the same value"), lines)
+  })
 }

@@ -1,8 +1,9 @@
 /** Sleeps, and waits for events. The entry of a wait has whether its event has come in time, and the event itself if that repeats. */
+import * as Limits from "../../base/Limits.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as Unread from "../journal/Unread.ts"
-import { numberOf } from "./Numbering.ts"
+import { keyBeside, numberOf } from "./Numbering.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
@@ -38,9 +39,17 @@ export const run = (state: State, step: Step): void => {
  *
  *     In `raceAll(wait "Paid", wait "Sent")`, both events are there, and `Paid` wins. `Sent` stays for the next round.
  */
-const onSingle = (_: State, step: Step): void => {
+const onSingle = (state: State, step: Step): void => {
   if (step.entry.isOptional) step.entry = { ...step.entry, isUnused: true }
+  const first = state.journal.entries.get(keyBeside(step.request, 1 - Limits.sameEventWaits))
+  if (first !== undefined && Format.hasEvent(first) && Format.hasFollowed(step.entry, first)) {
+    state.act({ _tag: "Warn", step, text: sameEvent, isLoss: false })
+  }
 }
+
+const sameEvent =
+  `has ended ${Limits.sameEventWaits} waits in turn with the same value, because a run has only one of its name. ` +
+  "If each wait is for a new one, define it with { repeats: true }"
 
 /**
  * A replay needs the readings of a timer that has lost, too:
