@@ -112,10 +112,10 @@ export class Facts {
     return Math.min(...[...requests, ...parents].map(({ begun }) => begun.millis))
   }
 
-  /** Whether a warning or an error has one of these names. That of a promise outside the steps reports no loss. */
+  /** Whether a warning or an error has one of these names. */
   isReported(...names: ReadonlyArray<string | undefined>): boolean {
     return this.chronicle.log.some(({ text }) =>
-      !/outside of its steps|drops it at once|It is cut off there|without a compensation/.test(text) &&
+      !advice.test(text) &&
       names.some((name) => name !== undefined && Names.isIn(text, name))
     )
   }
@@ -208,3 +208,7 @@ export const byAddress = <A extends Visit | Work>(items: ReadonlyArray<A>): Arra
 ]
 
 export const titleOf = ({ address, op }: Visit): string => `the ${op.kind} ${address}`
+
+/** These lines report no loss, so they excuse none. */
+const advice =
+  /outside of its steps|drops it at once|It is cut off there|without a compensation|has passed since|waits in turn/
