@@ -215,30 +215,30 @@ for (const [name, body] of Object.entries(reported)) {
 const second = (gap: Body, millis = 0) =>
   compensated(Effect.as(Effect.tap(compensated(act("pay", millis)), gap), "audit"))
 
-test("an interrupt waits for a promise before a second compensation", function*(flows) {
-  yield* deploy(flows, atOnce(second(yield* promise), go))
-  yield* Effect.all([flows.start(), Effect.sleep(1000), flows.repair(interrupt)])
-  yield* ends(flows, "interrupted; pay,undo audit,undo pay")
-})
-
-test("so does a failure beside the step", function*(flows) {
-  yield* deploy(flows, atOnce(refusal(100), second(yield* promise, 500)))
-  yield* ends(flows, "failed: no; pay,undo audit,undo pay")
-})
-
 for (
-  const [name, branch] of Object.entries({
-    "a queue": pay(atQueue),
-    "an endless promise before a second compensation": second(Effect.callback(() => {}))
-  })
+  const [name, branch, line] of [
+    ["a queue", pay(atQueue), "without a compensation"],
+    [
+      "a queue behind a step with a timeout",
+      compensated(Effect.tap(Effect.orDie(Effect.timeout(act("pay"), "1 hour")), atQueue)),
+      "without a compensation"
+    ],
+    ["a promise before a second compensation", second(Effect.callback(() => {})), "If a further one follows"]
+  ] as const
 ) {
-  test(`an interrupt at ${name} names the step`, function*(flows) {
+  test(`an interrupt at ${name} ends the run at once, and names the step`, function*(flows) {
     yield* deploy(flows, atOnce(branch, go))
     yield* Effect.all([flows.start(), Effect.sleep(1000), flows.repair(interrupt)])
-    assert.strictEqual(yield* flows.outcome(), "interrupted")
-    assert.lengthOf(flows.logged("undone without a compensation"), 1)
+    assert.strictEqual(yield* Effect.timeout(flows.outcome(), 5000), "interrupted")
+    assert.lengthOf(flows.logged(line), 1)
   })
 }
+
+test("a failure names a step whose branch it cuts off before a second compensation", function*(flows) {
+  yield* deploy(flows, atOnce(refusal(100), second(yield* promise, 500)))
+  yield* ends(flows, "failed: no; pay,undo pay")
+  assert.lengthOf(flows.logged("If a further one follows"), 1)
+})
 
 test("the log does not name the steps of a concurrent stream", function*(flows) {
   const work = Stream.mapEffect(Stream.range(1, 4), (at) => act(`work ${at}`, 100 * at), { concurrency: 2 })

@@ -19,6 +19,7 @@ import {
   type open,
   program,
   refusal,
+  replay,
   step,
   test
 } from "./Flows.ts"
@@ -403,4 +404,17 @@ test("a call behind a promise is logged if version 0.2.0 has recorded that of an
   yield* flows.deploy(order(500, 10))
   assert.strictEqual(yield* flows.outcome(), "ok")
   assert.lengthOf(flows.logged("as in version 0.2.0"), 1)
+})
+
+test("a call without a payload does not count as one of version 0.2.0", function*(flows) {
+  const Lamp = Actor.make("Lamp", {
+    state: Schema.Int,
+    initial: 0,
+    calls: [Rpc.make("Dim", { payload: Schema.UndefinedOr(Schema.Int) })]
+  })
+  const dim = (level?: number): Body => Effect.orDie(Lamp.call("one").Dim(level))
+  const body = ok(dim(), replay, (yield* promises)(100), dim(5))
+  yield* flows.deploy(Layer.merge(program(body), Lamp.toLayer(() => ({ Dim: () => Effect.void }))))
+  assert.strictEqual(yield* flows.outcome(), "ok")
+  assert.isEmpty(flows.logged("0.2.0"))
 })

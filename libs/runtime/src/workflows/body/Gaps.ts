@@ -160,6 +160,7 @@ export class Gaps implements Supervisor.Supervisor {
       for (const part of partsOf(wait)) {
         if (Fiber.isFiber(part) && part.pollUnsafe()) inherit(one, this.fibers.get(part))
       }
+      if (Fiber.isFiber(wait) && one.trail?.isInherited) one.trail.isJoined = true
       const trail = wait === outside ? this.trailAround(one) : undefined
       isPaused = trail !== undefined && this.listener.pauses(fiber, trail)
       if (isPaused) this.interrupted.add(trail!)
@@ -190,9 +191,9 @@ export class Gaps implements Supervisor.Supervisor {
     return one.trail !== undefined && this.gapOf(one).length > 0
   }
 
-  /** A concurrent stream joins the fiber of each step, and then waits for its queues. So an inherited trail does not count there. */
+  /** A concurrent stream joins the fiber of each step, and then waits for its queues. So a joined trail does not count there. */
   private isHeldUp(one: Watched): boolean {
-    return one.trail !== undefined && this.gapOf(one, one.trail.isInherited ? isGap : isOtherWait).length > 0
+    return one.trail !== undefined && this.gapOf(one, one.trail.isJoined ? isGap : isOtherWait).length > 0
   }
 
   /** A fiber that also waits for a step is in no gap. One with a timeout is. */

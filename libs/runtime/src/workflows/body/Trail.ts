@@ -9,6 +9,8 @@ export class Trail {
   hasGap = false
   /** Its fiber has ended, and has left it to one that has waited for that. */
   isInherited = false
+  /** That was by a join of a single fiber, and not by a race or a timeout. */
+  isJoined = false
   /** It has led to a step of a finalizer, or of another uninterruptible part. */
   hasProtectedStep = false
 
@@ -16,12 +18,9 @@ export class Trail {
     this.step = step
   }
 
-  get hasEffect(): boolean {
-    return this.step.entry.exit?._tag === "Success" && mayNeedCompensation(this.step.request)
-  }
-
   get isUncompensated(): boolean {
-    return this.compensations === 0 && this.hasEffect
+    return this.compensations === 0 && this.step.entry.exit?._tag === "Success" &&
+      mayNeedCompensation(this.step.request)
   }
 
   get compensations(): number {

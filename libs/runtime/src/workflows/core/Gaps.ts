@@ -26,18 +26,8 @@ export const beforeEnd = (state: State, gaps: OpenGaps | undefined): Idle | unde
   const from = gaps.outlastFailure ? 0 : state.heldCause?.position ?? 0
   const mayCompensate = (trail: Trail): boolean =>
     (trail.isUncompensated && positionOf(trail) >= from) || lacking?.has(positionOf(trail)) === true
-  const gap = gaps.find(mayCompensate)
-  return waitFor(state, mayAddMore(state, gaps, from) ? "promise" : gap, state.journal.isInterrupted)
+  return waitFor(state, gaps.find(mayCompensate), state.journal.isInterrupted)
 }
-
-/**
- * A branch in Effect also passes a promise that follows a compensation. An async function logs an undo that comes too late instead:
- *
- *     In `withCompensation(tap(withCompensation(pay, refund), audit), cancel)`, an interrupt comes while `audit` waits.
- */
-const mayAddMore = ({ journal }: State, gaps: OpenGaps, from: number): boolean =>
-  !gaps.outlastFailure && !journal.hasOrder &&
-  gaps.find((trail) => trail.hasEffect && positionOf(trail) >= from) === "promise"
 
 const waitFor = (state: State, gap: Gap | undefined, waitsForAnyLock: boolean): Idle | undefined => {
   const { isGapOverdue, journal, steps } = state

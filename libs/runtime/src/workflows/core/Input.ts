@@ -83,9 +83,7 @@ export type Attempted =
 /** The way of one result through the body, up to the next step. */
 export interface Trail {
   readonly step: Step
-  /** Whether its step has succeeded, and has no undo of its own. */
-  readonly hasEffect: boolean
-  /** Whether it has, and no compensation has followed yet. */
+  /** Whether its step has succeeded, and nothing would undo it yet. */
   readonly isUncompensated: boolean
 }
 

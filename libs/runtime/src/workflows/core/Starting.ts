@@ -38,6 +38,8 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   if (step.entry.compensations !== undefined && !step.isRepeat) state.uncompensated.push(step)
   if (step.state === "done") step.askedIndex = cursor.taken.size
   cursor.take(key)
+  // A call without a payload has no digest in any version.
+  if (digest === undefined) state.withoutDigest.delete(key)
   state.dropped.delete(step)
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && request.wait === undefined)
   step.isAwaited = true

@@ -49,7 +49,7 @@ const onSingle = (state: State, step: Step): void => {
 
 const sameEvent =
   `has ended ${Limits.sameEventWaits} waits in turn with the same value, because a run has only one of its name. ` +
-  "If each wait is for a new one, define it with { repeats: true }"
+  "If each wait is for a new one, define it with { repeats: true }. If they share one, wait once before them"
 
 /**
  * A replay needs the readings of a timer that has lost, too:

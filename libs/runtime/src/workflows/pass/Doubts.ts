@@ -1,7 +1,9 @@
 /** Names the work that an undone run may have left without its compensation. Each run gets its lines, because an operator has to find all. */
 import { Effect } from "effect"
 import * as Limits from "../../base/Limits.ts"
-import { mayNeedCompensation, type Step, titleOf } from "../core/Step.ts"
+import * as Warnings from "../../base/Warnings.ts"
+import type { Body } from "../body/Body.ts"
+import { familyOf, mayNeedCompensation, type Step, titleOf } from "../core/Step.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 
@@ -21,3 +23,24 @@ export const report = ({ start }: Journal, reason: keyof typeof advice, steps: I
       `${more > 0 ? ` and ${more} more` : ""}. Check that, if such work has one. ${advice[reason]}`
   )
 }
+
+/** The branches that an undoing cuts off outside of their steps. An async function logs a further undo when that comes. */
+export const ofGaps = ({ driver, state: { journal }, unfinished }: Body): Effect.Effect<void> | undefined => {
+  if (unfinished.length === 0) return undefined
+  const steps = unfinished.flatMap(({ isUncompensated, step }) => isUncompensated ? step : [])
+  const compensated = driver === undefined ? unfinished.find(({ compensations }) => compensations > 0) : undefined
+  return Effect.andThen(
+    report(journal, driver ? "promise" : "gap", steps),
+    compensated === undefined ? Effect.void : warnOfFurther(journal, compensated.step)
+  )
+}
+
+/** Most branches have only one compensation for a step, so this is logged once a minute. */
+const warnOfFurther = ({ start }: Journal, step: Step): Effect.Effect<void> =>
+  Warnings.warn(
+    `${start!.envelope.address.entityType} is cut off after ${familyOf(step)}`,
+    `${Format.titleOf(start!)} is undone while a branch waits for a lock, a queue or a promise after ${
+      titleOf(step)
+    }. ` +
+      "The compensations before that wait run. If a further one follows it, that does not: move it before the wait"
+  )

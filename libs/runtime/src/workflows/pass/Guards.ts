@@ -61,20 +61,18 @@ export class Guards {
 }
 
 /**
- * For a body that has taken all records. If the journal ends before the second step of that name, no trial can find the rollback:
+ * For a body that ends. If the journal ends before the second step of that name, no trial can find the rollback:
  *
  *     journal:  since "fee", step "debit"
  *     code:     step "debit"
  *
- * Code that has removed the guard looks the same, so the run goes on.
+ * Code that has removed the guard looks the same, so this is only a warning.
  */
 export const warnOfLacking = (journal: Journal, markers: ReadonlySet<string>): Effect.Effect<void> | undefined => {
   const found = lacking(journal, markers).find(({ later }) => later.some(({ isUndo }) => isUndo !== true))
   return found && Warnings.warn(
     `${journal.start!.envelope.address.entityType} lacks ${found.marker.name}`,
-    `${
-      Format.titleOf(journal.start!)
-    } has passed since("${found.marker.name}"), and goes on with code that lacks it. ` +
+    `${Format.titleOf(journal.start!)} has passed since("${found.marker.name}"), and ends with code that lacks it. ` +
       "That is right if the code has only removed the guard. After a rollback, a step may have taken the record " +
       "of a guarded one with its name, and is then left out: check the runs that have this marker"
   )

@@ -7,13 +7,12 @@ import * as Warnings from "../../base/Warnings.ts"
 import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
 import { lacksCompensation } from "../body/Order.ts"
-import type { Trail } from "../body/Trail.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
 import { isUndone } from "../core/Ending.ts"
 import type { Input } from "../core/Input.ts"
 import { isPatient } from "../core/Matching.ts"
-import type { Outcome, Waits } from "../core/Phase.ts"
+import type { Ending, Outcome, Waits } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import { familyOf, type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
@@ -80,7 +79,6 @@ export class Pass {
   private awake: { readonly owner: Owner; readonly end: (end: End) => void } | undefined
   /** Set when the body and all attempts are cut off. */
   private hasEndedBody = false
-  private hasCheckedGuards = false
   private isActing = false
   /** Whether the last input was a `Rest`. */
   private isAtRest = false
@@ -181,24 +179,11 @@ export class Pass {
     return debt === "open"
   }
 
-  private reportGaps(): void {
-    const { body: { driver, gaps, unfinished }, state: { isGapOverdue } } = this
-    const isCutOff = (trail: Trail): boolean =>
-      isGapOverdue && trail.hasEffect && gaps.find((other) => other === trail) === "promise"
-    const steps = unfinished.flatMap((trail) => trail.isUncompensated || isCutOff(trail) ? trail.step : [])
-    if (steps.length > 0) {
-      Effect.runForkWith(this.dependencies.context)(
-        Doubts.report(this.state.journal, driver ? "promise" : "gap", steps)
-      )
-    }
-  }
-
-  /** It waits for the first new result or the end, because a branch may come to its guard late. */
-  private checkGuards(): void {
-    if (this.hasCheckedGuards) return
-    this.hasCheckedGuards = true
-    const warning = Guards.warnOfLacking(this.state.journal, this.body.markers)
-    if (warning !== undefined) Effect.runForkWith(this.dependencies.context)(warning)
+  /** Before the finalizers, the log gets what the body may have left out. */
+  private report(ending: Ending): void {
+    const { body, dependencies: { context }, state: { journal } } = this
+    const lines = [Guards.warnOfLacking(journal, body.markers), isUndone(ending) ? Doubts.ofGaps(body) : undefined]
+    for (const line of lines) if (line !== undefined) Effect.runForkWith(context)(line)
   }
 
   private endBody(outcome: Outcome): void {
@@ -270,7 +255,6 @@ export class Pass {
         const { step } = action
         const own = jobs.changes.get(step)
         jobs.changes.delete(step)
-        if (!state.isReplaying) this.checkGuards()
         return owner.put(
           step.entry,
           own,
@@ -305,8 +289,7 @@ export class Pass {
         return body.compensate(action.step, action.step.entry.compensations!)
       case "Finalize":
         this.progress()
-        this.checkGuards()
-        if (isUndone(action.ending)) this.reportGaps()
+        this.report(action.ending)
         return body.finalize(action.ending)
       case "Warn": {
         const text = `${titleOf(action.step)} of ${Format.titleOf(state.journal.start!)} ${action.text}`

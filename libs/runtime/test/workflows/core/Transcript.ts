@@ -102,12 +102,7 @@ class Player {
       case "rest":
         return this.input({ _tag: "Rest", gaps: this.gaps })
       case "await":
-        return void (this.gap = {
-          step: state.last!,
-          hasEffect: true,
-          isUncompensated: true,
-          isLock: second === "lock"
-        })
+        return void (this.gap = { step: state.last!, isUncompensated: true, isLock: second === "lock" })
       case "gap":
         return void (this.gap = undefined)
       case "compensation":

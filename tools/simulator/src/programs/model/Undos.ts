@@ -99,7 +99,7 @@ const isInterruptedInGap = (run: Facts, visits: ReadonlyArray<Visit>): boolean =
   const failures = (pass: Visit["pass"]) => pass.visits.filter(({ ended }) => ended?.isOk === false)
   const results = run.seen.filter(({ isUndo, parent }) => !isUndo && parent?.address === address)
   return run.chronicle.log.some(({ text }) =>
-    text.includes("interrupted at a lock or a promise") && Names.isIn(text, run.key)
+    text.includes("interrupted at a lock, a queue or a promise") && Names.isIn(text, run.key)
   ) &&
     results.some(({ ended, pass }) => failures(pass).some((failure) => failure.ended!.order > ended.order))
 }
