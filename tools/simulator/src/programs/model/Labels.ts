@@ -17,6 +17,7 @@ export function* check(run: Facts): Breaches {
   if (stages === undefined || run.restarts > 0) return
   const last = run.final?.labels?.stage
   if (stages.at(-1) !== last) yield breach("labelLast", `${run.key} has ${last}, and its follower ${stages.at(-1)}`)
+  if (setsLabelsAfterFailure(run)) return
   // An added step sets its label late, and the body then repeats those that follow it.
   const isAddedLate = run.works.some(({ step }) => step.labels === true && step.change === "added")
   if (!isAddedLate && !hasStepBeforeLabels(run) && new Set([undefined, ...stages]).size <= stages.length) {
@@ -32,6 +33,13 @@ export function* check(run: Facts): Breaches {
   const isAllowed = settings.some((each) => each.value === last && (each === sure || !each.isSure))
   if (!isAllowed && last !== sure?.value) yield breach("labelLast", `${run.key} has ${last}, and not ${sure?.value}`)
 }
+
+/** A step beside a failure ends first. The body then comes to that failure again, and sets the labels that lie just before it. */
+const setsLabelsAfterFailure = (run: Facts): boolean =>
+  run.visits.some(({ begun, op, pass: { ended } }) =>
+    op.kind === "label" && ended?.isOk === false && ended.millis === begun.millis &&
+    run.works.some((work) => work.step.labels === true && work.begun.order > ended.order)
+  )
 
 /** A label is no record. So an added step may work before labels that the old code has set last, apart from those within steps. */
 const hasStepBeforeLabels = (run: Facts): boolean =>
