@@ -3,11 +3,11 @@ import { Client } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
 import { Time } from "@dkv/runtime/internal"
 import { assert, it } from "@effect/vitest"
-import { Clock, Cron, Effect, Fiber, Layer, Option, Schema } from "effect"
+import { Clock, Cron, Effect, Fiber, Layer, Schema } from "effect"
 import { ClusterCron } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { TestClock } from "effect/testing"
-import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { setTimeout } from "node:timers/promises"
 import { Actor, Actors, Commit, Workflows } from "../src/index.ts"
 import { ActorsTest } from "../src/testing.ts"
@@ -149,37 +149,3 @@ it.effect("Effect's cron jobs and the sleeps of entities follow a skip", () => {
 
 it.effect("a skip without the layer names it", () =>
   Effect.map(Effect.exit(ActorsTest.skip(1)), (exit) => assert.include(String(exit), "skip needs ActorsTest.layer")))
-
-/** An activity awaits a child that sleeps. */
-const nested = (sleep: number) => {
-  const counts = { attempts: 0 }
-  const Child = Workflow.make("Child", { payload: {}, idempotencyKey: () => "one" })
-  const execute = Effect.andThen(Effect.sync(() => counts.attempts++), Child.execute({}))
-  const live = Layer.merge(
-    Order.toLayer(() => Activity.make({ name: "await", execute })),
-    Child.toLayer(() => DurableClock.sleep({ name: "nap", duration: sleep, inMemoryThreshold: 0 }))
-  )
-  return { counts, live }
-}
-
-it.effect("an activity that awaits a child is suspended while the clock stands still", () =>
-  Effect.gen(function*() {
-    const id = yield* Order.execute({}, { discard: true })
-    const isSuspended = Effect.map(Order.poll(id), Option.exists(({ _tag }) => _tag === "Suspended"))
-    while (!(yield* isSuspended)) yield* Effect.promise(() => setTimeout(20))
-    yield* TestClock.adjust(hour)
-    assert.strictEqual(Option.getOrUndefined(yield* Order.poll(id))?._tag, "Complete")
-  }).pipe(Effect.provide(Layer.provideMerge(nested(hour).live, Actors.layerMemory))))
-
-it.effect("a skip does not repeat an activity that awaits a short child", () => {
-  const attempts = Effect.suspend(() => {
-    const { counts, live } = nested(5000)
-    return Effect.gen(function*() {
-      const run = yield* Effect.forkChild(Order.execute({}))
-      yield* Effect.andThen(ActorsTest.skip(hour), Fiber.join(run))
-      return counts.attempts
-    }).pipe(Effect.provide(Layer.provideMerge(live, ActorsTest.layer())))
-  })
-  // A machine that stalls for a second suspends the activity, so one of three runs is enough.
-  return Effect.map(Effect.replicateEffect(attempts, 3), (all) => assert.include(all, 1))
-})

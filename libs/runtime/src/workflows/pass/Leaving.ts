@@ -14,7 +14,6 @@ import { Context } from "effect"
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
 import type { Body } from "../body/Body.ts"
-import { Patience } from "../body/Patience.ts"
 import * as Task from "../body/Task.ts"
 import type { Input } from "../core/Input.ts"
 
@@ -35,8 +34,6 @@ export class Leaving {
   private hasTimer = false
   /** Whether it has left although a branch in Effect may be busy. */
   private isKeptBusy = false
-  /** The real second of `holdsUpTest`, and the number of results at its start. */
-  private stay: { readonly results: number; readonly timer: Patience } | undefined
   private readonly dependencies: Dependencies
   private readonly body: Body
   /** `begun` lasts until the body is at rest. */
@@ -59,26 +56,6 @@ export class Leaving {
     })
     const replayMillis = linger === 0 ? 0 : state.journal.entries.size * Limits.lingerPerStepMillis
     return linger + Math.min(isCostly ? Infinity : replayMillis, Limits.briefMillis)
-  }
-
-  /**
-   * Whether a test has waited for a real second since the last result. Its clock may stand still until the run is suspended:
-   *
-   *     An activity awaits a child that sleeps. The test polls until it gets `Suspended`, and only then moves the clock.
-   */
-  get holdsUpTest(): boolean {
-    const { body: { fibers, results, state, style, timers }, dependencies: { isTestClock } } = this
-    if (!isTestClock || style !== "plain" || timers > 0 || this.mayBeBusy) return false
-    const waits = [...state.steps.in.waiting]
-    if (waits.some((step) => Task.of(step).isResident) || waits.every(({ parent }) => parent === undefined)) {
-      return false
-    }
-    if (this.stay?.results !== results) {
-      this.stay?.timer.reset()
-      // With the context of the body, a test that moves its clock would wait for this timer.
-      this.stay = { results, timer: new Patience(Context.empty(), () => fibers.pokeLater()) }
-    }
-    return !this.stay.timer.lasts(Limits.tickMillis)
   }
 
   leave(): "cache" | "drop" | "stay" {

@@ -331,7 +331,7 @@ export class Pass {
       } else if (state.phase._tag === "Running" && timers === 0 && !Time.isTestClock(this.clock)) {
         if (this.isQuiet(Limits.briefMillis)) this.warn(stalled)
       }
-    } else if (this.isQuiet(Math.max(leaving.millis, stayMillis)) || leaving.holdsUpTest) {
+    } else if (this.isQuiet(Math.max(leaving.millis, stayMillis))) {
       const way = leaving.leave()
       if (way === "cache") this.pause({ _tag: "Asleep" })
       else if (way === "drop") this.input(suspended)
