@@ -1,7 +1,7 @@
 /** The order of the results after a deploy that has moved or added steps. */
 import { assert } from "@effect/vitest"
 import { Clock, Duration, Effect, Fiber, Schema } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import { act, atOnce, type Body, child, ends, go, inOrder, no, note, ok, program, replay, step, test } from "./Flows.ts"
 
@@ -136,3 +136,10 @@ test("a replay of the same code logs no guard, also not one within a race that i
   yield* ends(flows, "ok; quote,pay,ship")
   assert.isEmpty(flows.logged("since("))
 })
+
+test("a replay of an undoing logs no guard that is within a compensation", function*(flows) {
+  const undo = () => Effect.orDie(Effect.asVoid(inOrder(Workflows.since("inner"), Workflows.sleep("rest", 100_000))))
+  yield* flows.deploy(program(inOrder(Workflow.withCompensation(Effect.void, undo), act("pay"), no)))
+  assert.strictEqual(yield* flows.outcome(), "failed: no")
+  assert.isEmpty(flows.logged("since("))
+}, 200_000)

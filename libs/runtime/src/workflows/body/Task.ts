@@ -99,11 +99,13 @@ export const withInstance =
 export const attempting = (attempt: (job: Job) => Effect.Effect<Exits.Json, unknown>): Work =>
   withInstance((job, instance) =>
     Effect.suspend(() => attempt(job)).pipe(
-      Effect.onExit((exit) =>
-        instance.scope.state._tag === "Open"
+      Effect.onExit((exit) => {
+        // The attempt may have gone on after the suspension of one branch.
+        instance.suspended &&= Exit.hasInterrupts(exit)
+        return instance.scope.state._tag === "Open"
           ? Scope.close(instance.scope, instance.suspended ? Exit.void : Exit.asVoid(exit))
           : Effect.void
-      ),
+      }),
       Effect.map((exit) => result(exit))
     )
   )

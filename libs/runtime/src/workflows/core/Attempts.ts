@@ -13,6 +13,7 @@ import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { type Policy, type Step, titleOf } from "./Step.ts"
+import * as Suspension from "./Suspension.ts"
 import type { Turn } from "../journal/Limiter.ts"
 import * as Rules from "../journal/Rules.ts"
 import * as Aborts from "./Aborts.ts"
@@ -70,6 +71,7 @@ export const onSlow = (state: State, step: Step): void => {
 }
 
 export const onAttempted = (state: State, step: Step, attempted: Attempted): void => {
+  if (attempted._tag !== "Parked" || step.abortedBy !== undefined) Suspension.end(state, step)
   if (step.abortedBy !== undefined) return Aborts.end(state, step, attempted)
   switch (attempted._tag) {
     case "Result":

@@ -25,6 +25,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
 import * as Suspects from "./Suspects.ts"
+import * as Suspension from "./Suspension.ts"
 import * as Unseen from "./Unseen.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
@@ -100,6 +101,8 @@ const dispatch = (state: State, input: Input): void => {
     case "Wake":
       if (phase._tag === "Running" && state.journal.isInterrupted) Ending.stop(state, undefined)
       return Starting.onWake(state, input.topics)
+    case "Suspend":
+      return Suspension.begin(state, input.steps)
     case "Slow":
       return Attempts.onSlow(state, input.step)
     case "Overdue":
@@ -116,7 +119,8 @@ const dispatch = (state: State, input: Input): void => {
 const onRest = (state: State, gaps: OpenGaps | undefined): void => {
   const { journal, phase, steps } = state
   Starting.clearDoubts(state)
-  if (phase._tag === "Running" || phase._tag === "Undoing") {
+  if (Suspension.needsReplay(state)) state.drain({ _tag: "Again" })
+  else if (phase._tag === "Running" || phase._tag === "Undoing") {
     if (Following.follow(state)) Following.rest(state)
   } else if (phase._tag === "Stopping") {
     const gap = Gaps.beforeResult(state, gaps)
@@ -140,7 +144,8 @@ const onRest = (state: State, gaps: OpenGaps | undefined): void => {
 /** A marker is false in a run that has passed this point with code that lacked it. */
 const onMark = (state: State, { isInRace, marker: name }: Extract<Input, { readonly _tag: "Mark" }>): void => {
   const exit = Exits.success(state.isBeyondJournal)
-  state.note({ kind: "marker", name, startedAt: state.now, isOptional: true, isInner: isInRace || undefined, exit })
+  const isInner = isInRace || state.isUndoing || undefined
+  state.note({ kind: "marker", name, startedAt: state.now, isOptional: true, isInner, exit })
 }
 
 const onStored = (state: State, { step, stored }: Extract<Input, { readonly _tag: "Stored" }>): void => {

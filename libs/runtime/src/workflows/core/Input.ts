@@ -61,6 +61,8 @@ export type Input =
   | { readonly _tag: "Wake"; readonly topics: ReadonlyArray<string> }
   /** An interrupt has come while the pass drains. The next pass takes it, so this one aborts its interruptible steps. */
   | { readonly _tag: "Hurry" }
+  /** The run is about to leave the memory, so the attempts that wait for these steps get Effect's suspension. */
+  | { readonly _tag: "Suspend"; readonly steps: ReadonlyArray<Step> }
   /** An attempt has run for a while, so it is worth a commit to note that it has begun. */
   | { readonly _tag: "Slow"; readonly step: Step }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */

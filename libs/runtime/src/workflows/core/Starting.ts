@@ -8,6 +8,7 @@ import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { isJob, Step } from "./Step.ts"
+import * as Suspension from "./Suspension.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"
 
@@ -163,6 +164,7 @@ export const cutDropped = (state: State): void => {
 
 export const cut = (state: State, step: Step): void => {
   if (step.state === "working") Attempts.forgetRunning(state, step)
+  Suspension.end(state, step)
   state.steps.move(step, "done")
   state.act({ _tag: "Cut", step })
 }
@@ -211,6 +213,7 @@ export const wake = (state: State, step: Step): void => {
 const start = (state: State, step: Step): void => {
   const { journal, phase } = state
   step.isWoken = false
+  if (step.isSuspended && Suspension.onWake(state, step)) return
   // In `race(wait, step)`, a run that moves stores the result of the step. So an earlier end of the wait must be stored too.
   const isRival = step.request.wait !== undefined && phase._tag === "Running" && state.steps.in.working.size > 0
   if (!state.startsWork && !isRival && step.parent === undefined) {

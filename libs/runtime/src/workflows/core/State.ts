@@ -151,7 +151,7 @@ export class State {
   get waits(): Waits {
     const putOff = [...this.steps.in.new].filter(({ isPutOff }) => isPutOff)
     const waiting = [...this.steps.in.waiting, ...putOff]
-    const wakeAt = putOff.length > 0
+    const wakeAt = putOff.length > 0 || this.steps.in.parked.values().some(({ suspension }) => suspension === "over")
       ? 0
       : waiting.reduce((first, { wakeAt = Infinity }) => Math.min(first, wakeAt), Infinity)
     const isInDoubt = this.followsCrash && !this.hasRecorded && this.cursor.missing(false) !== undefined

@@ -118,6 +118,10 @@ export class Step {
   isWoken = false
   /** It was woken, and is `new` again until the next rest. A run that leaves before that must wake at once. */
   isPutOff = false
+  /** Effect's suspension has ended the wait for it, within another step. See `Suspension.ts`. */
+  isSuspended = false
+  /** Its attempt has such waits. With `over`, one of them could end. */
+  suspension: "open" | "over" | undefined
   /** It gets no further attempt, because the body has stopped it, or because the run ends. */
   abortedBy: "body" | "run" | undefined
   /** That of its request, or the id of its ticket. */

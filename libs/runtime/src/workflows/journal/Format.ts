@@ -30,7 +30,7 @@ export interface Entry {
   readonly isOptional?: true | undefined
   /** An optional wait has its single event, and the body has not got that. */
   readonly isUnused?: true | undefined
-  /** A sleep within a step, or a marker within a `DurableDeferred.raceAll`. A replay skips it. */
+  /** A sleep within a step, or a marker within a `DurableDeferred.raceAll` or a finalizer. The body may end without it. */
   readonly isInner?: true | undefined
   /** An operator has let the code pass it. */
   readonly isSkipped?: true | undefined

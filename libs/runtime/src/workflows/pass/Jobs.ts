@@ -184,10 +184,11 @@ export class Jobs {
   private end(step: Step, running: Running, given: Task.Ended): void {
     const { limiter, lock } = this.dependencies
     let attempted = given
-    if (given._tag === "Error" && running.hasTimedOut) {
+    // An attempt that has gone on after a suspension ends as parked if it is interrupted.
+    if ((given._tag === "Error" || given._tag === "Parked") && running.hasTimedOut) {
       attempted = {
-        ...given,
-        cause: undefined,
+        _tag: "Error",
+        isMistake: given._tag === "Error" && given.isMistake,
         reason: `it has not ended within its timeout of ${Task.of(step).timeoutMillis} ms`
       }
     } else if (given._tag === "Result") {

@@ -13,9 +13,12 @@
 import { Context } from "effect"
 import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
-import type { Body } from "../body/Body.ts"
+import type { Body, Waiter } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import type { Input } from "../core/Input.ts"
+import type { Step } from "../core/Step.ts"
+
+type WaitingFiber = NonNullable<Waiter["fiber"]>
 
 export interface Dependencies {
   /** Whether other runs wait for its place. */
@@ -67,14 +70,13 @@ export class Leaving {
     ) {
       return "stay"
     }
+    if (this.suspendAttempts()) return "stay"
     this.hasTimer = body.timers > 0
     this.isKeptBusy = this.mayBeBusy
     if (body.driver?.hasOutsideWork === true) body.driver.warn(outsideWork)
     if (!this.needsSuspension || this.mayBeBusy) return this.fitsCache ? "cache" : "drop"
     this.suspension = { results: body.results, isBegun: true }
-    for (const { end, self } of body.takeWaiters()) {
-      end(Workflow.suspend(Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? body.instance))
-    }
+    for (const fiber of body.takeWaiters()) this.suspend(fiber)
     body.fibers.poke()
     return "stay"
   }
@@ -113,6 +115,28 @@ export class Leaving {
     return this.suspension !== undefined
   }
 
+  /** The waits within attempts come first, and the innermost of those. See `core/Suspension.ts`. Returns false if there is none. */
+  private suspendAttempts(): boolean {
+    const { host, state: { phase, steps }, waiters } = this.body
+    if (steps.in.working.size === 0 || (phase._tag !== "Running" && phase._tag !== "Undoing")) return false
+    const fibersOf = ({ key }: Step): Array<WaitingFiber> =>
+      [...waiters.get(key) ?? []].flatMap(({ fiber }) => fiber ?? [])
+    const inner = [...steps.in.waiting, ...steps.in.parked].filter((step) =>
+      step.isAwaited && step.parent?.state === "working" &&
+      fibersOf(step).every(({ self }) => self.getRef(Task.Within) !== undefined)
+    )
+    if (inner.length === 0) return false
+    const fibers = inner.flatMap(fibersOf)
+    for (const { key } of inner) waiters.delete(key)
+    host.input({ _tag: "Suspend", steps: inner })
+    for (const fiber of fibers) this.suspend(fiber)
+    return true
+  }
+
+  private suspend({ end, self }: WaitingFiber): void {
+    end(Workflow.suspend(Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? this.body.instance))
+  }
+
   private get mayBeBusy(): boolean {
     return this.suspension !== undefined || (this.needsSuspension && this.body.results <= this.dependencies.busyAfter)
   }
@@ -130,7 +154,8 @@ export class Leaving {
    */
   private get fitsCache(): boolean {
     const { scope, state: { journal, phase, steps }, style, timers } = this.body
-    const isParked = phase._tag === "Running" && steps.in.parked.values().some(({ isAwaited }) => isAwaited)
+    const isParked = phase._tag === "Running" &&
+      steps.in.parked.values().some(({ isAwaited, suspension }) => isAwaited && !(suspension && this.mayBeBusy))
     const isLong = style === "effect" && journal.entries.size >= Limits.cachedEffectStepsMin &&
       scope?.state._tag !== "Open"
     return timers === 0 && steps.in.working.size === 0 && !isParked && (style === "async" || isLong || this.mayBeBusy)

@@ -1,0 +1,130 @@
+/** An attempt waits for a step within it, while another branch is busy with something that is no step. */
+import { assert } from "@effect/vitest"
+import { Clock, Duration, Effect, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
+import { Workflows } from "../../src/index.ts"
+import {
+  atOnce,
+  type Body,
+  child,
+  ends,
+  event,
+  Flow,
+  go,
+  inOrder,
+  interrupt,
+  no,
+  note,
+  ok,
+  program,
+  step,
+  test
+} from "./Flows.ts"
+
+const begun = (work: Body): Effect.Effect<string, never, Effect.Services<Body>> =>
+  Effect.andThen(note("begin"), Effect.map(Effect.orDie(work), String))
+const activity = (work: Body, name = "work"): Body =>
+  Activity.make({ name, success: Schema.String, execute: begun(work) })
+const attempts = {
+  "an activity": activity,
+  "a step": (work: Body): Body => Workflows.step("work", begun(work), { success: Schema.String }),
+  "an activity within another": (work: Body): Body =>
+    Activity.make({ name: "outer", success: Schema.Unknown, error: Schema.String, execute: activity(work) })
+}
+
+const nap = Effect.as(DurableClock.sleep({ name: "nap", duration: 200_000 }), "nap")
+const promises = Effect.map(
+  Clock.Clock,
+  (clock) => (millis: number) => Effect.as(clock.sleep(Duration.millis(millis)), "promise")
+)
+const long = 1_000_000
+
+for (const [what, attempt] of Object.entries(attempts)) {
+  for (const [name, wait] of Object.entries({ "an event": go, "a child": child, "a sleep": nap })) {
+    test(`a promise within ${what} wins against ${name}`, function*(flows) {
+      yield* flows.deploy(program(attempt(Effect.race(wait, (yield* promises)(70_000))), nap))
+      assert.strictEqual(yield* flows.outcome(), "promise")
+      assert.deepStrictEqual(flows.seen, ["begin"])
+    }, long)
+  }
+
+  for (const millis of [5000, 70_000]) {
+    test(`a promise of ${millis} ms wins against ${what} that waits`, function*(flows) {
+      yield* flows.deploy(program(Effect.race(attempt(go), (yield* promises)(millis))))
+      assert.strictEqual(yield* flows.outcome(), "promise")
+    }, long)
+  }
+
+  for (const millis of [5000, 100_000]) {
+    test(`${what} gets its event after ${millis} ms beside an endless promise`, function*(flows) {
+      yield* flows.deploy(program(Effect.race(attempt(go), Effect.callback(() => {}))))
+      yield* Effect.all([flows.start(), Effect.sleep(millis), flows.signal()])
+      assert.strictEqual(yield* Effect.timeout(flows.outcome(), 2000), "go")
+    }, long)
+  }
+
+  test(`${what} with a timeout around its wait leaves the memory, and gets its event`, function*(flows) {
+    yield* Effect.all([flows.deploy(program(attempt(Effect.orDie(Effect.timeout(go, "1 day"))))), flows.suspend()])
+    yield* flows.signal()
+    yield* ends(flows, "go; begin,begin")
+  })
+}
+
+test("an event that comes while an attempt goes on stays for its next wait", function*(flows) {
+  const promise = yield* promises
+  yield* flows.deploy(program(activity(inOrder(Effect.race(go, promise(5000)), go))))
+  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.signal()])
+  yield* ends(flows, "promise,go; begin")
+})
+
+test("it also stays for the next round", function*(flows) {
+  const first = activity(Effect.race(go, (yield* promises)(5000)))
+  const next = Workflows.continueWith(Flow, { id: "one", round: 1 })
+  yield* flows.deploy(program(({ round }) => round === 1 ? go : inOrder(first, next)))
+  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.signal()])
+  yield* ends(flows, "go; begin")
+})
+
+test("a wait that an attempt has left behind blocks no later one", function*(flows) {
+  const body = ok(activity(Effect.race(go, (yield* promises)(2000))), DurableDeferred.await(event("other")))
+  yield* Effect.all([flows.deploy(program(body)), flows.suspend(), flows.signal(), Effect.sleep(5000)])
+  yield* Effect.all([flows.reaches("suspended"), flows.signal("other")])
+  yield* ends(flows, "ok; begin")
+  assert.isEmpty(flows.logged("blocked"))
+})
+
+test("an activity begins again if its event has come while another one has gone on", function*(flows) {
+  const busy = activity(Effect.race(nap, (yield* promises)(5000)), "busy")
+  yield* flows.deploy(program(atOnce(activity(go), busy)))
+  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.signal()])
+  yield* ends(flows, "go,promise; begin,begin,begin")
+})
+
+test("a step that goes on keeps its timeout and its retries", function*(flows) {
+  const promise = yield* promises
+  const work = ({ attempt }: Workflows.Attempt) =>
+    begun(inOrder(Effect.race(go, promise(attempt === 1 ? long : 500)), attempt === 2 ? no : Effect.void))
+  yield* flows.deploy(program(ok(Workflows.step("work", work, { timeout: 2000, success: Schema.String }))))
+  yield* ends(flows, "ok; begin,begin,begin")
+})
+
+test("a promise wins within the activity of a compensation", function*(flows) {
+  const undo = activity(Effect.tap(Effect.race(go, (yield* promises)(5000)), note("undone")))
+  yield* flows.deploy(
+    program(inOrder(Workflow.withCompensation(Effect.void, () => Effect.orDie(Effect.asVoid(undo))), no))
+  )
+  yield* ends(flows, "failed: no; begin,undone")
+})
+
+test("an interrupt ends a run whose activity is suspended beside a promise", function*(flows) {
+  yield* flows.deploy(program(inOrder(step("pay"), Effect.race(activity(go), Effect.callback(() => {})))))
+  yield* Effect.all([flows.start(), Effect.sleep(5000), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; pay,begin,undo pay")
+})
+
+test("an interrupt lets an activity end that has gone on", function*(flows) {
+  const work = activity(Effect.tap(Effect.race(go, (yield* promises)(5000)), note("end")))
+  yield* flows.deploy(program(inOrder(step("pay"), work, step("ship"))))
+  yield* Effect.all([flows.start(), Effect.sleep(2000), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; pay,begin,end,undo pay")
+})
