@@ -4,6 +4,7 @@ import { Clock, Duration, Effect, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
+  act,
   atOnce,
   type Body,
   child,
@@ -128,3 +129,44 @@ test("an interrupt lets an activity end that has gone on", function*(flows) {
   yield* Effect.all([flows.start(), Effect.sleep(2000), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; pay,begin,end,undo pay")
 })
+
+test("an activity that only waits is cut off, so the step of its finalizer comes at its end", function*(flows) {
+  const locked = Effect.acquireUseRelease(act("lock"), () => inOrder(go, act("use")), () => act("unlock"))
+  yield* Effect.all([flows.deploy(program(ok(activity(locked)))), flows.suspend(), flows.signal()])
+  yield* ends(flows, "ok; begin,lock,begin,use,unlock")
+})
+
+test("an activity gets its event beside a branch that does nothing", function*(flows) {
+  yield* Effect.all([flows.deploy(program(activity(Effect.race(go, Effect.never)))), flows.suspend(), flows.signal()])
+  yield* ends(flows, "go; begin,begin")
+})
+
+const timed = (wait: Body): Body => Effect.orDie(Effect.timeout(wait, "1 day"))
+
+test("a suspension keeps the sleep of an activity within the attempt", function*(flows) {
+  yield* flows.deploy(program(activity(timed(Effect.raceFirst(go, activity(nap, "inner"))))))
+  assert.strictEqual(yield* flows.outcome(), "nap")
+}, long)
+
+test("a short sleep within an activity is never suspended", function*(flows) {
+  const short = Effect.as(DurableClock.sleep({ name: "short", duration: 50_000 }), "short")
+  const work = inOrder((yield* promises)(30_000), Effect.race(short, Effect.callback(() => {})))
+  yield* flows.deploy(program(activity(work)))
+  assert.strictEqual(yield* flows.outcome(), "promise,short")
+}, long)
+
+for (const [what, attempt] of Object.entries(attempts)) {
+  test(`${what} that is suspended releases its resources, and runs no finalizer of its run`, function*(flows) {
+    const resource = Workflow.provideScope(Effect.acquireRelease(note("acquire"), () => note("release")))
+    const work = ok(resource, Workflow.addFinalizer(() => note("end")), timed(go))
+    yield* Effect.all([flows.deploy(program(attempt(work))), flows.suspend(), flows.signal()])
+    yield* ends(flows, "ok; begin,acquire,release,begin,acquire,end,release")
+  })
+}
+
+test("an interrupt reaches the child of an attempt that has gone on", function*(flows) {
+  const work = activity(Effect.tap(Effect.race(child, (yield* promises)(150_000)), note("end")))
+  yield* flows.deploy(program(inOrder(work, step("ship")), inOrder(step("book"), nap)))
+  yield* Effect.all([flows.start(), Effect.sleep(100_000), flows.repair(interrupt), flows.outcome()])
+  assert.deepStrictEqual(flows.seen, ["begin", "book", "undo book", "end"])
+}, long)

@@ -21,6 +21,7 @@ import {
   Supervisor
 } from "effect"
 import type { Gap } from "../core/Input.ts"
+import { Within } from "./Task.ts"
 import type { Trail } from "./Trail.ts"
 import type { AnyFiber } from "./Tree.ts"
 
@@ -59,6 +60,8 @@ export class Gaps implements Supervisor.Supervisor {
   private readonly fibers = new WeakMap<AnyFiber, Watched>()
   private readonly blocked = new Set<Watched>()
   private readonly interrupted = new Set<Trail>()
+  /** The waits of the fibers of attempts. */
+  private readonly others = new Map<AnyFiber, object>()
 
   /** The attempts of steps have another `scheduler`. */
   constructor(scheduler: Scheduler.Scheduler, listener: Listener) {
@@ -80,6 +83,14 @@ export class Gaps implements Supervisor.Supervisor {
   /** Unlike a latch, these may end although no step of the body does. */
   get hasPromiseOrLock(): boolean {
     return this.blocked.values().some((one) => this.gapOf(one).some((wait) => isOutside(wait) || isLock(wait)))
+  }
+
+  /** Whether a fiber of the body, or of an attempt that works, waits for something that is no step. */
+  get isAnyBusy(): boolean {
+    const isBusy = ([fiber, wait]: [AnyFiber, object]): boolean =>
+      fiber.getRef(Within)?.step.state === "working" && Iterator.from(partsOf(wait)).some(isBeyondAttempts)
+    return this.others.entries().some(isBusy) ||
+      this.blocked.values().some((one) => this.gapOf(one, isOtherWait).length > 0)
   }
 
   /** The trails whose fibers were interrupted in a gap or at a queue, or still wait there. */
@@ -138,7 +149,7 @@ export class Gaps implements Supervisor.Supervisor {
 
   onBlock(fiber: AnyFiber, blockedOn: object = outside): void {
     const one = this.fibers.get(fiber)
-    if (one === undefined) return
+    if (one === undefined) return void this.others.set(fiber, blockedOn)
     const wait = one.wait = one.hasTimer ? forTimer.blockedOn : blockedOn
     this.blocked.add(one)
     if (isOfDkv(wait)) return
@@ -152,6 +163,7 @@ export class Gaps implements Supervisor.Supervisor {
 
   onUnblock(fiber: AnyFiber): void {
     const one = this.fibers.get(fiber)
+    if (one === undefined) this.others.delete(fiber)
     if (one?.wait === undefined || one.wait === paused) return
     const { wait } = one
     let isPaused = false
@@ -229,6 +241,9 @@ const isLock = (wait: object): boolean =>
   Semaphore.isSemaphore(wait) || Pool.isPool(wait) || PartitionedSemaphore.isPartitionedSemaphore(wait)
 
 const isOtherWait = (wait: object): boolean => !isOfDkv(wait) && wait !== Effect.never
+
+const isBeyondAttempts = (wait: object): boolean =>
+  Fiber.isFiber(wait) ? wait.getRef(Within) === undefined : isOtherWait(wait)
 
 /** The fibers of each stream wait for their queues between two steps. */
 const isGap = (wait: object): boolean => isOtherWait(wait) && !Queue.isQueue(wait) && !PubSub.isSubscription(wait)

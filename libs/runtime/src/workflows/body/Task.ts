@@ -89,8 +89,8 @@ export const withInstance =
     const work = inFiber(() => Effect.provideService(run(job, instance), WorkflowEngine.WorkflowInstance, instance))
     const cancel = work({ ...job, end })
     return () => {
-      // The next pass begins this attempt again, so its compensations must not run.
-      if (job.state.phase._tag === "Over") instance.suspended = instance.abandoned = true
+      // Once a pass is over, the next one begins this attempt again. Only then must its compensations not run.
+      instance.suspended = instance.abandoned = job.state.phase._tag === "Over"
       cancel()
     }
   }
@@ -102,6 +102,7 @@ export const attempting = (attempt: (job: Job) => Effect.Effect<Exits.Json, unkn
       Effect.onExit((exit) => {
         // The attempt may have gone on after the suspension of one branch.
         instance.suspended &&= Exit.hasInterrupts(exit)
+        instance.abandoned ||= instance.suspended
         return instance.scope.state._tag === "Open"
           ? Scope.close(instance.scope, instance.suspended ? Exit.void : Exit.asVoid(exit))
           : Effect.void

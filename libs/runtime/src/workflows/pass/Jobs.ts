@@ -184,11 +184,10 @@ export class Jobs {
   private end(step: Step, running: Running, given: Task.Ended): void {
     const { limiter, lock } = this.dependencies
     let attempted = given
-    // An attempt that has gone on after a suspension ends as parked if it is interrupted.
-    if ((given._tag === "Error" || given._tag === "Parked") && running.hasTimedOut) {
+    if (given._tag === "Error" && running.hasTimedOut) {
       attempted = {
-        _tag: "Error",
-        isMistake: given._tag === "Error" && given.isMistake,
+        ...given,
+        cause: undefined,
         reason: `it has not ended within its timeout of ${Task.of(step).timeoutMillis} ms`
       }
     } else if (given._tag === "Result") {

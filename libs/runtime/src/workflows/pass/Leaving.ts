@@ -117,12 +117,17 @@ export class Leaving {
 
   /** The waits within attempts come first, and the innermost of those. See `core/Suspension.ts`. Returns false if there is none. */
   private suspendAttempts(): boolean {
-    const { host, state: { phase, steps }, waiters } = this.body
+    const { gaps, host, state: { phase, steps }, waiters } = this.body
     if (steps.in.working.size === 0 || (phase._tag !== "Running" && phase._tag !== "Undoing")) return false
+    // Without a busy branch, it is better to cut them off: the steps of their finalizers would be recorded too early.
+    if (!gaps.isAnyBusy) return false
     const fibersOf = ({ key }: Step): Array<WaitingFiber> =>
       [...waiters.get(key) ?? []].flatMap(({ fiber }) => fiber ?? [])
+    // A suspension would drop an attempt beside the wait, and its wake-up. And Effect never suspends a short sleep.
+    const resident = steps.in.waiting.values().filter((step) => Task.of(step).isResident === true)
+    const spared = new Set([...steps.in.working, ...resident].flatMap((step) => step.isAwaited ? step.parent : []))
     const inner = [...steps.in.waiting, ...steps.in.parked].filter((step) =>
-      step.isAwaited && step.parent?.state === "working" &&
+      step.isAwaited && step.parent?.state === "working" && !spared.has(step.parent) &&
       fibersOf(step).every(({ self }) => self.getRef(Task.Within) !== undefined)
     )
     if (inner.length === 0) return false

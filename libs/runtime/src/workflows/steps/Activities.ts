@@ -1,5 +1,5 @@
 /** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. */
-import { Cause, Clock, Context, Effect, Exit } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Scope } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import { type Activity, Workflow } from "effect/workflow"
 import * as Warnings from "../../base/Warnings.ts"
@@ -63,7 +63,10 @@ const work = (activity: Any): Task.Work =>
     // A failed compensation does not suspend its run.
     instance.interrupted = state.isUndoing
     const changes = Context.get(activity.annotations, ClusterSchema.WithTransaction) ? new Changes.Changes() : undefined
-    const executed = Workflow.intoResult(activity.executeEncoded as Effect.Effect<unknown, unknown>)
+    const executed = Effect.tap(
+      Workflow.intoResult(activity.executeEncoded as Effect.Effect<unknown, unknown>),
+      (result) => result._tag === "Complete" ? Effect.void : release(instance)
+    )
     return Effect.map(Effect.provideService(executed, Changes.Current, changes), (result) => {
       if (changes !== undefined) changes.isOpen = false
       if (result._tag === "Complete") return Task.result(Exits.ofEncoded(result.exit), changes)
@@ -71,3 +74,12 @@ const work = (activity: Any): Task.Work =>
       return { _tag: "Parked", pause: result.failed === true ? { status: "suspended", error } : undefined }
     })
   })
+
+/** A suspended activity begins again with another instance. So the resources of this one are released, but no compensation runs. */
+const release = (instance: Task.Instance): Effect.Effect<void> => {
+  instance.abandoned = true
+  return Effect.catchCause(
+    Scope.close(instance.scope, Exit.interrupt()),
+    (cause) => Effect.logWarning("a suspended activity cannot release its resources", cause)
+  )
+}
