@@ -170,3 +170,33 @@ test("an interrupt reaches the child of an attempt that has gone on", function*(
   yield* Effect.all([flows.start(), Effect.sleep(100_000), flows.repair(interrupt), flows.outcome()])
   assert.deepStrictEqual(flows.seen, ["begin", "book", "undo book", "end"])
 }, long)
+
+for (const millis of [1500, 15_000, 100_000]) {
+  test(`a promise of ${millis} ms wins against an event again in each replay`, function*(flows) {
+    const race = Effect.race(go, (yield* promises)(millis))
+    yield* flows.deploy(program(ok(race, act("first"), race, act("second"), race)))
+    assert.strictEqual(yield* flows.outcome(), "ok")
+    assert.deepStrictEqual(flows.seen, ["first", "second"])
+  }, long)
+
+  test(`a promise of ${millis} ms wins against an event in a compensation`, function*(flows) {
+    const undo = Effect.orDie(Effect.asVoid(inOrder(Effect.race(go, (yield* promises)(millis)), act("undo"))))
+    yield* flows.deploy(program(inOrder(Workflow.withCompensation(Effect.void, () => undo), no)))
+    assert.strictEqual(yield* flows.outcome(), "failed: no")
+    assert.deepStrictEqual(flows.seen, ["undo"])
+  }, long)
+}
+
+test("a wait behind a promise within an activity gets its event, beside another wait", function*(flows) {
+  const late = Effect.andThen((yield* promises)(15_000), go)
+  yield* flows.deploy(program(activity(Effect.race(late, DurableDeferred.await(event("cancel"))))))
+  yield* Effect.all([flows.start(), Effect.sleep(20_000), flows.signal()])
+  yield* ends(flows, "go; begin,begin")
+}, long)
+
+test("a replay gets past a slow promise before the winner of a race", function*(flows) {
+  const race = Effect.race(inOrder((yield* promises)(15_000), act("taxi")), act("bus", 60_000))
+  yield* flows.deploy(program(ok(race, nap, act("end"))))
+  assert.strictEqual(yield* flows.outcome(), "ok")
+  assert.deepStrictEqual(flows.seen, ["taxi", "end"])
+}, long)

@@ -80,6 +80,10 @@ export class Gaps implements Supervisor.Supervisor {
     return this.blocked.values().some((one) => this.gapOf(one).length > 0)
   }
 
+  get hasPromise(): boolean {
+    return this.blocked.values().some((one) => this.gapOf(one).some(isOutside))
+  }
+
   /** Unlike a latch, these may end although no step of the body does. */
   get hasPromiseOrLock(): boolean {
     return this.blocked.values().some((one) => this.gapOf(one).some((wait) => isOutside(wait) || isLock(wait)))

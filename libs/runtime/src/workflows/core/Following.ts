@@ -101,7 +101,7 @@ export const rest = (state: State): void => {
   const [paused] = state.steps.in.paused
   if (paused !== undefined) return state.drain({ _tag: "Suspended", pause: paused.pause! })
   const reason = ignoredEvent(state)
-  if (reason !== undefined) return idle(state, { _tag: "Mismatch", reason })
+  if (reason !== undefined) return idle(state, { _tag: "Mismatch", reason, isWaiting: true })
   Waits.checkTimers(state)
   const hasEnded = state.phase._tag === "Stopping" && state.phase.end !== undefined
   idle(state, hasEnded || state.steps.isAwaited ? { _tag: "Waiting" } : { _tag: "Busy", isStopping: false })

@@ -439,7 +439,7 @@ export class Run {
           this.isInDoubt = pass.state.isInDoubt
         })
       )
-      this.busyAfter = pass.leaving.busyAfter ?? -1
+      this.busyAfter = pass.leaving.busyAfter ?? (end._tag === "Blocked" ? busyAfter : -1)
       // Each replay repeats the foreign work. So the run wakes again only if this replay has recorded a result.
       const mayWake = !this.hasStrayed || pass.state.hasRecorded
       pass.body.onStray = mayWake ? Messages.wakerOf(shared, this.address, strayTopic) : undefined

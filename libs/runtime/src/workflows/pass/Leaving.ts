@@ -23,7 +23,7 @@ type WaitingFiber = NonNullable<Waiter["fiber"]>
 export interface Dependencies {
   /** Whether other runs wait for its place. */
   readonly isCrowded: () => boolean
-  /** An earlier pass has found a busy branch after so many results. This one does not suspend the body up to there. */
+  /** An earlier pass has found a busy branch after so many results. This one does not suspend the body up to there, nor beside a later promise. */
   readonly busyAfter: number
   /** The clock of a test may stand still. */
   readonly isTestClock: boolean
@@ -142,8 +142,13 @@ export class Leaving {
     end(Workflow.suspend(Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? this.body.instance))
   }
 
+  /** A compensation gets no suspension, so any promise counts there. */
   private get mayBeBusy(): boolean {
-    return this.suspension !== undefined || (this.needsSuspension && this.body.results <= this.dependencies.busyAfter)
+    const { gaps, results, state, style } = this.body
+    if (state.isUndoing) return style !== "async" && gaps.hasPromise
+    const { busyAfter } = this.dependencies
+    const isKnown = (): boolean => results <= busyAfter || (busyAfter >= 0 && gaps.hasPromise)
+    return this.suspension !== undefined || (this.needsSuspension && isKnown())
   }
 
   /** A body whose first fiber waits has no other branch. */

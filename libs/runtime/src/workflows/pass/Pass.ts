@@ -53,7 +53,7 @@ export interface Owner {
   readonly isCrowded: () => boolean
   /** How long a busy branch may take to ask for a recorded step, before the run is blocked. */
   readonly patienceMillis: number
-  /** The same for the whole body of a run that stops. */
+  /** The same for the whole body of a run that stops, and for a busy branch beside a wait. */
   readonly replayMillis: number
   /** A run that only waits stays at least so long. */
   readonly stayMillis: number
@@ -305,14 +305,16 @@ export class Pass {
     }
   }
 
-  private onIdle(idle: Idle, { onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
-    const { body: { fibers, patience, timers }, leaving, state } = this
+  private onIdle(idle: Idle, { isCrowded, onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
+    const { body: { fibers, gaps, patience, timers }, leaving, state } = this
     // A short timer may move the body on.
     const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
+      // In `race(wait, promise)`, the promise has won before, so it needs its time again. Any other gets that after the short tries.
+      const isBusy = (idle.isWaiting === true || patienceMillis >= Limits.slowMillis) && gaps.isAnyBusy && !isCrowded()
       const isOver = isPatient(state)
         ? this.isQuiet(Limits.slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(Limits.slowMillis))
-        : this.isQuiet(patienceMillis + timerMillis)
+        : this.isQuiet((isBusy ? replayMillis : patienceMillis) + timerMillis)
       if (!isOver) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
     } else if (idle._tag === "InGap") {
