@@ -1,12 +1,13 @@
 /** An attempt waits for a step within it, while another branch is busy with something that is no step. */
 import { assert } from "@effect/vitest"
-import { Clock, Duration, Effect, Schema } from "effect"
+import { Clock, Duration, Effect, Schema, Semaphore, Stream } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
   act,
   atOnce,
   type Body,
+  bodyOf,
   child,
   ends,
   event,
@@ -130,11 +131,20 @@ test("an interrupt lets an activity end that has gone on", function*(flows) {
   yield* ends(flows, "interrupted; pay,begin,end,undo pay")
 })
 
-test("an activity that only waits is cut off, so the step of its finalizer comes at its end", function*(flows) {
-  const locked = Effect.acquireUseRelease(act("lock"), () => inOrder(go, act("use")), () => act("unlock"))
-  yield* Effect.all([flows.deploy(program(ok(activity(locked)))), flows.suspend(), flows.signal()])
-  yield* ends(flows, "ok; begin,lock,begin,use,unlock")
-})
+const locked = activity(Effect.acquireUseRelease(act("lock"), () => inOrder(go, act("use")), () => act("unlock")))
+
+for (
+  const [name, body] of Object.entries({
+    "alone": locked,
+    "beside a promise": Effect.race(locked, Effect.callback(() => {})),
+    "in a concurrent stream": Stream.runDrain(Stream.mapEffect(Stream.make(1), () => locked, { concurrency: 2 }))
+  })
+) {
+  test(`an activity that only waits ${name} runs the step of its finalizer at its end`, function*(flows) {
+    yield* Effect.all([flows.deploy(program(ok(body))), flows.start(), Effect.sleep(5000), flows.signal()])
+    yield* ends(flows, "ok; begin,lock,begin,use,unlock")
+  })
+}
 
 test("an activity gets its event beside a branch that does nothing", function*(flows) {
   yield* Effect.all([flows.deploy(program(activity(Effect.race(go, Effect.never)))), flows.suspend(), flows.signal()])
@@ -200,3 +210,43 @@ test("a replay gets past a slow promise before the winner of a race", function*(
   assert.strictEqual(yield* flows.outcome(), "ok")
   assert.deepStrictEqual(flows.seen, ["taxi", "end"])
 }, long)
+
+test("an undoing that waits releases a shared lock, although the body has left a promise behind", function*(flows) {
+  const lock = yield* Semaphore.make(1)
+  const undo = () => Effect.orDie(Effect.asVoid(lock.withPermit(go)))
+  const failing = inOrder(
+    Effect.forkDetach(Effect.callback(() => {})),
+    Workflow.withCompensation(Effect.void, undo),
+    no
+  )
+  yield* flows.deploy(program(({ id }) => id === "one" ? failing : lock.withPermit(act("other"))))
+  yield* Effect.all([flows.start(), Effect.sleep(5000)])
+  assert.strictEqual(yield* Effect.timeout(flows.outcome("two"), 5000), "other")
+})
+
+test("undoings that await promises leave their places to other runs", function*(flows) {
+  const undo = () => Effect.orDie(Effect.asVoid(Effect.race(go, Effect.callback(() => {}))))
+  const failing = inOrder(Workflow.withCompensation(Effect.void, undo), no)
+  yield* flows.deploy(program(({ id }) => id === "two" ? act("other") : failing), {
+    sharding: { maxResidentEntities: 2 }
+  })
+  yield* Effect.andThen(Effect.forEach(["a", "b", "c", "d"], flows.start), Effect.sleep(5000))
+  assert.strictEqual(yield* Effect.timeout(flows.outcome("two"), 5000), "other")
+})
+
+test("an activity that its failure suspends runs the step of its finalizer only at its end", function*(flows) {
+  let attempts = 0
+  const resource = Workflow.provideScope(Effect.acquireRelease(act("lock"), () => act("unlock")))
+  const execute = ok(resource, Effect.suspend(() => attempts++ === 0 ? no : act("use")))
+  const work = Activity.make({ name: "work", success: Schema.String, error: Schema.String, execute })
+  yield* flows.deploy(Flow.annotate(Workflow.SuspendOnFailure, true).toLayer(bodyOf(work)))
+  yield* Effect.flatMap(Effect.tap(flows.start(), flows.reaches("suspended")), (id) => flows.run(Flow.resume(id)))
+  yield* ends(flows, "ok; lock,use,unlock")
+})
+
+test("the suspension of one wait may end the fiber of another", function*(flows) {
+  const both = activity(timed(atOnce(go, DurableDeferred.await(event("other")))))
+  yield* Effect.all([flows.deploy(program(both)), flows.suspend(), flows.signal(), flows.signal("other")])
+  assert.strictEqual(yield* flows.outcome(), "go,other")
+  assert.isEmpty(flows.logged("blocked"))
+})

@@ -207,7 +207,7 @@ export class Body {
   perform(task: Omit<Task, "context">): Effect.Effect<Exits.Any> {
     return Effect.uninterruptibleMask((restore) =>
       restore(Effect.withFiber((self) =>
-        this.outcome !== undefined ? halt : Effect.callback<Exits.Any>((end) => {
+        this.isCutOff(self) ? halt : Effect.callback<Exits.Any>((end) => {
           const { context } = self
           const isOptional = task.isOptional === true || this.isInRace(context)
           const waiter: Waiter = { take: (exit) => end(this.decode(task, exit)), fiber: { self, end } }
@@ -365,6 +365,12 @@ export class Body {
       find: (isChosen) => (driver?.gaps ?? gaps).find(isChosen),
       lacking: () => order.lacking
     }
+  }
+
+  /** An attempt that is abandoned begins again, so the steps of its finalizers must not be recorded. */
+  private isCutOff(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    return this.outcome !== undefined ||
+      (fiber.getRef(Within) !== undefined && this.instanceOf(fiber.context).abandoned)
   }
 
   private instanceOf(context: Context.Context<never>): Instance {

@@ -21,6 +21,7 @@ import {
   Supervisor
 } from "effect"
 import type { Gap } from "../core/Input.ts"
+import type { Step } from "../core/Step.ts"
 import { Within } from "./Task.ts"
 import type { Trail } from "./Trail.ts"
 import type { AnyFiber } from "./Tree.ts"
@@ -80,26 +81,28 @@ export class Gaps implements Supervisor.Supervisor {
     return this.blocked.values().some((one) => this.gapOf(one).length > 0)
   }
 
-  get hasPromise(): boolean {
-    return this.blocked.values().some((one) => this.gapOf(one).some(isOutside))
-  }
-
   /** Unlike a latch, these may end although no step of the body does. */
   get hasPromiseOrLock(): boolean {
     return this.blocked.values().some((one) => this.gapOf(one).some((wait) => isOutside(wait) || isLock(wait)))
   }
 
-  /** Whether a fiber of the body, or of an attempt that works, waits for something that is no step. */
-  get isAnyBusy(): boolean {
-    const isBusy = ([fiber, wait]: [AnyFiber, object]): boolean =>
-      fiber.getRef(Within)?.step.state === "working" && Iterator.from(partsOf(wait)).some(isBeyondAttempts)
-    return this.others.entries().some(isBusy) ||
-      this.blocked.values().some((one) => this.gapOf(one, isOtherWait).length > 0)
+  /** The steps whose attempts have a fiber that waits for something that is no step. */
+  get busyAttempts(): ReadonlySet<Step> {
+    const busy = this.others.entries().filter(([, wait]) => Iterator.from(partsOf(wait)).some(isBeyondAttempts))
+    const steps = busy.flatMap(([fiber]) => [fiber.getRef(Within)?.step ?? []].flat())
+    return new Set(steps.filter(({ state }) => state === "working"))
   }
 
   /** The trails whose fibers were interrupted in a gap or at a queue, or still wait there. */
   get unfinished(): ReadonlyArray<Trail> {
     return [...this.interrupted, ...[...this.blocked].flatMap((one) => this.isHeldUp(one) ? one.trail! : [])]
+  }
+
+  /** With a `root`, only that fiber and its descendants count. */
+  hasPromise(root?: AnyFiber): boolean {
+    const first = root && this.fibers.get(root)
+    const isMeant = (one: Watched | undefined): boolean => one === first || (one !== undefined && isMeant(one.parent))
+    return this.blocked.values().some((one) => this.gapOf(one).some(isOutside) && isMeant(one))
   }
 
   find(isChosen: (trail: Trail) => boolean): Gap | undefined {

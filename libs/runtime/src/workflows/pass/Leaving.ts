@@ -51,7 +51,8 @@ export class Leaving {
   get millis(): number {
     const { body: { state, style, timers }, dependencies: { isCrowded, isTestClock } } = this
     const linger = style === "plain" && isTestClock ? 0 : Limits.lingerMillis
-    if (timers > 0 || this.mayBeBusy) return linger + Limits.briefMillis
+    // The promise of a compensation goes on in the cache, so it needs no place.
+    if (timers > 0 || (this.mayBeBusy && !(state.isUndoing && isCrowded()))) return linger + Limits.briefMillis
     if (isCrowded()) return linger
     const isCostly = state.steps.in.waiting.values().some((step) => {
       const { isBrief, isResident } = Task.of(step)
@@ -119,8 +120,8 @@ export class Leaving {
   private suspendAttempts(): boolean {
     const { gaps, host, state: { phase, steps }, waiters } = this.body
     if (steps.in.working.size === 0 || (phase._tag !== "Running" && phase._tag !== "Undoing")) return false
-    // Without a busy branch, it is better to cut them off: the steps of their finalizers would be recorded too early.
-    if (!gaps.isAnyBusy) return false
+    const { busyAttempts } = gaps
+    if (busyAttempts.size === 0 && !gaps.hasPromise()) return false
     const fibersOf = ({ key }: Step): Array<WaitingFiber> =>
       [...waiters.get(key) ?? []].flatMap(({ fiber }) => fiber ?? [])
     // A suspension would drop an attempt beside the wait, and its wake-up. And Effect never suspends a short sleep.
@@ -134,20 +135,27 @@ export class Leaving {
     const fibers = inner.flatMap(fibersOf)
     for (const { key } of inner) waiters.delete(key)
     host.input({ _tag: "Suspend", steps: inner })
+    // An attempt that only waits is cut off. Otherwise the steps of its finalizers would be recorded too early.
+    const idle = fibers.filter(({ self }) => !busyAttempts.has(self.getRef(Task.Within)!.step))
+    for (const fiber of idle) this.instanceOf(fiber).abandoned = true
     for (const fiber of fibers) this.suspend(fiber)
     return true
   }
 
-  private suspend({ end, self }: WaitingFiber): void {
-    end(Workflow.suspend(Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? this.body.instance))
+  private suspend(fiber: WaitingFiber): void {
+    fiber.end(Workflow.suspend(this.instanceOf(fiber)))
   }
 
-  /** A compensation gets no suspension, so any promise counts there. */
+  private instanceOf({ self }: WaitingFiber): Task.Instance {
+    return Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? this.body.instance
+  }
+
+  /** A compensation gets no suspension, so each of its promises counts. */
   private get mayBeBusy(): boolean {
-    const { gaps, results, state, style } = this.body
-    if (state.isUndoing) return style !== "async" && gaps.hasPromise
+    const { fiber, gaps, results, state, style } = this.body
+    if (state.isUndoing) return style !== "async" && gaps.hasPromise(fiber)
     const { busyAfter } = this.dependencies
-    const isKnown = (): boolean => results <= busyAfter || (busyAfter >= 0 && gaps.hasPromise)
+    const isKnown = (): boolean => results <= busyAfter || (busyAfter >= 0 && gaps.hasPromise())
     return this.suspension !== undefined || (this.needsSuspension && isKnown())
   }
 

@@ -311,7 +311,8 @@ export class Pass {
     const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
       // In `race(wait, promise)`, the promise has won before, so it needs its time again. Any other gets that after the short tries.
-      const isBusy = (idle.isWaiting === true || patienceMillis >= Limits.slowMillis) && gaps.isAnyBusy && !isCrowded()
+      const mayStay = (idle.isWaiting === true || patienceMillis >= Limits.slowMillis) && !isCrowded()
+      const isBusy = mayStay && (gaps.hasPromise() || gaps.busyAttempts.size > 0)
       const isOver = isPatient(state)
         ? this.isQuiet(Limits.slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(Limits.slowMillis))
         : this.isQuiet((isBusy ? replayMillis : patienceMillis) + timerMillis)

@@ -1,5 +1,5 @@
 /** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. */
-import { Cause, Clock, Context, Effect, Exit, Scope } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Fiber, Scope } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import { type Activity, Workflow } from "effect/workflow"
 import * as Warnings from "../../base/Warnings.ts"
@@ -78,8 +78,12 @@ const work = (activity: Any): Task.Work =>
 /** A suspended activity begins again with another instance. So the resources of this one are released, but no compensation runs. */
 const release = (instance: Task.Instance): Effect.Effect<void> => {
   instance.abandoned = true
-  return Effect.catchCause(
-    Scope.close(instance.scope, Exit.interrupt()),
-    (cause) => Effect.logWarning("a suspended activity cannot release its resources", cause)
+  // A step within a finalizer ends its fiber.
+  return Effect.flatMap(
+    Effect.flatMap(Effect.forkChild(Scope.close(instance.scope, Exit.interrupt())), Fiber.await),
+    (exit) =>
+      Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)
+        ? Effect.void
+        : Effect.logWarning("a suspended activity cannot release its resources", exit.cause)
   )
 }
