@@ -1,6 +1,6 @@
 /** What a restart leaves to the steps before it, and to the parent of its run. */
 import { assert } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Stream } from "effect"
 import { Workflows } from "../../src/index.ts"
 import {
   act,
@@ -66,4 +66,17 @@ test("a restart does not cut off an undoing that has begun after the operator's 
     assert.match(flows.seen.splice(0).join(), /^(pay,book,)+undo book,undo pay$|^pay,book,pay,book$/)
   }
   assert.isNotEmpty(flows.logged("is not restarted"))
+})
+
+test("seed 120117: a restart drops a later step, although the clock was set back before it", function*(flows) {
+  const code = program(ok(act("check", 100), act("mail", 100), go))
+  const runner = yield* flows.deploy(code)
+  yield* Effect.andThen(flows.suspend(), runner.stop)
+  for (const { key, value } of yield* Stream.runCollect(flows.client.stream({ prefix: "actors/" }))) {
+    const text = new TextDecoder().decode(value)
+    const earlier = text.replace(/(?<="(started|ended)At":)[\d.]+/g, (time) => String(Number(time) - 5000))
+    if (text.includes("\"name\":\"mail/1\"")) yield* flows.client.put(key, earlier)
+  }
+  yield* Effect.all([flows.add(code), flows.repair({ action: "restart", from: "check/1" }), flows.signal()])
+  yield* ends(flows, "ok; check,mail,check,mail")
 })

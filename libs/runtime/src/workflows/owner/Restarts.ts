@@ -28,13 +28,13 @@ export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
   }
   // An open step keeps its idempotency key, because one of its attempts may have taken effect. A marker keeps what earlier steps have seen.
   // A step that has succeeded beside the first dropped one does not depend on it.
-  const isKept = ({ attempts, exit, kind, name, startedAt }: Format.Entry): boolean =>
-    payload === undefined && exit === undefined
-      ? attempts !== undefined
+  const isKept = (entry: Format.Entry): boolean =>
+    payload === undefined && entry.exit === undefined
+      ? entry.attempts !== undefined
       : from !== undefined &&
-        (kind === "marker"
-          ? startedAt <= all[at]!.startedAt
-          : Format.keyOf({ kind, name }) !== from && exit?._tag === "Success" && startedAt < all[at]!.endedAt!)
+        (entry.kind === "marker"
+          ? entry.startedAt <= all[at]!.startedAt
+          : Format.keyOf(entry) !== from && entry.exit?._tag === "Success" && hasWorkedBeside(entry, all[at]!))
   // A wait that stays needs its event in each replay, also if a dropped step has sent the same one.
   const needed = new Set(
     all.filter((entry, index) => Format.hasEvent(entry) && (index < at || isKept(entry)))
@@ -136,6 +136,12 @@ export const restart = (run: Stops.Loaded): Effect.Effect<void> => {
     changes.writes.set(layout.request(Records.nameOf(start)), Records.encode({ ...start, envelope }))
   })
 }
+
+/** A later result with an earlier time shows that the clock was set back, unless `first` was added. Then only the positions count. */
+const hasWorkedBeside = (entry: Format.Entry, first: Format.Entry): boolean =>
+  first.isAdded !== true && entry.position! > first.position! && entry.endedAt! < first.endedAt!
+    ? Format.askedAfterOf(entry) < first.position!
+    : entry.startedAt < first.endedAt!
 
 /** Whether the run has begun to undo its steps since an operator has asked for its restart. */
 export const isOvertaken = (journal: Journal): boolean => {
