@@ -190,3 +190,10 @@ test("an event that comes between two races, and loses the second, stays for the
   yield* flows.signal("stop")
   yield* ends(flows, "ok; a,work,b,stop again")
 })
+
+test("seed 120184: a renamed sleep beside an event that was there already blocks its run", function*(flows) {
+  const code = (name: string) =>
+    program(ok(send(), atOnce(Workflows.sleep(name, 2000), on("go")), Workflows.sleep("rest", 20_000)))
+  yield* Effect.all([flows.deploy(code("old")), flows.start(), Effect.sleep(5000), flows.deploy(code("new"))])
+  assert.include((yield* flows.reaches("blocked")).error, "the recorded sleep \"old\"")
+})

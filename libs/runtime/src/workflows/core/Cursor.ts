@@ -136,13 +136,16 @@ export class Cursor {
   requireSleepsBeside(): void {
     // The body may have asked for that result just before.
     const pending = (this.lastResult?.position ?? 0) > this.highest ? this.lastResult : undefined
-    const { endedAt } = this.missing(false) ?? pending ?? {}
+    const { endedAt, kind } = this.missing(false) ?? pending ?? {}
     if (endedAt === undefined) return
+    // A wait whose event is there already ends in the moment in which the sleep begins.
+    const isBeside = ({ startedAt }: Format.Entry): boolean =>
+      startedAt < endedAt || (startedAt === endedAt && kind === "event")
     const { body } = this.required
-    for (const sleep of this.sleeps.filter(({ startedAt }) => startedAt < endedAt)) {
+    for (const sleep of this.sleeps.filter(isBeside)) {
       body.splice(body.findLastIndex(({ position = Infinity }) => position > sleep.position!) + 1, 0, sleep)
     }
-    this.sleeps = this.sleeps.filter(({ startedAt }) => startedAt >= endedAt)
+    this.sleeps = this.sleeps.filter((sleep) => !isBeside(sleep))
   }
 
   /**
