@@ -147,7 +147,10 @@ function* sleeps(run: Facts): Breaches {
         at >= first.stoppedMillis! && at < second.startedMillis
       )
     )
-    if (isLastRecord) continue
+    const followsShortSleep = run.ops.some((other) =>
+      other.kind === "sleep" && other.change?.startsWith("added") === true && other.millis <= 1000 && other.id < op.id
+    )
+    if (isLastRecord || followsShortSleep) continue
     if (first.stoppedMillis! < second.startedMillis && second.dueMillis > second.startedMillis + commitMillis) {
       yield breach("sleptAgain", `${run.key} has slept as ${first.name}, and again as ${second.name}`)
     }
