@@ -8,7 +8,7 @@ export const test = (
   name: string,
   body: () => Effect.Effect<void, unknown, Scope.Scope | Layer.Success<typeof world>>,
   millisMax = 60_000
-): void => it.effect(name, () => inVirtualTime(Effect.timeout(body(), millisMax)))
+): void => it.effect(name, () => inVirtualTime(Effect.timeout(body(), millisMax), 600 + millisMax / 1000))
 
 export const millisOf = <E, R>(effect: Effect.Effect<unknown, E, R>): Effect.Effect<number, E, R> =>
   Effect.map(Effect.timed(effect), ([time]) => Duration.toMillis(time))

@@ -250,3 +250,17 @@ test("the suspension of one wait may end the fiber of another", function*(flows)
   assert.strictEqual(yield* flows.outcome(), "go,other")
   assert.isEmpty(flows.logged("blocked"))
 })
+
+test("a blocked run with an endless promise gets only short tries in the end", function*(flows) {
+  let open = 0
+  const poll = Effect.forkChild(Effect.callback(() => (open++, Effect.sync(() => open--))))
+  yield* Effect.all([flows.deploy(program(ok(act("pay"), go))), flows.suspend()])
+  yield* Effect.all([
+    flows.deploy(program(ok(poll, act("pay"), DurableDeferred.await(event("other"))))),
+    flows.signal()
+  ])
+  yield* Effect.sleep("45 minutes")
+  const samples = yield* Effect.replicateEffect(Effect.delay(Effect.sync(() => open), 7000), 20)
+  assert.isBelow(samples.filter((count) => count > 0).length, 10)
+  assert.strictEqual((yield* flows.run(Workflows.show(Flow, "one"))).status, "blocked")
+}, 4 * long)

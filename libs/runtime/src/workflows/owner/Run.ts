@@ -477,6 +477,7 @@ export class Run {
       patienceMillis: Math.min(this.hasStrayed ? Infinity : Limits.lingerMillis * 2 ** this.blocks, Limits.slowMillis),
       // A new replay gets past a promise that has hung once. One that is only slow needs more time.
       replayMillis: Limits.briefMillis * (1 + this.blocks),
+      mayTryLong: this.blocks < Limits.longTriesMax,
       stayMillis: this.hasStrayed ? Limits.briefMillis : 0,
       ...Recording.of(loaded, onResult)
     }

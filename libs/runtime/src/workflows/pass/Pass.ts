@@ -55,6 +55,8 @@ export interface Owner {
   readonly patienceMillis: number
   /** The same for the whole body of a run that stops, and for a busy branch beside a wait. */
   readonly replayMillis: number
+  /** A run that stays blocked gets only short tries in the end, so that it costs little. */
+  readonly mayTryLong: boolean
   /** A run that only waits stays at least so long. */
   readonly stayMillis: number
 }
@@ -305,17 +307,15 @@ export class Pass {
     }
   }
 
-  private onIdle(idle: Idle, { isCrowded, onWork, patienceMillis, replayMillis, stayMillis }: Owner): void {
-    const { body: { fibers, gaps, patience, timers }, leaving, state } = this
+  private onIdle(idle: Idle, owner: Owner): void {
+    const { onWork, replayMillis, stayMillis } = owner
+    const { body: { fibers, patience, timers }, leaving, state } = this
     // A short timer may move the body on.
     const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
-      // In `race(wait, promise)`, the promise has won before, so it needs its time again. Any other gets that after the short tries.
-      const mayStay = (idle.isWaiting === true || patienceMillis >= Limits.slowMillis) && !isCrowded()
-      const isBusy = mayStay && (gaps.hasPromise() || gaps.busyAttempts.size > 0)
       const isOver = isPatient(state)
         ? this.isQuiet(Limits.slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(Limits.slowMillis))
-        : this.isQuiet((isBusy ? replayMillis : patienceMillis) + timerMillis)
+        : this.isQuiet(this.patienceFor(idle, owner) + timerMillis)
       if (!isOver) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
     } else if (idle._tag === "InGap") {
@@ -339,6 +339,15 @@ export class Pass {
       if (way === "cache") this.pause({ _tag: "Asleep" })
       else if (way === "drop") this.input(suspended)
     }
+  }
+
+  /** In `race(wait, promise)`, the promise has won before, so it needs its time again. Any other gets that after the short tries. */
+  private patienceFor({ isWaiting }: Extract<Idle, { readonly _tag: "Mismatch" }>, owner: Owner): number {
+    const { driver, gaps } = this.body
+    const { isCrowded, mayTryLong, patienceMillis, replayMillis } = owner
+    if (!mayTryLong || (isWaiting !== true && patienceMillis < Limits.slowMillis) || isCrowded()) return patienceMillis
+    const isBusy = driver?.hasOutsideWork ?? (gaps.hasPromise() || gaps.busyAttempts.size > 0)
+    return isBusy ? replayMillis : patienceMillis
   }
 
   /** An interrupt must end any run, also one whose body awaits a promise that never settles. */
