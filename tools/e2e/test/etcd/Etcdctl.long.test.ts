@@ -16,6 +16,8 @@ const masked = (text: string): string =>
   text
     .replaceAll(/^\{"level".*\n/gm, "")
     .replaceAll(/127\.0\.0\.1:\d+/g, "ADDRESS")
+    // The key of a lock or an election ends with the id of its lease. That has no leading zeros, so it can be short.
+    .replaceAll(/^([le]\/)[0-9a-f]+$/gm, "$1ID")
     .replaceAll(/ *\b[0-9a-f]{12,20}\b/g, " ID")
     .replaceAll(/took = \S+|remaining\(\d+s\)|"raft_term":\d+|\/\S+\.db/g, "VARIES")
     .replace(/^(ADDRESS, ID), 3[\d.]+, [\d.]+ \w+, (\w+, \w+), \d+, \d+, \d+,/, "$1, VERSION, SIZE, $2, POSITIONS,")
