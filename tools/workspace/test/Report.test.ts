@@ -17,6 +17,7 @@ const files = {
     for (const name of ["one", "two"]) it(name, ({ skip }) => skip("needs a program"))
     describe("a suite", () => {
       it("does not hold", () => expect(1).toBe(2))
+      it("differs", () => expect(["same", "ours"]).toEqual(["same", "theirs"]))
       afterAll(() => { throw new Error("left open") })
     })`,
   "broken.test.js": "throw new Error('does not load')"
@@ -40,8 +41,12 @@ it("the summary has the position and reason of each failure, and each reason for
 
   const text = Summary.render([], [JSON.parse(readFileSync(join(cwd, "report.json"), "utf8"))])
   assert.match(text, /Skipped tests:\n.*some\.test\.js: needs a program\n\n/)
-  assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2.*\n {4}at .*some\.test\.js:6/)
+  assert.match(text, /some\.test\.js: a suite > does not hold\n {4}expected 1 to be 2[^]*? {4}at .*some\.test\.js:6/)
+  assert.match(
+    text,
+    /a suite > differs\n.*\n {4}- Expected\n {4}\+ Received\n {4}- +"theirs",\n {4}\+ +"ours",\n {4}at /
+  )
   assert.match(text, /some\.test\.js: a suite\n {4}left open/)
   assert.match(text, /broken\.test\.js\n {4}does not load/)
-  assert.include(text, "tests: 1 passed, 3 failed, 2 skipped")
+  assert.include(text, "tests: 1 passed, 4 failed, 2 skipped")
 })

@@ -20,6 +20,7 @@ export interface Time {
 
 interface Failure {
   readonly message: string
+  readonly diff?: string
   readonly stacks?: ReadonlyArray<{ readonly file: string; readonly line: number }>
 }
 
@@ -66,7 +67,14 @@ const failuresOf = (module: TestModule): ReadonlyArray<string> => {
 const describe = (where: string, error: Failure | undefined): string => {
   const message = shorten(withoutStacks(String(error?.message ?? error)).replaceAll(/\s+/g, " "))
   const frame = error?.stacks?.[0]
-  return `${where}\n    ${message}${frame === undefined ? "" : `\n    at ${relative(root, frame.file)}:${frame.line}`}`
+  const position = frame === undefined ? [] : [`at ${relative(root, frame.file)}:${frame.line}`]
+  return [where, message, ...differencesOf(error?.diff ?? ""), ...position].join("\n    ")
+}
+
+/** The message of a comparison cuts its values short: "expected [ …(20) ] to deeply equal [ …(20) ]". */
+const differencesOf = (diff: string): ReadonlyArray<string> => {
+  const changed = stripVTControlCharacters(diff).split("\n").filter((line) => /^[-+] /.test(line))
+  return changed.length === 0 ? [] : shorten(changed.join("\n")).split("\n")
 }
 
 /** The stack of a process that has died would take the place of its error. */
