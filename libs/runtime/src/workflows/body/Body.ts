@@ -60,10 +60,12 @@ export interface Waiter {
   /** Without an exit, it takes a sample. */
   readonly take: (exit: Exits.Json | undefined) => void
   /** Only Effect can wait without an end of its own. */
-  readonly fiber?: {
-    readonly self: Fiber.Fiber<unknown, unknown>
-    readonly end: (effect: Effect.Effect<never>) => void
-  }
+  readonly fiber?: WaitingFiber
+}
+
+export interface WaitingFiber {
+  readonly self: Fiber.Fiber<unknown, unknown>
+  readonly end: (effect: Effect.Effect<never>) => void
 }
 
 /** The body that this fiber belongs to. */
@@ -340,10 +342,20 @@ export class Body {
   }
 
   /** Forgets all waiters, and returns those in fibers. */
-  takeWaiters(): Array<NonNullable<Waiter["fiber"]>> {
+  takeWaiters(): Array<WaitingFiber> {
     const all = [...this.waiters.values()].flatMap((waiters) => [...waiters].flatMap(({ fiber }) => fiber ?? []))
     this.waiters.clear()
     return all
+  }
+
+  /** Ends a wait as Effect's engine does. */
+  suspend({ end, self }: WaitingFiber): void {
+    end(Workflow.suspend(this.instanceOf(self.context)))
+  }
+
+  /** An attempt and a `DurableDeferred.raceAll` have their own. */
+  instanceOf(context: Context.Context<never>): Instance {
+    return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
   }
 
   private follow(step: Step, waiters: Iterable<Waiter>, compensations?: number): Trail {
@@ -371,10 +383,6 @@ export class Body {
   private isCutOff(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.outcome !== undefined ||
       (fiber.getRef(Within) !== undefined && this.instanceOf(fiber.context).abandoned)
-  }
-
-  private instanceOf(context: Context.Context<never>): Instance {
-    return Context.getOrUndefined(context, WorkflowEngine.WorkflowInstance) ?? this.instance
   }
 
   private interrupt(): void {

@@ -10,15 +10,11 @@
  *
  * An async function cannot be suspended. If it goes on after it has left, it wakes its run, and the next pass stays longer.
  */
-import { Context } from "effect"
-import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "../../base/Limits.ts"
-import type { Body, Waiter } from "../body/Body.ts"
+import type { Body } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import type { Input } from "../core/Input.ts"
-import type { Step } from "../core/Step.ts"
-
-type WaitingFiber = NonNullable<Waiter["fiber"]>
+import * as InnerWaits from "./InnerWaits.ts"
 
 export interface Dependencies {
   /** Whether other runs wait for its place. */
@@ -71,13 +67,13 @@ export class Leaving {
     ) {
       return "stay"
     }
-    if (this.suspendAttempts()) return "stay"
+    if (InnerWaits.suspend(body)) return "stay"
     this.hasTimer = body.timers > 0
     this.isKeptBusy = this.mayBeBusy
     if (body.driver?.hasOutsideWork === true) body.driver.warn(outsideWork)
     if (!this.needsSuspension || this.mayBeBusy) return this.fitsCache ? "cache" : "drop"
     this.suspension = { results: body.results, isBegun: true }
-    for (const fiber of body.takeWaiters()) this.suspend(fiber)
+    for (const fiber of body.takeWaiters()) body.suspend(fiber)
     body.fibers.poke()
     return "stay"
   }
@@ -114,40 +110,6 @@ export class Leaving {
   /** Whether a result can no longer reach the body. */
   get isSuspended(): boolean {
     return this.suspension !== undefined
-  }
-
-  /** The waits within attempts come first, and the innermost of those. See `core/Suspension.ts`. Returns false if there is none. */
-  private suspendAttempts(): boolean {
-    const { gaps, host, state: { phase, steps }, waiters } = this.body
-    if (steps.in.working.size === 0 || (phase._tag !== "Running" && phase._tag !== "Undoing")) return false
-    const { busyAttempts } = gaps
-    if (busyAttempts.size === 0 && !gaps.hasPromise()) return false
-    const fibersOf = ({ key }: Step): Array<WaitingFiber> =>
-      [...waiters.get(key) ?? []].flatMap(({ fiber }) => fiber ?? [])
-    // A suspension would drop an attempt beside the wait, and its wake-up. And Effect never suspends a short sleep.
-    const resident = steps.in.waiting.values().filter((step) => Task.of(step).isResident === true)
-    const spared = new Set([...steps.in.working, ...resident].flatMap((step) => step.isAwaited ? step.parent : []))
-    const inner = [...steps.in.waiting, ...steps.in.parked].filter((step) =>
-      step.isAwaited && step.parent?.state === "working" && !spared.has(step.parent) &&
-      fibersOf(step).every(({ self }) => self.getRef(Task.Within) !== undefined)
-    )
-    if (inner.length === 0) return false
-    const fibers = inner.flatMap(fibersOf)
-    for (const { key } of inner) waiters.delete(key)
-    host.input({ _tag: "Suspend", steps: inner })
-    // An attempt that only waits is cut off. Otherwise the steps of its finalizers would be recorded too early.
-    const idle = fibers.filter(({ self }) => !busyAttempts.has(self.getRef(Task.Within)!.step))
-    for (const fiber of idle) this.instanceOf(fiber).abandoned = true
-    for (const fiber of fibers) this.suspend(fiber)
-    return true
-  }
-
-  private suspend(fiber: WaitingFiber): void {
-    fiber.end(Workflow.suspend(this.instanceOf(fiber)))
-  }
-
-  private instanceOf({ self }: WaitingFiber): Task.Instance {
-    return Context.getOrUndefined(self.context, WorkflowEngine.WorkflowInstance) ?? this.body.instance
   }
 
   /** A compensation gets no suspension, so each of its promises counts. */
