@@ -10,6 +10,7 @@ import * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { Attempted } from "./Input.ts"
 import * as Matching from "./Matching.ts"
+import * as Reopening from "./Reopening.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { type Policy, type Step, titleOf } from "./Step.ts"
@@ -84,6 +85,7 @@ export const onAttempted = (state: State, step: Step, attempted: Attempted): voi
       return state.waitUntil(step, step.isWoken ? 0 : attempted.until)
     case "Parked":
       step.isInDoubt = false
+      if (step.suspension !== undefined && attempted.pause === undefined) Reopening.onAbandoned(state, step)
       step.pause = state.phase._tag === "Stopping" ? undefined : attempted.pause
       state.steps.move(step, step.pause === undefined ? "parked" : "paused")
       return forgetRunning(state, step)
@@ -127,6 +129,7 @@ const begin = (state: State, step: Step): void => {
   const isFirstStored = (step.request.policy?.isStoredFirst === true || Matching.isStoredFirst(state, step)) &&
     attempts === undefined
   if (isFirstStored || step.isInDoubt || attempts?.lost !== undefined) onSlow(state, step)
+  Reopening.onBegin(state, step)
   state.act({ _tag: "Attempt", step, key: state.keyOf(step), attempt: (attempts?.count ?? 0) + 1 })
 }
 
@@ -142,7 +145,7 @@ const begin = (state: State, step: Step): void => {
 const isGivenUp = (state: State, step: Step): boolean => {
   const { attempts } = step.entry
   const { isAlwaysWanted, kind, outlastsBody, policy } = step.request
-  if (!state.isUnwanted(step) || isAlwaysWanted === true) return false
+  if (!state.isUnwanted(step) || isAlwaysWanted === true || Reopening.isAbandoned(state, step)) return false
   // A compensation may follow a read, but a body that polls must come to an end.
   if (kind === "read") return state.lateReads++ >= Limits.lateReadsMax
   if (policy === undefined) return kind !== "activity" || !step.isInDoubt

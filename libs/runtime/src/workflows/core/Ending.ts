@@ -2,6 +2,7 @@
 import * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
+import * as Closing from "./Closing.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
 import * as Matching from "./Matching.ts"
@@ -142,13 +143,28 @@ export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefi
   const { steps } = state
   if (steps.in.paused.size > 0 || steps.in.waiting.values().some(mustEnd)) return Following.rest(state)
   if (end !== undefined) {
-    return gap !== undefined && isUndone(endingOf(state, end)) ? Following.idle(state, gap) : finalize(state, end)
+    return gap !== undefined && isUndone(endingOf(state, end)) ? Following.idle(state, gap) : close(state, end)
   }
   const next = nextHeld(state)
   if (gap !== undefined) Following.idle(state, gap)
   else if (next !== undefined) Results.deliver(state, next)
   else if (!steps.isAwaited) Following.idle(state, { _tag: "Busy", isStopping: true })
-  else finalize(state, undefined)
+  else close(state, undefined)
+}
+
+/**
+ * Only attempts that wait are left. Their finalizers end before those of the run begin, the innermost first:
+ *
+ *     An activity has `acquireUseRelease(lock, wait "Paid", unlock)`. After an interrupt, all steps of `unlock` run.
+ */
+const close = (state: State, end: BodyEnd | undefined): void => {
+  const attempts = [...state.steps.in.working]
+  if (attempts.length === 0) return finalize(state, end)
+  const outer = new Set(attempts.map(({ parent }) => parent))
+  for (const step of attempts.filter((step) => !outer.has(step))) {
+    Starting.cut(state, step)
+    state.steps.move(step, "parked")
+  }
 }
 
 /**
@@ -208,7 +224,10 @@ const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
 }
 
 export const onMarked = (state: State, { ending, hasUnseen }: In<"Marking">): void => {
+  Closing.giveUp(state)
   for (const step of [...state.steps.open.values()]) Starting.cut(state, step)
+  // Only `interruptUnsafe` leaves attempts up to here, and it does not wait for them.
+  state.steps.closing.clear()
   state.dropped.clear()
   if (hasUnseen) return state.drain({ _tag: "Again" })
   state.phase = { _tag: "Undoing", ending }

@@ -7,6 +7,7 @@
  */
 import type * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
+import * as Closing from "./Closing.ts"
 import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
@@ -30,7 +31,7 @@ export const follow = (state: State): boolean => {
   cancelTrial(state)
   if (Suspects.beginTrial(state)) return false
   Starting.startAll(state, steps.in.new)
-  if (steps.isWorking) return false
+  if (steps.isWorking || Closing.hasBegun(state)) return false
   if (steps.in.new.size > 0) idle(state, { _tag: "Waiting" })
   return steps.in.new.size === 0
 }

@@ -65,6 +65,8 @@ export type Input =
   | { readonly _tag: "Suspend"; readonly steps: ReadonlyArray<Step> }
   /** An attempt has run for a while, so it is worth a commit to note that it has begun. */
   | { readonly _tag: "Slow"; readonly step: Step }
+  /** The work of a step that was cut off has ended, with its finalizers. */
+  | { readonly _tag: "Closed"; readonly attempt: Step }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */
   | { readonly _tag: "Overdue" }
   /** The time for a gap is over. The pass waits for no further one. */

@@ -1,6 +1,7 @@
 /** The way of a result: into the journal, and from there to the body. Only a short plain timer reaches the body before its commit. */
 import * as Limits from "../../base/Limits.ts"
 import * as Exits from "../journal/Exits.ts"
+import * as Reopening from "./Reopening.ts"
 import { invariant, type State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
@@ -73,7 +74,7 @@ export const deliver = (state: State, step: Step): void => {
       }
       state.newest = step
     }
-  }
+  } else Reopening.onResult(step)
   if (step.entry.isUnused) state.save(step, { isUnused: undefined })
   if (step.request.kind === "event") state.received.add(step.key)
   state.act({ _tag: "Deliver", step })

@@ -163,7 +163,10 @@ export const cutDropped = (state: State): void => {
 }
 
 export const cut = (state: State, step: Step): void => {
-  if (step.state === "working") Attempts.forgetRunning(state, step)
+  if (step.state === "working") {
+    Attempts.forgetRunning(state, step)
+    state.steps.closing.add(step)
+  }
   Suspension.end(state, step)
   state.steps.move(step, "done")
   state.act({ _tag: "Cut", step })

@@ -136,9 +136,11 @@ export class State {
       !step.isProtected
   }
 
-  /** Whether the run has no use for the result of a step. One within another step is needed for as long as that works. */
+  /** Whether the run has no use for the result of a step. One within another step is needed, unless that is only reopened. */
   isUnwanted(step: Step): boolean {
-    return !step.isAwaited || (step.parent === undefined && this.stops(step))
+    const { isAwaited, isProtected, parent } = step
+    if (!isAwaited) return true
+    return parent === undefined ? this.stops(step) : parent.isReopened && parent.state === "working" && !isProtected
   }
 
   /** Whether a step may have begun, here or before, and has no entry. */

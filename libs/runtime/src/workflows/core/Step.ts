@@ -122,6 +122,10 @@ export class Step {
   isSuspended = false
   /** Its attempt has such waits. With `over`, one of them could end. */
   suspension: "open" | "over" | undefined
+  /** Its attempt has got the result of a step that it may have to undo. See `Reopening.ts`. */
+  hasInnerEffects = false
+  /** Its attempt runs only for that. */
+  isReopened = false
   /** It gets no further attempt, because the body has stopped it, or because the run ends. */
   abortedBy: "body" | "run" | undefined
   /** That of its request, or the id of its ticket. */
@@ -140,9 +144,12 @@ export class Step {
 
   /** An attempt that only waits for steps within it does not count. */
   get isWorking(): boolean {
-    if (this.state !== "working") return this.state === "storing"
+    return this.state === "working" ? !this.onlyWaits : this.state === "storing"
+  }
+
+  get onlyWaits(): boolean {
     const awaited = this.inner?.values().filter(({ isAwaited }) => isAwaited).toArray() ?? []
-    return awaited.length === 0 || awaited.some(({ isWorking }) => isWorking)
+    return awaited.length > 0 && !awaited.some(({ isWorking }) => isWorking)
   }
 }
 

@@ -75,6 +75,8 @@ export interface Entry {
   readonly attempts?: Attempts | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
+  /** Of a memo: the last attempt of its step has waited when its pass ended. See `core/Reopening.ts`. */
+  readonly isAbandoned?: true | undefined
   /** The key of the limit that it waits for. */
   readonly waitsFor?: string | undefined
   readonly child?: Reference & { readonly isLinked: boolean }
@@ -297,7 +299,11 @@ export const parentField = "~effect/cluster/ClusterWorkflowEngine/payloadParentK
 export const keyOf = ({ kind, name }: Pick<Entry, "kind" | "name">): string => `${kind}/${name}`
 
 /** An entry that only the engine reads. It is a marker, because no version lets those decide how far a replay has come. */
-export const memo = (name: string, startedAt: number, fields: Pick<Entry, "child" | "readings">): Entry => ({
+export const memo = (
+  name: string,
+  startedAt: number,
+  fields: Pick<Entry, "child" | "readings" | "isAbandoned">
+): Entry => ({
   kind: "marker",
   name: memoPrefix + name,
   startedAt,
@@ -305,6 +311,8 @@ export const memo = (name: string, startedAt: number, fields: Pick<Entry, "child
   exit: { _tag: "Success", value: null },
   ...fields
 })
+
+export const memoKeyOf = (name: string): string => keyOf({ kind: "marker", name: memoPrefix + name })
 
 export const isMemo = ({ kind, name }: Entry): boolean => kind === "marker" && name.startsWith(memoPrefix)
 

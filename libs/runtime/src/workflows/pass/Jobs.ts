@@ -102,6 +102,7 @@ export class Jobs {
     const { context, limiter, lock } = this.dependencies
     const running = this.all.get(step)
     this.all.delete(step)
+    if (running?.job === undefined) this.owner.input({ _tag: "Closed", attempt: step })
     running?.cancel?.()
     if (step.entry.ticket !== undefined) Effect.runForkWith(context)(limiter.release(lock, step.entry.ticket))
   }
@@ -174,7 +175,10 @@ export class Jobs {
           ? (running.appender ??= new Appender((step.entry.attempts ?? task).firstName ?? task.name, key, owner.append))
             .add(entry, next)
           : next(),
-      end: (ended) => this.all.get(step) === running && this.end(step, running, ended)
+      end: (ended) =>
+        this.all.get(step) === running
+          ? this.end(step, running, ended)
+          : owner.input({ _tag: "Closed", attempt: step })
     }
     running.cancel = undefined
     const cancel = task.work!(job)

@@ -271,7 +271,9 @@ export class Pass {
         owner.onWork(state.now)
         return jobs.attempt(action)
       case "Cut":
-        return jobs.cut(action.step)
+        jobs.cut(action.step)
+        // An attempt that cannot be interrupted gives no further input.
+        return body.fibers.poke()
       case "Abort":
         return jobs.abort(action.step)
       case "Release":
