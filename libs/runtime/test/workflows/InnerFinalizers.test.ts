@@ -7,6 +7,7 @@ import {
   act,
   atOnce,
   type Body,
+  Child,
   child,
   compensated,
   ends,
@@ -89,7 +90,7 @@ test("an interrupt does not repeat a step that has failed after its wait", funct
   yield* ends(flows, "interrupted; lock,charge")
 })
 
-test("a finalizer that waits for an event does not hold up an interrupt, and is logged", function*(flows) {
+test("a finalizer that waits for an event holds up an interrupt only for a while, and is logged", function*(flows) {
   const work = inOrder(act("lock"), Workflow.addFinalizer(() => Effect.asVoid(other)), go)
   yield* Effect.all([flows.deploy(program(activity(work))), flows.suspend(), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; lock")
@@ -109,3 +110,74 @@ test("interruptUnsafe does not wait for a finalizer that hangs", function*(flows
   yield* flows.run(Effect.flatMap(WorkflowEngine.WorkflowEngine, (engine) => engine.interruptUnsafe(Flow, id)))
   yield* ends(flows, "interrupted; lock")
 })
+
+const unlock = act("unlock")
+const holding = (wait: Body, finalizer: Body): Body =>
+  Effect.acquireUseRelease(act("lock"), () => wait, () => Effect.orDie(finalizer))
+
+test("the time for a finalizer counts from the interrupt", function*(flows) {
+  yield* flows.deploy(program(activity(holding(child, Effect.delay(unlock, 5000))), other))
+  yield* Effect.all([flows.start(), Effect.sleep(30_000), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; lock,unlock")
+  assert.isEmpty(flows.logged("was cut off"))
+})
+
+test("a timeout ends a run whose activity hangs", function*(flows) {
+  const work = activity(inOrder(act("lock"), Effect.uninterruptible(Effect.never)))
+  yield* flows.deploy(program(inOrder(step("pay"), Effect.mapError(Effect.timeout(work, 1000), () => "late"))))
+  yield* ends(flows, "failed: late; pay,lock,undo pay")
+})
+
+test("an interrupt spares the child of a finalizer, and does not wait long for it", function*(flows) {
+  yield* flows.deploy(program(inOrder(step("pay"), activity(holding(go, child))), act("refund", 20_000)))
+  yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(15_000)])
+  assert.deepStrictEqual(flows.seen, ["pay", "lock", "undo pay"])
+  yield* flows.run(Child.execute({ id: "one" }))
+  yield* ends(flows, "interrupted; pay,lock,undo pay,refund")
+})
+
+test("an activity within another runs its finalizer if it loses after a replay", function*(flows) {
+  yield* flows.deploy(program(ok(Effect.race(activity(activity(holding(go, unlock)), "outer"), other))))
+  yield* Effect.all([flows.suspend(), flows.signal("other")])
+  yield* ends(flows, "ok; lock,unlock")
+})
+
+test("a loser that has not come to its lock again is logged", function*(flows) {
+  yield* flows.deploy(program(ok(Effect.race(activity(Effect.delay(holding(go, unlock), 500)), other))))
+  yield* Effect.all([flows.suspend(), flows.signal("other")])
+  yield* ends(flows, "ok; lock")
+  assert.lengthOf(flows.logged("may be skipped"), 1)
+})
+
+test("a step with an undo still ends if its event has come before the interrupt", function*(flows) {
+  const work = inOrder(act("reserve"), go, act("confirm"))
+  const code = program(inOrder(Workflows.step("work", work, { ...schemas, undo: () => note("undo") }), other))
+  const runner = yield* flows.deploy(code)
+  yield* Effect.all([flows.suspend(), runner.stop, flows.signal(), flows.repair(interrupt), flows.add(code)])
+  yield* ends(flows, "interrupted; reserve,confirm,undo")
+})
+
+test("an interrupted activity does not go on behind a child that has ended meanwhile", function*(flows) {
+  const code = program(activity(inOrder(act("lock"), child, note("charge"))), Workflows.sleep("nap", 150_000))
+  const runner = yield* flows.deploy(code)
+  yield* Effect.all([flows.start(), left, runner.stop, left, flows.repair(interrupt), flows.add(code)])
+  yield* ends(flows, "interrupted; lock")
+}, long)
+
+test("a crash during a finalizer does not revive its activity", function*(flows) {
+  const code = program(activity(holding(inOrder(go, act("use")), inOrder(unlock, act("audit", 2000)))))
+  const runner = yield* flows.deploy(code)
+  yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(500), flows.signal()])
+  yield* Effect.all([runner.setCut(true), Effect.forkChild(runner.stop), flows.add(code)])
+  assert.strictEqual(yield* flows.outcome(), "interrupted")
+  assert.deepStrictEqual([...new Set(flows.seen)], ["lock", "unlock", "audit"])
+}, long)
+
+test("an interrupt does not wait for the turn of a step in its limit", function*(flows) {
+  const limited = (work: Body): Body =>
+    Workflows.step("work", work, { ...schemas, limit: { key: "bank", concurrent: 1 } })
+  yield* flows.deploy(program(({ id }) => limited(id === "one" ? holding(go, unlock) : Effect.sleep(50_000))))
+  yield* Effect.all([flows.suspend(), flows.start("two"), Effect.sleep(1000), flows.repair(interrupt)])
+  yield* ends(flows, "interrupted; lock")
+  assert.lengthOf(flows.logged("may be skipped"), 1)
+}, long)

@@ -72,6 +72,9 @@ export const onSlow = (state: State, step: Step): void => {
 }
 
 export const onAttempted = (state: State, step: Step, attempted: Attempted): void => {
+  const isSuspended = attempted._tag === "Parked" && attempted.pause === undefined && step.suspension !== undefined
+  if (isSuspended && step.abortedBy === undefined) Reopening.onAbandoned(state, step)
+  else Reopening.forget(state, step)
   if (attempted._tag !== "Parked" || step.abortedBy !== undefined) Suspension.end(state, step)
   if (step.abortedBy !== undefined) return Aborts.end(state, step, attempted)
   switch (attempted._tag) {
@@ -85,7 +88,6 @@ export const onAttempted = (state: State, step: Step, attempted: Attempted): voi
       return state.waitUntil(step, step.isWoken ? 0 : attempted.until)
     case "Parked":
       step.isInDoubt = false
-      if (step.suspension !== undefined && attempted.pause === undefined) Reopening.onAbandoned(state, step)
       step.pause = state.phase._tag === "Stopping" ? undefined : attempted.pause
       state.steps.move(step, step.pause === undefined ? "parked" : "paused")
       return forgetRunning(state, step)
@@ -145,7 +147,9 @@ const begin = (state: State, step: Step): void => {
 const isGivenUp = (state: State, step: Step): boolean => {
   const { attempts } = step.entry
   const { isAlwaysWanted, kind, outlastsBody, policy } = step.request
-  if (!state.isUnwanted(step) || isAlwaysWanted === true || Reopening.isAbandoned(state, step)) return false
+  if (!state.isUnwanted(step) || isAlwaysWanted === true) return false
+  // An attempt that ends its process must not be reopened for ever.
+  if (Reopening.isDue(state, step)) return (attempts?.lost ?? 0) >= Limits.lostAttemptsMax
   // A compensation may follow a read, but a body that polls must come to an end.
   if (kind === "read") return state.lateReads++ >= Limits.lateReadsMax
   if (policy === undefined) return kind !== "activity" || !step.isInDoubt

@@ -11,19 +11,18 @@
  *
  * A step can end early in three ways. The body _drops_ one that it no longer waits for, such as the loser of a race. The core
  * _cuts_ one off, and it then has no result. It _aborts_ one that may still return something, as after the input `Stop`.
- * `Suspension.ts`, `Reopening.ts` and `Closing.ts` are only for attempts with steps within them.
+ * `Suspension.ts`, `Reopening.ts` and `Cleanup.ts` are only for attempts with steps within them.
  */
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Action } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Branches from "./Branches.ts"
-import * as Closing from "./Closing.ts"
+import * as Cleanup from "./Cleanup.ts"
 import * as Ending from "./Ending.ts"
 import * as Following from "./Following.ts"
 import * as Gaps from "./Gaps.ts"
 import type { Input, OpenGaps } from "./Input.ts"
-import * as Reopening from "./Reopening.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
@@ -87,8 +86,10 @@ const dispatch = (state: State, input: Input): void => {
       return Attempts.onAdmitted(state, input.step, input.turn)
     case "Attempted":
       return Attempts.onAttempted(state, input.step, input.attempted)
-    case "Closed":
-      return void state.steps.closing.delete(input.attempt)
+    case "CleanedUp":
+      return Cleanup.end(state, input.attempt)
+    case "CleanupOverdue":
+      return Cleanup.giveUp(state)
     case "Save":
       return state.save(input.step, input.fields)
     case "Stored":
@@ -138,15 +139,12 @@ const onRest = (state: State, gaps: OpenGaps | undefined): void => {
     if (isCutOff) Ending.finalize(state, phase.end)
     else if (isSettled) Ending.settle(state, phase, Gaps.beforeEnd(state, gaps))
   }
-  if (state.phase._tag !== "Draining" || steps.isWorking || Closing.hasBegun(state)) return
+  if (state.phase._tag !== "Draining" || steps.isWorking) return
+  if (Cleanup.isPending(state)) return state.act({ _tag: "Idle", idle: { _tag: "InCleanup" } })
   const { outcome } = state.phase
-  Closing.giveUp(state)
-  // These attempts only wait for steps within them, and begin again in the next pass.
-  for (const step of [...steps.in.working]) {
-    Reopening.onAbandoned(state, step)
-    Starting.cut(state, step)
-  }
   state.phase = { _tag: "Over" }
+  // These attempts only wait for steps within them, and begin again in the next pass.
+  for (const step of [...steps.in.working]) Starting.cut(state, step)
   state.act({ _tag: "End", outcome })
 }
 

@@ -2,7 +2,7 @@
 import * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
-import * as Closing from "./Closing.ts"
+import * as Cleanup from "./Cleanup.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
 import * as Matching from "./Matching.ts"
@@ -141,7 +141,9 @@ export const onJudged = (
 /** A run that stops has all results, and no step works. */
 export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefined): void => {
   const { steps } = state
-  if (steps.in.paused.size > 0 || steps.in.waiting.values().some(mustEnd)) return Following.rest(state)
+  // A cleanup that is given up may still wait for a child.
+  const isNeeded = (step: Step): boolean => mustEnd(step) && (step.parent?.state ?? "working") === "working"
+  if (steps.in.paused.size > 0 || steps.in.waiting.values().some(isNeeded)) return Following.rest(state)
   if (end !== undefined) {
     return gap !== undefined && isUndone(endingOf(state, end)) ? Following.idle(state, gap) : close(state, end)
   }
@@ -224,10 +226,10 @@ const endingOf = ({ journal }: State, end: BodyEnd | undefined): Ending => {
 }
 
 export const onMarked = (state: State, { ending, hasUnseen }: In<"Marking">): void => {
-  Closing.giveUp(state)
+  Cleanup.giveUp(state)
   for (const step of [...state.steps.open.values()]) Starting.cut(state, step)
   // Only `interruptUnsafe` leaves attempts up to here, and it does not wait for them.
-  state.steps.closing.clear()
+  state.steps.inCleanup.clear()
   state.dropped.clear()
   if (hasUnseen) return state.drain({ _tag: "Again" })
   state.phase = { _tag: "Undoing", ending }

@@ -7,7 +7,7 @@
  */
 import type * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
-import * as Closing from "./Closing.ts"
+import * as Cleanup from "./Cleanup.ts"
 import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
@@ -31,9 +31,11 @@ export const follow = (state: State): boolean => {
   cancelTrial(state)
   if (Suspects.beginTrial(state)) return false
   Starting.startAll(state, steps.in.new)
-  if (steps.isWorking || Closing.hasBegun(state)) return false
-  if (steps.in.new.size > 0) idle(state, { _tag: "Waiting" })
-  return steps.in.new.size === 0
+  if (steps.isWorking) return false
+  if (Cleanup.isPending(state)) idle(state, { _tag: "InCleanup" })
+  else if (steps.in.new.size > 0) idle(state, { _tag: "Waiting" })
+  else return true
+  return false
 }
 
 const deliverNext = (state: State): boolean => {

@@ -66,7 +66,9 @@ export type Input =
   /** An attempt has run for a while, so it is worth a commit to note that it has begun. */
   | { readonly _tag: "Slow"; readonly step: Step }
   /** The work of a step that was cut off has ended, with its finalizers. */
-  | { readonly _tag: "Closed"; readonly attempt: Step }
+  | { readonly _tag: "CleanedUp"; readonly attempt: Step }
+  /** The time for such finalizers is over. */
+  | { readonly _tag: "CleanupOverdue" }
   /** A body that has to stop has been busy with something that is no step, and its time for that is over. */
   | { readonly _tag: "Overdue" }
   /** The time for a gap is over. The pass waits for no further one. */

@@ -1,11 +1,11 @@
 /**
- * An attempt that only waits for steps within it is abandoned when its pass ends. Its finalizers get no steps then, because the next
+ * An attempt that only waits for steps within it is _abandoned_ when its pass ends. Its finalizers get no steps then, because the next
  * pass begins it again. A run that stops begins no work, so it would never undo the steps of that attempt:
  *
  *     An activity has `acquireUseRelease(lock, wait "Paid", unlock)`. The run leaves the memory, and is then interrupted.
  *
- * So such a run _reopens_ the attempt. That gets its recorded results and no new work, and is cut off where it waits. An attempt
- * without such steps stays closed, because it would only repeat its own effects.
+ * So such a run _reopens_ the attempt. That gets only its recorded results, and is cut off where it waits. `Cleanup.ts` follows.
+ * A memo marks the attempt from its abandonment to its end. One that has no step to undo gets none, and is not repeated.
  */
 import * as Format from "../journal/Format.ts"
 import type { State } from "./State.ts"
@@ -18,24 +18,42 @@ export const onResult = (inner: Step): void => {
 }
 
 export const onAbandoned = (state: State, step: Step): void => {
-  if (step.hasInnerEffects) note(state, step, true)
+  if (step.hasInnerEffects) mark(state, step, markOf(state, step) ?? "abandoned")
 }
 
+/** A step with an undo gets late attempts instead. One with a limit would keep the interrupt waiting for its turn. */
+export const isDue = (state: State, step: Step): boolean =>
+  markOf(state, step) !== undefined && step.isAwaited && step.request.outlastsBody !== true &&
+  step.request.policy?.limit === undefined && !state.journal.events.has(Format.control.interruptNow)
+
+/** After a crash, an attempt may have come further than its journal shows. So it goes on, unless its cleanup has begun. */
 export const onBegin = (state: State, step: Step): void => {
-  const wasAbandoned = isAbandoned(state, step)
   step.hasInnerEffects = false
-  // After a crash, an attempt may have come further than its journal shows.
-  step.isReopened = wasAbandoned && state.isUnwanted(step) && !step.isInDoubt
-  if (wasAbandoned) note(state, step, undefined)
+  step.isReopened = isDue(state, step) && state.isUnwanted(step) && (!step.isInDoubt || markOf(state, step) === "cut")
 }
 
-/** Whether the last attempt of this step was abandoned, and the body still waits for it. */
-export const isAbandoned = (state: State, step: Step): boolean =>
-  step.isAwaited && memoOf(state, step)?.isAbandoned === true
+export const onCut = (state: State, step: Step): void => {
+  if (state.phase._tag === "Over") return onAbandoned(state, step)
+  if (step.state === "working" && step.hasInnerEffects) {
+    if (state.phase._tag === "Stopping" && step.isAwaited) mark(state, step, "cut")
+  } else if (markOf(state, step) !== undefined) {
+    state.act({ _tag: "Warn", step, text: skipped, isLoss: false })
+    forget(state, step)
+  }
+}
+
+const skipped = "is cut off before it has begun again, so the steps of its finalizers may be skipped. " +
+  "Check what they would undo, and move them into the body"
+
+export const forget = (state: State, step: Step): void => mark(state, step, undefined)
 
 const memoOf = ({ journal }: State, { key }: Step): Format.Entry | undefined =>
   journal.entries.get(Format.memoKeyOf(key))
 
-/** The memo keeps its first time. Otherwise each replay would count as progress. */
-const note = (state: State, step: Step, isAbandoned: true | undefined): void =>
-  state.note(Format.memo(step.key, memoOf(state, step)?.startedAt ?? state.now, { isAbandoned }))
+const markOf = (state: State, step: Step): Format.Entry["unfinished"] => memoOf(state, step)?.unfinished
+
+/** The memo keeps its first time. Otherwise each change would count as progress. */
+const mark = (state: State, step: Step, unfinished: Format.Entry["unfinished"]): void => {
+  const memo = memoOf(state, step)
+  if (memo?.unfinished !== unfinished) state.note(Format.memo(step.key, memo?.startedAt ?? state.now, { unfinished }))
+}

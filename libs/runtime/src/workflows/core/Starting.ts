@@ -2,9 +2,11 @@
 import * as Limits from "../../base/Limits.ts"
 import * as Format from "../journal/Format.ts"
 import * as Attempts from "./Attempts.ts"
+import * as Cleanup from "./Cleanup.ts"
 import { isNamedSleep } from "./Cursor.ts"
 import type { Input } from "./Input.ts"
 import * as Matching from "./Matching.ts"
+import * as Reopening from "./Reopening.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { isJob, Step } from "./Step.ts"
@@ -31,7 +33,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
       isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || followsHeld(state) ||
         undefined,
       isInner: (parent !== undefined && kind === "sleep") || undefined,
-      isUndo: state.isUndoing || undefined
+      isUndo: state.isUndoing || Cleanup.isUndoing(state, parent) || undefined
     },
     parent
   )
@@ -163,9 +165,10 @@ export const cutDropped = (state: State): void => {
 }
 
 export const cut = (state: State, step: Step): void => {
+  Reopening.onCut(state, step)
   if (step.state === "working") {
     Attempts.forgetRunning(state, step)
-    state.steps.closing.add(step)
+    state.steps.inCleanup.add(step)
   }
   Suspension.end(state, step)
   state.steps.move(step, "done")

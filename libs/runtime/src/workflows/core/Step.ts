@@ -122,9 +122,9 @@ export class Step {
   isSuspended = false
   /** Its attempt has such waits. With `over`, one of them could end. */
   suspension: "open" | "over" | undefined
-  /** Its attempt has got the result of a step that it may have to undo. See `Reopening.ts`. */
+  /** Its attempt has got the result of a step that it may have to undo. */
   hasInnerEffects = false
-  /** Its attempt runs only for that. */
+  /** Its attempt runs only for its finalizers. See `Reopening.ts`. */
   isReopened = false
   /** It gets no further attempt, because the body has stopped it, or because the run ends. */
   abortedBy: "body" | "run" | undefined
@@ -144,12 +144,9 @@ export class Step {
 
   /** An attempt that only waits for steps within it does not count. */
   get isWorking(): boolean {
-    return this.state === "working" ? !this.onlyWaits : this.state === "storing"
-  }
-
-  get onlyWaits(): boolean {
+    if (this.state !== "working") return this.state === "storing"
     const awaited = this.inner?.values().filter(({ isAwaited }) => isAwaited).toArray() ?? []
-    return awaited.length > 0 && !awaited.some(({ isWorking }) => isWorking)
+    return awaited.length === 0 || awaited.some(({ isWorking }) => isWorking)
   }
 }
 

@@ -15,14 +15,13 @@ export class Steps {
   }
   /** In the order of their positions. A timer that has no position yet comes last. */
   readonly ready: Array<Step> = []
-  /** The attempts that are cut off, and have not ended. See `Closing.ts`. */
-  readonly closing: Set<Step> = new Set()
+  /** The attempts that are cut off, and have not ended. See `Cleanup.ts`. */
+  readonly inCleanup: Set<Step> = new Set()
   private readonly topics = new Map<string, Set<Step>>()
 
   get isWorking(): boolean {
     if (this.in.storing.size > 0) return true
     for (const step of this.in.working) if (step.isWorking) return true
-    for (const step of this.closing) if (step.inner !== undefined && !step.onlyWaits) return true
     return false
   }
 

@@ -75,8 +75,8 @@ export interface Entry {
   readonly attempts?: Attempts | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
-  /** Of a memo: the last attempt of its step has waited when its pass ended. See `core/Reopening.ts`. */
-  readonly isAbandoned?: true | undefined
+  /** Of a memo: the finalizers of its step's attempt have not run, or not ended. See `core/Reopening.ts`. */
+  readonly unfinished?: "abandoned" | "cut" | undefined
   /** The key of the limit that it waits for. */
   readonly waitsFor?: string | undefined
   readonly child?: Reference & { readonly isLinked: boolean }
@@ -302,7 +302,7 @@ export const keyOf = ({ kind, name }: Pick<Entry, "kind" | "name">): string => `
 export const memo = (
   name: string,
   startedAt: number,
-  fields: Pick<Entry, "child" | "readings" | "isAbandoned">
+  fields: Pick<Entry, "child" | "readings" | "unfinished">
 ): Entry => ({
   kind: "marker",
   name: memoPrefix + name,

@@ -102,7 +102,7 @@ export class Jobs {
     const { context, limiter, lock } = this.dependencies
     const running = this.all.get(step)
     this.all.delete(step)
-    if (running?.job === undefined) this.owner.input({ _tag: "Closed", attempt: step })
+    if (running?.job === undefined) this.owner.input({ _tag: "CleanedUp", attempt: step })
     running?.cancel?.()
     if (step.entry.ticket !== undefined) Effect.runForkWith(context)(limiter.release(lock, step.entry.ticket))
   }
@@ -178,7 +178,7 @@ export class Jobs {
       end: (ended) =>
         this.all.get(step) === running
           ? this.end(step, running, ended)
-          : owner.input({ _tag: "Closed", attempt: step })
+          : owner.input({ _tag: "CleanedUp", attempt: step })
     }
     running.cancel = undefined
     const cancel = task.work!(job)

@@ -7,6 +7,7 @@ import * as Warnings from "../../base/Warnings.ts"
 import type { Appended, Changes } from "../../storage/Changes.ts"
 import { Body } from "../body/Body.ts"
 import { lacksCompensation } from "../body/Order.ts"
+import { Patience } from "../body/Patience.ts"
 import type { Action, Idle } from "../core/Action.ts"
 import * as Core from "../core/Core.ts"
 import { isUndone } from "../core/Ending.ts"
@@ -77,6 +78,7 @@ export class Pass {
   private readonly jobs: Jobs
   /** By the date, and by the monotonic clock. */
   private readonly alarms: Readonly<Record<"due" | "elapsed", Alarm>>
+  private readonly cleanupPatience: Patience
   private readonly actions: Array<Action> = []
   private awake: { readonly owner: Owner; readonly end: (end: End) => void } | undefined
   /** Set when the body and all attempts are cut off. */
@@ -111,6 +113,7 @@ export class Pass {
       afterNotes: (next) => this.afterNote === undefined ? next() : void this.afterNote.push(next)
     })
     this.body = new Body(dependencies, host)
+    this.cleanupPatience = new Patience(context, () => this.body.fibers.poke())
     this.questions = new Questions(dependencies, dependencies.answers, this.body, (input) => {
       this.progress()
       this.input(input)
@@ -232,6 +235,7 @@ export class Pass {
     this.awake = undefined
     this.alarms.due.clear()
     this.alarms.elapsed.clear()
+    this.cleanupPatience.reset()
     awake?.end(end)
   }
 
@@ -272,7 +276,9 @@ export class Pass {
         return jobs.attempt(action)
       case "Cut":
         jobs.cut(action.step)
-        // An attempt that cannot be interrupted gives no further input.
+        if (action.step.inner === undefined) return
+        // The time for its cleanup begins. That needs a rest, and an uninterruptible attempt sends no input that leads to one.
+        this.progress()
         return body.fibers.poke()
       case "Abort":
         return jobs.abort(action.step)
@@ -316,7 +322,7 @@ export class Pass {
     const timerMillis = timers > 0 && !state.isHoldingBack ? Limits.briefMillis : 0
     if (idle._tag === "Mismatch") {
       const isOver = isPatient(state)
-        ? this.isQuiet(Limits.slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(Limits.slowMillis))
+        ? this.isOverdue(patience)
         : this.isQuiet(this.patienceFor(idle, owner) + timerMillis)
       if (!isOver) return
       this.input({ _tag: "Drain", outcome: { _tag: "Blocked", reason: idle.reason } })
@@ -324,6 +330,8 @@ export class Pass {
       if (idle.gap !== "promise") fibers.resume()
       if (state.isClosing && timers > 0) this.input(again)
       else if (!patience.lasts(Limits.slowMillis)) this.input({ _tag: "GapOverdue" })
+    } else if (idle._tag === "InCleanup") {
+      if (this.isOverdue(this.cleanupPatience)) this.input({ _tag: "CleanupOverdue" })
     } else if (idle._tag === "Busy") {
       if (state.isBeyondJournal) onWork(state.now)
       if (state.isClosing && timers > 0 && !state.isUndoing) this.input(again)
@@ -368,6 +376,12 @@ export class Pass {
     )
   }
 
+  /** Whether the run has been quiet for long. The clock of a test may stand still. */
+  private isOverdue(patience: Patience): boolean {
+    const { slowMillis } = Limits
+    return this.isQuiet(slowMillis) || (Time.isTestClock(this.clock) && !patience.lasts(slowMillis))
+  }
+
   /** Whether the run has made no progress for this time. If not, the core gets a `Rest` by then. */
   private isQuiet(millis: number): boolean {
     const now = Monotonic.millis(this.clock)
@@ -380,6 +394,7 @@ export class Pass {
 
   private progress(): void {
     this.quietSince = Monotonic.millis(this.clock)
+    this.cleanupPatience.reset()
   }
 }
 

@@ -121,6 +121,10 @@ const work = Effect.fnUntraced(
       // After a restore, the child has another start, and its steps must have the same idempotency keys.
       const start = { ...child.start, origin: child.mayHaveOrigin ? job.key : undefined }
       if (found === undefined && !(yield* repeated(Requests.start(access, start)))) continue
+      // A reopened attempt would go on with that result.
+      if (found?.result?._tag === "Complete" && step.parent?.isReopened === true && state.isUnwanted(step)) {
+        return { _tag: "Parked" }
+      }
       if (found?.result?._tag === "Complete" && isOfEarlierRun(state.journal.start!, found)) {
         yield* Effect.logWarning(earlierChild(state.journal.start!, found.start))
       }
