@@ -1,7 +1,7 @@
 /** An attempt has steps within it, and is cut off while it waits. Its finalizers have to undo them. */
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
+import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
   act,
@@ -116,7 +116,8 @@ const holding = (wait: Body, finalizer: Body): Body =>
   Effect.acquireUseRelease(act("lock"), () => wait, () => Effect.orDie(finalizer))
 
 test("the time for a finalizer counts from the interrupt", function*(flows) {
-  yield* flows.deploy(program(activity(holding(child, Effect.delay(unlock, 5000))), other))
+  const short = DurableClock.sleep({ name: "short", duration: 50_000 })
+  yield* flows.deploy(program(activity(holding(short, Effect.delay(unlock, 5000)))))
   yield* Effect.all([flows.start(), Effect.sleep(30_000), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; lock,unlock")
   assert.isEmpty(flows.logged("was cut off"))
@@ -129,7 +130,7 @@ test("a timeout ends a run whose activity hangs", function*(flows) {
 })
 
 test("an interrupt spares the child of a finalizer, and does not wait long for it", function*(flows) {
-  yield* flows.deploy(program(inOrder(step("pay"), activity(holding(go, child))), act("refund", 20_000)))
+  yield* flows.deploy(program(inOrder(step("pay"), activity(holding(go, child))), Effect.delay(act("refund"), 20_000)))
   yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(15_000)])
   assert.deepStrictEqual(flows.seen, ["pay", "lock", "undo pay"])
   yield* flows.run(Child.execute({ id: "one" }))
