@@ -1,6 +1,6 @@
 /** An attempt has steps within it, and is cut off while it waits. Its finalizers have to undo them. */
 import { assert } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Clock, Duration, Effect, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
@@ -147,7 +147,7 @@ test("a loser that has not come to its lock again is logged", function*(flows) {
   yield* flows.deploy(program(ok(Effect.race(activity(Effect.delay(holding(go, unlock), 500)), other))))
   yield* Effect.all([flows.suspend(), flows.signal("other")])
   yield* ends(flows, "ok; lock")
-  assert.lengthOf(flows.logged("may be skipped"), 1)
+  assert.lengthOf(flows.logged("those are skipped"), 1)
 })
 
 test("a step with an undo still ends if its event has come before the interrupt", function*(flows) {
@@ -180,5 +180,40 @@ test("an interrupt does not wait for the turn of a step in its limit", function*
   yield* flows.deploy(program(({ id }) => limited(id === "one" ? holding(go, unlock) : Effect.sleep(50_000))))
   yield* Effect.all([flows.suspend(), flows.start("two"), Effect.sleep(1000), flows.repair(interrupt)])
   yield* ends(flows, "interrupted; lock")
-  assert.lengthOf(flows.logged("may be skipped"), 1)
+  assert.lengthOf(flows.logged("those are skipped"), 1)
 }, long)
+
+test("a finalizer that outlasts its time is not logged if the run goes on until its end", function*(flows) {
+  const loser = activity(holding(go, Effect.delay(unlock, 15_000)))
+  yield* flows.deploy(program(ok(Effect.race(loser, act("win", 30)), Effect.delay(act("next"), 20_000))))
+  yield* ends(flows, "ok; lock,win,unlock,next")
+  assert.isEmpty(flows.logged("was cut off"))
+})
+
+test("a replay of an undoing keeps its order after a finalizer within an activity", function*(flows) {
+  const clock = yield* Clock.Clock
+  const undo = (steps: Body): Body => Workflow.withCompensation(Effect.void, () => Effect.orDie(Effect.asVoid(steps)))
+  const nap = DurableClock.sleep({ name: "nap", duration: 200_000 })
+  yield* flows.deploy(program(atOnce(
+    inOrder(act("pay"), clock.sleep(Duration.millis(2000)), undo(act("refund"))),
+    inOrder(act("book", 3000), undo(inOrder(nap, act("cancel"))), activity(holding(go, unlock)))
+  )))
+  yield* Effect.all([flows.start(), left, flows.repair(interrupt), left, left])
+  yield* ends(flows, "interrupted; pay,book,lock,unlock,refund,cancel")
+}, long)
+
+const shipping = activity(inOrder(compensated(act("pay")), act("pack"), go, act("ship")))
+const restart = { action: "restart", from: "pack" } as const
+
+test("a restart cannot keep a step that a finalizer within an activity has undone", function*(flows) {
+  yield* Effect.all([flows.deploy(program(shipping)), flows.suspend(), flows.repair(interrupt), flows.outcome()])
+  assert.match(String(yield* Effect.flip(flows.repair(restart))), /undone/)
+  yield* ends(flows, "interrupted; pay,pack,undo pay")
+})
+
+test("nor can one that is asked for during that finalizer", function*(flows) {
+  yield* flows.deploy(program(activity(holding(inOrder(act("pack"), go, act("ship")), release))))
+  yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(200), Effect.ignore(flows.repair(restart))])
+  yield* Effect.andThen(Effect.sleep(5000), Effect.ignore(flows.signal()))
+  yield* ends(flows, "interrupted; lock,pack,flush,unlock")
+})

@@ -10,7 +10,13 @@ import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 
 export const isPending = ({ steps }: State): boolean =>
-  steps.inCleanup.size > 0 && steps.inCleanup.values().some(({ inner }) => inner !== undefined)
+  steps.inCleanup.size > 0 && steps.inCleanup.values().some(({ inner, isOverdue }) => inner !== undefined && !isOverdue)
+
+/** A run that goes on loses nothing yet, so the error waits for the end of its pass. */
+export const onOverdue = (state: State): void => {
+  if (state.phase._tag !== "Running") return giveUp(state)
+  for (const step of state.steps.inCleanup) step.isOverdue = true
+}
 
 export const end = (state: State, step: Step): void => {
   if (state.steps.inCleanup.delete(step)) Reopening.forget(state, step)
@@ -25,12 +31,12 @@ export const giveUp = (state: State): void => {
 }
 
 /**
- * Whether a step belongs to the cleanup of an attempt that the body still waits for. It then counts as an undo:
+ * Whether a step with this parent belongs to a cleanup that the stop of the run has begun. It then counts as an undo:
  *
  *     After an interrupt, a finalizer within an activity starts the child "refund". The interrupt must not reach that child.
  */
-export const isUndoing = ({ steps }: State, parent: Step | undefined): boolean =>
-  parent !== undefined && (parent.entry.isUndo === true || (parent.isAwaited && steps.inCleanup.has(parent)))
+export const isPartOfStop = ({ steps }: State, parent: Step | undefined): boolean =>
+  parent !== undefined && (parent.entry.isCleanup === true || (parent.isAwaited && steps.inCleanup.has(parent)))
 
 const unfinished = "was cut off, and its run goes on before its finalizers or uninterruptible parts have ended. " +
   "Check what they have left undone, and move their waits into the body"

@@ -89,7 +89,7 @@ const dispatch = (state: State, input: Input): void => {
     case "CleanedUp":
       return Cleanup.end(state, input.attempt)
     case "CleanupOverdue":
-      return Cleanup.giveUp(state)
+      return Cleanup.onOverdue(state)
     case "Save":
       return state.save(input.step, input.fields)
     case "Stored":
@@ -142,6 +142,7 @@ const onRest = (state: State, gaps: OpenGaps | undefined): void => {
   if (state.phase._tag !== "Draining" || steps.isWorking) return
   if (Cleanup.isPending(state)) return state.act({ _tag: "Idle", idle: { _tag: "InCleanup" } })
   const { outcome } = state.phase
+  Cleanup.giveUp(state)
   state.phase = { _tag: "Over" }
   // These attempts only wait for steps within them, and begin again in the next pass.
   for (const step of [...steps.in.working]) Starting.cut(state, step)

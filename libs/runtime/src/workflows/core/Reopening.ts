@@ -26,12 +26,13 @@ export const isDue = (state: State, step: Step): boolean =>
   markOf(state, step) !== undefined && step.isAwaited && step.request.outlastsBody !== true &&
   step.request.policy?.limit === undefined && !state.journal.events.has(Format.control.interruptNow)
 
-/** After a crash, an attempt may have come further than its journal shows. So it goes on, unless its cleanup has begun. */
+/** After a crash, an attempt may have come further than its journal shows. It then runs as usual, unless its cleanup has begun. */
 export const onBegin = (state: State, step: Step): void => {
   step.hasInnerEffects = false
   step.isReopened = isDue(state, step) && state.isUnwanted(step) && (!step.isInDoubt || markOf(state, step) === "cut")
 }
 
+/** The end of a pass abandons an attempt. Any other cut runs its finalizers, but only those that it has come to again. */
 export const onCut = (state: State, step: Step): void => {
   if (state.phase._tag === "Over") return onAbandoned(state, step)
   if (step.state === "working" && step.hasInnerEffects) {
@@ -42,8 +43,8 @@ export const onCut = (state: State, step: Step): void => {
   }
 }
 
-const skipped = "is cut off before it has begun again, so the steps of its finalizers may be skipped. " +
-  "Check what they would undo, and move them into the body"
+const skipped = "has waited, and is cut off before its replay has come so far. " +
+  "If it has finalizers with steps, those are skipped: move them into the body"
 
 export const forget = (state: State, step: Step): void => mark(state, step, undefined)
 
@@ -52,7 +53,7 @@ const memoOf = ({ journal }: State, { key }: Step): Format.Entry | undefined =>
 
 const markOf = (state: State, step: Step): Format.Entry["unfinished"] => memoOf(state, step)?.unfinished
 
-/** The memo keeps its first time. Otherwise each change would count as progress. */
+/** The memo keeps its first time. `pass/Leaving.ts` would take a newer one for progress, and wake the run for ever. */
 const mark = (state: State, step: Step, unfinished: Format.Entry["unfinished"]): void => {
   const memo = memoOf(state, step)
   if (memo?.unfinished !== unfinished) state.note(Format.memo(step.key, memo?.startedAt ?? state.now, { unfinished }))

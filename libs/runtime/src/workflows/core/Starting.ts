@@ -20,6 +20,7 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
   const { cursor, journal, steps } = state
   const { digest, kind, name, readings } = request
   const key = Format.keyOf(request)
+  const isCleanup = !state.isUndoing && Cleanup.isPartOfStop(state, parent)
   const step = steps.open.get(key) ?? new Step(
     request,
     journal.entries.get(key) ?? {
@@ -33,7 +34,8 @@ export const onAsk = (state: State, ask: Extract<Input, { _tag: "Ask" }>): void 
       isOptional: request.isOptional === true || parent !== undefined || mayEndOtherwise(state) || followsHeld(state) ||
         undefined,
       isInner: (parent !== undefined && kind === "sleep") || undefined,
-      isUndo: state.isUndoing || Cleanup.isUndoing(state, parent) || undefined
+      isUndo: state.isUndoing || isCleanup || undefined,
+      isCleanup: isCleanup || undefined
     },
     parent
   )

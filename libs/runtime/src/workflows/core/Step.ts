@@ -126,6 +126,8 @@ export class Step {
   hasInnerEffects = false
   /** Its attempt runs only for its finalizers. See `Reopening.ts`. */
   isReopened = false
+  /** Its pass no longer waits for its cleanup, which may still end. */
+  isOverdue = false
   /** It gets no further attempt, because the body has stopped it, or because the run ends. */
   abortedBy: "body" | "run" | undefined
   /** That of its request, or the id of its ticket. */

@@ -36,6 +36,8 @@ export interface Entry {
   readonly isSkipped?: true | undefined
   /** It belongs to a compensation, or to another finalizer. */
   readonly isUndo?: true | undefined
+  /** It has `isUndo`, but has come before the undoing. See `core/Cleanup.ts`. */
+  readonly isCleanup?: true | undefined
   /** New code has added it after the undoing had begun. So its compensation may come before recorded ones. */
   readonly isAddedLate?: true | undefined
   /** New code has put it before recorded steps. */

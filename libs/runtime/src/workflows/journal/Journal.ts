@@ -68,8 +68,13 @@ export class Journal {
       (this.isUndoing || (this.hasLayout1Steps && Format.statusOf(this.result, this.head) === "failed"))
   }
 
+  /** Those of a cleanup do not count, because they come before the undoing. */
   get hasUndoSteps(): boolean {
-    return this.entries.values().some(({ isUndo }) => isUndo)
+    return this.entries.values().some(({ isCleanup, isUndo }) => isUndo && !isCleanup)
+  }
+
+  get hasCleanupSteps(): boolean {
+    return this.entries.values().some(({ isCleanup }) => isCleanup)
   }
 
   get hasOrder(): boolean {

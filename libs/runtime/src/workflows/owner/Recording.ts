@@ -58,7 +58,7 @@ export const of = (
     },
     markUndoing: (body, { failure, hasUnseen }) => {
       const { exit, finalizers } = body
-      const hasCompensations = hasUnseen || !finalizers.isEmpty
+      const hasCompensations = hasUnseen || !finalizers.isEmpty || journal.hasCleanupSteps
       const mark = !hasCompensations && exit !== undefined
         ? Effect.void
         : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations, failure }))

@@ -146,7 +146,8 @@ const hasWorkedBeside = (entry: Format.Entry, first: Format.Entry): boolean =>
 /** Whether the run has begun to undo its steps since an operator has asked for its restart. */
 export const isOvertaken = (journal: Journal): boolean => {
   const { from, isBeforeUndoing } = valueOf<Format.Restart>(journal, control.restart)
-  return (from !== undefined || isBeforeUndoing === true) && journal.hasUndone
+  const isInCleanup = journal.hasCleanupSteps && journal.result?._tag !== "Complete"
+  return (from !== undefined || isBeforeUndoing === true) && (journal.hasUndone || isInCleanup)
 }
 
 /** Whether the run itself has asked for its restart. */

@@ -121,7 +121,7 @@ const work = Effect.fnUntraced(
       // After a restore, the child has another start, and its steps must have the same idempotency keys.
       const start = { ...child.start, origin: child.mayHaveOrigin ? job.key : undefined }
       if (found === undefined && !(yield* repeated(Requests.start(access, start)))) continue
-      // A reopened attempt would go on with that result.
+      // A reopened attempt must not get a new result, because it would go on with it.
       if (found?.result?._tag === "Complete" && step.parent?.isReopened === true && state.isUnwanted(step)) {
         return { _tag: "Parked" }
       }
