@@ -211,9 +211,18 @@ test("a restart cannot keep a step that a finalizer within an activity has undon
   yield* ends(flows, "interrupted; pay,pack,undo pay")
 })
 
-test("nor can one that is asked for during that finalizer", function*(flows) {
-  yield* flows.deploy(program(activity(holding(inOrder(act("pack"), go, act("ship")), release))))
-  yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(200), Effect.ignore(flows.repair(restart))])
-  yield* Effect.andThen(Effect.sleep(5000), Effect.ignore(flows.signal()))
-  yield* ends(flows, "interrupted; lock,pack,flush,unlock")
-})
+test("a restart is dropped if such a finalizer has begun after the operator's request", function*(flows) {
+  yield* flows.deploy(program(activity(holding(inOrder(act("pack"), go), inOrder(unlock, act("audit", 3000))))))
+  const operator = yield* flows.process(undefined, { sharding: { shardsPerGroup: 2 } }, { around: Effect.delay(500) })
+  // The interrupt comes between any two requests of the operator.
+  for (const millis of [100, 600, 1100, 1600, 2100]) {
+    const id = String(millis)
+    const request = Effect.ignore(operator.run(Workflows.repair(Flow, id, restart)))
+    yield* flows.suspend(id)
+    yield* Effect.all([request, Effect.delay(flows.repair(interrupt, id), millis), Effect.sleep(10_000)], {
+      concurrency: 3
+    })
+    assert.notMatch(flows.seen.splice(0).join(), /unlock.*pack/)
+  }
+  assert.isNotEmpty(flows.logged("is not restarted"))
+}, long)
