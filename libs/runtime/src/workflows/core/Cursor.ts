@@ -89,7 +89,8 @@ export class Cursor {
     const open = waits.some((key) => journal.entries.get(key)?.exit !== undefined) ? [] : waits
     const isOpen = (entry: Format.Entry): boolean =>
       open.includes(Format.keyOf(entry)) || (isNamedSleep(entry) && entry.startedAt >= (ended?.endedAt ?? Infinity))
-    const last = ofBody.find((entry) => entry.exit !== undefined || isOpen(entry))
+    // A loser within a `raceAll` may end after that race, and no replay asks for it again.
+    const last = ofBody.find((entry) => entry.exit === undefined ? isOpen(entry) : !(entry.isLate && entry.isOptional))
     this.frontier = last && Format.keyOf(last)
     const sleeps = all.filter((entry) =>
       isNamedSleep(entry) && entry.exit !== undefined && !entry.isUndo && !entry.isSkipped && !entry.isInner
