@@ -58,7 +58,7 @@ export type Idle =
   | { readonly _tag: "Busy"; readonly isStopping: boolean }
   /** See `Gaps.ts`. Unless it is a promise, the fibers that the driver holds back must go on, because it may need them. */
   | { readonly _tag: "InGap"; readonly gap: Gap }
-  /** It waits for the finalizers of an attempt. See `Cleanup.ts`. */
+  /** It waits for the finalizers of an attempt. See `inner/Cleanup.ts`. */
   | { readonly _tag: "InCleanup" }
   /** Its code does not fit its journal, unless a busy branch still asks for the missing step. `isWaiting`: the others wait for events. */
   | { readonly _tag: "Mismatch"; readonly reason: string; readonly isWaiting?: boolean }

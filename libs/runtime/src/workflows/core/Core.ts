@@ -11,14 +11,14 @@
  *
  * A step can end early in three ways. The body _drops_ one that it no longer waits for, such as the loser of a race. The core
  * _cuts_ one off, and it then has no result. It _aborts_ one that may still return something, as after the input `Stop`.
- * `Suspension.ts`, `Reopening.ts` and `Cleanup.ts` are only for attempts with steps within them.
+ * `inner/` has the rules for attempts with steps within them.
  */
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Action } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
 import * as Branches from "./Branches.ts"
-import * as Cleanup from "./Cleanup.ts"
+import * as Cleanup from "./inner/Cleanup.ts"
 import * as Ending from "./Ending.ts"
 import * as Following from "./Following.ts"
 import * as Gaps from "./Gaps.ts"
@@ -27,7 +27,7 @@ import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"
 import { invariant, type State } from "./State.ts"
 import * as Suspects from "./Suspects.ts"
-import * as Suspension from "./Suspension.ts"
+import * as Suspension from "./inner/Suspension.ts"
 import * as Unseen from "./Unseen.ts"
 import * as Waits from "./Waits.ts"
 import * as Aborts from "./Aborts.ts"

@@ -2,7 +2,7 @@
 import * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
 import * as Attempts from "./Attempts.ts"
-import * as Cleanup from "./Cleanup.ts"
+import * as Cleanup from "./inner/Cleanup.ts"
 import * as Following from "./Following.ts"
 import type { Judgement } from "./Input.ts"
 import * as Matching from "./Matching.ts"
@@ -141,7 +141,7 @@ export const onJudged = (
 /** A run that stops has all results, and no step works. */
 export const settle = (state: State, { end }: In<"Stopping">, gap: Idle | undefined): void => {
   const { steps } = state
-  // A cleanup that is given up may still wait for a child.
+  // The run no longer waits for an overdue cleanup, nor for its child.
   const isNeeded = (step: Step): boolean => mustEnd(step) && (step.parent?.state ?? "working") === "working"
   if (steps.in.paused.size > 0 || steps.in.waiting.values().some(isNeeded)) return Following.rest(state)
   if (end !== undefined) {

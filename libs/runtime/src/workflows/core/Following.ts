@@ -7,7 +7,7 @@
  */
 import type * as Format from "../journal/Format.ts"
 import type { Idle } from "./Action.ts"
-import * as Cleanup from "./Cleanup.ts"
+import * as Cleanup from "./inner/Cleanup.ts"
 import * as Matching from "./Matching.ts"
 import * as Results from "./Results.ts"
 import * as Starting from "./Starting.ts"

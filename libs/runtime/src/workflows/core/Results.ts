@@ -1,7 +1,7 @@
 /** The way of a result: into the journal, and from there to the body. Only a short plain timer reaches the body before its commit. */
 import * as Limits from "../../base/Limits.ts"
 import * as Exits from "../journal/Exits.ts"
-import * as Reopening from "./Reopening.ts"
+import * as Reopening from "./inner/Reopening.ts"
 import { invariant, type State } from "./State.ts"
 import type { Step } from "./Step.ts"
 

@@ -118,13 +118,13 @@ export class Step {
   isWoken = false
   /** It was woken, and is `new` again until the next rest. A run that leaves before that must wake at once. */
   isPutOff = false
-  /** Effect's suspension has ended the wait for it, within another step. See `Suspension.ts`. */
+  /** Effect's suspension has ended the wait for it, within another step. See `inner/Suspension.ts`. */
   isSuspended = false
   /** Its attempt has such waits. With `over`, one of them could end. */
   suspension: "open" | "over" | undefined
   /** Its attempt has got the result of a step that it may have to undo. */
   hasInnerEffects = false
-  /** Its attempt runs only for its finalizers. See `Reopening.ts`. */
+  /** Its attempt runs only for its finalizers. See `inner/Reopening.ts`. */
   isReopened = false
   /** Its pass no longer waits for its cleanup, which may still end. */
   isOverdue = false

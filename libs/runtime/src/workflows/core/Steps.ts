@@ -15,7 +15,7 @@ export class Steps {
   }
   /** In the order of their positions. A timer that has no position yet comes last. */
   readonly ready: Array<Step> = []
-  /** The attempts that are cut off, and have not ended. See `Cleanup.ts`. */
+  /** The attempts that are cut off, and have not ended. See `inner/Cleanup.ts`. */
   readonly inCleanup: Set<Step> = new Set()
   private readonly topics = new Map<string, Set<Step>>()
 

@@ -36,7 +36,7 @@ export interface Entry {
   readonly isSkipped?: true | undefined
   /** It belongs to a compensation, or to another finalizer. */
   readonly isUndo?: true | undefined
-  /** It has `isUndo`, but has come before the undoing. See `core/Cleanup.ts`. */
+  /** It has `isUndo`, but has come before the undoing. See `core/inner/Cleanup.ts`. */
   readonly isCleanup?: true | undefined
   /** New code has added it after the undoing had begun. So its compensation may come before recorded ones. */
   readonly isAddedLate?: true | undefined
@@ -77,7 +77,7 @@ export interface Entry {
   readonly attempts?: Attempts | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
-  /** Of a memo: the finalizers of its step's attempt have not run, or not ended. See `core/Reopening.ts`. */
+  /** Of a memo: the finalizers of its step's attempt have not run, or not ended. See `core/inner/Reopening.ts`. */
   readonly unfinished?: "abandoned" | "cut" | undefined
   /** The key of the limit that it waits for. */
   readonly waitsFor?: string | undefined

@@ -1,4 +1,4 @@
-/** Gives Effect's suspension to the waits within attempts, before their run leaves the memory. See `core/Suspension.ts`. */
+/** Gives Effect's suspension to the waits within attempts, before their run leaves the memory. See `core/inner/Suspension.ts`. */
 import type { Body, WaitingFiber } from "../body/Body.ts"
 import * as Task from "../body/Task.ts"
 import type { Step } from "../core/Step.ts"

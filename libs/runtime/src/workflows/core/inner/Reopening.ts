@@ -7,9 +7,9 @@
  * So such a run _reopens_ the attempt. That gets only its recorded results, and is cut off where it waits. `Cleanup.ts` follows.
  * A memo marks the attempt from its abandonment to its end. One that has no step to undo gets none, and is not repeated.
  */
-import * as Format from "../journal/Format.ts"
-import type { State } from "./State.ts"
-import { mayNeedCompensation, type Step } from "./Step.ts"
+import * as Format from "../../journal/Format.ts"
+import type { State } from "../State.ts"
+import { mayNeedCompensation, type Step } from "../Step.ts"
 
 /** An attempt gets the result of a step within it. */
 export const onResult = (inner: Step): void => {
@@ -32,7 +32,7 @@ export const onBegin = (state: State, step: Step): void => {
   step.isReopened = isDue(state, step) && state.isUnwanted(step) && (!step.isInDoubt || markOf(state, step) === "cut")
 }
 
-/** The end of a pass abandons an attempt. Any other cut runs its finalizers, but only those that it has come to again. */
+/** The end of a pass abandons an attempt. Any other cut runs the finalizers that the attempt has added in this pass. */
 export const onCut = (state: State, step: Step): void => {
   if (state.phase._tag === "Over") return onAbandoned(state, step)
   if (step.state === "working" && step.hasInnerEffects) {

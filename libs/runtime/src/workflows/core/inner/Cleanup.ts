@@ -6,8 +6,8 @@
  * The body goes on meanwhile. A cleanup may hang, so the runtime bounds the time in which none of its steps works.
  */
 import * as Reopening from "./Reopening.ts"
-import type { State } from "./State.ts"
-import type { Step } from "./Step.ts"
+import type { State } from "../State.ts"
+import type { Step } from "../Step.ts"
 
 export const isPending = ({ steps }: State): boolean =>
   steps.inCleanup.size > 0 && steps.inCleanup.values().some(({ inner, isOverdue }) => inner !== undefined && !isOverdue)
@@ -31,7 +31,7 @@ export const giveUp = (state: State): void => {
 }
 
 /**
- * Whether a step with this parent belongs to a cleanup that the stop of the run has begun. It then counts as an undo:
+ * A run that stops cuts its attempts off. The steps of their cleanups count as undos:
  *
  *     After an interrupt, a finalizer within an activity starts the child "refund". The interrupt must not reach that child.
  */

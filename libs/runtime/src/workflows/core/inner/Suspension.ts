@@ -6,8 +6,8 @@
  * An attempt that ends with its suspension is parked, and begins again in a replay. One that goes on works, and its result counts.
  * As on Effect's engine, its suspended waits can no longer win.
  */
-import type { State } from "./State.ts"
-import type { Step } from "./Step.ts"
+import type { State } from "../State.ts"
+import type { Step } from "../Step.ts"
 
 /** The runtime is about to suspend the waiters of these inner steps. They still wake the run. */
 export const begin = (state: State, steps: ReadonlyArray<Step>): void => {
