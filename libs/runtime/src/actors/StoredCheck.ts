@@ -17,6 +17,7 @@ import * as RuntimeClock from "../base/time/RuntimeClock.ts"
 import * as Format from "../workflows/journal/Format.ts"
 import * as Loading from "../workflows/journal/Loading.ts"
 import * as RunIndex from "../workflows/journal/RunIndex.ts"
+import * as SharedJournal from "../workflows/journal/SharedJournal.ts"
 import * as RunIds from "../workflows/body/RunIds.ts"
 import type { Definition } from "../workflows/body/Body.ts"
 import * as Matches from "../workflows/outside/Matches.ts"
@@ -108,9 +109,14 @@ export const checkStored = <A, E, R>(
       }
     )
     const added = new Map<string, number>()
+    // A backlog may have a million runs without steps. So all share one read, and a young run is checked as it was then.
+    const lines = yield* Effect.retry(SharedJournal.read(actors.store), {
+      while: isTemporary,
+      times: Limits.attemptsMax
+    })
     const runs = Stream.mapEffect(
       RunIndex.unfinished(actors.store),
-      (run) => checkRun(actors.store, definitions, added, run),
+      (run) => checkRun(actors.store, definitions, added, lines, run),
       {
         concurrency: Limits.readsMax
       }
@@ -135,6 +141,7 @@ const checkRun = Effect.fnUntraced(
     store: Store,
     definitions: ReadonlyMap<string, Definition>,
     added: Map<string, number>,
+    lines: SharedJournal.Lines,
     run: Entity
   ): Effect.fn.Return<Array<Problem>, ClientError> {
     const [journal, definition] = [
@@ -142,6 +149,7 @@ const checkRun = Effect.fnUntraced(
       definitions.get(Format.nameOf(run))
     ]
     if (journal.start === undefined || journal.result?._tag === "Complete") return []
+    if (SharedJournal.mayHaveLines(journal)) SharedJournal.addTo(store, journal, lines)
     const pacing = yield* Scheduler.Scheduler
     const modules = Modules.forBody(Matches.first)
     const finding = definition &&

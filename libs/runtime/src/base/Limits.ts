@@ -135,6 +135,20 @@ export const removedMin = 32
 export const foldedJournalBytesMax: number = 4 * 1024 * 1024
 export const foldedBytesMax: number = 256 * 1024
 
+/** A run keeps its steps in the shared journal for this time, or at most twice as long. Then they get keys of their own. */
+export const youngMillis = 2000
+
+/** They get those earlier if the run has so many entries there, or so many bytes. A run with a larger start has them at once. */
+export const youngEntriesMax = 64
+export const youngBytesMax: number = 64 * 1024
+
+/** The same holds while a runner uses so many keys of the shared journal, or so many bytes. */
+export const journalSlotsMax = 1024
+export const journalSlotBytesMax: number = 4 * 1024 * 1024
+
+/** A caller waits so long until the owner of a run confirms a direct start. Then it looks into the store. */
+export const directStartMillis = 5000
+
 /** A run with more keys is removed in several commits. */
 export const removedKeysMax = 500
 

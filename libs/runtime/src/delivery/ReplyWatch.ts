@@ -17,6 +17,8 @@ export interface Subscription {
   readonly nextOrGap: Effect.Effect<Records.Replies | undefined>
   /** Looks for replies from before the subscription. */
   readonly read: Effect.Effect<void, ClientError>
+  /** Whether a reply was written since the subscription, even if it has been removed. It waits until the watch has caught up. */
+  readonly hasAny: Effect.Effect<boolean, ClientError>
   /** Shows the owner at this address that the caller of a stream is alive, until it is interrupted. */
   readonly heartbeats: (address: Address) => Effect.Effect<never>
 }
@@ -40,6 +42,10 @@ class Waiter {
     if (stored === undefined) return
     this.replies = Records.decode(stored)
     this.changed.raise()
+  }
+
+  get hasReplies(): boolean {
+    return this.replies !== undefined
   }
 
   onGap(): void {
@@ -67,7 +73,28 @@ class Waiter {
   )
 }
 
-type Waiters = Map<string, Set<Waiter>>
+/** The waiters of one watch, by their keys. */
+class Waiters extends Map<string, Set<Waiter>> {
+  /** The watch has brought all changes up to here. */
+  revision = 0
+  /** Made when a fiber waits for the next change of `revision`. */
+  progressed: Deferred.Deferred<void> | undefined
+
+  advance(revision: number): void {
+    const { progressed } = this
+    this.revision = revision
+    this.progressed = undefined
+    if (progressed !== undefined) Deferred.doneUnsafe(progressed, Effect.void)
+  }
+
+  until(revision: number): Effect.Effect<void> {
+    return Effect.suspend(() =>
+      this.revision >= revision
+        ? Effect.void
+        : Effect.andThen(Deferred.await(this.progressed ??= Deferred.makeUnsafe()), this.until(revision))
+    )
+  }
+}
 
 export const make = Effect.fnUntraced(
   function*(store: Store): Effect.fn.Return<Subscribe, never, Scope.Scope> {
@@ -91,6 +118,7 @@ export const make = Effect.fnUntraced(
               const waiting = waiters.get(Client.keyText(change.key)) ?? []
               if (change._tag === "Put") { for (const waiter of [...waiting]) waiter.offer(change, revision) }
             }
+            waiters.advance(revision)
             if (!isFirst) return Effect.void
             isFirst = false
             if (waiters.size === 0) return Deferred.succeed(begun, undefined)
@@ -103,9 +131,14 @@ export const make = Effect.fnUntraced(
     const watches = yield* RcMap.make({
       idleTimeToLive: Limits.replyWatchIdleMillis,
       lookup: Effect.fnUntraced(function*(prefix: string) {
-        const waiters: Waiters = new Map()
+        const waiters = new Waiters()
         const begun = yield* Deferred.make<void, ClientError>()
-        yield* Effect.addFinalizer(() => Effect.sync(() => waiters.forEach((all) => all.forEach((one) => one.close()))))
+        yield* Effect.addFinalizer(() =>
+          Effect.sync(() => {
+            waiters.forEach((all) => all.forEach((one) => one.close()))
+            waiters.advance(Infinity)
+          })
+        )
         yield* watch(prefix, waiters, begun).pipe(
           Effect.tapErrorTag("ClientError", (error) => Deferred.fail(begun, error)),
           persistently("watch replies"),
@@ -126,7 +159,14 @@ export const make = Effect.fnUntraced(
       )
       const heartbeats = (address: Address) =>
         Effect.provideContext(AbandonedStreams.heartbeats(store, { address, requestId }), context)
-      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: read([[key, [waiter]]]), heartbeats }
+      const hasAny = Effect.suspend(() =>
+        Effect.map(
+          Effect.flatMap(client.requestProgress(), (revision) => waiters.until(revision)),
+          () => waiter.hasReplies
+        )
+      )
+      const readOwn = Effect.suspend(() => read([[key, [waiter]]]))
+      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: readOwn, hasAny, heartbeats }
     })
   }
 )

@@ -235,6 +235,7 @@ export const make = Effect.fnUntraced(function*(
     hasRunnerBelow: sender.owners.hasRunnerBelow,
     keptMillisOf: (name) => ownTimes.millisOf(name, options.runner?.retention.workflows ?? Infinity),
     subscribe,
+    offer: router.offer,
     withWarnings,
     start: yield* StartBatches.make(store),
     reserve: sender.reserve,

@@ -38,7 +38,7 @@ export class CallReceipts {
     const slot = slots.find(({ until }) => until <= this.acknowledged) ??
       (slots[slots.length] = { key: `${this.key}/${slots.length}`, revision: 0, until: 0 })
     slot.until = Infinity
-    changes.created.set(this.key, this.created)
+    this.fence(changes)
     // The commit makes this condition false, so it can be repeated.
     changes.expected.set(slot.key, slot.revision)
     changes.writes.set(slot.key, Buffer.from(`[${results.join(",")}]`))
@@ -46,6 +46,11 @@ export class CallReceipts {
     changes.onCommit.push((revision) => slot.revision = revision)
     // The answers of a closed connection are not sent, so the caller needs the slot.
     return () => slot.until = this.isClosed ? Infinity : this.answered
+  }
+
+  /** The commit fails once the caller has given the connection up. */
+  fence(changes: Changes): void {
+    changes.created.set(this.key, this.created)
   }
 
   owns(key: string): boolean {

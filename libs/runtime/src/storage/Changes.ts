@@ -24,6 +24,14 @@ export interface Notice {
   readonly value: Uint8Array
 }
 
+/** A nested transaction that puts `key`. It is left out if the commit has another write of that key. Mutable. */
+export interface Optional {
+  readonly key: string
+  readonly step: Transaction.Step<{ readonly succeeded: boolean }>
+  /** Set before the calls of `onCommit`. */
+  hasSucceeded: boolean
+}
+
 /** The handler of an actor. Mutable. */
 export interface Handler {
   readonly address: Entity
@@ -80,6 +88,7 @@ export class Changes {
   leases: Map<string, number> | undefined
   /** They become writes when the handler has ended. */
   appended: Array<Appended> | undefined
+  optional: Array<Optional> | undefined
   isOpen = true
   /** How far the commit may go beyond the limit of a full store. */
   rank: number = ranks.newWork
@@ -95,12 +104,19 @@ export class Changes {
     return this.writes.size + this.keyed.size > 0
   }
 
+  get isEmpty(): boolean {
+    return this.writes.size + this.keyed.size + this.expected.size + this.created.size === 0 &&
+      this.removals.length + this.replies.length + this.onCommit.length === 0 &&
+      (this.appended ?? this.ranges ?? this.optional) === undefined
+  }
+
   /** These changes, and those around them. */
   get chain(): ReadonlyArray<Changes> {
     return this.parent === undefined ? [this] : [this, ...this.parent.chain]
   }
 
   get size(): Size {
+    if (this.isEmpty) return { parts: 0, bytes: 0 }
     let [bytes, writes] = [0, this.writes.size + this.removals.length]
     for (const { keysMax } of this.ranges ?? []) writes += Math.ceil(keysMax / Limits.rangeKeysPerWrite)
     for (const key of this.removals) bytes += key.length
@@ -151,7 +167,8 @@ export class Changes {
   }
 
   toTransaction(fence: ReadonlyArray<Transaction.Condition>): Transaction.Transaction<Transaction.Steps, {}> {
-    const steps: Array<Transaction.Step<unknown>> = []
+    this.optional &&= this.optional.filter(({ key }) => !this.writes.has(key) && !this.keyed.has(key))
+    const steps: Array<Transaction.Step<unknown>> = this.optional?.map(({ step }) => step) ?? []
     for (const [key, value] of this.writes) {
       const lease = this.leases?.get(key)
       steps.push(
@@ -173,8 +190,15 @@ export class Changes {
     return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
   }
 
+  /** Takes the results of `toTransaction`. */
+  committed(revision: number, results: Readonly<Record<string, unknown>>): void {
+    this.optional?.forEach((one, at) => one.hasSucceeded = (results[at] as { readonly succeeded: boolean }).succeeded)
+    for (const committed of this.onCommit) committed(revision)
+  }
+
   /** Adds the conditions and the writes of another commit. Its conditions must not depend on the writes of this one. */
   absorb(other: Changes): void {
+    if (other.isEmpty) return
     for (const [key, revision] of other.expected) this.expected.set(key, revision)
     for (const [key, revision] of other.created) this.created.set(key, revision)
     other.moveTo(this)
@@ -185,6 +209,7 @@ export class Changes {
     for (const [key, keyed] of this.keyed) parent.addKeyed(key, keyed)
     if (this.appended !== undefined) parent.appended = [...parent.appended ?? [], ...this.appended]
     if (this.ranges !== undefined) (parent.ranges ??= []).push(...this.ranges)
+    if (this.optional !== undefined) (parent.optional ??= []).push(...this.optional)
     parent.removals.push(...this.removals)
     parent.replies.push(...this.replies)
     parent.onCommit.push(...this.onCommit)

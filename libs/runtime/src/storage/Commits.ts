@@ -69,9 +69,9 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
     if (excess !== undefined) return Effect.fail(new NotCommitted({ reason: "TooLarge", message: excess }))
     const fence = lock === undefined ? [] : [Transaction.createRevision(lock.key, "=", lock.revision)]
     const written = byRank[changes.rank]!.transact(changes.toTransaction(fence))
-    return Effect.flatMap(written, ({ revision, succeeded }) => {
+    return Effect.flatMap(written, ({ results, revision, succeeded }) => {
       if (!succeeded) return lock === undefined ? Effect.fail(conflict) : explain(lock)
-      for (const committed of changes.onCommit) committed(revision)
+      changes.committed(revision, results)
       return Effect.void
     })
   }

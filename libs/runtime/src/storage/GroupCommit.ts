@@ -22,17 +22,19 @@ import type { Store } from "./Store.ts"
 import * as RuntimeClock from "../base/time/RuntimeClock.ts"
 import * as Warnings from "../base/Warnings.ts"
 import type { CallReceipts } from "./CallReceipts.ts"
+import type { JournalSlots, Line } from "./JournalSlots.ts"
 import { ranks } from "./space/Thresholds.ts"
 import { RefusalThrottle } from "./space/RefusalThrottle.ts"
 
 /** A transaction waits so many turns of the event loop for the handlers and runs that can go on. */
 const gatherTurnsMax = 4
 
-/** The finished handlers of one actor. If it writes, it makes one of its conditions false, or it has a receipt. */
+/** The finished handlers of one actor. If it writes, it makes one of its conditions false, or it has a receipt or a line. */
 export interface Unit extends Size {
   readonly lock: Lock
   readonly changes: Changes
   readonly results: ReadonlyArray<readonly [CallReceipts, json: string]>
+  readonly line?: Line | undefined
   readonly isAlone: boolean
   readonly settle: (verdict: Verdict) => void
 }
@@ -59,6 +61,7 @@ export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
   fences: Fences,
+  journalSlots: JournalSlots,
   { isWorking, onTake }: Runner
 ): Effect.fn.Return<GroupCommit, never, Scope.Scope> {
   const { overlapUnitsMin } = yield* MemoryBudget
@@ -97,29 +100,38 @@ export const make = Effect.fnUntraced(function*(
 
   /** Returns the units that are not settled, because only others have made the transaction fail. */
   const attempt = Effect.fnUntraced(function*(units: ReadonlyArray<Unit>) {
+    if (units.some(isWithdrawn)) return settle(units, "again", isWithdrawn)
     const { changes, connections, free } = combine(units)
+    const lines = units.flatMap(({ line }) => line ?? [])
+    const slot = lines.length === 0 ? undefined : journalSlots.write(changes, lines)
     const begunAt = now()
     const outcome = yield* send(changes, units)
     if (outcome === undefined && mayLinger && !units[0]!.isAlone) linger.onCommit(units.length, begunAt, now())
     let rest: ReadonlyArray<Unit>
-    if (outcome === undefined) rest = settle(units, "committed")
-    else if (outcome === "unknown") {
+    if (outcome === undefined) {
+      slot?.end(true)
+      rest = settle(units, "committed")
+    } else if (outcome === "unknown") {
+      slot?.end(false)
       // The callers find out from their receipts.
       for (const receipts of connections) receipts.close()
       rest = settle(units, "again")
     } else if (outcome.reason === "Conflict") {
       const broken = yield* persistently("find the cause of a conflict")(brokenKeys(store, changes))
+      const hasLostSlot = slot !== undefined && broken.has(slot.key)
+      slot?.end(!hasLostSlot)
       const sealed = connections.filter((receipts) => [...broken].some((key) => receipts.owns(key)))
       for (const receipts of sealed) receipts.close()
       for (const { lock } of units) if (broken.has(lock.key)) yield* fences.lose(lock)
       rest = settle(
         units,
         "again",
-        ({ changes: { created, expected }, lock, results }) =>
+        ({ changes: { created, expected }, line, lock, results }) =>
           [lock.key, ...created.keys(), ...expected.keys()].some((key) => broken.has(key)) ||
-          results.some(([receipts]) => sealed.includes(receipts))
+          results.some(([receipts]) => sealed.includes(receipts)) || (hasLostSlot && line !== undefined)
       )
     } else {
+      slot?.end(true)
       rest = settle(units, outcome, (unit) => !isFull(outcome) || (hasPuts(unit) && unit.changes.rank === changes.rank))
     }
     free()
@@ -210,8 +222,11 @@ const settle = (
   return rest
 }
 
-const hasPuts = ({ changes, results }: Unit): boolean =>
-  results.length + changes.keyed.size > 0 || changes.writes.values().some((value) => value !== undefined)
+const isWithdrawn = ({ line }: Unit): boolean => line?.claim.isWithdrawn === true
+
+const hasPuts = ({ changes, line, results }: Unit): boolean =>
+  line !== undefined || results.length + changes.keyed.size > 0 ||
+  changes.writes.values().some((value) => value !== undefined)
 
 /** The keys whose conditions are false now. */
 const brokenKeys = Effect.fnUntraced(function*(

@@ -50,6 +50,7 @@ export class Layout {
   readonly discarded: string
   readonly disks: string
   readonly retentions: string
+  readonly sharedJournal: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -73,6 +74,7 @@ export class Layout {
     this.allEnded = `${prefix}ended/`
     this.allRemoved = `${prefix}removed/`
     this.retentions = `${prefix}retention/`
+    this.sharedJournal = `${prefix}journal/`
   }
 
   /** All that the owner of a shard watches. */
@@ -261,9 +263,14 @@ const idPart = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(1
 
 const entityPart = ({ entityId, entityType }: Entity): string => `${part(entityType)}/${part(entityId)}/`
 
+/** Most names and ids need no escape. */
+const plain = /^[\w:.-]*$/
+
 /** Different strings give different parts, and no part has a slash. */
 export const part = (text: string): string =>
-  isHashed(text)
+  plain.test(text) && text.length <= Limits.namePartLengthMax
+    ? text
+    : isHashed(text)
     ? `%%${createHash("sha256").update(text, "utf16le").digest("hex")}`
     : text.replaceAll("%", "%25").replaceAll("/", "%2F")
 

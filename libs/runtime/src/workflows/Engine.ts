@@ -5,7 +5,7 @@ import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Spans from "../base/Spans.ts"
 import * as Limits from "../base/Limits.ts"
-import type { Subscribe } from "../delivery/ReplyWatch.ts"
+import type { Subscribe, Subscription } from "../delivery/ReplyWatch.ts"
 import { persistently, untilAnswered } from "../base/Retries.ts"
 import * as Reserve from "../storage/space/Reserve.ts"
 import * as Changes from "../storage/Changes.ts"
@@ -22,6 +22,7 @@ import * as RunRequests from "./journal/RunRequests.ts"
 import type { Rule } from "./journal/LimitRules.ts"
 import { TermsOf } from "./owner/Admission.ts"
 import * as StartWithOptions from "./starts/StartWithOptions.ts"
+import * as OfferedStart from "./starts/OfferedStart.ts"
 import * as Activities from "./steps/Activities.ts"
 import * as Children from "./steps/Children.ts"
 import * as Emitting from "./steps/Emitting.ts"
@@ -36,6 +37,7 @@ type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
 export interface Parts extends StartWithOptions.Parts, Children.Parts {
   readonly start: Start
+  readonly offer: OfferedStart.Offer
   readonly allKnowLayout: (layout: number) => boolean
   readonly subscribe: Subscribe
   readonly register: (definition: Definition) => Effect.Effect<void, never, Scope.Scope>
@@ -255,15 +257,20 @@ const deferredResult = (
       : Effect.asSome(body.decode({ ...deferred, kind: "event" }, stored.exit))
   }))
 
-/** Starts a run. Returns the one that was there before, if any. */
-const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row) {
+/** Starts a run. Returns the one that was there before, if any. A caller that waits gives its `replies`. */
+const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, replies?: Subscription) {
   const hasSpace = yield* parts.reserve.forNewWork(2 * JSON.stringify(start).length)
   // The commit of a handler needs the fence of its shard, and its rank in a full store.
   const isInHandler = (yield* InWorker) || Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
   if (hasSpace && !isInHandler) {
-    if (yield* parts.start(start)) return undefined
+    const reply = replies !== undefined && parts.allKnowLayout(4)
+      ? yield* OfferedStart.send(parts.offer, start)
+      : "declined"
+    if (reply === "started" || (reply === "declined" && (yield* parts.start(start)))) return undefined
     const found = yield* parts.duplicates.lookUp(RunRequests.find(parts.store, start.envelope.address))
-    if (found !== undefined) return found
+    if (found !== undefined) return found.start.envelope.requestId === start.envelope.requestId ? undefined : found
+    // With a short retention, the run may have finished and gone.
+    if (reply === "unknown" && (yield* replies!.hasAny)) return undefined
   }
   while (!hasSpace || !(yield* RunRequests.start(parts, start))) {
     const found = yield* RunRequests.find(parts.store, start.envelope.address)
@@ -280,7 +287,7 @@ const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row) {
 const call = Effect.fnUntraced(
   function*(parts: OwnParts, start: Format.Row, schedule: Execution["suspendedRetrySchedule"]) {
     let replies = yield* parts.subscribe(start.envelope.requestId)
-    let earlier = yield* begin(parts, start)
+    let earlier = yield* begin(parts, start, replies)
     while (earlier?.isReplaced === true) {
       yield* untilAnswered(RunRequests.awaitReplacement(parts.store, earlier.start))
       earlier = yield* begin(parts, start)

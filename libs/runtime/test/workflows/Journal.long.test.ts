@@ -1,5 +1,5 @@
 /** What a journal costs, and that a run needs nothing else. */
-import { ClientError } from "@dkv/client"
+import { Client, ClientError } from "@dkv/client"
 import { assert, it } from "@effect/vitest"
 import { Array as Arr, Effect, Layer, Queue, Schema, Stream } from "effect"
 import { DurableQueue } from "effect/workflow"
@@ -10,27 +10,35 @@ import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
 import { act, Child, Counter, event, Flow, go, inOrder, Jobs, note, program, step, test, worker } from "./Flows.ts"
 
-test("a new step writes one key, and a replayed step none", function*({ client, deploy, outcome, signal, suspend }) {
-  const written: Array<unknown> = []
-  yield* deploy(
-    program(({ id }) =>
-      inOrder(...Arr.makeBy(Number(id), (at) => inOrder(Workflows.step("a", Effect.void), act(`b${at}`))), go)
+test(
+  "a step of a run that waits writes a line and a key, and a replayed step nothing",
+  function*({ client, deploy, outcome, signal, suspend }) {
+    const written: Array<unknown> = []
+    yield* deploy(
+      program(({ id }) =>
+        inOrder(...Arr.makeBy(Number(id), (at) => inOrder(Workflows.step("a", Effect.void), act(`b${at}`))), go)
+      )
     )
-  )
-  yield* Effect.forkScoped(
-    Stream.runForEach(
-      client.watch({ prefix: "actors/" }),
-      ({ changes }) => Effect.sync(() => written.push(...changes))
+    yield* Effect.forkScoped(
+      Stream.runForEach(client.watch({ prefix: "actors/" }), ({ changes }) =>
+        // The timer of the runner deletes idle slots, and that of the caller renews its credential.
+        Effect.sync(() =>
+          written.push(
+            ...changes.filter(({ _tag, key }) =>
+              !/^(Delete actors\/journal|\w+ actors\/caller)\//.test(`${_tag} ${Client.keyText(key)}`)
+            )
+          )
+        ))
     )
-  )
-  const count = <E>(effect: Effect.Effect<unknown, E>) =>
-    Effect.map(Effect.andThen(effect, Effect.sleep(1000)), () => written.splice(0).length)
-  const costs = (id: string) => Effect.all([count(suspend(id)), count(Effect.andThen(signal("go", id), outcome(id)))])
-  yield* costs("2")
-  const [first, replayed] = yield* costs("1")
-  // The end of the run deletes the keys of its steps.
-  assert.deepStrictEqual(yield* costs("21"), [first + 40, replayed + 40])
-})
+    const count = <E>(effect: Effect.Effect<unknown, E>) =>
+      Effect.map(Effect.andThen(effect, Effect.sleep(1000)), () => written.splice(0).length)
+    const costs = (id: string) => Effect.all([count(suspend(id)), count(Effect.andThen(signal("go", id), outcome(id)))])
+    yield* costs("2")
+    const [first, replayed] = yield* costs("1")
+    // The end of the run deletes the keys of its steps.
+    assert.deepStrictEqual(yield* costs("21"), [first + 80, replayed + 40])
+  }
+)
 
 test("a step is not repeated if the answer to its commit is lost", function*({ deploy, outcome, run, seen }) {
   let commits = 0

@@ -73,6 +73,10 @@ export class Channel<Call extends Outgoing> {
       : `${runner} cannot commit: ${this.runnerTrouble}`
   }
 
+  get isAnswering(): boolean {
+    return this.isOpen && this.silentTicks <= 2
+  }
+
   send(call: Call): void {
     this.idleTicks = 0
     this.outbox.push(call)

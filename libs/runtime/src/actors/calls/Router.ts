@@ -26,12 +26,18 @@ export interface Request {
 export interface Router {
   /** The answer is `wait` only at the deadline. */
   readonly call: (request: Request) => Effect.Effect<Answer | Lost>
+  /**
+   * Sends a small message once, and only on a connection that is open already. After `wait`, it has had no effect. It has no receipt,
+   * so it is lost at a timeout, and when its connection ends.
+   */
+  readonly offer: (address: Address, message: Message, timeoutMillis: number) => Effect.Effect<Answer | Lost>
 }
 
 /** One call that has no result yet, with the state of its retries. */
 interface Call extends Outgoing {
   readonly request: Request
   readonly resume: (answer: Effect.Effect<Answer | Lost>) => void
+  readonly isOffer: boolean
   layout1Id: string | undefined
   isDone: boolean
   /** When it is sent again. Infinity while it is under way. */
@@ -70,6 +76,8 @@ export const make = Effect.fnUntraced(function*(
   const fork = yield* FiberSet.makeRuntime<never>()
   /** By the lease of their runner. */
   const channels = new Map<number, Channel<Call>>()
+  /** When an offer has last opened a channel, by the same leases. */
+  const triedAt = new Map<number, number>()
   const moved = new Signal()
   let earliest = Infinity
   let doubtful = 0
@@ -101,7 +109,7 @@ export const make = Effect.fnUntraced(function*(
     if (call.isDone) return
     land(call)
     call.channel = call.fiber = undefined
-    if (!("wait" in answer)) return finish(call, answer)
+    if (!("wait" in answer) || call.isOffer) return finish(call, answer)
     const deaths = [...call.cutAt ?? []].filter((lease) => !owners.isListed(lease)).length
     if (deaths >= Limits.callDeathsMax) {
       return finish(call, {
@@ -112,8 +120,8 @@ export const make = Effect.fnUntraced(function*(
     lookAt(call.dueAt = now() + repeatMillis(call.failures++, random.nextDoubleUnsafe()))
   }
 
-  const open = ({ address, lease }: Owner, first: Call): void => {
-    const channel = first.channel = new Channel<Call>({
+  const open = ({ address, lease }: Owner, first?: Call): void => {
+    const channel = new Channel<Call>({
       store,
       now,
       address,
@@ -121,12 +129,12 @@ export const make = Effect.fnUntraced(function*(
       socket: connect(address),
       settle: (call, answer, wasCut) => {
         if (wasCut) (call.cutAt ??= new Set()).add(lease)
-        settle(call, answer)
+        settle(call, wasCut && call.isOffer ? unconfirmed : answer)
       },
       onEnd: () => channels.delete(lease)
     })
     channels.set(lease, channel)
-    channel.send(first)
+    if (first !== undefined) (first.channel = channel).send(first)
     fork(channel.run())
   }
 
@@ -158,7 +166,10 @@ export const make = Effect.fnUntraced(function*(
     for (const call of [...calls]) {
       if (call.isDone) continue
       if (call.deadline <= time) {
-        finish(call, { wait: call.channel?.trouble ?? call.trouble ?? "no runner has answered" })
+        finish(
+          call,
+          call.isOffer ? unconfirmed : { wait: call.channel?.trouble ?? call.trouble ?? "no runner has answered" }
+        )
       } else if (call.dueAt <= time) dispatch(call)
       if (!call.isDone) earliest = Math.min(earliest, call.deadline, call.dueAt)
     }
@@ -174,6 +185,7 @@ export const make = Effect.fnUntraced(function*(
 
   owners.listen(() => {
     for (const [lease, channel] of channels) if (!owners.isAlive(lease)) channel.end("its lease has ended")
+    for (const lease of triedAt.keys()) if (!owners.isAlive(lease)) triedAt.delete(lease)
     for (const call of calls) {
       if (call.dueAt === Infinity) continue
       call.failures = 0
@@ -181,11 +193,12 @@ export const make = Effect.fnUntraced(function*(
     }
   })
 
-  const call: Router["call"] = (request) =>
+  const send = (request: Request, isOffer: boolean): Effect.Effect<Answer | Lost> =>
     Effect.callback((resume) => {
       const { address: { entityId, entityType, shardId }, deadline, message, trace = null } = request
       const body = JSON.stringify([entityType, entityId, shardId.group, shardId.id, message, trace] satisfies Body)
       if (isClosed) return resume(Effect.succeed(stopped))
+      if (isOffer && body.length > Limits.youngBytesMax) return resume(Effect.succeed(notSent))
       if (body.length > Limits.callBytesMax) {
         return resume(
           Effect.die(
@@ -200,6 +213,7 @@ export const make = Effect.fnUntraced(function*(
         body,
         deadline,
         resume,
+        isOffer,
         layout1Id: undefined,
         isDone: false,
         dueAt: Infinity,
@@ -215,7 +229,28 @@ export const make = Effect.fnUntraced(function*(
       dispatch(call)
       return Effect.sync(() => drop(call))
     })
-  return { call }
+
+  const offer: Router["offer"] = (address, message, timeoutMillis) =>
+    Effect.suspend(() => {
+      const owner = owners.of(shardOf(address))
+      if (owner === undefined || isClosed) return Effect.succeed(notSent)
+      const channel = channels.get(owner.lease)
+      if (channel?.isAnswering === true) {
+        return send({ address, message, trace: undefined, deadline: now() + timeoutMillis }, true)
+      }
+      // A process that only starts workflows need not be able to reach the runners.
+      if (channel === undefined && now() >= (triedAt.get(owner.lease) ?? -Infinity) + Limits.connectionIdleMillis) {
+        triedAt.set(owner.lease, now())
+        open(owner)
+      }
+      return Effect.succeed(notSent)
+    })
+
+  return { call: (request) => send(request, false), offer }
 })
+
+const notSent: Answer = { wait: "it was not sent" }
+
+const unconfirmed: Lost = { lost: "its runner has not answered" }
 
 const stopped: Lost = { lost: "the layer of Actors has closed" }

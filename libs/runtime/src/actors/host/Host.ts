@@ -25,6 +25,9 @@ import type { Definition } from "../../workflows/body/Body.ts"
 import * as Limiter from "../../workflows/journal/Limiter.ts"
 import { type Activation, moved, type Shard, type Shared } from "./Activation.ts"
 import * as GroupCommit from "../../storage/GroupCommit.ts"
+import { JournalSlots } from "../../storage/JournalSlots.ts"
+import { YoungRuns } from "../../workflows/owner/YoungRuns.ts"
+import * as DirectStarts from "../../workflows/owner/DirectStarts.ts"
 import * as Handover from "./Handover.ts"
 import type { Behaviour } from "./Instance.ts"
 import { type Call, putOff, type Stall } from "./Job.ts"
@@ -92,7 +95,10 @@ export const make = Effect.fnUntraced(function*(
   }
   const onProgress = (): void => void (isHeldBack && onCapacity())
   const scheduler = HandlerScheduler.make(yield* Scheduler.Scheduler, now, onProgress)
-  const groupCommit = yield* GroupCommit.make(sender.store, commits, fences, {
+  const journalSlots = new JournalSlots(sender.store, sender.nextId, fork)
+  const youngRuns = new YoungRuns(sender, journalSlots, fork)
+  yield* youngRuns.start()
+  const groupCommit = yield* GroupCommit.make(sender.store, commits, fences, journalSlots, {
     isWorking: () => ready.size + scheduler.size() > 0,
     onTake: onProgress
   })
@@ -119,6 +125,7 @@ export const make = Effect.fnUntraced(function*(
     ...access,
     sender,
     groupCommit,
+    youngRuns,
     fences,
     session,
     mailboxes,
@@ -262,7 +269,18 @@ export const make = Effect.fnUntraced(function*(
       )
     })
 
+  const startDirectly = DirectStarts.make({
+    groupCommit,
+    inbox,
+    layout: sender.store.layout,
+    now,
+    onCapacity,
+    runs,
+    youngRuns
+  })
+
   const call: Host["call"] = (call) => {
+    if (call.message.name === Format.directStart && Format.isPart(call.address)) return startDirectly(call)
     const shard = shards.get(shardOf(call.address))
     if (shard === undefined) return putOff(call, moved)
     const { jobs } = residents.use(shard, call.address)

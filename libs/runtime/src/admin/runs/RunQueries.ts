@@ -10,6 +10,7 @@ import * as Failing from "../../workflows/journal/Failing.ts"
 import * as Rounds from "../../workflows/journal/Rounds.ts"
 import * as Format from "../../workflows/journal/Format.ts"
 import type { Journal } from "../../workflows/journal/Journal.ts"
+import * as SharedJournal from "../../workflows/journal/SharedJournal.ts"
 import * as Loading from "../../workflows/journal/Loading.ts"
 import * as RunIndex from "../../workflows/journal/RunIndex.ts"
 import * as OpenSteps from "../../workflows/journal/OpenSteps.ts"
@@ -242,6 +243,9 @@ export const load = Effect.fnUntraced(
   function*(store: Store, which: Execution): Effect.fn.Return<Journal, Failure> {
     const { address, requestId } = (yield* find(store, which)).start.envelope
     const journal = yield* Loading.load(store, address, requestId)
+    if (SharedJournal.mayHaveLines(journal)) {
+      SharedJournal.addTo(store, journal, yield* SharedJournal.read(store, journal.revision))
+    }
     return journal.start === undefined ? yield* notFound(which) : journal
   }
 )

@@ -28,6 +28,10 @@ export interface Inbox {
   /** Call it after messages were claimed, or a mailbox was unparked. */
   readonly readOn: () => void
   readonly hasWaitingRuns: (shard: string) => boolean
+  /** Whether an entity has no message, and its lane has no backlog. */
+  readonly isIdle: (address: Layout.Address) => boolean
+  /** Gives a mailbox a start that is not in the inbox. Returns false if it cannot take it. */
+  readonly addStart: (lock: HeldLock, start: Records.Request, revision: number, bytes: number) => boolean
 }
 
 export interface Reader {
@@ -156,6 +160,8 @@ export const make = Effect.fnUntraced(function*(
     arrived,
     claims,
     hasWaitingRuns: (shard) => feeds.get(shard)?.hasWaitingRuns ?? true,
+    isIdle: (address) => feeds.get(Layout.shardOf(address))?.isIdle(layout.mailbox(address)) === true,
+    addStart: (lock, ...start) => feeds.get(lock.shard)?.lock === lock && feeds.get(lock.shard)!.addStart(...start),
     share: (given) => reader = given,
     readOn: () => mayRead.openUnsafe()
   }

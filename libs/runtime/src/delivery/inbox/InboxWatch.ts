@@ -65,6 +65,33 @@ export class InboxWatch implements Shard {
       [...this.mailboxes.values()].some(({ prefix, reader }) => reader === undefined && Layout.laneOf(prefix) !== "")
   }
 
+  isIdle(mailbox: string): boolean {
+    return !this.mailboxes.has(mailbox) && this.mayOpen(mailbox) &&
+      this.all.waitingIn(Layout.laneOf(mailbox)) < Limits.queuedMax
+  }
+
+  addStart(record: Records.Request, revision: number, size: number): boolean {
+    const key = this.store.layout.pending(record.envelope)
+    if (!this.mailboxes.has(Layout.mailboxOf(key)) && !this.mayOpen(Layout.mailboxOf(key))) return false
+    const bytes = size + Limits.messageOverheadBytes
+    this.all.put(this.mailboxFor(key), {
+      key,
+      record,
+      created: revision,
+      modified: revision,
+      bytes,
+      chunks: [],
+      isDirect: true
+    })
+    return true
+  }
+
+  /** A scan passes the mailboxes that are open, so none may open beside it. */
+  private mayOpen(mailbox: string): boolean {
+    const { cursor, lane } = this.scanOf(Layout.laneOf(mailbox))
+    return this.hasFoundLanes && cursor === undefined && this.all.mayOpen(lane)
+  }
+
   /** Runs `changed` after each batch of events. */
   watch(changed: Effect.Effect<void>): Effect.Effect<void, ClientError | Watch.Compacted> {
     const { client, layout } = this.store

@@ -21,10 +21,12 @@ export interface Stored {
   readonly bytes: number
   /** The chunks in its `Records.Replies`. */
   readonly chunks: ReadonlyArray<Reply.ChunkEncoded>
+  /** It is a direct start, which the store does not have under this key. So no watch shows its end. */
+  readonly isDirect?: true
 }
 
 /** One unfinished message in memory. */
-export interface InboxEntry extends Pick<Stored, "key" | "created" | "bytes"> {
+export interface InboxEntry extends Pick<Stored, "key" | "created" | "bytes" | "isDirect"> {
   readonly mailbox: Mailbox
   record: Records.Pending
   modified: number
@@ -103,6 +105,10 @@ export class Mailboxes {
   /** Whether another entity may get a mailbox. */
   mayOpen(lane: string): boolean {
     return (this.lanes.get(lane)?.bytes ?? 0) < this.budget.waitingBytesMax
+  }
+
+  waitingIn(lane: string): number {
+    return this.lanes.get(lane)?.waiting.size ?? 0
   }
 
   /** How many more messages a mailbox may have now. */
@@ -230,6 +236,7 @@ export class Mailboxes {
 
   finish(entry: InboxEntry): void {
     this.setState(entry, "done")
+    if (entry.isDirect) this.remove(entry.mailbox.shard, entry.key, entry.created)
   }
 
   /** Ends the handler of a request that was finished without it. */
@@ -268,7 +275,7 @@ export class Mailboxes {
   }
 
   private forget(entry: InboxEntry): void {
-    this.finish(entry)
+    this.setState(entry, "done")
     entry.mailbox.entries.delete(entry.key)
     this.byId.delete(entry.record.envelope.requestId)
     this.heldBytes -= entry.bytes

@@ -213,6 +213,8 @@ export interface Row extends Records.Request {
   readonly replacedAt?: number | undefined
   /** In the first message of a start: the run had no other key then. */
   readonly isFirstKey?: true | undefined
+  /** In the message of a direct start that was recovered: a step may have begun that has no entry. See `SharedJournal.ts`. */
+  readonly isInDoubt?: true | undefined
 }
 
 /** A round before `continueWith`. See `Rounds.ts`. */
@@ -325,6 +327,8 @@ export const clockPrefix = "DurableClock/"
 export const droppedPrefix = "dkv/Dropped/"
 /** The same for a wake-up that lets the owner look at the requests for a start. The id of one may follow. */
 export const startPrefix = "dkv/Start/"
+/** The name of the call by which `execute` gives a start to the owner of its run. */
+export const directStart = "dkv/DirectStart"
 export const timerPrefix = "timer of "
 /** The names of the events that decide a `DurableDeferred.raceAll`. */
 export const racePrefix = "raceAll/"

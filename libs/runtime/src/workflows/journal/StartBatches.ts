@@ -6,6 +6,7 @@ import { type ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Effect, Exit, Queue, type Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import { stepsOf } from "../../storage/Changes.ts"
+import { keyedAt, type Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Store } from "../../storage/Store.ts"
 import type * as Format from "./Format.ts"
@@ -46,23 +47,30 @@ export const make = Effect.fnUntraced(
 
     return (given) => Effect.callback((resume) => {
       const row: Format.Row = { ...given, isListed: true }
-      const [name, value] = [Records.nameOf(row), Records.encode(row)]
-      const key = layout.request(name)
+      const value = Records.encode(row)
+      const key = layout.request(Records.nameOf(row))
       if (value.length > Limits.sharedStartBytesMax || open.has(key)) return resume(Effect.succeed(false))
-      const step = Transaction.nested({
-        if: [Transaction.every({ prefix: layout.requests(name.address) }, Transaction.isMissing(key))],
-        then: {
-          start: Transaction.put(key, value),
-          message: Transaction.put(layout.pending(name), Records.encode({ ...row, isFirstKey: true } as Format.Row)),
-          listing: Transaction.put(listingOf(layout, row, "running"), "")
-        }
-      })
+      const step = stepOf(layout, row, value, Records.encode({ ...row, isFirstKey: true } as Format.Row))
       const wish: Wish = { step, resume: (result) => (open.delete(key), resume(result)) }
       open.set(key, wish.resume)
       if (!Queue.offerUnsafe(wishes, wish)) wish.resume(Effect.interrupt)
     })
   }
 )
+
+/** Stores a start, unless its run has a key. `value` is the start as JSON, and `message` that for the inbox. */
+export const stepOf = (layout: Layout, row: Format.Row, value: Uint8Array, message?: Uint8Array): Wish["step"] => {
+  const prefix = layout.requests(row.envelope.address)
+  const key = keyedAt(prefix, "run", "")
+  return Transaction.nested({
+    if: [Transaction.every({ prefix }, Transaction.isMissing(key))],
+    then: {
+      start: Transaction.put(key, value),
+      ...message && { message: Transaction.put(layout.pending(row.envelope), message) },
+      listing: Transaction.put(listingOf(layout, row, "running"), "")
+    }
+  })
+}
 
 /** The starts that the owner of a shard cannot have worked on yet. They usually come in the order of their revisions. Mutable. */
 export class Unseen {

@@ -39,6 +39,8 @@ import * as Admission from "./Admission.ts"
 import * as Recording from "./Recording.ts"
 import { ranks } from "../../storage/space/Thresholds.ts"
 import * as KeptChildren from "../journal/KeptChildren.ts"
+import type { YoungRun } from "./YoungRun.ts"
+import * as SharedJournal from "../journal/SharedJournal.ts"
 import * as Layout1Sleeps from "../../legacy/Layout1Sleeps.ts"
 
 /** Each blocked run of a runner adds this time to the pause between the replays of all. */
@@ -63,6 +65,10 @@ const { control } = Format
 /** The topic of the message by which an async function that has left wakes its run. */
 const strayTopic = "dkv/Stray"
 
+/** Whether an owner has crashed with the run that has this start in its inbox. */
+const followsCrash = (lock: HeldLock, start: InboxEntry | undefined): boolean =>
+  (lock.followsCrash && (start?.created ?? 0) < lock.revision) || (start?.record as Format.Row)?.isInDoubt === true
+
 export class OwnedRun {
   readonly address: Address
   /** Whether a step may have begun that has no entry. Undefined before the first look. */
@@ -73,7 +79,9 @@ export class OwnedRun {
   private readonly lock: HeldLock
   /** What fences its commits: a copy of `lock`, which its pass and its writer share. `stay` changes it. */
   private fence: Lock | undefined
-  private writer: Writer | undefined
+  /** That of the present round. */
+  private young: YoungRun | undefined
+  private loaded: PassOutcomes.Loaded | undefined
   /** An earlier owner still has the run. */
   private isAway = false
   private readonly unseen: Unseen
@@ -195,7 +203,11 @@ export class OwnedRun {
     return RunLocks.hold(shared, {
       address,
       fiber,
-      commit: (fill) => this.writer!.commit(fill),
+      commit: (fill) => {
+        // A line names the lock of the shard.
+        this.loaded!.endYouth()
+        return this.loaded!.writer.commit(fill)
+      },
       onEvents: (events) => this.live && RunMessages.deliverStored(this.live.pass, events),
       isInDoubt: () => this.isInDoubt === true,
       // A run that closes starts no step, but code between two steps may be slow.
@@ -244,8 +256,8 @@ export class OwnedRun {
       const journal = this.asleep?.state.journal ?? (yield* this.load(hint))
       this.isAway = journal.lock !== undefined
       // The owner that has crashed has not had a run with a lock of its own.
-      this.isInDoubt ??= lock.followsCrash && !this.isAway && journal.start !== undefined &&
-        journal.result === undefined && (hint?.created ?? 0) < lock.revision
+      this.isInDoubt ??= !this.isAway && journal.start !== undefined && journal.result === undefined &&
+        followsCrash(lock, hint)
       if (this.isAway) return yield* this.takeOver(journal)
       this.place.weigh(journal.weight)
       const left = this.suspected = this.isInDoubt && this.blocks === 0 && journal.start !== undefined
@@ -266,12 +278,14 @@ export class OwnedRun {
       const fence = this.fence = this.asleep?.dependencies.lock ?? { ...lock }
       // Only a round that begins with the kill has its rank. The results of an earlier one could take the space of all kills.
       const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
-      const writer = this.writer = new Writer({
+      const young = this.young ??= this.youthOf(journal, hint)
+      const writer = new Writer({
         store,
         groupCommit,
         lock: fence,
         fork,
         isGuarded,
+        takeLine: () => young?.takeLine(),
         revisions: journal.revisions,
         quota: () => this.quotaFor(journal),
         rank: () => this.rankOf(journal),
@@ -280,10 +294,19 @@ export class OwnedRun {
         explain: shared.sender.reserve.explain,
         onStale: () => fiber.interruptUnsafe()
       })
-      const loaded = { shared, lock: fence, journal, writer, rows: new RunWrites(shared.sender, address, journal) }
+      const rows = new RunWrites(shared.sender, address, journal, young)
+      const endYouth = (): void => {
+        young?.close()
+        if (young?.hasLines === true) writer.add({ fill: (changes) => rows.spill(changes) })
+      }
+      young?.hold(endYouth)
+      const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth }
       this.isBusy = true
       return yield* Effect.ensuring(
-        Effect.tap(this.act(loaded, verdict), writer.flush()),
+        Effect.tap(this.act(loaded, verdict), () => {
+          endYouth()
+          return writer.flush()
+        }),
         Effect.sync(() => {
           writer.close()
           shared.reserveLock.release(this)
@@ -294,6 +317,8 @@ export class OwnedRun {
         })
       )
     }).pipe(Effect.onExit((exit) => Effect.sync(() => {
+      if (this.young !== undefined) this.shared.youngRuns.abandon(this.young)
+      this.young = undefined
       this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing)
       this.dropAsleep()
       this.place.weigh(0)
@@ -343,8 +368,22 @@ export class OwnedRun {
   }
 
   private load(hint: InboxEntry | undefined): Effect.Effect<Journal> {
-    const { address, shared: { store }, unread, unseen } = this
+    const { address, shared: { store, youngRuns }, unread, unseen } = this
+    const young = youngRuns.get(this.mailbox.prefix)
+    if (
+      young !== undefined && (hint?.isDirect !== true || hint.created !== young.revision || young.claim.isWithdrawn)
+    ) {
+      return Effect.flatMap(youngRuns.expire(young), () => this.load(hint))
+    }
     this.unread = undefined
+    if (young !== undefined) {
+      young.hold(() => young.close())
+      this.young = young
+      // An actor may have sent an event in the commit of the start.
+      const journal = new Journal(young.revision - 1)
+      journal.add(store.layout.keyed(address, "run", ""), young.direct!, young.revision)
+      return Effect.succeed(journal)
+    }
     if (hint !== undefined && unseen.take(hint.record, hint.created)) {
       const journal = new Journal(hint.created)
       journal.add(store.layout.keyed(address, "run", ""), { ...hint.record, isFirstKey: undefined }, hint.created)
@@ -360,6 +399,16 @@ export class OwnedRun {
         return journal
       }
     )
+  }
+
+  /** A run is young in a round that begins with nothing but its start. */
+  private youthOf(journal: Journal, hint: InboxEntry | undefined): YoungRun | undefined {
+    const { address, lock, mailbox: { prefix }, shared: { store: { layout }, youngRuns } } = this
+    const isNew = SharedJournal.mayHaveLines(journal) && journal.head === undefined &&
+      journal.start!.steps === undefined &&
+      hint !== undefined && hint.bytes <= Limits.youngBytesMax
+    const revision = isNew ? journal.revisions.get(layout.keyed(address, "run", "")) : undefined
+    return revision === undefined ? undefined : youngRuns.add(prefix, lock, address, revision)
   }
 
   private keepUnread({ unread }: Journal): void {

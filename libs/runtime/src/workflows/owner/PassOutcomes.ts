@@ -28,6 +28,8 @@ export interface Loaded {
   readonly journal: Journal
   readonly writer: Writer
   readonly rows: RunWrites
+  /** Later steps get keys of their own. Earlier ones get theirs before the next write that is added. */
+  readonly endYouth: () => void
 }
 
 export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Schemas, given: Exits.Any) {

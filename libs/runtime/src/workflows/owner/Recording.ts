@@ -10,7 +10,7 @@ import * as Children from "../steps/Children.ts"
 import { type Loaded, reportBlocked } from "./PassOutcomes.ts"
 
 export const of = (
-  { journal, rows, shared, writer }: Loaded,
+  { endYouth, journal, rows, shared, writer }: Loaded,
   context: Context.Context<never>,
   onResult: () => void
 ): Pick<Owner, "put" | "append" | "label" | "showOpen" | "onWork" | "showBlocked" | "markUndoing"> => {
@@ -29,6 +29,8 @@ export const of = (
   }
   return {
     put: (entry, own, done, appended) => {
+      // The key of the step guards the writes that belong to its result.
+      if (own !== undefined) endYouth()
       writer.add({
         own,
         fill: (changes) => {

@@ -7,7 +7,7 @@ import { type Duration, Effect, type Fiber, Scope } from "effect"
 import type { InboxEntry } from "../../delivery/inbox/Mailboxes.ts"
 import * as Limits from "../../base/Limits.ts"
 import type { HeldLock } from "../../placement/ShardLocks.ts"
-import { workflowTypes } from "../../storage/Layout.ts"
+import { type Address, shardOf, workflowTypes } from "../../storage/Layout.ts"
 import type { Definition } from "../body/Body.ts"
 import { Cache } from "./Cache.ts"
 import { ReserveLock } from "../../storage/space/ReserveLock.ts"
@@ -20,6 +20,8 @@ interface Shard {
   readonly unseen: Unseen
   readonly runs: Map<OwnedRun, Fiber.Fiber<void>>
   isOpen: boolean
+  /** The steps of earlier owners have their keys. */
+  isRecovered: boolean
   /** Since it has closed, a run has left with a step that may have begun, and has no entry. */
   isInDoubt: boolean
 }
@@ -105,7 +107,7 @@ export class ResidentRuns {
     const isCrowded = (): boolean =>
       type.used >= places() || (type.used > 0 && this.bytes >= this.shared.mailboxes.budget.workingBytesMax)
     if (isCrowded() || this.loads >= Limits.journalLoadsMax) return false
-    if (shard?.isOpen !== true || this.busy.has(mailbox.prefix)) return true
+    if (shard?.isOpen !== true || !shard.isRecovered || this.busy.has(mailbox.prefix)) return true
     let hasPlace = false
     const setPlace = (has: boolean): void => {
       type.used += Number(has) - Number(hasPlace)
@@ -163,9 +165,26 @@ export class ResidentRuns {
     return true
   }
 
+  /** The lock of its shard, if a new run could begin here at once. */
+  lockForNew(address: Address): HeldLock | undefined {
+    const { places, store: { layout } } = this.shared
+    const shard = this.shards.get(shardOf(address))
+    const hasPlace = this.definitions.has(address.entityType) &&
+      (this.types.get(address.entityType)?.used ?? 0) < places()
+    return hasPlace && shard?.isOpen === true && shard.isRecovered && !this.busy.has(layout.mailbox(address))
+      ? shard.lock
+      : undefined
+  }
+
   open(lock: HeldLock): Effect.Effect<void> {
-    const shard: Shard = { lock, unseen: new Unseen(lock.revision), runs: new Map(), isOpen: true, isInDoubt: false }
+    const { fork, onCapacity, youngRuns } = this.shared
+    const unseen = new Unseen(lock.revision)
+    const shard: Shard = { lock, unseen, runs: new Map(), isOpen: true, isRecovered: false, isInDoubt: false }
     this.shards.set(lock.shard, shard)
+    fork(Effect.map(youngRuns.takeOver(lock), () => {
+      shard.isRecovered = true
+      onCapacity()
+    }))
     return Scope.addFinalizer(
       lock.scope,
       Effect.sync(() => {
@@ -197,6 +216,8 @@ export class ResidentRuns {
       })
       yield* Effect.timeoutOption(Effect.andThen(keepBusy, untilRest(isBusy)), this.shared.timeout)
       for (const fiber of [...shard.runs.values()]) fiber.interruptUnsafe()
+      // The next owner may be an older runner, which recovers no lines.
+      yield* Effect.timeoutOption(this.shared.youngRuns.leave(shard.lock), Limits.handoverMillis)
       return !hasUnseen && !shard.isInDoubt && !shard.runs.keys().some((run) => isInDoubt(shard, run))
     })
   }

@@ -12,6 +12,7 @@ import type { Definition } from "../body/Body.ts"
 import type { Limiter } from "../journal/Limiter.ts"
 import type { Cache } from "./Cache.ts"
 import type { ReserveLock } from "../../storage/space/ReserveLock.ts"
+import type { YoungRuns } from "./YoungRuns.ts"
 
 export interface RunServices extends Access {
   readonly sender: Sender
@@ -24,6 +25,7 @@ export interface RunServices extends Access {
     run: { readonly requestId: string; readonly title: string; readonly left: Deferred.Deferred<boolean> }
   ) => Effect.Effect<string | undefined>
   readonly cache: Cache
+  readonly youngRuns: YoungRuns
   readonly reserveLock: ReserveLock
   readonly limiter: Limiter
   readonly pacing: Scheduler.Scheduler

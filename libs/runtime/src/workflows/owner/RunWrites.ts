@@ -3,8 +3,9 @@ import * as Limits from "../../base/Limits.ts"
 import type { InboxEntry as Message } from "../../delivery/inbox/Mailboxes.ts"
 import type { Sender } from "../../delivery/outbox/Sender.ts"
 import type { Appended, Changes } from "../../storage/Changes.ts"
-import { type Address, isHashed, keyedAt, type Layout } from "../../storage/Layout.ts"
+import { type Address, isHashed, type Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
+import * as EntryRows from "../journal/EntryRows.ts"
 import * as Folded from "../journal/Folded.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
@@ -16,6 +17,7 @@ import * as Streams from "../../streams/Format.ts"
 import * as Writing from "../../streams/Writing.ts"
 import * as Labels from "../journal/Labels.ts"
 import * as Layout1Journal from "../../legacy/Layout1Journal.ts"
+import type { YoungRun } from "./YoungRun.ts"
 
 interface Waiting {
   readonly wakeAt?: number | undefined
@@ -31,8 +33,10 @@ export class RunWrites {
   private readonly sender: Sender
   private readonly layout: Layout
   private readonly prefix: string
+  private readonly young: YoungRun | undefined
 
-  constructor(sender: Sender, address: Address, journal: Journal) {
+  constructor(sender: Sender, address: Address, journal: Journal, young?: YoungRun) {
+    this.young = young
     this.sender = sender
     this.layout = sender.store.layout
     this.address = address
@@ -46,19 +50,27 @@ export class RunWrites {
   }
 
   putEntry(changes: Changes, entry: Format.Entry): void {
-    const { journal } = this
-    if (!isStored(entry)) return
-    const row = this.rowOf(entry)
-    const { address, requestId, tag } = row.envelope
-    const value = Records.encode({ envelope: { requestId, address, tag }, key: row.key, entry })
-    changes.writes.set(this.keyOf(entry), value)
-    if (entry.exit !== undefined) changes.onCommit.push(() => journal.count(value))
-    if (this.isMixed) Layout1Journal.putEntry(this.sender, changes, row, entry)
+    if (!isStored(entry) || this.young?.add(entry) === true) return
+    this.spill(changes)
+    this.putRow(changes, entry)
   }
 
-  removeEntry({ writes }: Changes, entry: Pick<Format.Entry, "kind" | "name">): void {
+  /** Ends the youth of the run: its steps get their keys, and a direct start gets its message. */
+  spill(changes: Changes): void {
+    const { journal, layout, young } = this
+    if (young?.hasLines !== true) return young?.close()
+    const start = Records.encode(journal.start!)
+    for (const entry of this.takeLines(changes, young)) this.putRow(changes, entry)
+    changes.writes.set(layout.keyed(this.address, "run", ""), start)
+    if (young.direct !== undefined && journal.result === undefined) {
+      changes.writes.set(layout.pending(journal.start!.envelope), start)
+    }
+  }
+
+  removeEntry(changes: Changes, entry: Pick<Format.Entry, "kind" | "name">): void {
     const name = Records.nameOf(this.rowOf(entry))
-    writes.set(this.layout.request(name), undefined).set(this.layout.replies(name.requestId), undefined)
+    this.spill(changes)
+    changes.writes.set(this.layout.request(name), undefined).set(this.layout.replies(name.requestId), undefined)
   }
 
   removeEvent({ writes }: Changes, name: string): void {
@@ -140,7 +152,7 @@ export class RunWrites {
 
   /** A run without a result has its start in the inbox, where the next owner finds it. */
   setStatus(changes: Changes, head: Format.Head, result?: Format.Result, waiting: Waiting = {}): void {
-    const { journal, layout } = this
+    const { journal, layout, young } = this
     const [{ writes }, start] = [changes, journal.start!]
     const [pending, reply] = [layout.pending(start.envelope), layout.replies(start.envelope.requestId)]
     // An operator or a runner of layout 1 may have changed the status without the head.
@@ -168,14 +180,17 @@ export class RunWrites {
     }
     if (result !== undefined) {
       journal.replyId = this.sender.nextId()
-      writes.set(reply, Format.replyTo(start, journal.replyId, result)).set(pending, undefined)
+      writes.set(reply, Format.replyTo(start, journal.replyId, result))
+      if (young?.direct === undefined || !young.hasLines) writes.set(pending, undefined)
     } else if (journal.result !== undefined) writes.set(reply, undefined).set(pending, Records.encode(start))
     journal.result = result
+    if (result?._tag === "Suspended") this.spill(changes)
   }
 
   /** Follows the `setStatus` of a run that has finished. Returns the keys of the steps that have gone into its start. */
-  finish({ writes }: Changes, hasParents: boolean): Array<string> {
-    const { address, journal, layout, sender: { owners } } = this
+  finish(changes: Changes, hasParents: boolean): Array<string> {
+    const { address, journal, layout, sender: { owners }, young } = this
+    const { writes } = changes
     const { entries, events, head, output, replyId, result, unread } = journal
     const start = journal.start!
     const { requestId } = start.envelope
@@ -185,6 +200,7 @@ export class RunWrites {
     if (!owners.allKnowLayout(3) || journal.hasLayout1Steps || owners.layout1.mayExist(Format.timeOf(requestId))) {
       const keys = [layout.replies(requestId), startKey].map((key) => key.slice(layout.prefix.length))
       writes.set(layout.finished("workflows", endedAt, requestId), Records.encode({ keys }))
+      this.spill(changes)
       return []
     }
     const stored = journal.inOrder.filter(isStored)
@@ -214,9 +230,14 @@ export class RunWrites {
     if (head !== undefined && (head.generation ?? head.undoing ?? head.labels) === undefined) {
       writes.set(layout.keyed(address, "head", ""), undefined)
     }
-    if (!isFolded) return []
+    if (!isFolded) {
+      this.spill(changes)
+      return []
+    }
     writes.set(startKey, folded)
-    return stored.map((entry) => this.keyOf(entry))
+    if (young?.hasLines !== true) return stored.map((entry) => EntryRows.keyOf(this.prefix, entry))
+    this.takeLines(changes, young)
+    return []
   }
 
   /** Comes before `continueWith` drops any step. The next owner may find only some of them, and then keeps this record. */
@@ -263,19 +284,24 @@ export class RunWrites {
     return failing !== undefined && this.sender.owners.allProcessesKnowLayout(4) ? failing : undefined
   }
 
-  private keyOf(entry: Format.Entry): string {
-    return entry.kind === "activity"
-      ? keyedAt(this.prefix, "activity", entry.name)
-      : keyedAt(this.prefix, "journal", Format.keyOf(entry))
+  /** The commit must write the start again. */
+  private takeLines({ onCommit }: Changes, young: YoungRun): Iterable<Format.Entry> {
+    onCommit.push(() => young.end())
+    return young.takeAll()
   }
 
-  /** An activity has the key that it has in layout 1, so a runner of that layout never repeats it. */
+  private putRow(changes: Changes, entry: Format.Entry): void {
+    const row = this.rowOf(entry)
+    const value = EntryRows.encode(row, entry)
+    changes.writes.set(EntryRows.keyOf(this.prefix, entry), value)
+    if (entry.exit !== undefined) changes.onCommit.push(() => this.journal.count(value))
+    if (this.isMixed) Layout1Journal.putEntry(this.sender, changes, row, entry)
+  }
+
   private rowOf(entry: Pick<Format.Entry, "kind" | "name">): Format.Row {
     const [{ ids }, key] = [this.journal, Format.keyOf(entry)]
     if (!ids.has(key)) ids.set(key, this.sender.nextId())
-    return entry.kind === "activity"
-      ? Format.row(ids.get(key)!, this.address, "activity", entry.name, null)
-      : Format.row(ids.get(key)!, this.address, "journal", key, null)
+    return EntryRows.rowOf(ids.get(key)!, this.address, entry)
   }
 }
 

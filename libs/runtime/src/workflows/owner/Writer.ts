@@ -9,7 +9,9 @@ import { isFull, isOutage, persistently } from "../../base/Retries.ts"
 import type { Quota } from "../../storage/space/Quota.ts"
 import { Changes } from "../../storage/Changes.ts"
 import type { Failure, Lock } from "../../storage/Commits.ts"
+import type { Line } from "../../storage/JournalSlots.ts"
 import type { Store } from "../../storage/Store.ts"
+import { ranks } from "../../storage/space/Thresholds.ts"
 import * as Warnings from "../../base/Warnings.ts"
 
 /** A write with the changes of a user can fail: `conflict` if a key has changed since it was read. */
@@ -30,6 +32,8 @@ export interface Setting {
   /** The mod revisions of the guarded keys. A key without one is missing. */
   readonly revisions: Map<string, number>
   readonly isGuarded: (key: string) => boolean
+  /** What the writes of a commit have added to the shared journal. */
+  readonly takeLine: () => Line | undefined
   /** The quota that its next commit may use. Without one, it may use the whole reserve. */
   readonly quota: () => Quota | undefined
   /** Its present rank in a full store. */
@@ -47,6 +51,8 @@ export interface Setting {
 export class Writer {
   private readonly setting: Setting
   private readonly waiting: Array<Write> = []
+  /** Those of the last commit. A line leaves them empty, and then they serve the next one too. */
+  private changes: Changes | undefined
   private isBusy = false
   private isClosed = false
 
@@ -93,10 +99,12 @@ export class Writer {
   }
 
   private take(): Unit | undefined {
-    const { isGuarded, lock, revisions } = this.setting
+    const { lock, takeLine } = this.setting
     const quota = this.setting.quota()
     if (quota?.isFree() === false) return this.waitFor(quota)
-    const [changes, isAlone] = [new Changes(), this.waiting[0]!.own !== undefined]
+    const changes = this.changes = this.changes?.isEmpty === true ? this.changes : new Changes()
+    changes.rank = ranks.newWork
+    const isAlone = this.waiting[0]!.own !== undefined
     let count = 0
     for (const { fill, own } of this.waiting) {
       if (count > 0 && (isAlone || own !== undefined || isLarge(changes))) break
@@ -105,26 +113,34 @@ export class Writer {
       count++
     }
     const writes = this.waiting.splice(0, count)
-    for (const key of changes.removals) changes.writes.delete(key)
-    const guarded = [...changes.writes.keys()].filter((key) =>
-      isGuarded(key) && writes[0]!.own?.writes.has(key) !== true
-    )
-    for (const key of guarded) changes.expected.set(key, revisions.get(key) ?? 0)
-    changes.onCommit.push((revision) => {
-      for (const key of guarded) revisions.set(key, changes.writes.get(key) === undefined ? 0 : revision)
-    })
-    const { bytes, parts } = changes.size
-    quota?.spend(bytes + parts * Limits.keyOverheadBytes)
+    const guarded = changes.isEmpty ? [] : this.guard(changes, writes[0]!.own)
+    const line = takeLine()
+    const size = changes.size
+    const bytes = size.bytes + (line?.json.length ?? 0)
+    quota?.spend(bytes + size.parts * Limits.keyOverheadBytes)
     const unit: Unit = {
       bytes,
-      parts: parts + 1,
+      parts: size.parts + 1,
       lock,
       changes,
       results: [],
+      line,
       isAlone,
       settle: (verdict) => this.settle(unit, writes, guarded, verdict)
     }
     return unit
+  }
+
+  /** Adds a condition for each key of the run that is written, and returns those keys. */
+  private guard(changes: Changes, own: Changes | undefined): Array<string> {
+    const { isGuarded, revisions } = this.setting
+    for (const key of changes.removals) changes.writes.delete(key)
+    const guarded = [...changes.writes.keys()].filter((key) => isGuarded(key) && own?.writes.has(key) !== true)
+    for (const key of guarded) changes.expected.set(key, revisions.get(key) ?? 0)
+    changes.onCommit.push((revision) => {
+      for (const key of guarded) revisions.set(key, changes.writes.get(key) === undefined ? 0 : revision)
+    })
+    return guarded
   }
 
   private settle(unit: Unit, writes: ReadonlyArray<Write>, guarded: ReadonlyArray<string>, verdict: Verdict): void {
@@ -157,12 +173,20 @@ export class Writer {
         )
       )
     }
-    fork(
-      Effect.flatMap(this.lookUp(unit.changes, guarded), (found) =>
+    const { changes, line } = unit
+    const lookUp = Effect.suspend(() =>
+      Effect.flatMap(this.lookUp(changes, guarded), (found) =>
         found === "unchanged"
           ? again(Limits.repeatMillis)
           : Effect.sync(() => this.isClosed ? undefined : found === "stale" ? onStale() : end(found)))
     )
+    if (line === undefined) return fork(lookUp)
+    // A line has no key of its own, but its slot shows whether it has committed.
+    line.claim.whenSettled(() => {
+      if (line.revision === undefined) return fork(lookUp)
+      for (const committed of changes.onCommit) committed(line.revision)
+      if (!this.isClosed) end("committed")
+    })
   }
 
   /** Finds out what has become of a commit. */

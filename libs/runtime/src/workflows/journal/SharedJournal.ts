@@ -1,0 +1,179 @@
+/**
+ * The steps of young runs. Most runs end within seconds, and a key for each of their steps would only be written to be deleted. So the
+ * steps of one commit share a key (`storage/JournalSlots.ts`), in which each run has a _line_. Three rules keep them safe:
+ *
+ * 1. A line names the revision of the start of its run, and _counts_ while the start is unchanged.
+ * 2. A run has either lines that count, or keys of steps. The commit that gives it keys, or that folds it, writes its start again.
+ * 3. The next owner of a shard _recovers_ the lines of earlier owners before it loads a run: it gives them keys in that way.
+ *
+ * A direct start has no message in the inbox. It has a line without entries, and its recovery writes that message.
+ */
+import { Client, type ClientError, Transaction } from "@dkv/client"
+import { Array as Arr, Effect, Option, Stream } from "effect"
+import * as Limits from "../../base/Limits.ts"
+import { stepsOf } from "../../storage/Changes.ts"
+import type { Lock } from "../../storage/Commits.ts"
+import { type Entity, part } from "../../storage/Layout.ts"
+import * as Records from "../../storage/Records.ts"
+import type { Store } from "../../storage/Store.ts"
+import * as EntryRows from "./EntryRows.ts"
+import * as Format from "./Format.ts"
+import type { Journal } from "./Journal.ts"
+
+/**
+ * `lock` is the create revision of the lock that has fenced it. A direct start commits with its line, so that has the id of the start in
+ * the place of its revision.
+ */
+type Stored = readonly [
+  shard: string,
+  lock: number,
+  type: string,
+  id: string,
+  start: number | string,
+  ...entries: ReadonlyArray<Format.Entry>
+]
+
+export interface Line {
+  readonly stored: Stored
+  /** That of its commit. */
+  readonly revision: number
+}
+
+/** All lines at one revision, by the keys of the starts of their runs. */
+export type Lines = ReadonlyMap<string, ReadonlyArray<Line>>
+
+export interface Access {
+  readonly store: Store
+  readonly nextId: () => string
+}
+
+/** What all lines of a run begin with. */
+export const headOf = ({ revision, shard }: Lock, { entityId, entityType }: Entity): string =>
+  JSON.stringify([shard, revision, entityType, entityId]).slice(0, -1)
+
+/** @param entries as JSON */
+export const encode = (head: string, start: number | string, entries: ReadonlyArray<string>): string =>
+  `${[head, JSON.stringify(start), ...entries].join(",")}]`
+
+export const decode = (json: string, revision: number): Line => ({ stored: JSON.parse(json) as Stored, revision })
+
+export const read = (store: Store, revision?: number): Effect.Effect<Lines, ClientError> =>
+  Effect.map(slotsAt(store, revision), (slots) => byRun(store, slots.flatMap(linesIn)))
+
+/** Whether the steps of a loaded run may be in lines. */
+export const mayHaveLines = ({ entries, result, start }: Journal): boolean =>
+  start !== undefined && result === undefined && entries.size === 0
+
+/** Adds the steps in its lines to a loaded run. */
+export const addTo = ({ layout }: Store, journal: Journal, all: Lines): void => {
+  const key = layout.keyed(journal.start!.envelope.address, "run", "")
+  const lines = counting(all.get(key) ?? [], journal.start!, journal.revisions.get(key)!)
+  for (const entry of entriesOf(lines)) journal.entries.set(Format.keyOf(entry), entry)
+}
+
+/**
+ * Recovers the lines whose locks are gone, and deletes the slots that have no others. Any runner may do so at any time, because no
+ * further line can follow those. Returns the revision that it has read.
+ */
+export const recoverOrphans = Effect.fnUntraced(function*(access: Access): Effect.fn.Return<number, ClientError> {
+  const { store, store: { client, layout } } = access
+  const { kvs: some, revision } = yield* client.page({ prefix: layout.sharedJournal, limit: 1, keysOnly: true })
+  if (some.length === 0) return revision
+  const locks = yield* Stream.runCollect(client.stream({ prefix: layout.locks, keysOnly: true, revision }))
+  const held = new Map(locks.map(({ createRevision, key }) => [Client.keyText(key), createRevision]))
+  const isOrphan = ({ stored: [shard, lock] }: Line): boolean => held.get(layout.locks + part(shard)) !== lock
+  const slots = (yield* slotsAt(store, revision)).map((slot) => ({ slot, lines: linesIn(slot) }))
+  yield* recover(access, slots.flatMap(({ lines }) => lines.filter(isOrphan)), true)
+  const removals = slots.filter(({ lines }) => lines.every(isOrphan)).map(({ slot: { key, modRevision } }) =>
+    Transaction.nested({
+      if: [Transaction.modRevision(key, "=", modRevision)],
+      then: { remove: Transaction.remove(key) }
+    })
+  )
+  for (const steps of Arr.chunksOf(removals, Limits.batchMax)) yield* client.transact({ then: stepsOf(steps) })
+  return revision
+})
+
+/**
+ * Gives keys to the steps in these lines, which must be all that their runs have. It needs no fence: if one of them counts, no later
+ * owner has loaded its run. With `isInDoubt`, a further step may have begun.
+ */
+export const recover = Effect.fnUntraced(
+  function*(access: Access, lines: ReadonlyArray<Line>, isInDoubt: boolean): Effect.fn.Return<void, ClientError> {
+    const { client } = access.store
+    for (const runs of Arr.chunksOf(byRun(access.store, lines), Limits.batchMax)) {
+      const { kvs } = yield* client.getMany(runs.map(([key]) => key))
+      const steps = runs.flatMap(([, lines], at) =>
+        Option.toArray(kvs[at]!).flatMap((start) => recoveryOf(access, start, lines, isInDoubt) ?? [])
+      )
+      yield* Effect.forEach(
+        Arr.chunksOf(steps, runsPerCommit),
+        (some) => client.transact({ then: stepsOf(some) }),
+        { concurrency: Limits.readsMax, discard: true }
+      )
+    }
+  }
+)
+
+/** So many of the largest runs fit into a commit. */
+const runsPerCommit = 8
+
+const recoveryOf = (
+  { nextId, store: { layout } }: Access,
+  stored: Client.KeyValue,
+  given: ReadonlyArray<Line>,
+  isInDoubt: boolean
+): Transaction.Step<unknown> | undefined => {
+  const start = Records.decode<Format.Row>(stored)
+  const lines = counting(given, start, stored.modRevision)
+  if (lines.length === 0) return undefined
+  const { address, requestId } = start.envelope
+  const prefix = layout.requests(address)
+  const pending = layout.pending(start.envelope)
+  const message: Format.Row = { ...start, isInDoubt: isInDoubt || undefined }
+  return Transaction.nested({
+    if: [
+      Transaction.modRevision(stored.key, "=", stored.modRevision),
+      // An older runner knows no lines, and may have gone on without them.
+      Transaction.isMissing(layout.replies(requestId)),
+      ...EntryRows.tags.map((tag) =>
+        Transaction.every({ prefix: layout.requests(address, tag) }, Transaction.isMissing(prefix))
+      )
+    ],
+    then: stepsOf<unknown>([
+      Transaction.put(stored.key, stored.value),
+      Transaction.nested({
+        if: [Transaction.isMissing(pending)],
+        then: { put: Transaction.put(pending, Records.encode(message)) }
+      }),
+      ...entriesOf(lines).map((entry) =>
+        Transaction.put(
+          EntryRows.keyOf(prefix, entry),
+          EntryRows.encode(EntryRows.rowOf(nextId(), address, entry), entry)
+        )
+      )
+    ])
+  })
+}
+
+/** @param written the mod revision of the start */
+const counting = (lines: ReadonlyArray<Line>, { envelope }: Format.Row, written: number): Array<Line> =>
+  lines.filter(({ revision, stored: [, , , , start] }) =>
+    start === written || (start === envelope.requestId && revision === written)
+  )
+
+/** The newest entry of each step. */
+const entriesOf = (lines: ReadonlyArray<Line>): Array<Format.Entry> => {
+  const inOrder = lines.toSorted((one, other) => one.revision - other.revision)
+  const all = inOrder.flatMap(({ stored: [, , , , , ...entries] }) => entries)
+  return [...new Map(all.map((entry) => [Format.keyOf(entry), entry])).values()]
+}
+
+const slotsAt = ({ client, layout }: Store, revision: number | undefined) =>
+  Stream.runCollect(client.stream({ prefix: layout.sharedJournal, revision, timeout: Limits.scanMillis }))
+
+const linesIn = (slot: Client.KeyValue): Array<Line> =>
+  Records.decode<ReadonlyArray<Stored>>(slot).map((stored) => ({ stored, revision: slot.modRevision }))
+
+const byRun = ({ layout }: Store, lines: ReadonlyArray<Line>): Lines =>
+  Map.groupBy(lines, ({ stored: [, , entityType, entityId] }) => layout.keyed({ entityType, entityId }, "run", ""))
