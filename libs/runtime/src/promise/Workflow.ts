@@ -136,7 +136,7 @@ const drive = (
     )
   }
   const begun = <A>(title: string, promise: Promise<A>): Promise<A> => {
-    if (caller() === first) first.contract?.onBegin(title, CallSites.capture(begun, 3), promise as OperationPromise<A>)
+    if (caller() === first) first.contract?.onBegin(title, begun, promise as OperationPromise<A>)
     return promise
   }
   const run: WorkflowRun<unknown> = {

@@ -2,7 +2,7 @@
  * Checks the contract of an async body (`docs/guides/workflows/workflows.md`), and names the line that breaks it. It reports only
  * facts.
  */
-import type { Context } from "effect"
+import { Context } from "effect"
 import * as MistakeWarnings from "../../base/MistakeWarnings.ts"
 import * as CallSites from "../../base/CallSites.ts"
 
@@ -11,6 +11,13 @@ const depth = 40
 
 /** One request starts dozens of resources. */
 const looksMax = 64
+
+/**
+ * A stack costs more than the rest of a step. So only so many operations of a workflow note their lines, and as many again after
+ * each mistake that had none. `placesLeft` has the rest, by the names of the workflows.
+ */
+const placesMax = 1000
+const placesLeft = new Map<string, number>()
 
 /** A step, a sleep or a wait that no code has used yet. */
 interface Begun {
@@ -25,7 +32,7 @@ export class ContractChecks {
   private readonly owner: { readonly name: string; readonly id: string }
   private readonly context: () => Context.Context<never>
   private readonly begun: Array<Begun> = []
-  private readonly places = new WeakMap<object, CallSites.Place>()
+  private places: WeakMap<object, CallSites.Place> | undefined
   private looks = 0
   private hasNamedWork = false
 
@@ -64,11 +71,15 @@ export class ContractChecks {
     )
   }
 
-  onBegin(title: string, place: CallSites.Place, promise: Begun["promise"]): void {
-    const { begun } = this
+  /** The program has called a method of its run, and that has called `callee`. */
+  onBegin(title: string, callee: Function, promise: Begun["promise"]): void {
+    const { begun, owner: { name } } = this
     while (begun.at(-1)?.promise.isHandled === true) begun.pop()
     begun.push({ title, promise })
-    this.places.set(promise, place)
+    const left = placesLeft.get(name) ?? placesMax
+    if (left > 0) placesLeft.set(name, left - 1)
+    else if (Context.get(this.context(), MistakeWarnings.Listener) === undefined) return
+    ;(this.places ??= new WeakMap()).set(promise, CallSites.capture(callee, 3))
   }
 
   /** The body returns or continues. */
@@ -95,7 +106,9 @@ export class ContractChecks {
   }
 
   private lineOf(promise: object): string | undefined {
-    return CallSites.lineOf(this.places.get(promise) ?? {})
+    const place = this.places?.get(promise)
+    if (place === undefined) placesLeft.delete(this.owner.name)
+    return CallSites.lineOf(place ?? {})
   }
 
   /** The line of the program, unless dkv or one of the `harmless` files has made the call for it. */

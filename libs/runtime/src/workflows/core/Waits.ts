@@ -80,11 +80,13 @@ export const wouldTake = (state: State, step: Step): boolean =>
  * for one name that of their numbers.
  */
 export const inOrder = (state: State, steps: Iterable<Step>): Array<Step> => {
+  const all = [...steps]
+  if (all.length < 2) return all
   const timeOf = (step: Step): number =>
     step.request.wait === undefined
       ? Number.MAX_SAFE_INTEGER
       : Math.min(sentAtOf(state, step) ?? Infinity, step.entry.dueAt ?? Number.MAX_SAFE_INTEGER)
-  const all = [...steps].sort((one, other) => timeOf(one) - timeOf(other))
+  all.sort((one, other) => timeOf(one) - timeOf(other))
   if (state.journal.unread.size === 0) return all
   const takes = (step: Step): boolean => unreadOf(state, step)?.sentAt === timeOf(step)
   const takers = all.filter(takes).sort((one, other) =>
