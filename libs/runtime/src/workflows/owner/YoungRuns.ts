@@ -24,6 +24,8 @@ export class YoungRuns implements Keeper {
   private readonly recovering = Semaphore.makeUnsafe(1)
   /** The lines of all locks that were gone at this revision are recovered. */
   private recovered = 0
+  private isHelpPlanned = false
+  /** Whether all runners know the shared journal. Undefined after a change. */
   private isKnown: boolean | undefined
 
   constructor(sender: Sender, slots: JournalSlots, fork: YoungRuns["fork"]) {
@@ -33,6 +35,7 @@ export class YoungRuns implements Keeper {
     sender.owners.listen(() => {
       this.isKnown = undefined
       if (this.all.size > 0 && !sender.owners.allKnowLayout(4)) this.expireAll(() => true)
+      if (this.recovered > 0 && sender.owners.hasRunnerBelow(4)) this.helpOlderRunner()
     })
   }
 
@@ -95,11 +98,8 @@ export class YoungRuns implements Keeper {
 
   /** Returns when the lines of the earlier owners of a shard are recovered. One recovery serves all locks that were taken before it. */
   takeOver({ revision }: Lock): Effect.Effect<void> {
-    const recovery = persistently("recover the steps of workflows")(SharedJournal.recoverOrphans(this.sender))
     return this.recovering.withPermit(
-      Effect.suspend(() =>
-        this.recovered >= revision ? Effect.void : Effect.map(recovery, (read) => void (this.recovered = read))
-      )
+      Effect.suspend(() => this.recovered >= revision ? Effect.void : this.recoverOrphans())
     )
   }
 
@@ -115,6 +115,21 @@ export class YoungRuns implements Keeper {
     // If that fails, the next owner of a shard deletes them.
     const removeFree = Effect.ignore(Effect.timeout(this.slots.removeFree(), Limits.tickMillis))
     return Effect.andThen(Effect.addFinalizer(() => removeFree), Effect.asVoid(Effect.forkScoped(Effect.forever(tick))))
+  }
+
+  /** It may get the shards of a runner that has crashed, and recovers no lines itself. */
+  private helpOlderRunner(): void {
+    if (this.isHelpPlanned) return
+    this.isHelpPlanned = true
+    this.fork(this.recovering.withPermit(Effect.suspend(() => {
+      this.isHelpPlanned = false
+      return this.recoverOrphans()
+    })))
+  }
+
+  private recoverOrphans(): Effect.Effect<void> {
+    const recovery = persistently("recover the steps of workflows")(SharedJournal.recoverOrphans(this.sender))
+    return Effect.map(recovery, (revision) => void (this.recovered = revision))
   }
 
   private expireAll(isMeant: (run: YoungRun) => boolean): void {
