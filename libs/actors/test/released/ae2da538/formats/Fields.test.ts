@@ -44,6 +44,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Round.payload",
   "Format.Round.steps",
   "Format.Round.stoppedAt",
+  "Format.Row.isInDoubt",
   "Format.Row.replacedAt",
   "Format.Row.round",
   "Message.Message.fingerprint",
@@ -54,6 +55,7 @@ const addedLater: ReadonlyArray<string> = [
   "Spans.Trace.traceState",
   "State.Stored.at",
   "dkv/AfterAllSteps",
+  "dkv/DirectStart",
   "dkv/Start/"
 ]
 

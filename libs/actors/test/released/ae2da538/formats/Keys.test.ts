@@ -40,6 +40,7 @@ const keys: {
   discarded: ["discarded/"],
   disks: ["disks"],
   retentions: ["retention/"],
+  sharedJournal: ["journal/"],
   shard: ["shard/default:7/", "default:7"],
   inbox: ["shard/default:7/inbox/", "default:7"],
   mailbox: [`shard/default:7/inbox/${both}/`, address],
