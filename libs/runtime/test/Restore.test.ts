@@ -8,7 +8,7 @@ import { Effect, Fiber, FileSystem, Layer, Option, Schema, Stream } from "effect
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
 import { createHash } from "node:crypto"
-import { Actor, DurableStream } from "../src/index.ts"
+import { Actor, DurableStream, Workflows } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 
@@ -36,6 +36,8 @@ const Order = Workflow.make("Order", {
 
 const orders = Order.toLayer(({ id }) => Effect.as(DurableClock.sleep({ name: "pack", duration: "90 seconds" }), id))
 
+const Quick = Workflow.make("Quick", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
+
 /** A file system that has only these bytes, for any path. */
 const fileOf = (bytes: Uint8Array) => {
   let at = 0
@@ -47,14 +49,18 @@ const isFilled = ({ length }: Uint8Array): boolean => length > 0
 
 const open = Effect.gen(function*() {
   const cluster = yield* Runners.make
+  const steps: Array<string> = []
+  const step = (name: string, millis: number) =>
+    Workflows.step(name, Effect.delay(Effect.sync(() => void steps.push(name)), millis))
+  const quick = Quick.toLayer(() => Effect.andThen(step("a", 100), step("b", 300)))
   // The lease outlasts the restore.
-  const runner = yield* cluster.process(Layer.merge(accounts, orders), { leaseTtl: "1 minute" })
+  const runner = yield* cluster.process(Layer.mergeAll(accounts, orders, quick), { leaseTtl: "1 minute" })
   let member = cluster.members[0]!
   const backup = Effect.gen(function*() {
     return Buffer.concat(yield* Stream.runCollect((yield* member.ready).client.backup))
   })
-  const restore = Effect.fnUntraced(function*(bytes: Uint8Array) {
-    yield* member.stop
+  const restore = Effect.fnUntraced(function*(bytes: Uint8Array, downMillis = 0) {
+    yield* Effect.andThen(member.stop, Effect.sleep(downMillis))
     const disk = makeDisk()
     const options = { name: "a", peerAddress: "a:2380", clientAddress: "a", initialCluster: listOf(["a"]) }
     yield* Restore.run(
@@ -76,7 +82,8 @@ const open = Effect.gen(function*() {
     note,
     read,
     restore,
-    runner
+    runner,
+    steps
   }
 })
 
@@ -178,3 +185,20 @@ test(
   }),
   300_000
 )
+
+for (const discard of [true, false]) {
+  test(
+    `a young run in a backup keeps its steps, although its runner has freed its slot (discard: ${discard})`,
+    Effect.fnUntraced(function*() {
+      const { backup, restore, runner, steps } = yield* open
+      yield* Effect.all([Effect.sleep(2000), runner.run(Quick.execute({ id: "first" })), Effect.sleep(100)])
+      steps.length = 0
+      yield* Effect.forkChild(runner.run(Quick.execute({ id: "one" }, { discard })))
+      const saved = yield* Effect.delay(backup, 250)
+      yield* Effect.delay(restore(saved, 10_000), 500)
+      yield* runner.run(Runners.until(Workflows.show(Quick, "one"), ({ status }) => status === "completed"))
+      assert.deepStrictEqual(steps, ["a", "b", "b"])
+    }),
+    300_000
+  )
+}

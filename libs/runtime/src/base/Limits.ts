@@ -146,9 +146,6 @@ export const youngBytesMax: number = 64 * 1024
 export const journalSlotsMax = 1024
 export const journalSlotBytesMax: number = 4 * 1024 * 1024
 
-/** A caller waits so long until the owner of a run confirms a direct start. Then it looks into the store. */
-export const directStartMillis = 5000
-
 /** A run with more keys is removed in several commits. */
 export const removedKeysMax = 500
 

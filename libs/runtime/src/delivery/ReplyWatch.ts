@@ -17,8 +17,8 @@ export interface Subscription {
   readonly nextOrGap: Effect.Effect<Records.Replies | undefined>
   /** Looks for replies from before the subscription. */
   readonly read: Effect.Effect<void, ClientError>
-  /** Whether a reply was written since the subscription, even if it has been removed. It waits until the watch has caught up. */
-  readonly hasAny: Effect.Effect<boolean, ClientError>
+  /** Waits until the watch has caught up. Returns whether `nextOrGap` has an answer, even if the reply has been removed. */
+  readonly hasNews: Effect.Effect<boolean, ClientError>
   /** Shows the owner at this address that the caller of a stream is alive, until it is interrupted. */
   readonly heartbeats: (address: Address) => Effect.Effect<never>
 }
@@ -44,8 +44,8 @@ class Waiter {
     this.changed.raise()
   }
 
-  get hasReplies(): boolean {
-    return this.replies !== undefined
+  get hasNews(): boolean {
+    return this.replies !== undefined || this.hasGap
   }
 
   onGap(): void {
@@ -118,12 +118,15 @@ export const make = Effect.fnUntraced(
               const waiting = waiters.get(Client.keyText(change.key)) ?? []
               if (change._tag === "Put") { for (const waiter of [...waiting]) waiter.offer(change, revision) }
             }
-            waiters.advance(revision)
-            if (!isFirst) return Effect.void
+            const advance = Effect.sync(() => waiters.advance(revision))
+            if (!isFirst) return advance
             isFirst = false
-            if (waiters.size === 0) return Deferred.succeed(begun, undefined)
+            if (waiters.size === 0) return Effect.andThen(advance, Deferred.succeed(begun, undefined))
             const all = [...waiters.values()].flatMap((some) => [...some])
-            return Effect.map(read([...waiters]), () => all.forEach((waiter) => waiter.onGap()))
+            return Effect.andThen(
+              Effect.map(read([...waiters]), () => all.forEach((waiter) => waiter.onGap())),
+              advance
+            )
           }
         )
       })
@@ -159,14 +162,14 @@ export const make = Effect.fnUntraced(
       )
       const heartbeats = (address: Address) =>
         Effect.provideContext(AbandonedStreams.heartbeats(store, { address, requestId }), context)
-      const hasAny = Effect.suspend(() =>
+      const hasNews = Effect.suspend(() =>
         Effect.map(
           Effect.flatMap(client.requestProgress(), (revision) => waiters.until(revision)),
-          () => waiter.hasReplies
+          () => waiter.hasNews
         )
       )
       const readOwn = Effect.suspend(() => read([[key, [waiter]]]))
-      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: readOwn, hasAny, heartbeats }
+      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: readOwn, hasNews, heartbeats }
     })
   }
 )

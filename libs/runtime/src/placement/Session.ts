@@ -31,6 +31,8 @@ export interface Session {
   readonly certainLease: () => number | undefined
   /** The revision of the store when the last tenure began. */
   readonly revision: () => number
+  /** A condition that holds while the last tenure lasts. A restore of a backup ends that too. */
+  readonly fence: () => Transaction.Condition
   /** Why the lease could not be renewed, until a renewal succeeds. */
   readonly trouble: () => string | undefined
   /** Ends this lease for this reason, if it is the one of the session. */
@@ -63,6 +65,7 @@ export const make = Effect.fnUntraced(function*(
   )
   let next = Deferred.makeUnsafe<Tenure>()
   let revision = 0
+  let fence: Transaction.Condition
   let kept: Renewal.Kept | undefined
   let current: { readonly lease: number; readonly ended: Deferred.Deferred<string> } | undefined
 
@@ -99,6 +102,7 @@ export const make = Effect.fnUntraced(function*(
       const { machine, claimedAt } = yield* claimMachine(store, granted.id)
       if (revision > 0) yield* Effect.logInfo("this process has a lease again")
       revision = claimedAt
+      fence = Transaction.lease(store.layout.machines + machine, "=", granted.id)
       yield* generator.setMachineId(MachineId.make(machine))
       const scope = yield* Effect.scope
       yield* Effect.addFinalizer(() => Effect.sync(() => next = Deferred.makeUnsafe()))
@@ -124,6 +128,7 @@ export const make = Effect.fnUntraced(function*(
     tenure: Effect.suspend(() => Deferred.await(next)),
     certainLease: () => certain.isOpen() ? current?.lease : undefined,
     revision: () => revision,
+    fence: () => fence,
     trouble: () => kept?.lastFailure,
     end: (lease, why) =>
       Effect.suspend(() =>

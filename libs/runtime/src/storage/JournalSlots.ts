@@ -12,6 +12,7 @@ import type { Store } from "./Store.ts"
 /** What one run adds to a commit. Mutable. */
 export interface Line {
   readonly json: string
+  readonly bytes: number
   readonly claim: Claim
   /** That of its commit, once that is known. */
   revision?: number
@@ -24,32 +25,38 @@ export class Claim {
   /** No further line goes into a commit. */
   isWithdrawn = false
   isReleased = false
-  /** Whether one of them is in a commit whose outcome is not known yet. */
-  isInDoubt = false
-  private onSettled: (() => void) | undefined
+  /** Defined while one of them is in a commit whose outcome is not known yet. */
+  private waiting: Array<() => void> | undefined
 
-  /** Calls `next` when `stored` has all lines that will ever commit. It replaces an earlier callback. */
+  /** Calls `next` when the outcome of each line is known. */
   whenSettled(next: () => void): void {
-    if (this.isInDoubt) this.onSettled = next
-    else next()
+    if (this.waiting === undefined) next()
+    else this.waiting.push(next)
   }
 
-  settle(): void {
-    const { onSettled } = this
-    this.isInDoubt = false
-    this.onSettled = undefined
-    onSettled?.()
+  onSent(): void {
+    this.waiting = []
+  }
+
+  onSettled(): void {
+    const { waiting = [] } = this
+    this.waiting = undefined
+    for (const next of waiting) next()
   }
 }
 
 interface Slot {
   readonly key: string
+  /** The tenure that it belongs to. After a restore of a backup, it may have lines again that are needed. */
+  readonly fence: Transaction.Condition
   revision: number
   bytes: number
   /** Its lines that are needed, and one more until the outcome of its commit is known. */
   users: number
   /** Whether it was written since the last `removeIdle`. */
   isRecent: boolean
+  /** Another process has changed it, so it is not used again. */
+  isLost: boolean
 }
 
 /** One write of a slot. */
@@ -59,19 +66,23 @@ export interface SlotWrite {
   readonly end: (isKnown: boolean) => void
 }
 
+export interface Surroundings {
+  readonly store: Store
+  readonly nextId: () => string
+  /** See `Session.fence`. */
+  readonly fence: () => Transaction.Condition
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
 export class JournalSlots {
-  private readonly store: Store
-  private readonly nextId: () => string
-  private readonly fork: (effect: Effect.Effect<void>) => void
+  private readonly around: Surroundings
   private free: Array<Slot> = []
   /** The slots in use, and their bytes. */
   private used = 0
   private bytes = 0
 
-  constructor(store: Store, nextId: () => string, fork: JournalSlots["fork"]) {
-    this.store = store
-    this.nextId = nextId
-    this.fork = fork
+  constructor(around: Surroundings) {
+    this.around = around
   }
 
   get isEmpty(): boolean {
@@ -84,14 +95,13 @@ export class JournalSlots {
   }
 
   write(changes: Changes, lines: ReadonlyArray<Line>): SlotWrite {
-    const slot = this.free.pop() ??
-      { key: this.store.layout.sharedJournal + this.nextId(), revision: 0, bytes: 0, users: 0, isRecent: true }
+    const slot = this.take()
     const value = Buffer.from(`[${lines.map(({ json }) => json).join(",")}]`)
     this.used++
     this.bytes += slot.bytes = value.length
     slot.users = 1
     slot.isRecent = true
-    for (const { claim } of lines) claim.isInDoubt = true
+    for (const { claim } of lines) claim.onSent()
     const onCommit = (revision: number): void => {
       slot.revision = revision
       for (const line of lines) {
@@ -103,7 +113,7 @@ export class JournalSlots {
       }
     }
     const settle = (): void => {
-      for (const { claim } of lines) claim.settle()
+      for (const { claim } of lines) claim.onSettled()
       this.leave(slot)
     }
     // The commit makes this condition false, so it can be repeated.
@@ -112,7 +122,7 @@ export class JournalSlots {
     changes.onCommit.unshift(onCommit)
     return {
       key: slot.key,
-      end: (isKnown) => isKnown ? settle() : this.fork(Effect.map(this.seal(slot, value, onCommit), settle))
+      end: (isKnown) => isKnown ? settle() : this.around.fork(Effect.map(this.seal(slot, value, onCommit), settle))
     }
   }
 
@@ -127,7 +137,7 @@ export class JournalSlots {
     const idle = this.free.filter(({ isRecent }) => !isRecent)
     this.free = this.free.filter(({ isRecent }) => isRecent)
     for (const slot of this.free) slot.isRecent = false
-    if (idle.length > 0) this.fork(persistently("delete keys of the shared journal")(this.remove(idle)))
+    if (idle.length > 0) this.around.fork(persistently("delete keys of the shared journal")(this.remove(idle)))
   }
 
   /** For a runner that stops. */
@@ -135,10 +145,29 @@ export class JournalSlots {
     return Effect.suspend(() => this.remove(this.free.splice(0)))
   }
 
+  /** The slots of an earlier tenure are left to the next owners of its shards. */
+  private take(): Slot {
+    const { nextId, store: { layout } } = this.around
+    const fence = this.around.fence()
+    for (let slot = this.free.pop(); slot !== undefined; slot = this.free.pop()) if (slot.fence === fence) return slot
+    return {
+      key: layout.sharedJournal + nextId(),
+      fence,
+      revision: 0,
+      bytes: 0,
+      users: 0,
+      isRecent: true,
+      isLost: false
+    }
+  }
+
   private remove(slots: ReadonlyArray<Slot>): Effect.Effect<void, ClientError> {
+    const steps = slots.map(({ fence, key }) =>
+      Transaction.nested({ if: [fence], then: { remove: Transaction.remove(key) } })
+    )
     return Effect.forEach(
-      Arr.chunksOf(slots, Limits.batchMax),
-      (some) => this.store.client.transact({ then: stepsOf(some.map(({ key }) => Transaction.remove(key))) }),
+      Arr.chunksOf(steps, Limits.batchMax),
+      (some) => this.around.store.client.transact({ then: stepsOf(some) }),
       { discard: true }
     )
   }
@@ -147,20 +176,26 @@ export class JournalSlots {
     if (--slot.users > 0) return
     this.used--
     this.bytes -= slot.bytes
-    this.free.push(slot)
+    if (!slot.isLost) this.free.push(slot)
   }
 
   /** Finds out whether a commit has written a slot. If it has not, this write makes sure that it never will. */
   private seal(slot: Slot, value: Uint8Array, onCommit: (revision: number) => void): Effect.Effect<void> {
-    const sealed = this.store.client.transact({
-      if: [Transaction.modRevision(slot.key, "=", slot.revision)],
-      then: { put: Transaction.put(slot.key, "[]") },
+    const sealed = this.around.store.client.transact({
+      if: [slot.fence, Transaction.modRevision(slot.key, "=", slot.revision)],
+      then: { put: Transaction.put(slot.key, empty) },
       else: { found: Transaction.get(slot.key) }
     })
     return Effect.map(persistently("read the shared journal")(sealed), (outcome) => {
-      const found = outcome.succeeded ? undefined : Option.getOrUndefined(outcome.results.found)
-      slot.revision = outcome.succeeded ? outcome.revision : found?.modRevision ?? 0
-      if (found !== undefined && Buffer.compare(found.value, value) === 0) onCommit(found.modRevision)
+      if (outcome.succeeded) return void (slot.revision = outcome.revision)
+      const found = Option.getOrUndefined(outcome.results.found)
+      const has = (bytes: Uint8Array): boolean => found !== undefined && Buffer.compare(found.value, bytes) === 0
+      if (has(value)) onCommit(found!.modRevision)
+      // The answer to an earlier seal may have been lost.
+      else if (has(empty)) slot.revision = found!.modRevision
+      else slot.isLost = true
     })
   }
 }
+
+const empty = Buffer.from("[]")

@@ -270,7 +270,7 @@ const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, re
     const found = yield* parts.duplicates.lookUp(RunRequests.find(parts.store, start.envelope.address))
     if (found !== undefined) return found.start.envelope.requestId === start.envelope.requestId ? undefined : found
     // With a short retention, the run may have finished and gone.
-    if (reply === "unknown" && (yield* replies!.hasAny)) return undefined
+    if (reply === "unknown" && (yield* replies!.hasNews)) return undefined
   }
   while (!hasSpace || !(yield* RunRequests.start(parts, start))) {
     const found = yield* RunRequests.find(parts.store, start.envelope.address)

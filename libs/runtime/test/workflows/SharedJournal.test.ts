@@ -3,11 +3,12 @@ import { Client, ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Array as Arr, Effect, Fiber, Latch, Layer, Schema, Stream } from "effect"
 import { Socket } from "effect/socket"
+import { Workflow } from "effect/workflow"
 import * as Limits from "../../src/base/Limits.ts"
 import { Actors, Workflows } from "../../src/index.ts"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
-import { Flow, inOrder, note, type open, program, test } from "./Flows.ts"
+import { act, Flow, inOrder, note, type open, program, test } from "./Flows.ts"
 
 type Flows = Effect.Success<typeof open>
 
@@ -205,7 +206,7 @@ test("an execute whose answer is lost runs once, although its run is removed at 
   yield* Effect.andThen(connect(flows, latch), latch.open)
   isMute = true
   const written = yield* puts(flows)
-  assert.isAtLeast(yield* millisOf(flows.outcome()), Limits.directStartMillis - Limits.tickMillis)
+  assert.isAtLeast(yield* millisOf(flows.outcome()), Limits.pingMillis - Limits.tickMillis)
   yield* Effect.sleep(5000)
   assert.deepStrictEqual(flows.seen, ["a", "b", "c"])
   assert.isEmpty(written.filter((key) => key.includes("/inbox/")))
@@ -225,7 +226,65 @@ test(
     const millis = yield* millisOf(
       Effect.forEach(Arr.range(1, 10), (id) => caller.run(Flow.execute({ id: String(id) })))
     )
-    assert.isBelow(millis, Limits.directStartMillis)
+    assert.isBelow(millis, Limits.handshakeMillis)
     assert.strictEqual(tries, 1)
   }
 )
+
+test("an execute runs once if its direct start commits late, and its run is removed at once", function*(flows) {
+  const latch = Latch.makeUnsafe()
+  let delayMillis = 0
+  const around: Runners.Faulty["around"] = (commit) =>
+    Effect.suspend(() => {
+      const millis = delayMillis
+      delayMillis = 0
+      return millis === 0 ? commit : Effect.delay(commit, millis)
+    })
+  yield* flows.deploy(threeSteps(latch), { retention: { workflows: 0 } }, { around })
+  yield* Effect.all([connect(flows, latch), latch.open, Effect.sleep(8000)])
+  delayMillis = 12_000
+  yield* Effect.andThen(flows.outcome(), Effect.sleep(15_000))
+  assert.deepStrictEqual(flows.seen, ["a", "b", "c"])
+})
+
+/** Each character has three bytes. */
+const wide = (bytes: number): string => "語".repeat(Math.floor(bytes / 3))
+
+const text = (value: Effect.Effect<string>) => Workflows.step("text", value, { success: Schema.String })
+
+for (const bytes of [Limits.youngBytesMax - 1000, 2.9 * Limits.youngBytesMax]) {
+  test(`many results of ${Math.round(bytes)} bytes commit at once`, function*(flows) {
+    const latch = Latch.makeUnsafe()
+    yield* flows.add(program(Effect.as(text(Effect.as(latch.await, wide(bytes))), "ok")))
+    yield* Effect.andThen(Effect.sleep(2000), Effect.forkChild(Effect.delay(latch.open, 500)))
+    yield* Effect.forEach(Arr.range(1, 40), (id) => flows.outcome(String(id)), { concurrency: "unbounded" })
+    assert.isEmpty(flows.logged("could not"))
+  })
+
+  test(`runs with a payload and a result of ${Math.round(bytes)} bytes are recovered`, function*(flows) {
+    const latch = Latch.makeUnsafe()
+    const Large = Workflow.make("Large", {
+      payload: { id: Schema.String, text: Schema.String },
+      idempotencyKey: ({ id }) => id
+    })
+    const body = Effect.asVoid(Effect.andThen(text(Effect.succeed(wide(bytes))), plain("end", latch.await)))
+    const layer = Layer.merge(threeSteps(latch), Large.toLayer(() => body))
+    const { setCut } = yield* Effect.tap(flows.add(layer), connect(flows, latch))
+    const execute = (id: number) => flows.run(Large.execute({ id: String(id), text: wide(bytes - 2000) }))
+    const all = yield* Effect.forkChild(Effect.forEach(Arr.range(1, 12), execute, { concurrency: "unbounded" }))
+    yield* Effect.andThen(untilSeen(flows, 12), Effect.acquireRelease(setCut(true), () => setCut(false)))
+    yield* Effect.all([flows.add(layer), untilSeen(flows, 24), latch.open, Fiber.join(all)])
+    assert.isEmpty(flows.logged("could not recover"))
+  })
+}
+
+test("a kill ends a long first step, also after its shard has left and come back", function*(flows) {
+  const layer = program(act("long", 40_000))
+  const ids = Arr.range(1, 6).map(String)
+  yield* Effect.all([flows.add(layer), Effect.forEach(ids, (id) => flows.start(id)), Effect.sleep(100)])
+  const second = yield* Effect.tap(flows.add(layer), Effect.sleep(5000))
+  assert.isNotEmpty((yield* flows.keys("request/")).filter((key) => key.endsWith("/lock/=")))
+  yield* Effect.andThen(second.stop, Effect.sleep(3000))
+  yield* Effect.forEach(ids, (id) => Effect.andThen(flows.repair({ action: "kill" }, id), flows.reaches("failed", id)))
+  assert.isEmpty(flows.seen)
+})

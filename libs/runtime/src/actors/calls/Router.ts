@@ -28,9 +28,9 @@ export interface Router {
   readonly call: (request: Request) => Effect.Effect<Answer | Lost>
   /**
    * Sends a small message once, and only on a connection that is open already. After `wait`, it has had no effect. It has no receipt,
-   * so it is lost at a timeout, and when its connection ends.
+   * so it is lost if its connection ends. Its commit has the fence of that connection, and cannot arrive after the answer.
    */
-  readonly offer: (address: Address, message: Message, timeoutMillis: number) => Effect.Effect<Answer | Lost>
+  readonly offer: (address: Address, message: Message) => Effect.Effect<Answer | Lost>
 }
 
 /** One call that has no result yet, with the state of its retries. */
@@ -166,10 +166,7 @@ export const make = Effect.fnUntraced(function*(
     for (const call of [...calls]) {
       if (call.isDone) continue
       if (call.deadline <= time) {
-        finish(
-          call,
-          call.isOffer ? unconfirmed : { wait: call.channel?.trouble ?? call.trouble ?? "no runner has answered" }
-        )
+        finish(call, { wait: call.channel?.trouble ?? call.trouble ?? "no runner has answered" })
       } else if (call.dueAt <= time) dispatch(call)
       if (!call.isDone) earliest = Math.min(earliest, call.deadline, call.dueAt)
     }
@@ -198,7 +195,7 @@ export const make = Effect.fnUntraced(function*(
       const { address: { entityId, entityType, shardId }, deadline, message, trace = null } = request
       const body = JSON.stringify([entityType, entityId, shardId.group, shardId.id, message, trace] satisfies Body)
       if (isClosed) return resume(Effect.succeed(stopped))
-      if (isOffer && body.length > Limits.youngBytesMax) return resume(Effect.succeed(notSent))
+      if (isOffer && Buffer.byteLength(body) > Limits.youngBytesMax) return resume(Effect.succeed(notSent))
       if (body.length > Limits.callBytesMax) {
         return resume(
           Effect.die(
@@ -230,13 +227,13 @@ export const make = Effect.fnUntraced(function*(
       return Effect.sync(() => drop(call))
     })
 
-  const offer: Router["offer"] = (address, message, timeoutMillis) =>
+  const offer: Router["offer"] = (address, message) =>
     Effect.suspend(() => {
       const owner = owners.of(shardOf(address))
       if (owner === undefined || isClosed) return Effect.succeed(notSent)
       const channel = channels.get(owner.lease)
       if (channel?.isAnswering === true) {
-        return send({ address, message, trace: undefined, deadline: now() + timeoutMillis }, true)
+        return send({ address, message, trace: undefined, deadline: Infinity }, true)
       }
       // A process that only starts workflows need not be able to reach the runners.
       if (channel === undefined && now() >= (triedAt.get(owner.lease) ?? -Infinity) + Limits.connectionIdleMillis) {

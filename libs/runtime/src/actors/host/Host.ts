@@ -95,7 +95,7 @@ export const make = Effect.fnUntraced(function*(
   }
   const onProgress = (): void => void (isHeldBack && onCapacity())
   const scheduler = HandlerScheduler.make(yield* Scheduler.Scheduler, now, onProgress)
-  const journalSlots = new JournalSlots(sender.store, sender.nextId, fork)
+  const journalSlots = new JournalSlots({ ...sender, fence: session.fence, fork })
   const youngRuns = new YoungRuns(sender, journalSlots, fork)
   yield* youngRuns.start()
   const groupCommit = yield* GroupCommit.make(sender.store, commits, fences, journalSlots, {
@@ -273,7 +273,6 @@ export const make = Effect.fnUntraced(function*(
     groupCommit,
     inbox,
     layout: sender.store.layout,
-    now,
     onCapacity,
     runs,
     youngRuns

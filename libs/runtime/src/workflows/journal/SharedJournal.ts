@@ -33,14 +33,15 @@ type Stored = readonly [
   ...entries: ReadonlyArray<Format.Entry>
 ]
 
-export interface Line {
+/** A line in the store. */
+export interface Committed {
   readonly stored: Stored
   /** That of its commit. */
   readonly revision: number
 }
 
 /** All lines at one revision, by the keys of the starts of their runs. */
-export type Lines = ReadonlyMap<string, ReadonlyArray<Line>>
+export type Lines = ReadonlyMap<string, ReadonlyArray<Committed>>
 
 export interface Access {
   readonly store: Store
@@ -55,7 +56,7 @@ export const headOf = ({ revision, shard }: Lock, { entityId, entityType }: Enti
 export const encode = (head: string, start: number | string, entries: ReadonlyArray<string>): string =>
   `${[head, JSON.stringify(start), ...entries].join(",")}]`
 
-export const decode = (json: string, revision: number): Line => ({ stored: JSON.parse(json) as Stored, revision })
+export const decode = (json: string, revision: number): Committed => ({ stored: JSON.parse(json) as Stored, revision })
 
 export const read = (store: Store, revision?: number): Effect.Effect<Lines, ClientError> =>
   Effect.map(slotsAt(store, revision), (slots) => byRun(store, slots.flatMap(linesIn)))
@@ -73,17 +74,17 @@ export const addTo = ({ layout }: Store, journal: Journal, all: Lines): void => 
 
 /**
  * Recovers the lines whose locks are gone, and deletes the slots that have no others. Any runner may do so at any time, because no
- * further line can follow those. Returns the revision that it has read.
+ * further line can follow those.
  */
-export const recoverOrphans = Effect.fnUntraced(function*(access: Access): Effect.fn.Return<number, ClientError> {
+export const recoverOrphans = Effect.fnUntraced(function*(access: Access): Effect.fn.Return<void, ClientError> {
   const { store, store: { client, layout } } = access
   const { kvs: some, revision } = yield* client.page({ prefix: layout.sharedJournal, limit: 1, keysOnly: true })
-  if (some.length === 0) return revision
+  if (some.length === 0) return
   const locks = yield* Stream.runCollect(client.stream({ prefix: layout.locks, keysOnly: true, revision }))
   const held = new Map(locks.map(({ createRevision, key }) => [Client.keyText(key), createRevision]))
-  const isOrphan = ({ stored: [shard, lock] }: Line): boolean => held.get(layout.locks + part(shard)) !== lock
+  const isOrphan = ({ stored: [shard, lock] }: Committed): boolean => held.get(layout.locks + part(shard)) !== lock
   const slots = (yield* slotsAt(store, revision)).map((slot) => ({ slot, lines: linesIn(slot) }))
-  yield* recover(access, slots.flatMap(({ lines }) => lines.filter(isOrphan)), true)
+  yield* recover(access, slots.flatMap(({ lines }) => lines.filter(isOrphan)), { isInDoubt: true, fence: [] })
   const removals = slots.filter(({ lines }) => lines.every(isOrphan)).map(({ slot: { key, modRevision } }) =>
     Transaction.nested({
       if: [Transaction.modRevision(key, "=", modRevision)],
@@ -91,37 +92,48 @@ export const recoverOrphans = Effect.fnUntraced(function*(access: Access): Effec
     })
   )
   for (const steps of Arr.chunksOf(removals, Limits.batchMax)) yield* client.transact({ then: stepsOf(steps) })
-  return revision
 })
 
+export interface Recovery {
+  /** A further step may have begun. */
+  readonly isInDoubt: boolean
+  readonly fence: ReadonlyArray<Transaction.Condition>
+}
+
 /**
- * Gives keys to the steps in these lines, which must be all that their runs have. It needs no fence: if one of them counts, no later
- * owner has loaded its run. With `isInDoubt`, a further step may have begun.
+ * Gives keys to the steps in these lines, which must be all that their runs have. It needs no lock: if one of them counts, no later
+ * owner has loaded its run. Returns false if the fence has failed.
  */
 export const recover = Effect.fnUntraced(
-  function*(access: Access, lines: ReadonlyArray<Line>, isInDoubt: boolean): Effect.fn.Return<void, ClientError> {
+  function*(
+    access: Access,
+    lines: ReadonlyArray<Committed>,
+    { fence, isInDoubt }: Recovery
+  ): Effect.fn.Return<boolean, ClientError> {
     const { client } = access.store
     for (const runs of Arr.chunksOf(byRun(access.store, lines), Limits.batchMax)) {
       const { kvs } = yield* client.getMany(runs.map(([key]) => key))
       const steps = runs.flatMap(([, lines], at) =>
         Option.toArray(kvs[at]!).flatMap((start) => recoveryOf(access, start, lines, isInDoubt) ?? [])
       )
-      yield* Effect.forEach(
+      const outcomes = yield* Effect.forEach(
         Arr.chunksOf(steps, runsPerCommit),
-        (some) => client.transact({ then: stepsOf(some) }),
-        { concurrency: Limits.readsMax, discard: true }
+        (some) => client.transact({ if: fence, then: stepsOf(some) }),
+        { concurrency: Limits.readsMax }
       )
+      if (outcomes.some(({ succeeded }) => !succeeded)) return false
     }
+    return true
   }
 )
 
 /** So many of the largest runs fit into a commit. */
-const runsPerCommit = 8
+const runsPerCommit = 6
 
 const recoveryOf = (
   { nextId, store: { layout } }: Access,
   stored: Client.KeyValue,
-  given: ReadonlyArray<Line>,
+  given: ReadonlyArray<Committed>,
   isInDoubt: boolean
 ): Transaction.Step<unknown> | undefined => {
   const start = Records.decode<Format.Row>(stored)
@@ -157,13 +169,13 @@ const recoveryOf = (
 }
 
 /** @param written the mod revision of the start */
-const counting = (lines: ReadonlyArray<Line>, { envelope }: Format.Row, written: number): Array<Line> =>
+const counting = (lines: ReadonlyArray<Committed>, { envelope }: Format.Row, written: number): Array<Committed> =>
   lines.filter(({ revision, stored: [, , , , start] }) =>
     start === written || (start === envelope.requestId && revision === written)
   )
 
 /** The newest entry of each step. */
-const entriesOf = (lines: ReadonlyArray<Line>): Array<Format.Entry> => {
+const entriesOf = (lines: ReadonlyArray<Committed>): Array<Format.Entry> => {
   const inOrder = lines.toSorted((one, other) => one.revision - other.revision)
   const all = inOrder.flatMap(({ stored: [, , , , , ...entries] }) => entries)
   return [...new Map(all.map((entry) => [Format.keyOf(entry), entry])).values()]
@@ -172,8 +184,8 @@ const entriesOf = (lines: ReadonlyArray<Line>): Array<Format.Entry> => {
 const slotsAt = ({ client, layout }: Store, revision: number | undefined) =>
   Stream.runCollect(client.stream({ prefix: layout.sharedJournal, revision, timeout: Limits.scanMillis }))
 
-const linesIn = (slot: Client.KeyValue): Array<Line> =>
+const linesIn = (slot: Client.KeyValue): Array<Committed> =>
   Records.decode<ReadonlyArray<Stored>>(slot).map((stored) => ({ stored, revision: slot.modRevision }))
 
-const byRun = ({ layout }: Store, lines: ReadonlyArray<Line>): Lines =>
+const byRun = ({ layout }: Store, lines: ReadonlyArray<Committed>): Lines =>
   Map.groupBy(lines, ({ stored: [, , entityType, entityId] }) => layout.keyed({ entityType, entityId }, "run", ""))

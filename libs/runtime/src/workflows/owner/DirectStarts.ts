@@ -20,7 +20,6 @@ export interface Parts {
   readonly layout: Layout
   readonly groupCommit: GroupCommit
   readonly inbox: Inbox
-  readonly now: () => number
   readonly runs: ResidentRuns
   readonly youngRuns: YoungRuns
   /** Called when a mailbox has got a start. */
@@ -31,23 +30,21 @@ export interface Offer {
   readonly address: Address
   /** Its input is the start. */
   readonly message: Message
-  /** On the monotonic clock. After it, its caller takes the inbox. */
-  readonly deadline: number
   readonly receipts: CallReceipts | undefined
   readonly answer: (json: string) => void
 }
 
 export const make = (
-  { groupCommit, inbox, layout, now, onCapacity, runs, youngRuns }: Parts
+  { groupCommit, inbox, layout, onCapacity, runs, youngRuns }: Parts
 ): (offer: Offer) => void => {
-  const take = ({ address, answer, deadline, message, receipts }: Offer): Unit | undefined => {
+  const take = ({ address, answer, message, receipts }: Offer): Unit | undefined => {
     const reply = (output: Reply): undefined => void answer(`{"output":"${output}"}`)
     const mailbox = layout.mailbox(address)
-    if (youngRuns.get(mailbox)?.onExpiry !== undefined) return reply("exists")
+    if (youngRuns.get(mailbox)?.isHeld === true) return reply("exists")
     const lock = runs.lockForNew(address)
     // The inbox keeps a backlog in its order, and out of the memory.
     const isFree = youngRuns.get(mailbox) === undefined && youngRuns.isOpen() && inbox.isIdle(address)
-    if (lock === undefined || !isFree || receipts?.isClosed !== false || deadline <= now()) return reply("declined")
+    if (lock === undefined || !isFree || receipts?.isClosed !== false) return reply("declined")
     const given = message.input as Format.Row
     const start: Format.Row = { ...given, envelope: { ...given.envelope, address }, isListed: true }
     const value = Records.encode(start)
@@ -62,7 +59,8 @@ export const make = (
     const settle = (verdict: Verdict): void => {
       if (verdict !== "committed") {
         youngRuns.abandon(young)
-        return reply(verdict === "again" ? "unknown" : "declined")
+        // The caller may start the run itself after the reply, so this commit must not arrive later.
+        return young.claim.whenSettled(() => reply(line.revision === undefined ? "declined" : "unknown"))
       }
       if (!optional.hasSucceeded) {
         young.end()
@@ -74,7 +72,7 @@ export const make = (
       reply("started")
       onCapacity()
     }
-    const bytes = value.length + line.json.length + 3 * key.length
+    const bytes = value.length + line.bytes + 3 * Buffer.byteLength(key)
     return { bytes, parts: 4, lock, changes, results: [], line, isAlone: false, settle }
   }
 

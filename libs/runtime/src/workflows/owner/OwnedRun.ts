@@ -295,9 +295,12 @@ export class OwnedRun {
         onStale: () => fiber.interruptUnsafe()
       })
       const rows = new RunWrites(shared.sender, address, journal, young)
+      let isYoung = young !== undefined
       const endYouth = (): void => {
-        young?.close()
-        if (young?.hasLines === true) writer.add({ fill: (changes) => rows.spill(changes) })
+        if (!isYoung) return
+        isYoung = false
+        young!.close()
+        if (young!.hasLines) writer.add({ fill: (changes) => rows.spill(changes) })
       }
       young?.hold(endYouth)
       const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth }
@@ -309,6 +312,7 @@ export class OwnedRun {
         }),
         Effect.sync(() => {
           writer.close()
+          if (!writer.isIdle) shared.youngRuns.exclude(lock, this.startRevisionOf(journal))
           shared.reserveLock.release(this)
           this.isBusy = false
           for (const message of this.mailbox.entries.values()) {
@@ -395,7 +399,7 @@ export class OwnedRun {
       ),
       (journal) => {
         // A read can overtake the message of the start.
-        unseen.skipTo((journal.revisions.get(store.layout.keyed(address, "run", "")) ?? 0) + 1)
+        unseen.skipTo(this.startRevisionOf(journal) + 1)
         return journal
       }
     )
@@ -403,12 +407,16 @@ export class OwnedRun {
 
   /** A run is young in a round that begins with nothing but its start. */
   private youthOf(journal: Journal, hint: InboxEntry | undefined): YoungRun | undefined {
-    const { address, lock, mailbox: { prefix }, shared: { store: { layout }, youngRuns } } = this
-    const isNew = SharedJournal.mayHaveLines(journal) && journal.head === undefined &&
-      journal.start!.steps === undefined &&
-      hint !== undefined && hint.bytes <= Limits.youngBytesMax
-    const revision = isNew ? journal.revisions.get(layout.keyed(address, "run", "")) : undefined
-    return revision === undefined ? undefined : youngRuns.add(prefix, lock, address, revision)
+    const { address, lock, mailbox, shared: { youngRuns } } = this
+    if (!SharedJournal.mayHaveLines(journal) || (journal.head ?? journal.start!.steps) !== undefined) return undefined
+    const revision = this.startRevisionOf(journal)
+    return hint === undefined || hint.bytes > Limits.youngBytesMax || youngRuns.isExcluded(lock, revision)
+      ? undefined
+      : youngRuns.add(mailbox.prefix, lock, address, revision)
+  }
+
+  private startRevisionOf({ revisions }: Journal): number {
+    return revisions.get(this.shared.store.layout.keyed(this.address, "run", "")) ?? 0
   }
 
   private keepUnread({ unread }: Journal): void {

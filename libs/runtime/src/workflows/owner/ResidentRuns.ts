@@ -181,7 +181,7 @@ export class ResidentRuns {
     const unseen = new Unseen(lock.revision)
     const shard: Shard = { lock, unseen, runs: new Map(), isOpen: true, isRecovered: false, isInDoubt: false }
     this.shards.set(lock.shard, shard)
-    fork(Effect.map(youngRuns.takeOver(lock), () => {
+    fork(Effect.map(youngRuns.takeOver(), () => {
       shard.isRecovered = true
       onCapacity()
     }))

@@ -60,6 +60,11 @@ export class Writer {
     this.setting = setting
   }
 
+  /** Whether all its writes have committed. */
+  get isIdle(): boolean {
+    return !this.isBusy
+  }
+
   add(write: Write): void {
     this.waiting.push(write)
     this.next()
@@ -100,6 +105,7 @@ export class Writer {
 
   private take(): Unit | undefined {
     const { lock, takeLine } = this.setting
+    if (this.isClosed) return undefined
     const quota = this.setting.quota()
     if (quota?.isFree() === false) return this.waitFor(quota)
     const changes = this.changes = this.changes?.isEmpty === true ? this.changes : new Changes()
@@ -116,7 +122,7 @@ export class Writer {
     const guarded = changes.isEmpty ? [] : this.guard(changes, writes[0]!.own)
     const line = takeLine()
     const size = changes.size
-    const bytes = size.bytes + (line?.json.length ?? 0)
+    const bytes = size.bytes + (line?.bytes ?? 0)
     quota?.spend(bytes + size.parts * Limits.keyOverheadBytes)
     const unit: Unit = {
       bytes,

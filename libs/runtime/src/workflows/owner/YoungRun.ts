@@ -22,15 +22,14 @@ export class YoungRun {
   revision: number
   /** The start of a run that has no message in the inbox. */
   direct: Format.Row | undefined
-  /** Set once a round has taken the run. */
-  onExpiry: (() => void) | undefined
   /** It was there at the last look for old runs. */
   isOld = false
   private readonly keeper: Keeper
+  private onExpiry: (() => void) | undefined
   private readonly head: string
   /** The newest entry of each step in its lines, and the entries for the next line as JSON. */
   private readonly entries = new Map<string, Format.Entry>()
-  private next: Array<string> = []
+  private readonly next: Array<string> = []
   private bytes = 0
   private isClosed = false
   private isSpilled = false
@@ -48,6 +47,16 @@ export class YoungRun {
     return !this.isSpilled && (this.direct !== undefined || this.entries.size > 0)
   }
 
+  /** Whether a round has taken the run. */
+  get isHeld(): boolean {
+    return this.onExpiry !== undefined
+  }
+
+  /** Asks its round to give keys to the steps. */
+  expire(): void {
+    this.onExpiry?.()
+  }
+
   /** A round takes the run. `onExpiry` asks it to give keys to the steps. */
   hold(onExpiry: () => void): void {
     this.onExpiry = onExpiry
@@ -61,7 +70,7 @@ export class YoungRun {
     }
     if (this.entries.size >= Limits.youngEntriesMax || !this.keeper.isOpen()) return false
     const json = JSON.stringify(entry)
-    this.bytes += json.length
+    this.bytes += Buffer.byteLength(json)
     if (this.bytes > Limits.youngBytesMax) return false
     this.entries.set(Format.keyOf(entry), entry)
     this.next.push(json)
@@ -71,31 +80,36 @@ export class YoungRun {
   /** The line for the commit that is being made. */
   takeLine(): Line | undefined {
     if (this.next.length === 0) return undefined
-    const json = SharedJournal.encode(this.head, this.revision, this.next)
-    this.next = []
-    return { json, claim: this.claim }
+    return this.lineOf(this.revision, this.next.splice(0))
   }
 
   /** The line for the commit of a direct start. */
   lineOfStart(start: Format.Row): Line {
     this.direct = start
-    return { json: SharedJournal.encode(this.head, start.envelope.requestId, []), claim: this.claim }
+    return this.lineOf(start.envelope.requestId, [])
   }
 
-  /** It takes no further entries. */
+  /** It takes no further entries. Without a line, that ends its youth. */
   close(): void {
     this.isClosed = true
+    if (!this.isSpilled && !this.hasLines) this.end()
   }
 
   /** Returns the entries of its lines, for the commit that writes its start again. Call `end` after that commit. */
   takeAll(): Iterable<Format.Entry> {
     this.isClosed = this.isSpilled = true
-    this.next = []
+    this.next.length = 0
     return this.entries.values()
   }
 
   /** None of its lines counts any more. */
   end(): void {
+    this.isClosed = true
     this.keeper.onEnd(this)
+  }
+
+  private lineOf(start: number | string, entries: ReadonlyArray<string>): Line {
+    const json = SharedJournal.encode(this.head, start, entries)
+    return { json, bytes: Buffer.byteLength(json), claim: this.claim }
   }
 }

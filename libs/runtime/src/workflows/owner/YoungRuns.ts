@@ -22,9 +22,11 @@ export class YoungRuns implements Keeper {
   private readonly ends = new Map<YoungRun, Deferred.Deferred<void>>()
   private readonly used = new Signal()
   private readonly recovering = Semaphore.makeUnsafe(1)
-  /** The lines of all locks that were gone at this revision are recovered. */
+  /** The calls of `takeOver`, and those of them that a recovery has served. */
+  private takeovers = 0
   private recovered = 0
-  private isHelpPlanned = false
+  /** By the scopes of locks: no run whose start has at most this revision is young. */
+  private readonly excluded = new WeakMap<Lock["scope"], number>()
   /** Whether all runners know the shared journal. Undefined after a change. */
   private isKnown: boolean | undefined
 
@@ -35,7 +37,8 @@ export class YoungRuns implements Keeper {
     sender.owners.listen(() => {
       this.isKnown = undefined
       if (this.all.size > 0 && !sender.owners.allKnowLayout(4)) this.expireAll(() => true)
-      if (this.recovered > 0 && sender.owners.hasRunnerBelow(4)) this.helpOlderRunner()
+      // An older runner may get the shards of one that has crashed, and recovers no lines itself.
+      if (this.takeovers > 0 && sender.owners.hasRunnerBelow(4)) fork(this.takeOver())
     })
   }
 
@@ -49,6 +52,15 @@ export class YoungRuns implements Keeper {
     return this.all.get(mailbox)
   }
 
+  /** A commit with a key of this run may still arrive, after its round has ended. Lines must not stand beside that key. */
+  exclude({ scope }: Lock, revision: number): void {
+    this.excluded.set(scope, Math.max(this.excluded.get(scope) ?? 0, revision))
+  }
+
+  isExcluded({ scope }: Lock, revision: number): boolean {
+    return revision <= (this.excluded.get(scope) ?? 0)
+  }
+
   /** @param revision that of its start */
   add(mailbox: string, lock: Lock, entity: Entity, revision: number): YoungRun {
     const run = new YoungRun(this, mailbox, lock, entity, revision)
@@ -58,7 +70,6 @@ export class YoungRuns implements Keeper {
 
   onEnd(run: YoungRun): void {
     if (run.claim.isReleased) return
-    run.close()
     this.slots.release(run.claim)
     this.all.delete(run.mailbox)
     const end = this.ends.get(run)
@@ -73,8 +84,15 @@ export class YoungRuns implements Keeper {
     claim.whenSettled(() => {
       const lines = claim.stored.map(({ json, revision }) => SharedJournal.decode(json, revision))
       if (lines.length === 0) return run.end()
-      const recovery = SharedJournal.recover(this.sender, lines, run.onExpiry !== undefined)
-      this.fork(Effect.map(persistently("give keys to the steps of a workflow")(recovery), () => run.end()))
+      const fence = [claim.stored[0]!.slot.fence]
+      const recovery = SharedJournal.recover(this.sender, lines, { isInDoubt: run.isHeld, fence })
+      // After the end of its lease, only the store shows which lines it has.
+      this.fork(
+        persistently("give keys to the steps of a workflow")(recovery).pipe(
+          Effect.flatMap((isDone) => isDone ? Effect.void : this.takeOver()),
+          Effect.map(() => run.end())
+        )
+      )
     })
   }
 
@@ -96,11 +114,14 @@ export class YoungRuns implements Keeper {
     })
   }
 
-  /** Returns when the lines of the earlier owners of a shard are recovered. One recovery serves all locks that were taken before it. */
-  takeOver({ revision }: Lock): Effect.Effect<void> {
-    return this.recovering.withPermit(
-      Effect.suspend(() => this.recovered >= revision ? Effect.void : this.recoverOrphans())
-    )
+  /** Returns when the lines of all locks that are gone by now are recovered. One recovery serves all calls that came before it. */
+  takeOver(): Effect.Effect<void> {
+    const recovery = persistently("recover the steps of workflows")(SharedJournal.recoverOrphans(this.sender))
+    const number = ++this.takeovers
+    return this.recovering.withPermit(Effect.suspend(() => {
+      const served = this.takeovers
+      return this.recovered >= number ? Effect.void : Effect.map(recovery, () => void (this.recovered = served))
+    }))
   }
 
   /** Expires old runs and deletes idle slots, until the scope closes. */
@@ -117,27 +138,12 @@ export class YoungRuns implements Keeper {
     return Effect.andThen(Effect.addFinalizer(() => removeFree), Effect.asVoid(Effect.forkScoped(Effect.forever(tick))))
   }
 
-  /** It may get the shards of a runner that has crashed, and recovers no lines itself. */
-  private helpOlderRunner(): void {
-    if (this.isHelpPlanned) return
-    this.isHelpPlanned = true
-    this.fork(this.recovering.withPermit(Effect.suspend(() => {
-      this.isHelpPlanned = false
-      return this.recoverOrphans()
-    })))
-  }
-
-  private recoverOrphans(): Effect.Effect<void> {
-    const recovery = persistently("recover the steps of workflows")(SharedJournal.recoverOrphans(this.sender))
-    return Effect.map(recovery, (revision) => void (this.recovered = revision))
-  }
-
   private expireAll(isMeant: (run: YoungRun) => boolean): void {
     for (const run of [...this.all.values()]) if (isMeant(run)) this.expireNow(run)
   }
 
   private expireNow(run: YoungRun): void {
-    if (run.onExpiry === undefined) this.abandon(run)
-    else if (!run.claim.isWithdrawn) run.onExpiry()
+    if (run.isHeld) run.expire()
+    else this.abandon(run)
   }
 }

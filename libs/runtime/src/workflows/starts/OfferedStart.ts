@@ -5,26 +5,21 @@
  * A start without a wait for the result always takes the inbox, so that it needs no runner.
  */
 import { Effect } from "effect"
-import * as Limits from "../../base/Limits.ts"
 import type { Answer, Message } from "../../storage/encoding/Message.ts"
 import type { Address } from "../../storage/Layout.ts"
 import * as Format from "../journal/Format.ts"
 
 /**
  * `exists`: the run has a key already, so nothing was written. `declined`: the start has to take the inbox. `unknown`: only the store
- * shows whether it has committed.
+ * shows whether it has committed. It cannot commit later.
  */
 export type Reply = "started" | "exists" | "declined" | "unknown"
 
 /** Sends a message once. See `Router.offer`. */
-export type Offer = (
-  address: Address,
-  message: Message,
-  timeoutMillis: number
-) => Effect.Effect<Answer | { readonly lost: string }>
+export type Offer = (address: Address, message: Message) => Effect.Effect<Answer | { readonly lost: string }>
 
 export const send = (offer: Offer, start: Format.Row): Effect.Effect<Reply> =>
   Effect.map(
-    offer(start.envelope.address, { name: Format.directStart, input: start }, Limits.directStartMillis),
+    offer(start.envelope.address, { name: Format.directStart, input: start }),
     (answer) => "output" in answer ? answer.output as Reply : "wait" in answer ? "declined" : "unknown"
   )
