@@ -28,12 +28,12 @@ export type Replicas = Effect.Success<ReturnType<typeof start>>
 
 export const start = Effect.fnUntraced(
   function*(options: Pick<Options, "dataDirectory">, count: 1 | 3, setup: Setup = {}) {
-    const { checkout, isBuilt = false, memory, program = pathOf("replica.ts"), retention } = setup
+    const { isBuilt = false, memory, program = pathOf("replica.ts"), retention } = setup
     const directory = yield* temporaryDirectory(options.dataDirectory, "serve")
     const [endpoints, addresses] = yield* Effect.all([Ports.freeAddresses(count), Ports.freeAddresses(count)])
     const cluster = endpoints.map((endpoint, at) => `dkv-${at}=${endpoint}`).join()
     const all = yield* Scope.fork(yield* Effect.scope)
-    const startOne = Effect.fnUntraced(function*(at: number) {
+    const startOne = Effect.fnUntraced(function*(at: number, { checkout } = setup) {
       const name = `dkv-${at}`
       const settings: Settings = { dataDirectory: `${directory}/${name}`, address: addresses[at]!, retention }
       const scope = yield* Scope.fork(all)
@@ -79,9 +79,9 @@ export const start = Effect.fnUntraced(
       client,
       endpoints,
       processes,
-      /** Starts a replica that has ended, and waits until it has its shards. */
-      startAgain: Effect.fnUntraced(function*(at: number) {
-        processes[at] = yield* startOne(at)
+      /** Starts replicas that have ended, and waits until they have their shards. They may get another checkout. */
+      startAgain: Effect.fnUntraced(function*(some: ReadonlyArray<number>, release?: Pick<Setup, "checkout">) {
+        for (const at of some) processes[at] = yield* startOne(at, release)
         yield* Http.whenUp(shardsAreSpread(client, count), processes)
       }),
       /** Removes the history, as a member does after an hour. The members go on with that in the background. */

@@ -1,5 +1,6 @@
 /** One replica of `Program.ts`. Its argument has further options of `serve`, as JSON. */
 import { serve } from "@dkv/actors/promise"
+import { Logged } from "./Logged.ts"
 import { Counter, leaseTtl, Order, Purchase, Steps } from "./Program.ts"
 
 export interface Settings {
@@ -9,4 +10,10 @@ export interface Settings {
 }
 
 const settings = JSON.parse(process.argv[2]!) as Settings
-await serve({ actors: [Counter], workflows: [Steps, Order, Purchase], expose: [Counter], leaseTtl, ...settings })
+await serve({
+  actors: [Counter],
+  workflows: [Steps, Order, Purchase, Logged],
+  expose: [Counter],
+  leaseTtl,
+  ...settings
+})

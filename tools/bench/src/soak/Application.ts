@@ -72,14 +72,14 @@ const faults = Effect.fnUntraced(function*({ processes, startAgain }: Replicas.R
   yield* progress.say(`kill ${killed.name}`)
   for (const pid of Processes.family(killed.pid)) process.kill(pid, "SIGKILL")
   yield* Effect.sleep(Limits.soakDownMillis)
-  yield* startAgain(0)
+  yield* startAgain([0])
   yield* progress.say(`${killed.name} has its shards again`)
   yield* runUntil(0.6)
   for (const [at, { name, stop }] of processes.entries()) {
     yield* progress.say(`deploy ${name}`)
     yield* stop
     yield* progress.say(`${name} has stopped`)
-    yield* startAgain(at)
+    yield* startAgain([at])
   }
   yield* progress.say("the deploy is over")
   yield* runUntil(1)

@@ -6,10 +6,11 @@ import { createRequire } from "node:module"
 import * as Os from "node:os"
 import { join } from "node:path"
 import { BenchError } from "../BenchError.ts"
-import { outputFile, positive, write } from "../CommandLine.ts"
+import { absolute, outputFile, positive, write } from "../CommandLine.ts"
 import { Progress } from "../Progress.ts"
 import * as Table from "../Table.ts"
 import * as Application from "./Application.ts"
+import * as Recovery from "./Recovery.ts"
 import * as Samples from "./Samples.ts"
 import * as Soak from "./Soak.ts"
 import * as Timeline from "./Timeline.ts"
@@ -53,6 +54,29 @@ const application = Command.make("application", {
   dataDirectory
 }, Application.run).pipe(Command.withDescription("Runs workflows on three replicas, with a kill and a deploy"))
 
+const recovery = Command.make(
+  "recovery",
+  {
+    minutes,
+    callers: positive(
+      Flag.Int("callers").pipe(Flag.withDescription("Runs at a time"), Flag.withDefault(20)),
+      "callers"
+    ),
+    baseline: Flag.Directory("baseline", { mustExist: true }).pipe(
+      Flag.withDescription("The checkout of an older release, to upgrade from and to go back to"),
+      Flag.optional
+    ),
+    dataDirectory
+  },
+  ({ baseline, ...options }) =>
+    Recovery.run({ ...options, baseline: Option.getOrUndefined(Option.map(baseline, absolute)) })
+)
+  .pipe(
+    Command.withDescription(
+      "Runs workflows beside kills and rolling upgrades, and checks that no recorded step runs twice"
+    )
+  )
+
 const soak = Command.make(
   "soak",
   {
@@ -90,7 +114,7 @@ const soak = Command.make(
   })
 ).pipe(
   Command.withDescription("Runs three members under a mixed load and faults, and shows whether they grow"),
-  Command.withSubcommands([application])
+  Command.withSubcommands([application, recovery])
 )
 
 Command.run(soak, { version: createRequire(import.meta.url)("../../package.json").version }).pipe(
