@@ -170,6 +170,13 @@ test("a slot that another process has deleted stops no run", function*(flows) {
   assert.deepStrictEqual([yield* flows.outcome(), flows.seen], ["a,b,c", ["a", "b", "c"]])
 })
 
+test("a key that is no slot stops no shard, and stays", function*({ client, deploy, keys, outcome }) {
+  yield* Effect.all([client.put("actors/journal/a", "notes"), client.put("actors/journal/b", "[1]")])
+  yield* deploy(threeSteps(Latch.makeUnsafe(true)))
+  assert.strictEqual(yield* outcome(), "a,b,c")
+  assert.includeMembers(yield* keys("journal/"), ["a", "b"])
+})
+
 test("the old lines of a key do not count for its next run", function*(flows) {
   const latch = Latch.makeUnsafe(true)
   yield* flows.deploy(program(inOrder(plain("a", latch.await), plain("b"))), { retention: { workflows: 0 } })

@@ -9,7 +9,7 @@
  * A direct start has no message in the inbox. It has a line without entries, and its recovery writes that message.
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Effect, Option, Stream } from "effect"
+import { Array as Arr, Effect, Option, Result, Stream } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import { stepsOf } from "../../storage/Changes.ts"
 import type { Lock } from "../../storage/Commits.ts"
@@ -59,7 +59,7 @@ export const encode = (head: string, start: number | string, entries: ReadonlyAr
 export const decode = (json: string, revision: number): Committed => ({ stored: JSON.parse(json) as Stored, revision })
 
 export const read = (store: Store, revision?: number): Effect.Effect<Lines, ClientError> =>
-  Effect.map(slotsAt(store, revision), (slots) => byRun(store, slots.flatMap(linesIn)))
+  Effect.map(slotsAt(store, revision), (slots) => byRun(store, slots.flatMap(({ lines }) => lines)))
 
 /** Whether the steps of a loaded run may be in lines. */
 export const mayHaveLines = ({ entries, result, start }: Journal): boolean =>
@@ -83,9 +83,9 @@ export const recoverOrphans = Effect.fnUntraced(function*(access: Access): Effec
   const locks = yield* Stream.runCollect(client.stream({ prefix: layout.locks, keysOnly: true, revision }))
   const held = new Map(locks.map(({ createRevision, key }) => [Client.keyText(key), createRevision]))
   const isOrphan = ({ stored: [shard, lock] }: Committed): boolean => held.get(layout.locks + part(shard)) !== lock
-  const slots = (yield* slotsAt(store, revision)).map((slot) => ({ slot, lines: linesIn(slot) }))
+  const slots = yield* slotsAt(store, revision)
   yield* recover(access, slots.flatMap(({ lines }) => lines.filter(isOrphan)), { isInDoubt: true, fence: [] })
-  const removals = slots.filter(({ lines }) => lines.every(isOrphan)).map(({ slot: { key, modRevision } }) =>
+  const removals = slots.filter(({ lines }) => lines.every(isOrphan)).map(({ stored: { key, modRevision } }) =>
     Transaction.nested({
       if: [Transaction.modRevision(key, "=", modRevision)],
       then: { remove: Transaction.remove(key) }
@@ -181,11 +181,27 @@ const entriesOf = (lines: ReadonlyArray<Committed>): Array<Format.Entry> => {
   return [...new Map(all.map((entry) => [Format.keyOf(entry), entry])).values()]
 }
 
-const slotsAt = ({ client, layout }: Store, revision: number | undefined) =>
-  Stream.runCollect(client.stream({ prefix: layout.sharedJournal, revision, timeout: Limits.scanMillis }))
+interface Slot {
+  readonly stored: Client.KeyValue
+  readonly lines: ReadonlyArray<Committed>
+}
 
-const linesIn = (slot: Client.KeyValue): Array<Committed> =>
-  Records.decode<ReadonlyArray<Stored>>(slot).map((stored) => ({ stored, revision: slot.modRevision }))
+const slotsAt = ({ client, layout }: Store, revision: number | undefined): Effect.Effect<Array<Slot>, ClientError> =>
+  Effect.map(
+    Stream.runCollect(client.stream({ prefix: layout.sharedJournal, revision, timeout: Limits.scanMillis })),
+    (all) => all.flatMap((stored) => slotOf(stored) ?? [])
+  )
+
+/** Undefined if the value is no list of lines. So a key that was written by hand stops no shard. */
+const slotOf = (stored: Client.KeyValue): Slot | undefined => {
+  const value = Result.getOrUndefined(Result.try(() => Records.decode<unknown>(stored)))
+  return Array.isArray(value) && value.every(isLine)
+    ? { stored, lines: value.map((line) => ({ stored: line, revision: stored.modRevision })) }
+    : undefined
+}
+
+const isLine = (value: unknown): value is Stored =>
+  Array.isArray(value) && [0, 2, 3].every((at) => typeof value[at] === "string")
 
 const byRun = ({ layout }: Store, lines: ReadonlyArray<Committed>): Lines =>
   Map.groupBy(lines, ({ stored: [, , entityType, entityId] }) => layout.keyed({ entityType, entityId }, "run", ""))

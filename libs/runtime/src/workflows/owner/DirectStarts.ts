@@ -37,16 +37,15 @@ export interface Offer {
 export const make = (
   { groupCommit, inbox, layout, onCapacity, runs, youngRuns }: Parts
 ): (offer: Offer) => void => {
-  const take = ({ address, answer, message, receipts }: Offer): Unit | undefined => {
-    const reply = (output: Reply): undefined => void answer(`{"output":"${output}"}`)
+  const take = (offer: Offer, start: Format.Row): Unit | undefined => {
+    const { address, receipts } = offer
+    const reply = (output: Reply): undefined => answer(offer, output)
     const mailbox = layout.mailbox(address)
     if (youngRuns.get(mailbox)?.isHeld === true) return reply("exists")
     const lock = runs.lockForNew(address)
     // The inbox keeps a backlog in its order, and out of the memory.
     const isFree = youngRuns.get(mailbox) === undefined && youngRuns.isOpen() && inbox.isIdle(address)
     if (lock === undefined || !isFree || receipts?.isClosed !== false) return reply("declined")
-    const given = message.input as Format.Row
-    const start: Format.Row = { ...given, envelope: { ...given.envelope, address }, isListed: true }
     const value = Records.encode(start)
     const young = youngRuns.add(mailbox, lock, address, 0)
     const line = young.lineOfStart(start)
@@ -76,8 +75,19 @@ export const make = (
     return { bytes, parts: 4, lock, changes, results: [], line, isAlone: false, settle }
   }
 
-  return (offer) =>
-    groupCommit.size() >= Limits.queuedMax || groupCommit.trouble() !== undefined
-      ? offer.answer(`{"output":"${"declined" satisfies Reply}"}`)
-      : groupCommit.add(() => take(offer))
+  return (offer) => {
+    const start = startOf(offer)
+    if (groupCommit.size() < Limits.queuedMax && groupCommit.trouble() === undefined) {
+      groupCommit.add(() => take(offer, start))
+    } else answer(offer, "declined")
+  }
 }
+
+/** It throws on the connection of the caller, and not within a commit of other runs. */
+const startOf = ({ address, message }: Offer): Format.Row => {
+  const given = message.input as Format.Row
+  if (!/^-?\d+$/.test(given.envelope.requestId)) throw new Error("a start is malformed")
+  return { ...given, envelope: { ...given.envelope, address }, isListed: true }
+}
+
+const answer = (offer: Offer, output: Reply): undefined => void offer.answer(`{"output":"${output}"}`)
