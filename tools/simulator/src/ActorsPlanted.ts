@@ -4,6 +4,8 @@ import type { Planted } from "./Planted.ts"
 
 const hangs = "the load does not end"
 
+const sharedJournal = "libs/runtime/src/workflows/journal/SharedJournal.ts"
+
 export const planted: ReadonlyArray<Planted> = [
   {
     name: "commit without the fence",
@@ -229,5 +231,68 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/runtime/src/workflows/owner/RunWrites.ts",
     find: "[journal.head?.status ?? \"running\"]",
     replace: "[\"running\" as const]"
+  },
+  {
+    name: "open a shard before its lines are recovered",
+    breaks: [rules.kept],
+    file: "libs/runtime/src/workflows/owner/ResidentRuns.ts",
+    find: "isRecovered: false",
+    replace: "isRecovered: true"
+  },
+  {
+    name: "free a slot whose lines are needed",
+    breaks: [rules.kept, rules.shown, hangs],
+    file: "libs/runtime/src/storage/JournalSlots.ts",
+    find: "{ json, revision, slot })\n        slot.users++",
+    replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
+  },
+  {
+    name: "recover a direct start without its message",
+    breaks: [hangs, rules.workflow, rules.listed],
+    file: sharedJournal,
+    find: "if: [Transaction.isMissing(pending)]",
+    replace: "if: [Transaction.isMissing(stored.key)]"
+  },
+  {
+    name: "recover the oldest entry of a step",
+    breaks: [rules.kept, rules.shown],
+    file: sharedJournal,
+    find: "new Map(all.map(",
+    replace: "new Map(all.toReversed().map("
+  },
+  {
+    name: "recover a direct start as if no step had begun",
+    breaks: [rules.money, rules.undone],
+    file: sharedJournal,
+    find: "isInDoubt: isInDoubt || undefined",
+    replace: "isInDoubt: undefined"
+  },
+  {
+    name: "recover lines without writing the start again",
+    breaks: [rules.handover, rules.older, rules.kept],
+    file: sharedJournal,
+    find: "      Transaction.put(stored.key, stored.value),\n",
+    replace: ""
+  },
+  {
+    name: "give keys to steps without writing the start again",
+    breaks: [rules.handover, rules.older],
+    file: "libs/runtime/src/workflows/owner/RunWrites.ts",
+    find: "    changes.writes.set(layout.keyed(this.address, \"run\", \"\"), start)\n",
+    replace: ""
+  },
+  {
+    name: "keep lines when an older runner joins",
+    breaks: [rules.older],
+    file: "libs/runtime/src/workflows/owner/YoungRuns.ts",
+    find: "this.expireAll(() => true)",
+    replace: "this.expireAll(() => false)"
+  },
+  {
+    name: "show a young run without its lines",
+    breaks: [rules.shown],
+    file: "libs/runtime/src/admin/runs/RunQueries.ts",
+    find: "SharedJournal.mayHaveLines(journal)",
+    replace: "false"
   }
 ]

@@ -15,7 +15,9 @@ const soonFound = [
   "apply twice",
   "truncate an acknowledged entry",
   "send an entry to a witness before a disk has its data",
-  "call an actor at each replay of a workflow"
+  "call an actor at each replay of a workflow",
+  "free a slot whose lines are needed",
+  "recover a direct start without its message"
 ]
 
 const bugs = [

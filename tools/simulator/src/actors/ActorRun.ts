@@ -7,8 +7,11 @@ import { Duration, Effect, Layer, Random } from "effect"
 import * as Protocol from "../Protocol.ts"
 import * as AsyncPurchases from "./AsyncPurchases.ts"
 import { Bank } from "./Bank.ts"
+import { Bookings } from "./Bookings.ts"
+import { Errands } from "./Errands.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
+import * as OlderRunner from "./OlderRunner.ts"
 import * as Program from "./Program.ts"
 import { Purchases } from "./Purchases.ts"
 import * as Remains from "./Remains.ts"
@@ -22,7 +25,9 @@ export const events = [
   "runs ahead",
   "runs of the shop",
   "runs of the async shop",
-  "runs with a careless deploy"
+  "runs with a careless deploy",
+  "runs of errands",
+  "runs beside an older runner"
 ] as const
 
 type Kind = Load.Kind | "purchase"
@@ -42,7 +47,7 @@ const tiny: MemoryBudget = {
 const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000, failed: 60_000 }
 
 export const run = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome> =>
-  seed % 10 === 2 ? withAsync(seed, trace) : withEffect(seed, trace)
+  (seed % 10 === 2 ? withAsync : seed % 5 === 4 ? withErrands : withEffect)(seed, trace)
 
 const withEffect: typeof run = (seed, trace) =>
   Effect.suspend(() => {
@@ -146,6 +151,65 @@ const withAsync: typeof run = (seed, trace) =>
     })
   })
 
+const withErrands: typeof run = (seed, trace) =>
+  Effect.suspend(() => {
+    const prng = new Prng(seed)
+    const shardsPerGroup = prng.pick([2, 4, 6])
+    // Without other faults than stops, each runner notices an older one at once.
+    const isCalm = seed % 25 === 9
+    const hasOlderRunner = isCalm || prng.chance(0.3)
+    const isDeployed = isCalm || prng.chance(0.3)
+    // A runner then keeps its shards while a commit times out, and has to find out what has become of it.
+    const hasLongLease = !isCalm && seed % 15 === 4
+    let ledger: Ledger
+    const scenario = (): Simulation.Scenario => {
+      const own = ledger = new Ledger(shardsPerGroup)
+      const errands = new Errands(own)
+      const bookings = new Bookings(own)
+      const actors = Layer.merge(errands.layer, bookings.layer)
+      const older = hasOlderRunner ? OlderRunner.visit(own, isCalm) : Effect.void
+      let count = 0
+      return {
+        actors,
+        next: isDeployed ? actors : undefined,
+        setup: Effect.forkDetach(Effect.all([OlderRunner.watchHandovers(own), older], { concurrency: 2 })),
+        load: () => ++count % 5 === 0 ? bookings.step(`booking${count}`) : errands.step(`errand${count}`),
+        always: Effect.sync(() => own.checkNotes()),
+        eventually: Effect.gen(function*() {
+          yield* Remains.isEmpty(own, "drained", "shard")
+          yield* bookings.check
+          yield* Remains.areListed(own)
+          yield* Remains.isEmpty(own, "slots", "journal")
+          own.checkNotes()
+        })
+      }
+    }
+    const simulation = Simulation.run(scenario, {
+      seed,
+      runners: prng.pick([1, 2, 3, 3]),
+      callers: 2,
+      concurrency: 6,
+      duration: 14_000,
+      faults: isCalm
+        ? ["stop runner"]
+        : hasLongLease
+        ? ["cut runner", "cut runner", "cut caller", "kill runner"]
+        : undefined,
+      runner: { sharding: { shardsPerGroup }, ...hasLongLease && { leaseTtl: 20_000 } },
+      trace
+    })
+    return outcomeOf(simulation, {
+      seed,
+      trace,
+      ledger: () => ledger,
+      happened: {
+        "runs of errands": true,
+        "runs with a deploy": isDeployed,
+        "runs beside an older runner": hasOlderRunner
+      }
+    })
+  })
+
 type Failed = SimulationError | ActorsError
 
 interface Seed {
@@ -214,6 +278,7 @@ const scenarioOf = (
       ledger.checkTrips()
       yield* Remains.isEmpty(ledger, "tickets", "limit")
       yield* Remains.areListed(ledger)
+      yield* Remains.isEmpty(ledger, "slots", "journal")
       if (isRemoved) {
         for (const folder of ["request", "reply", "result", "ended", "timer", "notice", "run"]) {
           yield* Remains.isEmpty(ledger, "removed", folder)

@@ -20,6 +20,11 @@ export const rules = {
   money: "a payment is kept by a successful purchase, or refunded once",
   survives: "no deploy or fault makes a workflow fail",
   marker: "an old run skips a step behind a marker",
+  kept: "a step keeps the result that its body has got",
+  shown: "show has each result that the body has got",
+  handover: "no line counts after an orderly handover",
+  older: "no line counts beside an older runner",
+  slots: "no key stays in the shared journal",
   listed: "a finished workflow is listed once",
   tickets: "a finished workflow has no place in a limit",
   drained: "no message stays in an inbox",
@@ -49,6 +54,8 @@ export class Ledger {
   private readonly signed = new Map<string, number>()
   private readonly stars = new Map<string, number>()
   private readonly shards: ReadonlyArray<string>
+  /** The first breach that `note` has seen. */
+  private breach: unknown
 
   constructor(shardCount: number) {
     this.shards = Array.from({ length: shardCount }, (_, at) => `default:${at + 1}`)
@@ -60,12 +67,26 @@ export class Ledger {
     if (!holds) throw new Error(`${rules[rule]}: ${complaint()}`)
   }
 
+  /** The same for code that must not throw, such as a step. `always` fails after the next commit. */
+  note(...check: Parameters<Ledger["check"]>): void {
+    try {
+      this.check(...check)
+    } catch (error) {
+      this.breach ??= error
+    }
+  }
+
+  checkNotes(): void {
+    if (this.breach !== undefined) throw this.breach
+  }
+
   entriesOf(lane: string): number {
     return this.applied.get(lane) ?? 0
   }
 
   readonly always: Effect.Effect<void, unknown, Actors.Actors> = Effect.gen({ self: this }, function*() {
     const { client, layout } = (yield* Actors.Actors).store
+    this.checkNotes()
     for (const shard of this.shards) {
       const signature = Option.getOrUndefined(yield* client.get(Program.signatureKey(shard)))
       if (signature === undefined || signature.modRevision === this.signed.get(shard)) continue

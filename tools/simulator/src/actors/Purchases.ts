@@ -45,6 +45,11 @@ export class Purchases implements Shop.Outside {
       const executionId = yield* Shop.Purchase.executionId(payload)
       const purchase: Purchase = { payload, executionId, isStarted: false, mayFail: parts.includes("decline") }
       this.all.push(purchase)
+      if (yield* Random.nextBoolean) {
+        // A caller that waits may start the run directly. The next start finds it, or takes its place.
+        yield* Effect.forkChild(Effect.exit(Shop.Purchase.execute(payload)))
+        yield* Effect.sleep(100)
+      }
       yield* insist(Shop.Purchase.execute(payload, { discard: true }))
       purchase.isStarted = true
       const isImpatient = parts.includes("voucher") && (yield* this.isVoucherLate(payload))

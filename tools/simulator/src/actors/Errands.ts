@@ -1,0 +1,118 @@
+/**
+ * Short runs of quick steps, each started by an `execute` that waits. Most of them start directly, and keep their steps in the shared
+ * journal until they end. Each attempt of a step returns a new number, so a result that is lost shows in the next replay.
+ */
+import { Actors, Workflows } from "@dkv/actors"
+import { Effect, Exit, Layer, Option, Random, Schema } from "effect"
+import { Entity } from "effect/cluster"
+import { Activity, Workflow } from "effect/workflow"
+import type { Ledger } from "./Ledger.ts"
+import { below, insist } from "./Load.ts"
+
+/** A flaky step fails once, so it has two entries. A slow one may outlast the youth of its run. */
+const kinds = ["step", "step", "step", "step", "activity", "activity", "activity", "flaky", "slow"] as const
+
+const definition = {
+  payload: { id: Schema.String, steps: Schema.Array(Schema.Literals(kinds)) },
+  success: Schema.Array(Schema.Int),
+  idempotencyKey: ({ id }: { readonly id: string }) => id
+}
+const Errand = Workflow.make("Errand", definition)
+
+/** It is removed as soon as it has finished. A second `execute` would begin a new run, so each gets only one. */
+const BriefErrand = Workflow.make("BriefErrand", definition)
+
+type Payload = typeof Errand.payloadSchema.Type
+
+/** The errands of one seed. Mutable. */
+export class Errands {
+  /** By errand, the results that its body has got. */
+  private readonly results = new Map<string, Array<number>>()
+  private attempts = 0
+  private readonly ledger: Ledger
+
+  constructor(ledger: Ledger) {
+    this.ledger = ledger
+  }
+
+  get layer(): Layer.Layer<never, never, Actors.Services> {
+    const body = (payload: Payload) => this.body(payload)
+    return Layer.merge(Errand.toLayer(body), Workflows.configure(BriefErrand, { retention: 0 }).toLayer(body))
+  }
+
+  /** One step of a caller. */
+  step(id: string): Effect.Effect<void, unknown, Actors.Services> {
+    return Effect.gen({ self: this }, function*() {
+      const payload = { id, steps: (yield* Random.shuffle(kinds)).slice(0, 2 + (yield* below(4))) }
+      this.results.set(id, [])
+      if ((yield* below(3)) === 0) {
+        const exit = yield* Effect.exit(BriefErrand.execute(payload))
+        // After an outage, the run may have finished and gone with its result.
+        if (Exit.isFailure(exit) && String(exit).includes("is no longer in the store")) return
+        return this.checkAnswer(payload, yield* exit)
+      }
+      const execute = Effect.map(insist(Errand.execute(payload)), (answer) => this.checkAnswer(payload, answer))
+      const second = (yield* below(3)) === 0 ? execute : this.show(id)
+      yield* Effect.all([execute, Effect.delay(second, yield* below(500))], { concurrency: 2 })
+      if ((yield* below(6)) === 0) yield* execute
+    })
+  }
+
+  private body({ id, steps }: Payload) {
+    return Effect.forEach(steps, (kind, at) => {
+      const name = `step${at}`
+      const work = this.work(id, at, kind === "slow" ? 1500 : 200)
+      const step = kind === "activity"
+        ? Activity.make({ name, success: Schema.Int, execute: work })
+        : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : work, {
+          success: Schema.Int,
+          retry: { delay: 20 }
+        })
+      return Effect.map(step, (result) => {
+        const first = this.results.get(id)![at] ??= result
+        this.ledger.note("kept", result === first, () => `${name} of ${id} has returned ${first}, and then ${result}`)
+        return result
+      })
+    })
+  }
+
+  private work(id: string, at: number, millisMax: number): Effect.Effect<number, never, Actors.Actors> {
+    return Effect.gen({ self: this }, function*() {
+      // A runner that has lost its shard may still begin a step. It cannot commit the result.
+      const isRepeated = this.results.get(id)![at] !== undefined && (yield* isOwner)
+      this.ledger.note("kept", !isRepeated, () => `step${at} of ${id} runs again`)
+      yield* Effect.sleep(yield* below(millisMax))
+      return ++this.attempts
+    })
+  }
+
+  private show(id: string): Effect.Effect<void, never, Actors.Services> {
+    return Effect.gen({ self: this }, function*() {
+      const results = [...this.results.get(id)!]
+      const steps = yield* Effect.match(Workflows.show(Errand, id), {
+        onSuccess: ({ steps }) => steps,
+        onFailure: (error) => "reason" in error && error.reason === "NotFound" ? [] : undefined
+      })
+      if (steps === undefined) return
+      for (const [at, result] of results.entries()) {
+        const isShown = steps.some((step) => step.name.startsWith(`step${at}`) && step.result === result)
+        this.ledger.check("shown", isShown, () => `${id} has got ${results}, and shows ${JSON.stringify(steps)}`)
+      }
+    })
+  }
+
+  private checkAnswer({ id, steps }: Payload, answer: ReadonlyArray<number>): void {
+    const results = this.results.get(id)!
+    const isOwn = answer.length === steps.length && answer.join() === results.join()
+    this.ledger.check("answer", isOwn, () => `${id} has got ${results}, and its caller ${answer}`)
+  }
+}
+
+/** Whether the store shows this runner as the owner of the present run. */
+const isOwner = Effect.gen(function*() {
+  const { client, layout } = (yield* Actors.Actors).store
+  const { shardId } = Option.getOrThrow(yield* Effect.serviceOption(Entity.CurrentAddress))
+  const { host, port } = Option.getOrThrow(yield* Effect.serviceOption(Entity.CurrentRunnerAddress))
+  const owner = yield* Effect.option(client.getString(`${layout.locks}${shardId.group}:${shardId.id}`))
+  return Option.contains(Option.flatten(owner), `${host}:${port}`)
+})
