@@ -151,6 +151,20 @@ export const planted: ReadonlyArray<Bug> = [
     file: `${workflows}/owner/PassOutcomes.ts`,
     find: " || journal.unread.all.some((event) => isPending(event, journal.start))",
     replace: ""
+  },
+  {
+    name: "free a slot whose lines are needed",
+    breaks: "once",
+    file: "libs/runtime/src/storage/JournalSlots.ts",
+    find: "{ json, revision, slot })\n        slot.users++",
+    replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
+  },
+  {
+    name: "recover a direct start without its message",
+    breaks: "stuck",
+    file: `${workflows}/journal/SharedJournal.ts`,
+    find: "if: [Transaction.isMissing(pending)]",
+    replace: "if: [Transaction.isMissing(stored.key)]"
   }
 ]
 

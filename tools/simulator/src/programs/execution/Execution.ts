@@ -58,6 +58,7 @@ const direct = async (cluster: Cluster, recorder: Recorder): Promise<void> => {
   const app = App.appOf(await cluster.run(Effect.context<Services>()))
   const operator = new Operator(app, recorder)
   const series = new SeriesCaller(app, operator, recorder)
+  await operator.connect()
   series.schedule()
   await new Director(cluster, recorder, operator, new Readers(app, operator, recorder)).toEnd()
   await series.inspect(cluster)

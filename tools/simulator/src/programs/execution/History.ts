@@ -122,6 +122,8 @@ export interface History {
   readonly readings: Map<number | "actor", Reading>
   /** The addresses in the state of the actor, at the end. */
   tally: ReadonlyArray<string>
+  /** What the `execute` of an awaited program has returned. */
+  answer?: Pick<Ending, "isOk" | "text">
 }
 
 /** One attempt of a step or an undo in a series. */

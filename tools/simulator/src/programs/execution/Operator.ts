@@ -23,6 +23,11 @@ export class Operator {
     this.Tally = Definitions.tally(recorder)
   }
 
+  /** A start is direct only on a connection that is open already. These calls open one to the owner of each shard. */
+  async connect(): Promise<void> {
+    await Promise.all(["a", "b", "c", "d", "e", "f"].map((id) => this.app.call(this.Tally, id).report()))
+  }
+
   /** Records the action and its answer. It never rejects. */
   async request(history: History, action: Action): Promise<void> {
     const { recorder } = this
@@ -61,6 +66,18 @@ export class Operator {
     return Definitions.asyncFlowOf(this.flows, program, run)
   }
 
+  /** Returns when the first run exists. Its result may take days, and goes to the history. */
+  private async execute(history: History): Promise<void> {
+    this.app.execute(this.flowOf(history, 0), { key: Names.run(history.program.number, 0), round: 0 }).then(
+      (values) => history.answer = { isOk: true, text: values.join(" ") },
+      (error) => history.answer = { isOk: false, text: String(error) }
+    )
+    for (let millis = 50; history.answer === undefined; millis *= 2) {
+      await this.recorder.delay(millis)
+      if (await this.show(history, 0) !== undefined) return
+    }
+  }
+
   private async send(history: History, { action, value }: Request): Promise<unknown> {
     const { app } = this
     const { program, program: { number } } = history
@@ -70,6 +87,7 @@ export class Operator {
     const name = step?.kind === "step" ? Names.former(number, step) : undefined
     switch (action.kind) {
       case "start":
+        if (program.isAwaited && action.run === 0) return await this.execute(history)
         return await app.start(flow, { key, round: 0 })
       case "emit": {
         const options = action.isRetried ? { idempotencyKey: value } : undefined

@@ -204,6 +204,7 @@ const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluste
       style: Constant(palette.style),
       hasDefault: flag(4),
       pausesAtBug: flag(25),
+      isAwaited: flag(50),
       limit: Constant(palette.limit),
       atMillis: near(0, 0, 0, 0, 2000, 4000),
       scripts: all(Array.from({ length: runs }, (_, run) => script(run)))

@@ -39,6 +39,8 @@ export interface Program {
   readonly hasDefault?: boolean | undefined
   /** Its first run has `onError: "pause"`. Only in the async style. */
   readonly pausesAtBug?: boolean | undefined
+  /** Its first run is started by an `execute`, which waits for the result. */
+  readonly isAwaited?: boolean | undefined
   /** Its runs take turns. A list has a wider limit with priorities before that. */
   readonly limit?: "one" | "list" | undefined
   /** The first run starts at this time. The others are started by a parent, or by an action. */

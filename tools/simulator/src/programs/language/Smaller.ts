@@ -99,6 +99,7 @@ const program = (given: Program): Changes<Program> => {
     ...scripts.flatMap(({ body }, at) => block(body).map(within((body) => withScript(at, { body })))),
     ["no pause at a bug", { ...given, pausesAtBug: undefined }],
     ["no default", { ...given, hasDefault: undefined }],
+    ["not awaited", { ...given, isAwaited: undefined }],
     ["no limit", { ...given, limit: undefined }],
     ["at once", { ...given, atMillis: 0 }],
     // An action that counts from an operation keeps that operation from being removed.

@@ -62,7 +62,7 @@ const schedule = ({ cacheBytes, faults, hasTwoRunners, programs }: Scenario, pro
       runName(run)
     }${step === undefined ? "" : ` at step${step}`}`
   const timed = [
-    { atMillis: program.atMillis, kind: "start A" },
+    { atMillis: program.atMillis, kind: program.isAwaited ? "execute A" : "start A" },
     ...program.actions.filter(({ after }) => after === undefined).map((action) => ({
       ...action,
       kind: describe(action)

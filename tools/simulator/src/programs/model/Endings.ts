@@ -19,7 +19,18 @@ export function* check(run: Facts): Breaches {
     if (!isHeldUp) yield* [...stops(run, inspection), ...waits(run, inspection)]
   }
   yield* [...pauses(run), ...slip(run), ...sharing(run)]
-  if (run.restarts === 0 && isFinished(run.final)) yield* [...outcome(run), ...delay(run), ...children(run)]
+  if (run.restarts === 0 && isFinished(run.final)) {
+    yield* [...outcome(run), ...answer(run), ...delay(run), ...children(run)]
+  }
+}
+
+function* answer({ final, history: { answer, program }, index, key }: Facts): Breaches {
+  if (index > 0 || !program.isAwaited) return
+  const result = final!.status === "completed" ? (final!.result as ReadonlyArray<string>).join(" ") : undefined
+  if (answer === undefined) yield breach("answer", `${key} has ended, and its execute still waits`)
+  else if (answer.isOk ? answer.text !== result : result !== undefined) {
+    yield breach("answer", `${key} has ${result ?? "failed"}, and its execute has got ${answer.text}`)
+  }
 }
 
 const isChild = (run: Facts, { op }: Visit): boolean =>
@@ -45,7 +56,13 @@ function* waits(run: Facts, { at, runs }: Inspection): Breaches {
     // With Effect, the interrupt of a child is that of its lane, which the history does not show.
     return !isFinished(runs[op.run]) || (!run.isAsync && isStopped(run.family[op.run]!))
   }
-  const stuck = awaited.find((visit) => !mayWait(visit))
+  // A trial may begin while a replay awaits a slow promise. It is then the last pass, but the run waits where the replay does.
+  const isInTrial = ({ pass: { begun: trial } }: Visit): boolean =>
+    run.visits.some(({ begun, ended, op, pass }) =>
+      op.kind === "busy" && begun.order < trial.order && trial.order < (ended?.order ?? 0) &&
+      pass.visits.some((later) => later.begun.order > ended!.order && later.ended === undefined && mayWait(later))
+    )
+  const stuck = awaited.find((visit) => !mayWait(visit) && !isInTrial(visit))
   if (stuck !== undefined || awaited.length === 0) {
     const what = stuck === undefined ? "nothing" : titleOf(stuck)
     yield breach("stuck", `${run.key} is ${details.status} for days, and its body waits for ${what}`)

@@ -27,7 +27,8 @@ export function* check(run: Facts): Breaches {
   const all = [...taken, ...unread]
   // The body may end during the commit of a wait that it does not wait for.
   const hasLeftWait = waits.some((wait) =>
-    wait.ended === undefined && ancestorsOf(wait).some(({ op }) => op.kind === "detach")
+    wait.ended === undefined &&
+    (ancestorsOf(wait).some(({ op }) => op.kind === "detach") || (run.isAsync && isInLostFunction(wait)))
   )
   for (const { accepted, value } of sent) {
     const at = all.indexOf(value)
@@ -80,6 +81,13 @@ const sentTo = (run: Facts): Array<Sent> => {
       }))
     )
   ]
+}
+
+/** A race withdraws only the waits that it has got directly. One in an async function goes on after that function has lost. */
+const isInLostFunction = (wait: Visit): boolean => {
+  const races = ancestorsOf(wait).filter(({ ended, op }) => (op.kind === "race" || op.kind === "any") && ended)
+  return races.length > 0 &&
+    !races.some(({ op }) => "lanes" in op && op.lanes.some((lane) => bareWaitOf(lane) === wait.op))
 }
 
 const hasLost = ({ ended, op, parent }: Visit): boolean =>

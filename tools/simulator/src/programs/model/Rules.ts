@@ -35,6 +35,7 @@ export const rules = {
   pause: "a run pauses only after its last attempt",
   slip: "a workflow that pauses at a bug does not fail by one",
   ending: "a run ends as its body has ended",
+  answer: "an execute gets the result of its run",
   plain: "a run does what a plain interpreter does",
   interrupt: "an interrupt ends a run in bounded time",
   reach: "an interrupt reaches the children of a run",
