@@ -39,8 +39,7 @@ import * as Admission from "./Admission.ts"
 import * as Recording from "./Recording.ts"
 import { ranks } from "../../storage/space/Thresholds.ts"
 import * as KeptChildren from "../journal/KeptChildren.ts"
-import type { YoungRun } from "./YoungRun.ts"
-import * as SharedJournal from "../journal/SharedJournal.ts"
+import { Youth } from "./Youth.ts"
 import * as Layout1Sleeps from "../../legacy/Layout1Sleeps.ts"
 
 /** Each blocked run of a runner adds this time to the pause between the replays of all. */
@@ -79,8 +78,6 @@ export class OwnedRun {
   private readonly lock: HeldLock
   /** What fences its commits: a copy of `lock`, which its pass and its writer share. `stay` changes it. */
   private fence: Lock | undefined
-  /** That of the present round. */
-  private young: YoungRun | undefined
   private loaded: PassOutcomes.Loaded | undefined
   /** An earlier owner still has the run. */
   private isAway = false
@@ -247,13 +244,13 @@ export class OwnedRun {
   }
 
   private round(): Effect.Effect<RoundEnd> {
+    const { address, lock, shared, shared: { fork, groupCommit, store, store: { layout }, youngRuns } } = this
+    const youth = new Youth({ address, layout, lock, mailbox: this.mailbox.prefix, youngRuns })
     return Effect.gen({ self: this }, function*() {
-      const { address, lock, shared } = this
-      const { fork, groupCommit, store, store: { layout } } = shared
       const hint = this.messages.find(isStart)
       this.asleep = shared.cache.take(this.mailbox.prefix)
       if (!this.messages.every(RunMessages.isWakeUp)) this.dropAsleep()
-      const journal = this.asleep?.state.journal ?? (yield* this.load(hint))
+      const journal = this.asleep?.state.journal ?? (yield* youth.load(hint, () => this.load(hint)))
       this.isAway = journal.lock !== undefined
       // The owner that has crashed has not had a run with a lock of its own.
       this.isInDoubt ??= !this.isAway && journal.start !== undefined && journal.result === undefined &&
@@ -278,7 +275,7 @@ export class OwnedRun {
       const fence = this.fence = this.asleep?.dependencies.lock ?? { ...lock }
       // Only a round that begins with the kill has its rank. The results of an earlier one could take the space of all kills.
       const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
-      const young = this.young ??= this.youthOf(journal, hint)
+      const young = youth.begin(journal, hint)
       const writer = new Writer({
         store,
         groupCommit,
@@ -295,24 +292,16 @@ export class OwnedRun {
         onStale: () => fiber.interruptUnsafe()
       })
       const rows = new RunWrites(shared.sender, address, journal, young)
-      let isYoung = young !== undefined
-      const endYouth = (): void => {
-        if (!isYoung) return
-        isYoung = false
-        young!.close()
-        if (young!.hasLines) writer.add({ fill: (changes) => rows.spill(changes) })
-      }
-      young?.hold(endYouth)
-      const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth }
+      youth.attach(writer, rows)
+      const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth: youth.end }
       this.isBusy = true
       return yield* Effect.ensuring(
         Effect.tap(this.act(loaded, verdict), () => {
-          endYouth()
+          youth.end()
           return writer.flush()
         }),
         Effect.sync(() => {
           writer.close()
-          if (!writer.isIdle) shared.youngRuns.exclude(lock, this.startRevisionOf(journal))
           shared.reserveLock.release(this)
           this.isBusy = false
           for (const message of this.mailbox.entries.values()) {
@@ -321,8 +310,7 @@ export class OwnedRun {
         })
       )
     }).pipe(Effect.onExit((exit) => Effect.sync(() => {
-      if (this.young !== undefined) this.shared.youngRuns.abandon(this.young)
-      this.young = undefined
+      youth.leave()
       this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing)
       this.dropAsleep()
       this.place.weigh(0)
@@ -372,22 +360,8 @@ export class OwnedRun {
   }
 
   private load(hint: InboxEntry | undefined): Effect.Effect<Journal> {
-    const { address, shared: { store, youngRuns }, unread, unseen } = this
-    const young = youngRuns.get(this.mailbox.prefix)
-    if (
-      young !== undefined && (hint?.isDirect !== true || hint.created !== young.revision || young.claim.isWithdrawn)
-    ) {
-      return Effect.flatMap(youngRuns.expire(young), () => this.load(hint))
-    }
+    const { address, shared: { store }, unread, unseen } = this
     this.unread = undefined
-    if (young !== undefined) {
-      young.hold(() => young.close())
-      this.young = young
-      // An actor may have sent an event in the commit of the start.
-      const journal = new Journal(young.revision - 1)
-      journal.add(store.layout.keyed(address, "run", ""), young.direct!, young.revision)
-      return Effect.succeed(journal)
-    }
     if (hint !== undefined && unseen.take(hint.record, hint.created)) {
       const journal = new Journal(hint.created)
       journal.add(store.layout.keyed(address, "run", ""), { ...hint.record, isFirstKey: undefined }, hint.created)
@@ -399,24 +373,10 @@ export class OwnedRun {
       ),
       (journal) => {
         // A read can overtake the message of the start.
-        unseen.skipTo(this.startRevisionOf(journal) + 1)
+        unseen.skipTo((journal.revisions.get(store.layout.keyed(address, "run", "")) ?? 0) + 1)
         return journal
       }
     )
-  }
-
-  /** A run is young in a round that begins with nothing but its start. */
-  private youthOf(journal: Journal, hint: InboxEntry | undefined): YoungRun | undefined {
-    const { address, lock, mailbox, shared: { youngRuns } } = this
-    if (!SharedJournal.mayHaveLines(journal) || (journal.head ?? journal.start!.steps) !== undefined) return undefined
-    const revision = this.startRevisionOf(journal)
-    return hint === undefined || hint.bytes > Limits.youngBytesMax || youngRuns.isExcluded(lock, revision)
-      ? undefined
-      : youngRuns.add(mailbox.prefix, lock, address, revision)
-  }
-
-  private startRevisionOf({ revisions }: Journal): number {
-    return revisions.get(this.shared.store.layout.keyed(this.address, "run", "")) ?? 0
   }
 
   private keepUnread({ unread }: Journal): void {
