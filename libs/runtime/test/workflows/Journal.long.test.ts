@@ -191,6 +191,21 @@ test(
   }
 )
 
+test("a burst of starts waits in its caller, and not in the store", function*({ process }) {
+  let open = 0
+  let openMax = 0
+  const around: Runners.Faulty["around"] = (commit) =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => openMax = Math.max(openMax, ++open)),
+      () => Effect.delay(commit, 100),
+      () => Effect.sync(() => open--)
+    )
+  const { run } = yield* process(undefined, { sharding: { shardsPerGroup: 2 } }, { around })
+  const start = (id: number) => Flow.execute({ id: String(id) }, { discard: true })
+  yield* run(Effect.forEach(Arr.range(1, 1500), start, { concurrency: "unbounded" }))
+  assert.isAtMost(openMax, 4)
+})
+
 test("slow steps start together again after several crashes", function*({ add, seen, start }) {
   const layer = program(Workflows.step("slow", Effect.andThen(note("begun"), Effect.sleep(8000))))
   yield* Effect.forEach(Arr.range(1, 30), (id) => start(String(id)))

@@ -3,8 +3,9 @@
  * empty journal.
  */
 import { type ClientError, Transaction } from "@dkv/client"
-import { Array as Arr, Effect, Exit, Queue, type Scope } from "effect"
+import { Array as Arr, Effect, Exit, Option, Queue, type Scope } from "effect"
 import * as Limits from "../../base/Limits.ts"
+import { isTemporary } from "../../base/Retries.ts"
 import { stepsOf } from "../../storage/Changes.ts"
 import { keyedAt, type Layout } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
@@ -17,6 +18,9 @@ import { listingOf } from "./RunRequests.ts"
  * It is interrupted when the runtime closes, and the run may still have been stored then.
  */
 export type Start = (row: Format.Row) => Effect.Effect<boolean, ClientError>
+
+/** A burst waits here. In the store, its last batches would wait for longer than their timeout. */
+const commitsMax = 4
 
 interface Wish {
   readonly step: Transaction.Step<{ readonly succeeded: boolean }>
@@ -31,18 +35,20 @@ export const make = Effect.fnUntraced(
     yield* Effect.addFinalizer(() =>
       Effect.map(Queue.shutdown(wishes), () => open.forEach((resume) => resume(Effect.interrupt)))
     )
-    const commit = (some: ReadonlyArray<Wish>): Effect.Effect<void> =>
-      Effect.map(
-        Effect.exit(client.transact({ then: stepsOf(some.map(({ step }) => step)) })),
-        (exit) =>
-          some.forEach(({ resume }, at) =>
-            resume(Exit.map(exit, (outcome) => outcome.succeeded && outcome.results[at]!.succeeded))
-          )
-      )
-    const round = Effect.flatMap(
-      Queue.takeAll(wishes),
-      (all) => Effect.forEach(Arr.chunksOf(all, Limits.batchMax), commit, { concurrency: "unbounded" })
-    )
+    const round = Effect.flatMap(Queue.takeAll(wishes), (all) => {
+      // In an outage, each further batch would wait for its own timeout.
+      let outage: ClientError | undefined
+      const commit = Effect.fnUntraced(function*(some: ReadonlyArray<Wish>) {
+        const exit = yield* Effect.exit(
+          outage === undefined ? client.transact({ then: stepsOf(some.map(({ step }) => step)) }) : Effect.fail(outage)
+        )
+        outage ??= Option.getOrUndefined(Option.filter(Exit.findErrorOption(exit), isTemporary))
+        some.forEach(({ resume }, at) =>
+          resume(Exit.map(exit, (outcome) => outcome.succeeded && outcome.results[at]!.succeeded))
+        )
+      })
+      return Effect.forEach(Arr.chunksOf(all, Limits.batchMax), commit, { concurrency: commitsMax, discard: true })
+    })
     yield* Effect.forkScoped(Effect.forever(round))
 
     return (given) => Effect.callback((resume) => {
