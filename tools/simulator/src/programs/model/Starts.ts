@@ -166,7 +166,11 @@ function* carriedEvents(key: Key): Breaches {
     const title = `the event of the ${titleOf(start)}`
     const notes = key.notesOf(start)
     const mayHaveRun = runs.has(start.id) || isStopped || key.mayBeReplaced(start)
-    if (!seen.has(start.id) && !(mayHaveRun && key.hasUnreadWarning)) yield breach("carried", `${title} is lost`)
+    // A kill may come after the commit of the wait, and before the body has got the event.
+    const mayBeInJournal = runs.has(start.id) && key.accepted("kill").length > 0
+    if (!seen.has(start.id) && !mayBeInJournal && !(mayHaveRun && key.hasUnreadWarning)) {
+      yield breach("carried", `${title} is lost`)
+    }
     if (isRestarted || notes.length === 0) continue
     if (new Set(notes.map(({ key }) => key)).size > 1) yield breach("carried", `${title} was taken twice`)
     if (start.ifExists !== "replace" && runs.has(start.id) && notes[0]!.run !== start.id) {
