@@ -124,7 +124,8 @@ it("seed 400390: a failed run with outside work is not replayed each minute whil
   })
   const Flow = flowOf(async (run) => {
     passes++
-    await setTimeout(1)
+    // A skip does not wait for a real timer.
+    await setImmediate()
     const unstarted = run.step("first", () => {}).then(() => run.sleep("never stored", "1 hour"))
     await Promise.all([
       unstarted,
