@@ -22,6 +22,8 @@ interface Shard {
   isOpen: boolean
   /** The steps of earlier owners have their keys. */
   isRecovered: boolean
+  /** A run has had to wait for that. */
+  hasHeldBack?: true
   /** Since it has closed, a run has left with a step that may have begun, and has no entry. */
   isInDoubt: boolean
 }
@@ -107,6 +109,7 @@ export class ResidentRuns {
     const isCrowded = (): boolean =>
       type.used >= places() || (type.used > 0 && this.bytes >= this.shared.mailboxes.budget.workingBytesMax)
     if (isCrowded() || this.loads >= Limits.journalLoadsMax) return false
+    if (shard?.isRecovered === false) shard.hasHeldBack = true
     if (shard?.isOpen !== true || !shard.isRecovered || this.busy.has(mailbox.prefix)) return true
     let hasPlace = false
     const setPlace = (has: boolean): void => {
@@ -183,7 +186,7 @@ export class ResidentRuns {
     this.shards.set(lock.shard, shard)
     fork(Effect.map(youngRuns.takeOver(), () => {
       shard.isRecovered = true
-      onCapacity()
+      if (shard.hasHeldBack) onCapacity()
     }))
     return Scope.addFinalizer(
       lock.scope,
