@@ -3,7 +3,7 @@
  * minute. So it lists the child a week ahead, and notes that below the parent. The parent lists it at its true time again when its round
  * ends. If that fails, as at a crash or on an older runner, the child only stays for the rest of that week.
  */
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Layout from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
@@ -54,9 +54,7 @@ export const keep = (
 /** Follows the end of a round. No note comes after the result of a run. */
 export const release = Effect.fnUntraced(
   function*({ commits, store: { client, layout } }: RunRequests.Access, journal: Journal) {
-    // Most parents end before retention can have seen a child.
-    const seenAt = (yield* Clock.currentTimeMillis) - Limits.sweepMillisMin
-    if (!journal.entries.values().some(({ child, startedAt }) => child !== undefined && startedAt <= seenAt)) return
+    if (!journal.entries.values().some(({ child }) => child !== undefined)) return
     const prefix = layout.requests(journal.start!.envelope.address, tag)
     for (let more = true; more;) {
       const page = yield* client.page({ prefix, limit: Limits.batchMax })
