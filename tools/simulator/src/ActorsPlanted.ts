@@ -289,6 +289,20 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "this.expireAll(() => false)"
   },
   {
+    name: "hand a shard over with its lines",
+    breaks: [rules.handover],
+    file: "libs/runtime/src/workflows/owner/ResidentRuns.ts",
+    find: "yield* Effect.timeoutOption(this.shared.youngRuns.leave(shard.lock), Limits.handoverMillis)",
+    replace: ""
+  },
+  {
+    name: "write lines beside an older runner",
+    breaks: [rules.older],
+    file: "libs/runtime/src/workflows/owner/YoungRuns.ts",
+    find: "(this.isKnown ??= owners.allKnowLayout(4))",
+    replace: "(this.isKnown ??= true)"
+  },
+  {
     name: "show a young run without its lines",
     breaks: [rules.shown],
     file: "libs/runtime/src/admin/runs/RunQueries.ts",

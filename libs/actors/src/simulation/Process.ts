@@ -26,6 +26,20 @@ export const Ending: Context.Reference<(() => void) | undefined> = Context.Refer
   { defaultValue: () => undefined }
 )
 
+/** Makes the client and the runtime of a process. */
+export type MakeRuntime = (
+  place: string,
+  endpoints: ReadonlyArray<string>
+) => Layer.Layer<Services, unknown, Loopback.Loopback>
+
+const otherRuntimes = new WeakMap<Scenario["actors"], MakeRuntime>()
+
+/** A process that starts with these actors gets another runtime than that of this version. */
+export const withRuntime = (actors: Scenario["actors"], make: MakeRuntime): Scenario["actors"] => {
+  otherRuntimes.set(actors, make)
+  return actors
+}
+
 /** A process that has ended itself starts again within this time. */
 const restartMillisMax = 2000
 
@@ -82,11 +96,8 @@ export class Process {
     const { actors = Layer.empty, place, program: { context, endpoints, options, skipsTime }, stage } = this
     const { prng } = stage.world
     const machine = stage.world.machine({ wallMillis: startMillis + prng.between(-skewMillisMax, skewMillisMax) })
-    const runtime = Effect.flatMap(Loopback.Loopback, (sockets) => Runtime.make(options, Transport.ofLoopback(sockets)))
-    const base = Layer.effectContext(runtime).pipe(
-      Layer.provideMerge(Client.layerLoopback({ endpoints: prng.shuffled(endpoints) })),
-      Layer.provide(stage.sockets.layer(place, machine))
-    )
+    const make = otherRuntimes.get(actors) ?? ownRuntime(options)
+    const base = Layer.provide(make(place, prng.shuffled(endpoints)), stage.sockets.layer(place, machine))
     const layer = Layer.provideMerge(actors, skipsTime ? withSkips(base, machine) : base)
     const logger = Logger.make(({ cause, message }) =>
       stage.log(place, String(message), cause.reasons.length === 0 ? "" : Cause.pretty(cause))
@@ -148,6 +159,12 @@ export class Process {
     stage.world.after(stage.world.prng.between(0, restartMillisMax), () => stage.isOver || this.boot())
   }
 }
+
+const ownRuntime = (options: Checked): MakeRuntime => (_, endpoints) =>
+  Layer.provideMerge(
+    Layer.effectContext(Effect.flatMap(Loopback.Loopback, (net) => Runtime.make(options, Transport.ofLoopback(net)))),
+    Client.layerLoopback({ endpoints })
+  )
 
 const withSkips = <E>(runtime: Layer.Layer<Services, E>, machine: Machine): Layer.Layer<Services, E> => {
   const clocks = new Clocks(machine.skippingClock(), Context.get(machine.context, Clock.Clock))

@@ -4,18 +4,20 @@ import type { ActorsError } from "@dkv/actors"
 import { type AsyncScenario, simulate, Simulation, type SimulationError, type World } from "@dkv/actors/simulation"
 import { Prng } from "@dkv/world/Prng"
 import { Duration, Effect, Layer, Random } from "effect"
+import * as OlderRelease from "../older/OlderRelease.ts"
 import * as Protocol from "../Protocol.ts"
 import * as AsyncPurchases from "./AsyncPurchases.ts"
 import { Bank } from "./Bank.ts"
 import { Bookings } from "./Bookings.ts"
 import { Errands } from "./Errands.ts"
+import { type Faults, Handovers } from "./Handovers.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
-import * as OlderRunner from "./OlderRunner.ts"
 import * as Program from "./Program.ts"
 import { Purchases } from "./Purchases.ts"
 import * as Remains from "./Remains.ts"
 import * as Shop from "./Shop.ts"
+import * as ShortRuns from "./ShortRuns.ts"
 
 export const events = [
   "runs with tiny mailboxes",
@@ -27,7 +29,9 @@ export const events = [
   "runs of the async shop",
   "runs with a careless deploy",
   "runs of errands",
-  "runs beside an older runner"
+  "runs beside an older runner",
+  "shards that an older runner has taken",
+  "those of them that were still in use"
 ] as const
 
 type Kind = Load.Kind | "purchase"
@@ -151,64 +155,73 @@ const withAsync: typeof run = (seed, trace) =>
     })
   })
 
-const withErrands: typeof run = (seed, trace) =>
-  Effect.suspend(() => {
-    const prng = new Prng(seed)
-    const shardsPerGroup = prng.pick([2, 4, 6])
-    // Without other faults than stops, each runner notices an older one at once.
-    const isCalm = seed % 25 === 9
-    const hasOlderRunner = isCalm || prng.chance(0.3)
-    const isDeployed = isCalm || prng.chance(0.3)
-    // A runner then keeps its shards while a commit times out, and has to find out what has become of it.
-    const hasLongLease = !isCalm && seed % 15 === 4
-    let ledger: Ledger
-    const scenario = (): Simulation.Scenario => {
-      const own = ledger = new Ledger(shardsPerGroup)
-      const errands = new Errands(own)
-      const bookings = new Bookings(own)
-      const actors = Layer.merge(errands.layer, bookings.layer)
-      const older = hasOlderRunner ? OlderRunner.visit(own, isCalm) : Effect.void
-      let count = 0
-      return {
-        actors,
-        next: isDeployed ? actors : undefined,
-        setup: Effect.forkDetach(Effect.all([OlderRunner.watchHandovers(own), older], { concurrency: 2 })),
-        load: () => ++count % 5 === 0 ? bookings.step(`booking${count}`) : errands.step(`errand${count}`),
-        always: Effect.sync(() => own.checkNotes()),
-        eventually: Effect.gen(function*() {
-          yield* Remains.isEmpty(own, "drained", "shard")
-          yield* bookings.check
-          yield* Remains.areListed(own)
-          yield* Remains.isEmpty(own, "slots", "journal")
-          own.checkNotes()
-        })
-      }
+const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
+  const prng = new Prng(seed)
+  const shardsPerGroup = prng.pick([2, 4, 6])
+  const hasOlderRunner = seed % 10 === 9
+  const worst = hasOlderRunner ? (["stops", "crashes", "all", "crashes"] as const)[Math.floor(seed / 10) % 4]! : "all"
+  const [isUpgrade, isDeployed] = [prng.chance(0.4), prng.chance(0.3)]
+  // A runner then keeps its shards while a commit times out, and has to find out what has become of it.
+  const hasLongLease = worst === "all" && seed % 15 === 4
+  const runner = { sharding: { shardsPerGroup }, ...hasLongLease && { leaseTtl: 20_000 } }
+  const older = hasOlderRunner
+    ? yield* Effect.promise(() => OlderRelease.load<typeof ShortRuns>(import.meta.resolve("./ShortRuns.ts")))
+    : undefined
+  let ledger: Ledger
+  let handovers: Handovers
+  const scenario = (): Simulation.Scenario => {
+    const own = ledger = new Ledger(shardsPerGroup)
+    const owners = handovers = new Handovers(own, worst)
+    const errands = new Errands(owners)
+    const bookings = new Bookings(own, owners)
+    const actors = ShortRuns.layer(errands, bookings)
+    const olderActors = older?.release(older.module.layer(errands, bookings), runner)
+    let count = 0
+    return {
+      ...olderActors !== undefined && isUpgrade
+        ? { actors: olderActors, next: actors }
+        : { actors, rolledBack: olderActors, next: isDeployed ? actors : undefined },
+      setup: owners.start,
+      load: () => ++count % 5 === 0 ? bookings.step(`booking${count}`) : errands.step(`errand${count}`),
+      always: Effect.sync(() => own.checkNotes()),
+      eventually: Effect.gen(function*() {
+        owners.checkNotes()
+        yield* Remains.isEmpty(own, "drained", "shard")
+        yield* bookings.check
+        yield* Remains.areListed(own)
+        yield* Remains.isEmpty(own, "slots", "journal")
+        owners.checkNotes()
+      })
     }
-    const simulation = Simulation.run(scenario, {
-      seed,
-      runners: prng.pick([1, 2, 3, 3]),
-      callers: 2,
-      concurrency: 6,
-      duration: 14_000,
-      faults: isCalm
-        ? ["stop runner"]
-        : hasLongLease
-        ? ["cut runner", "cut runner", "cut caller", "kill runner"]
-        : undefined,
-      runner: { sharding: { shardsPerGroup }, ...hasLongLease && { leaseTtl: 20_000 } },
-      trace
-    })
-    return outcomeOf(simulation, {
-      seed,
-      trace,
-      ledger: () => ledger,
-      happened: {
-        "runs of errands": true,
-        "runs with a deploy": isDeployed,
-        "runs beside an older runner": hasOlderRunner
-      }
-    })
+  }
+  const simulation = Simulation.run(scenario, {
+    seed,
+    runners: prng.pick(hasOlderRunner ? [2, 3] : [1, 2, 3, 3]),
+    callers: 2,
+    concurrency: 6,
+    duration: 14_000,
+    faults: hasLongLease ? ["cut runner", "cut runner", "cut caller", "kill runner"] : faultsUpTo[worst],
+    runner,
+    trace
   })
+  const outcome = yield* outcomeOf(simulation, {
+    seed,
+    trace,
+    ledger: () => ledger,
+    happened: {
+      "runs of errands": true,
+      "runs with a deploy": isDeployed || hasOlderRunner,
+      "runs beside an older runner": hasOlderRunner
+    }
+  })
+  return { ...outcome, events: { ...outcome.events, ...handovers!.counts } }
+})
+
+const faultsUpTo: Record<Faults, ReadonlyArray<Simulation.Fault>> = {
+  stops: ["stop runner"],
+  crashes: ["kill runner", "crash runner", "kill runner", "stop runner"],
+  all: Simulation.faults
+}
 
 type Failed = SimulationError | ActorsError
 

@@ -5,6 +5,7 @@
 import { type Actors, Workflows } from "@dkv/actors"
 import { Effect, Exit, type Layer, Option, Schema } from "effect"
 import { Activity, Workflow } from "effect/workflow"
+import type { Handovers } from "./Handovers.ts"
 import type { Ledger } from "./Ledger.ts"
 import { insist } from "./Load.ts"
 
@@ -14,24 +15,14 @@ const stepMillis = 1000
 
 /** The bookings of one seed. Mutable. */
 export class Bookings {
-  private readonly begun = new Set<string>()
-  private readonly cancelled = new Set<string>()
+  readonly begun = new Set<string>()
+  readonly cancelled = new Set<string>()
   private readonly ledger: Ledger
+  private readonly handovers: Handovers
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: Ledger, handovers: Handovers) {
     this.ledger = ledger
-  }
-
-  get layer(): Layer.Layer<never, never, Actors.Services> {
-    return Booking.toLayer(({ id }) =>
-      Booking.withCompensation(
-        Activity.make({
-          name: "book",
-          execute: Effect.andThen(Effect.sync(() => this.begun.add(id)), Effect.sleep(stepMillis))
-        }),
-        () => Workflows.step("cancel", Effect.sync(() => void this.cancelled.add(id)))
-      )
-    )
+    this.handovers = handovers
   }
 
   /** One step of a caller. It interrupts a run that is late, because its runner has probably crashed. */
@@ -48,7 +39,23 @@ export class Bookings {
       const result = Option.getOrUndefined(yield* Booking.poll(yield* Booking.executionId({ id })))
       const exit = result?._tag === "Complete" ? result.exit : undefined
       this.ledger.check("workflow", exit !== undefined, () => `${id} has no result`)
-      this.ledger.check("undone", Exit.isSuccess(exit!) !== this.cancelled.has(id), () => `${id} ends with ${exit}`)
+      this.handovers.noteOf(
+        id,
+        "undone",
+        Exit.isSuccess(exit!) !== this.cancelled.has(id),
+        () => `${id} ends with ${exit}`
+      )
     }
   })
 }
+
+export const layer = ({ begun, cancelled }: Bookings): Layer.Layer<never, never, Actors.Services> =>
+  Booking.toLayer(({ id }) =>
+    Booking.withCompensation(
+      Activity.make({
+        name: "book",
+        execute: Effect.andThen(Effect.sync(() => begun.add(id)), Effect.sleep(stepMillis))
+      }),
+      () => Workflows.step("cancel", Effect.sync(() => void cancelled.add(id)))
+    )
+  )

@@ -6,7 +6,7 @@ import { Actors, Workflows } from "@dkv/actors"
 import { Effect, Exit, Layer, Option, Random, Schema } from "effect"
 import { Entity } from "effect/cluster"
 import { Activity, Workflow } from "effect/workflow"
-import type { Ledger } from "./Ledger.ts"
+import type { Handovers } from "./Handovers.ts"
 import { below, insist } from "./Load.ts"
 
 /** A flaky step fails once, so it has two entries. A slow one may outlast the youth of its run. */
@@ -27,17 +27,12 @@ type Payload = typeof Errand.payloadSchema.Type
 /** The errands of one seed. Mutable. */
 export class Errands {
   /** By errand, the results that its body has got. */
-  private readonly results = new Map<string, Array<number>>()
-  private attempts = 0
-  private readonly ledger: Ledger
+  readonly results = new Map<string, Array<number>>()
+  attempts = 0
+  readonly handovers: Handovers
 
-  constructor(ledger: Ledger) {
-    this.ledger = ledger
-  }
-
-  get layer(): Layer.Layer<never, never, Actors.Services> {
-    const body = (payload: Payload) => this.body(payload)
-    return Layer.merge(Errand.toLayer(body), Workflows.configure(BriefErrand, { retention: 0 }).toLayer(body))
+  constructor(handovers: Handovers) {
+    this.handovers = handovers
   }
 
   /** One step of a caller. */
@@ -58,34 +53,6 @@ export class Errands {
     })
   }
 
-  private body({ id, steps }: Payload) {
-    return Effect.forEach(steps, (kind, at) => {
-      const name = `step${at}`
-      const work = this.work(id, at, kind === "slow" ? 1500 : 200)
-      const step = kind === "activity"
-        ? Activity.make({ name, success: Schema.Int, execute: work })
-        : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : work, {
-          success: Schema.Int,
-          retry: { delay: 20 }
-        })
-      return Effect.map(step, (result) => {
-        const first = this.results.get(id)![at] ??= result
-        this.ledger.note("kept", result === first, () => `${name} of ${id} has returned ${first}, and then ${result}`)
-        return result
-      })
-    })
-  }
-
-  private work(id: string, at: number, millisMax: number): Effect.Effect<number, never, Actors.Actors> {
-    return Effect.gen({ self: this }, function*() {
-      // A runner that has lost its shard may still begin a step. It cannot commit the result.
-      const isRepeated = this.results.get(id)![at] !== undefined && (yield* isOwner)
-      this.ledger.note("kept", !isRepeated, () => `step${at} of ${id} runs again`)
-      yield* Effect.sleep(yield* below(millisMax))
-      return ++this.attempts
-    })
-  }
-
   private show(id: string): Effect.Effect<void, never, Actors.Services> {
     return Effect.gen({ self: this }, function*() {
       const results = [...this.results.get(id)!]
@@ -96,7 +63,12 @@ export class Errands {
       if (steps === undefined) return
       for (const [at, result] of results.entries()) {
         const isShown = steps.some((step) => step.name.startsWith(`step${at}`) && step.result === result)
-        this.ledger.check("shown", isShown, () => `${id} has got ${results}, and shows ${JSON.stringify(steps)}`)
+        this.handovers.noteOf(
+          id,
+          "shown",
+          isShown,
+          () => `${id} has got ${results}, and shows ${JSON.stringify(steps)}`
+        )
       }
     })
   }
@@ -104,9 +76,44 @@ export class Errands {
   private checkAnswer({ id, steps }: Payload, answer: ReadonlyArray<number>): void {
     const results = this.results.get(id)!
     const isOwn = answer.length === steps.length && answer.join() === results.join()
-    this.ledger.check("answer", isOwn, () => `${id} has got ${results}, and its caller ${answer}`)
+    this.handovers.noteOf(id, "answer", isOwn, () => `${id} has got ${results}, and its caller ${answer}`)
   }
 }
+
+export const layer = (errands: Errands): Layer.Layer<never, never, Actors.Services> => {
+  const run = (payload: Payload) => body(errands, payload)
+  return Layer.merge(Errand.toLayer(run), Workflows.configure(BriefErrand, { retention: 0 }).toLayer(run))
+}
+
+const body = (errands: Errands, { id, steps }: Payload) =>
+  Effect.forEach(steps, (kind, at) => {
+    const name = `step${at}`
+    const execute = work(errands, id, at, kind === "slow" ? 1500 : 200)
+    const step = kind === "activity"
+      ? Activity.make({ name, success: Schema.Int, execute })
+      : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : execute, {
+        success: Schema.Int,
+        retry: { delay: 20 }
+      })
+    return Effect.map(step, (result) => {
+      const first = errands.results.get(id)![at] ??= result
+      errands.handovers.noteOf(
+        id,
+        "kept",
+        result === first,
+        () => `${name} of ${id} has returned ${first}, and then ${result}`
+      )
+      return result
+    })
+  })
+
+const work = Effect.fnUntraced(function*(errands: Errands, id: string, at: number, millisMax: number) {
+  // A runner that has lost its shard may still begin a step. It cannot commit the result.
+  const isRepeated = errands.results.get(id)![at] !== undefined && (yield* isOwner)
+  errands.handovers.noteOf(id, "kept", !isRepeated, () => `step${at} of ${id} runs again`)
+  yield* Effect.sleep(yield* below(millisMax))
+  return ++errands.attempts
+})
 
 /** Whether the store shows this runner as the owner of the present run. */
 const isOwner = Effect.gen(function*() {
