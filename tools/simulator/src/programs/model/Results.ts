@@ -1,7 +1,7 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
 import type { Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
-import { isLeaf, type Step } from "../language/Program.ts"
+import { isLeaf, opsOf, type Step } from "../language/Program.ts"
 import { byAddress, commitMillis, type Facts, isInParallel, jumps, type Seen, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
@@ -96,6 +96,7 @@ function* duration(run: Facts, visit: Seen): Breaches {
     : undefined
   const from = run.firstVisit(visit).begun.millis
   if (millis === undefined || run.has(jumps, from - commitMillis, ended.millis)) return
+  if (followsSkippedWait(run, visit)) return
   // Nothing shows whether an earlier pass was real.
   const last = Math.min(
     ...run.visits.filter(({ address }) => address === visit.address).map(({ ended }) => ended?.millis ?? Infinity)
@@ -107,3 +108,13 @@ function* duration(run: Facts, visit: Seen): Breaches {
     yield breach("sleep", `${titleOf(visit)} of ${millis} ms has lasted ${Math.round(ended.millis - from)} ms`)
   }
 }
+
+/** The waits for one event are numbered. If an added branch skips one, the next gets its record. See "Steps that share a name". */
+const followsSkippedWait = (run: Facts, { op, pass }: Visit): boolean =>
+  op.kind === "wait" && pass.release === "next" &&
+  pass.visits.some(({ op: branch }) =>
+    branch.kind === "branch" && branch.test.change === "added" && branch.test.value === true &&
+    opsOf(branch.otherwise).some((skipped) =>
+      skipped.kind === "wait" && skipped.event === op.event && run.visits.some((old) => old.op.id === skipped.id)
+    )
+  )
